@@ -2,21 +2,23 @@
 //
 // Quantiles of lines that a box has whole, or of the groups of each. Lines that run across memory
 // are turned into rows a few at a time. A few quantiles are selected; for more the line is sorted.
-// Short lines are sorted side by side instead (network.h).
+// Short lines are sorted side by side instead (ranking.h).
 
 #include <string.h>
 
 #include "engine/function/function.h"
-#include "engine/function/network.h"
 #include "engine/function/ordinal.h"
 #include "engine/function/quantile_rule.h"
+#include "engine/function/ranking.h"
 #include "engine/function/records.h"
-#include "engine/kernel/kernel.h"
+#include "engine/kernel/chosen.h"
 
 // Selections that take about as long as one sort.
-#define SELECTIONS_MAX 4
+#define SELECTIONS_MAX 8
+#define LANES TSI_RANKING_LANES
 
 struct work {
+    struct tsi_ranking loops;
     const tess_box *x;
     const tess_box *shares;
     const tess_box *out;
@@ -34,9 +36,6 @@ struct work {
 static int64_t
 count_known(const struct work *work, const uint64_t *keys, int64_t count)
 {
-    if (work->x->dtype != TESS_F32 && work->x->dtype != TESS_F64) {
-        return count;
-    }
     const uint64_t nan = tsi_ordinal_missing(work->x->dtype);
     int64_t known = 0;
     for (int64_t i = 0; i < count; i++) {
@@ -46,10 +45,10 @@ count_known(const struct work *work, const uint64_t *keys, int64_t count)
 }
 
 static void
-measure_group(const struct work *work, struct tsi_records group, int64_t at)
+measure_group(const struct work *work, struct tsi_records group, bool has_nan, int64_t at)
 {
     uint64_t *scratch = work->keys + work->lines.length;
-    const int64_t known = count_known(work, group.data, group.count);
+    const int64_t known = has_nan ? count_known(work, group.data, group.count) : group.count;
     const bool sorts = work->shares->count > SELECTIONS_MAX;
     if (sorts) {
         tsi_records_sort(group, scratch, 0, known);
@@ -63,7 +62,7 @@ measure_group(const struct work *work, struct tsi_records group, int64_t at)
             tsi_quantile_rule_place(work->method, known, ((const double *)work->shares->data)[q]);
         uint64_t pair[2] = {group.data[place.rank], group.data[place.rank + (place.beyond > 0)]};
         if (!sorts) {
-            tsi_records_select(group.data, group.count, scratch, place.rank, pair);
+            work->loops.select(group.data, group.count, scratch, place.rank, pair);
         }
         tsi_quantile_rule_write(work->out, at, work->x->dtype, pair, place.beyond);
     }
@@ -75,7 +74,7 @@ measure_line(const struct work *work, const tess_box *rows, int64_t row, int64_t
 {
     const int64_t length = work->lines.length;
     uint64_t *line = work->members == NULL ? work->keys : work->keys + length;
-    tsi_ordinal_read(rows, row * length, length, 0, line, 1);
+    const bool has_nan = work->loops.read(rows, row * length, length, 1, 0, line);
     for (int64_t g = 0, from = 0; g < work->groups; from = work->ends[g++]) {
         for (int64_t i = from; work->members != NULL && i < work->ends[g]; i++) {
             work->keys[i] = line[work->members[i]];
@@ -83,7 +82,7 @@ measure_line(const struct work *work, const tess_box *rows, int64_t row, int64_t
     }
     for (int64_t g = 0, from = 0; g < work->groups; from = work->ends[g++]) {
         measure_group(work, (struct tsi_records){work->keys + from, work->ends[g] - from, 1},
-                      at + g * work->shares->count * work->lines.inner);
+                      has_nan, at + g * work->shares->count * work->lines.inner);
     }
 }
 
@@ -110,34 +109,32 @@ measure_slab(const struct work *work, int64_t outer)
     }
 }
 
-static tsi_network_sort *
-choose_network(void)
-{
-#if defined(__x86_64__)
-    const char *isa = tsi_kernel()->isa;
-    if (strcmp(isa, "baseline") != 0) {
-        return strcmp(isa, "avx2") == 0 ? tsi_network_sort_avx2 : tsi_network_sort_avx512;
-    }
-#endif
-    return tsi_network_sort_baseline;
-}
-
-// The results of one sorted line of a network.
+// The results of `count` sorted lanes, which are `step` apart from element `at` on.
 static void
-measure_lane(const struct work *work, const uint64_t *keys, int64_t at)
+measure_lanes(const struct work *work, const uint64_t *keys, int64_t count, int64_t at,
+              int64_t step)
 {
     const tess_dtype dtype = work->x->dtype;
-    int64_t known = work->lines.length;
-    while ((dtype == TESS_F32 || dtype == TESS_F64) && known > 0 &&
-           keys[(known - 1) * TSI_NETWORK_LINES] == tsi_ordinal_missing(dtype)) {
-        known = work->skips_nan ? known - 1 : 0;
-    }
+    const bool is_float = dtype == TESS_F32 || dtype == TESS_F64;
+    const uint64_t nan = tsi_ordinal_missing(dtype);
+    const int64_t length = work->lines.length;
     for (int64_t q = 0; q < work->shares->count; q++, at += work->lines.inner) {
-        const struct tsi_quantile_place place = tsi_quantile_rule_place(
-            work->method, known > 0 ? known : 1, ((const double *)work->shares->data)[q]);
-        const uint64_t *low = keys + place.rank * TSI_NETWORK_LINES;
-        const uint64_t pair[2] = {low[0], low[place.beyond > 0 ? TSI_NETWORK_LINES : 0]};
-        tsi_quantile_rule_write(work->out, at, dtype, known > 0 ? pair : NULL, place.beyond);
+        const double share = ((const double *)work->shares->data)[q];
+        const struct tsi_quantile_place usual =
+            tsi_quantile_rule_place(work->method, length, share);
+        for (int64_t l = 0; l < count; l++) {
+            int64_t known = length;
+            while (is_float && known > 0 && keys[(known - 1) * LANES + l] == nan) {
+                known = work->skips_nan ? known - 1 : 0;
+            }
+            const struct tsi_quantile_place place =
+                known == length || known == 0 ? usual
+                                              : tsi_quantile_rule_place(work->method, known, share);
+            const uint64_t *low = keys + place.rank * LANES + l;
+            const uint64_t pair[2] = {low[0], low[place.beyond > 0 ? LANES : 0]};
+            tsi_quantile_rule_write(work->out, at + l * step, dtype, known > 0 ? pair : NULL,
+                                    place.beyond);
+        }
     }
 }
 
@@ -145,28 +142,23 @@ measure_lane(const struct work *work, const uint64_t *keys, int64_t at)
 static void
 measure_short_lines(const struct work *work)
 {
-    _Alignas(64) uint64_t keys[TSI_NETWORK_LENGTH_MAX * TSI_NETWORK_LINES] = {0};
-    tsi_network_sort *const sort = choose_network();
+    _Alignas(64) uint64_t keys[TSI_RANKING_SHORT_MAX * LANES] = {0};
     const struct tsi_function_lines lines = work->lines;
     const int64_t shares = work->shares->count;
     for (int64_t line = 0, count; line < lines.outer * lines.inner; line += count) {
         const int64_t within = line % lines.inner;
         const int64_t first = (line - within) * lines.length + within;
         const int64_t left = lines.inner == 1 ? lines.outer - line : lines.inner - within;
-        count = left < TSI_NETWORK_LINES ? left : TSI_NETWORK_LINES;
+        count = left < LANES ? left : LANES;
         for (int64_t l = 0; lines.inner == 1 && l < count; l++) {
-            tsi_ordinal_read(work->x, first + l * lines.length, lines.length, 0, keys + l,
-                             TSI_NETWORK_LINES);
+            tsi_ordinal_read(work->x, first + l * lines.length, lines.length, 0, keys + l, LANES);
         }
-        for (int64_t i = 0; lines.inner > 1 && i < lines.length; i++) {
-            tsi_ordinal_read(work->x, first + i * lines.inner, count, 0,
-                             keys + i * TSI_NETWORK_LINES, 1);
+        if (lines.inner > 1) {
+            work->loops.read(work->x, first, count, lines.length, lines.inner, keys);
         }
-        sort(keys, lines.length);
-        for (int64_t l = 0; l < count; l++) {
-            measure_lane(work, keys + l,
-                         (line - within) * shares + within + l * (lines.inner == 1 ? shares : 1));
-        }
+        work->loops.sort_lanes(keys, lines.length, tess_dtype_bytes(work->x->dtype));
+        measure_lanes(work, keys, count, (line - within) * shares + within,
+                      lines.inner == 1 ? shares : 1);
     }
 }
 
@@ -219,7 +211,8 @@ tsi_function_quantile(tess_task *task)
 {
     const int64_t *integers = task->arguments.integers;
     const tess_box *labels = task->input_count > 2 ? &task->inputs[2] : NULL;
-    struct work work = {.x = &task->inputs[0],
+    struct work work = {.loops = TSI_CHOSEN(tsi_ranking),
+                        .x = &task->inputs[0],
                         .shares = &task->inputs[1],
                         .out = &task->results[0],
                         .method = integers[0],
@@ -242,8 +235,7 @@ tsi_function_quantile(tess_task *task)
         return status;
     }
     const int64_t abreast = work.lines.inner == 1 ? work.lines.outer : work.lines.inner;
-    if (labels == NULL && work.lines.length <= TSI_NETWORK_LENGTH_MAX &&
-        abreast >= TSI_NETWORK_LINES / 2) {
+    if (labels == NULL && work.lines.length <= TSI_RANKING_SHORT_MAX && abreast >= LANES / 2) {
         measure_short_lines(&work);
         return TESS_OK;
     }

@@ -36,11 +36,6 @@ bool tsi_records_of(const tess_box *box, int64_t words, struct tsi_records *reco
 // side of these. `scratch` has room for all. Takes linear time whatever the keys are.
 void tsi_records_sort(struct tsi_records records, uint64_t *scratch, int64_t from, int64_t to);
 
-// The keys of `rank` and of the next one, or twice that of the last, among `count`, which stay as
-// they are. `scratch` has room for twice as many.
-void tsi_records_select(const uint64_t *keys, int64_t count, uint64_t *scratch, int64_t rank,
-                        uint64_t pair[2]);
-
 static inline bool
 tsi_records_less(const uint64_t *a, const uint64_t *b, int64_t words)
 {
