@@ -70,7 +70,7 @@ add_op(const struct tsi_program *program, int i, int workers, struct tsi_text *t
         tsi_text_add(text, ", %d instructions", op->tile.instruction_count);
     }
     add_inputs(program, op, text);
-    const uint64_t moved = tsi_estimate_moved(program, op, workers);
+    const uint64_t moved = tsi_estimate_moved(program, i, workers);
     if (moved > 0) {
         tsi_text_add(text, "; fetches %s", tsi_text_bytes(bytes, moved));
     }

@@ -17,6 +17,7 @@
 #include <math.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/program/move.h"
 
@@ -118,8 +119,11 @@ find_peak(const struct tsi_program *program, const struct op_peak *peaks,
         const uint64_t tasks = program->ops[i].task_count;
         const uint64_t open =
             tsi_saturate_multiply(peaks[i].need, tasks < open_max ? tasks : open_max);
-        whole = tsi_saturate_add(whole, peaks[i].shared ? all_bytes(&program->ops[i]) : 0);
-        need = open > need ? open : need;
+        const uint64_t held = peaks[i].shared ? all_bytes(&program->ops[i]) : 0;
+        // One chunk that is all of its array is no more for being made.
+        const uint64_t twice = tasks == 1 ? tsi_number_smaller_u64(held / workers, open) : 0;
+        whole = tsi_saturate_add(whole, held);
+        need = tsi_number_larger_u64(need, open - twice);
     }
     const uint64_t all = tsi_saturate_add(whole / workers, need);
     estimate->peak_bytes =
@@ -127,22 +131,42 @@ find_peak(const struct tsi_program *program, const struct op_peak *peaks,
     estimate->spilled_bytes = tsi_saturate_multiply(all - estimate->peak_bytes, workers);
 }
 
-uint64_t
-tsi_estimate_moved(const struct tsi_program *program, const struct tsi_chunk_op *op, int workers)
+// How many other workers get a chunk of `input`, on average.
+static double
+copies_of(const struct tsi_program *program, const struct tsi_chunk_op *op,
+          const struct tsi_input *input, int workers)
 {
+    const struct tsi_chunk_op *source = &program->ops[input->op];
+    const double elsewhere = 1 - 1.0 / workers;
+    const uint64_t readers = readers_through(source, op, input);
+    const uint64_t chunks = degree(program, op, input);
+    if (readers > 1) {
+        // A worker has none of the readers of a chunk with this probability.
+        const double none = pow(elsewhere, (double)readers);
+        return chunks > 1 || op->input_count > 1 ? (workers - 1) * (1 - none) : 0;
+    }
+    // Blocks of a product are where their factors were, and are added up where one of them is.
+    if (source->work == TSI_WORK_MATMUL && source->is_planes) {
+        return elsewhere * (1 - 1.0 / (double)chunks);
+    }
+    const bool is_scattered =
+        tsi_chunk_op_takes_parts(program, source) || op->task_count < (uint32_t)workers;
+    return chunks > 1 && is_scattered ? elsewhere : 0;
+}
+
+uint64_t
+tsi_estimate_moved(const struct tsi_program *program, int op, int workers)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
     double moved = 0;
-    for (int k = 0; k < op->input_count; k++) {
-        const struct tsi_chunk_op *source = &program->ops[op->inputs[k].op];
-        if (source->work == TSI_WORK_FILE || source->work == TSI_WORK_FOREIGN) {
-            continue;
-        }
-        const uint64_t readers = readers_through(source, op, &op->inputs[k]);
-        const bool gathers = degree(program, op, &op->inputs[k]) > 1;
-        if (readers > 1 ? gathers || op->input_count > 1
-                        : gathers && tsi_chunk_op_takes_parts(program, source)) {
-            // A worker has none of the readers of a chunk with this probability.
-            const double none = pow(1 - 1.0 / workers, (double)readers);
-            moved += (double)all_bytes(source) * (workers - 1) * (1 - none);
+    if (tsi_chunk_op_is_cut(program, op) || tsi_chunk_op_is_between(program, op)) {
+        return 0;
+    }
+    for (int k = 0; k < reader->input_count; k++) {
+        const struct tsi_input *input = &reader->inputs[k];
+        const struct tsi_chunk_op *source = &program->ops[input->op];
+        if (source->work != TSI_WORK_FILE && source->work != TSI_WORK_FOREIGN) {
+            moved += (double)all_bytes(source) * copies_of(program, reader, input, workers);
         }
     }
     return moved < 0x1p63 ? (uint64_t)moved : UINT64_MAX;
@@ -167,7 +191,7 @@ tsi_estimate(const struct tsi_program *program, const struct tsi_estimate_crew *
             op->work == TSI_WORK_KEPT ||
             (op->work != TSI_WORK_FILE && (peaks[i].is_target || peaks[i].readers > 1));
         estimate.bytes_moved =
-            tsi_saturate_add(estimate.bytes_moved, tsi_estimate_moved(program, op, crew->workers));
+            tsi_saturate_add(estimate.bytes_moved, tsi_estimate_moved(program, i, crew->workers));
         find_need(program, i, peaks);
         estimate.bytes_written = tsi_saturate_add(estimate.bytes_written,
                                                   op->work == TSI_WORK_FOREIGN ? 0 : all_bytes(op));

@@ -31,7 +31,6 @@ struct tsi_estimate tsi_estimate(const struct tsi_program *program,
 
 // Bytes that go from one of `workers` to another for the tasks of `op`, where these put together
 // or share what any worker may have. Neighbours that a task merges are at one worker as a rule.
-uint64_t tsi_estimate_moved(const struct tsi_program *program, const struct tsi_chunk_op *op,
-                            int workers);
+uint64_t tsi_estimate_moved(const struct tsi_program *program, int op, int workers);
 
 #endif

@@ -9,10 +9,11 @@
 // is moved about once. Chunks that one task may have whole stay whole, which saves the copy: moves
 // change no bits, so they may depend on the memory of the workers (session.h: whole_bytes).
 //
-// Parts of a few bytes would cost more than what they save. Where they would be small, an array
-// goes in between whose chunks are, along each axis, between those of both sides, as large as
-// session.h: between_bytes allows; its bytes are moved twice, by parts that are larger (rechunker's
-// algorithm does the same for arrays in stores).
+// Parts of a few bytes would cost more than what they save. Where they would be small, each is cut
+// out of several neighbouring chunks at once. If one task may not have so many, an array goes in
+// between whose chunks are, along each axis, between those of both sides, as large as session.h:
+// between_bytes allows; its bytes are moved twice, by parts that are larger (rechunker's algorithm
+// does the same for arrays in stores).
 //
 // Moves are put in when all operations are there, so the others know nothing of them.
 
@@ -34,6 +35,7 @@
 // The operations with the moves between them, and where each of the old ones is.
 struct parting {
     struct tsi_plan_builder *builder;
+    uint64_t whole_bytes;  // that a task may have of chunks that it uses in part
     int64_t part_bytes;    // that a part should have
     int64_t between_bytes; // that a chunk between may have
     TSI_VEC(struct tsi_chunk_op) ops;
@@ -77,16 +79,15 @@ measure_axis(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
 
 // Bytes that a task has to have of an input, and whether it uses half of them or less.
 static int64_t
-measure_input(const struct tsi_chunk_op *reader, const struct tsi_chunk_op *source,
-              const struct tsi_input *input, bool *in_part)
+measure_input(const struct tsi_grid *loop, const struct tsi_chunk_op *source,
+              const struct tsi_index_map *map, bool *in_part)
 {
     int64_t used = (int64_t)tess_dtype_bytes((tess_dtype)source->dtype);
     int64_t touched = used;
-    for (int a = 0; a < input->map.ndim; a++) {
+    for (int a = 0; a < map->ndim; a++) {
         int64_t axis_used = 0;
         int64_t axis_touched = 0;
-        measure_axis(&input->map.axis[a], &reader->loop, &source->array.axis[a], &axis_used,
-                     &axis_touched);
+        measure_axis(&map->axis[a], loop, &source->array.axis[a], &axis_used, &axis_touched);
         used = tsi_saturate_multiply_i64(used, axis_used);
         touched = tsi_saturate_multiply_i64(touched, axis_touched);
     }
@@ -165,15 +166,6 @@ cut_for_reader(struct tsi_plan_builder *builder, const struct tsi_grid *source,
     return status;
 }
 
-// `grid` cut at the boundaries of `other` too, which is of the same shape.
-static tess_status
-cut_at_both(struct tsi_plan_builder *builder, const struct tsi_grid *grid,
-            const struct tsi_grid *other, struct tsi_grid *parts)
-{
-    const struct tsi_index_map identity = tsi_index_map_identity(grid);
-    return cut_for_reader(builder, grid, &identity, other, parts);
-}
-
 static int64_t
 chunk_bytes(const struct tsi_grid *grid, uint8_t dtype)
 {
@@ -193,10 +185,10 @@ are_parts_small(const struct parting *parting, const struct tsi_grid *parts,
 
 // Chunks between those of the source and of its reader: `parts` put together, along the axes on
 // which the source is cut no further until what the reader takes of one is large enough, and along
-// the others until what a chunk of the source gives to one is.
+// the others until what a chunk of the source gives to one is; not along those `for_one` reader.
 static tess_status
 choose_between(const struct parting *parting, const struct tsi_chunk_op *source,
-               const struct tsi_grid *parts, struct tsi_grid *between)
+               const struct tsi_grid *parts, bool for_one, struct tsi_grid *between)
 {
     const int64_t part = chunk_bytes(parts, source->dtype);
     int64_t every[TESS_NDIM_MAX];
@@ -210,7 +202,8 @@ choose_between(const struct parting *parting, const struct tsi_chunk_op *source,
         for (int a = 0; a < parts->ndim; a++) {
             const int kind = parts->axis[a].count > source->array.axis[a].count;
             const int64_t all = 2 * grown[0] * grown[1];
-            if (every[a] < parts->axis[a].count && part * grown[kind] < parting->part_bytes &&
+            if (!(for_one && kind == 1) && every[a] < parts->axis[a].count &&
+                part * grown[kind] < parting->part_bytes &&
                 tsi_saturate_multiply_i64(part, all) <= parting->between_bytes) {
                 every[a] *= 2;
                 grown[kind] *= 2;
@@ -272,28 +265,50 @@ add_move(struct parting *parting, int source, const struct tsi_grid *grid, int *
     return TESS_OK;
 }
 
-// Puts an array between operation `*op`, whose chunks would be cut into small parts, and its
-// reader. `*parts` is cut for the reader out of that one then.
+// Cuts the chunks of operation `*op` for the tasks of `loop`, if one would have more than `most`
+// bytes of them.
+static tess_status
+cut_if_large(struct parting *parting, const struct tsi_grid *loop, const struct tsi_index_map *map,
+             uint64_t most, int *op)
+{
+    const struct tsi_chunk_op *const source = &parting->ops.items[*op];
+    struct tsi_grid parts;
+    bool in_part = false;
+    if ((uint64_t)measure_input(loop, source, map, &in_part) <= most) {
+        return TESS_OK;
+    }
+    const tess_status status = cut_for_reader(parting->builder, &source->array, map, loop, &parts);
+    return status != TESS_OK || tsi_grid_equal(&parts, &source->array)
+               ? status
+               : add_move(parting, *op, &parts, op);
+}
+
+// Puts an array between operation `*op`, whose chunks would be cut into small `parts`, and its
+// reader.
 static tess_status
 add_between(struct parting *parting, const struct tsi_chunk_op *reader,
-            const struct tsi_index_map *map, struct tsi_grid *parts, int *op)
+            const struct tsi_index_map *map, const struct tsi_grid *parts, int *op)
 {
-    struct tsi_plan_builder *const builder = parting->builder;
-    const struct tsi_chunk_op source = parting->ops.items[*op];
+    const struct tsi_index_map identity = tsi_index_map_identity(parts);
+    const uint64_t most = parting->whole_bytes;
     struct tsi_grid between;
-    struct tsi_grid pieces;
-    tess_status status = choose_between(parting, &source, parts, &between);
-    if (status == TESS_OK) {
-        status = cut_at_both(builder, &source.array, &between, &pieces);
+    const struct tsi_chunk_op *const source = &parting->ops.items[*op];
+    bool in_part = false;
+    tess_status status = choose_between(parting, source, parts, true, &between);
+    if (status == TESS_OK &&
+        (are_parts_small(parting, &between, source) ||
+         (uint64_t)measure_input(&between, source, &identity, &in_part) > most)) {
+        status = choose_between(parting, source, parts, false, &between);
     }
     if (status == TESS_OK) {
-        status = add_move(parting, *op, &pieces, op);
+        status = cut_if_large(parting, &between, &identity, most, op);
     }
     if (status == TESS_OK) {
         status = add_move(parting, *op, &between, op);
     }
     return status != TESS_OK ? status
-                             : cut_for_reader(builder, &between, map, &reader->loop, parts);
+                             : cut_if_large(parting, &reader->loop, map,
+                                            most / (uint64_t)reader->input_count, op);
 }
 
 // Puts moves between `input`, which names an operation of the new list, and its reader.
@@ -314,8 +329,7 @@ part_input(struct parting *parting, const struct tsi_chunk_op *reader, struct ts
             return TESS_OK;
         }
         status = add_between(parting, reader, &input->map, &parts, &op);
-    }
-    if (status == TESS_OK) {
+    } else {
         status = add_move(parting, op, &parts, &op);
     }
     input->op = (uint16_t)op;
@@ -354,7 +368,7 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
         const struct tsi_chunk_op *const source = &parting->ops.items[input->op];
         const bool is_free = source->work == TSI_WORK_FOREIGN && parts->is_local;
         if (reads_elements(&copy, &input->map) && !is_free) {
-            const int64_t touched = measure_input(&copy, source, input, &in_part[i]);
+            const int64_t touched = measure_input(&copy.loop, source, &input->map, &in_part[i]);
             bytes = bytes > INT64_MAX - touched ? INT64_MAX : bytes + touched;
         }
     }
@@ -379,6 +393,7 @@ tsi_plan_part(struct tsi_plan_builder *builder, const struct tsi_plan_parts *par
               int count)
 {
     struct parting parting = {.builder = builder,
+                              .whole_bytes = parts->whole_bytes,
                               .part_bytes = (int64_t)parts->part_bytes,
                               .between_bytes = (int64_t)parts->between_bytes};
     tess_status status = TESS_OK;

@@ -30,4 +30,22 @@ tsi_chunk_op_takes_parts(const struct tsi_program *program, const struct tsi_chu
            (source->task_count > 1 && op->task_count / 2 >= source->task_count);
 }
 
+// Whether operation `op` is a move that makes more chunks than it reads.
+static inline bool
+tsi_chunk_op_is_cut(const struct tsi_program *program, int op)
+{
+    const struct tsi_chunk_op *move = &program->ops[op];
+    return tsi_chunk_op_is_move(move) &&
+           move->task_count > program->ops[move->inputs[0].op].task_count;
+}
+
+// Whether it is a move whose chunks are only made to be cut by the next operation. That too is done
+// as soon as can be, or the elements would wait on disk in both cuts.
+static inline bool
+tsi_chunk_op_is_between(const struct tsi_program *program, int op)
+{
+    return op + 1 < program->op_count && tsi_chunk_op_is_move(&program->ops[op]) &&
+           tsi_chunk_op_is_cut(program, op + 1) && program->ops[op + 1].inputs[0].op == op;
+}
+
 #endif

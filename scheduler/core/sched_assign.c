@@ -10,6 +10,7 @@
 // nothing to do is given one that does not fit as well, so that something always goes on.
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
 #include "scheduler/core/sched_link.h"
@@ -29,6 +30,7 @@ enum {
     UNKNOWN_US = 2000,
     // The same for one that goes far away: so many times what the cost model says.
     UNKNOWN_TIMES = 4,
+    GATHERED_BYTES_PER_US = 500,
     // Locations of one task among which doubles are looked for.
     DOUBLES_LOOKED_FOR = 32,
     // Tasks shorter than this are not taken back from a worker.
@@ -143,9 +145,14 @@ fits(const struct tsi_sched_worker *worker, uint64_t bytes)
 
 // How long a task is taken to run. Before one of its operation was measured it may be anything, so
 // few are given at once; where it takes longer to hear of them than to take some back, more are.
+// One that gathers parts takes at least as long as its `bytes` need to come: given far ahead, it
+// would only have them twice in memory.
 static uint32_t
-estimate(const struct tsi_sched_op *op, const struct tsi_sched_worker *worker)
+estimate(const struct tsi_sched_op *op, const struct tsi_sched_worker *worker, uint64_t bytes)
 {
+    if (op->gathers && bytes / GATHERED_BYTES_PER_US > op->duration_us) {
+        return (uint32_t)tsi_number_smaller_u64(bytes / GATHERED_BYTES_PER_US, UINT32_MAX);
+    }
     if (op->is_measured || op->duration_us > UNKNOWN_US) {
         return op->duration_us;
     }
@@ -168,7 +175,7 @@ record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         .job_slot = job->slot,
         .task = task,
         .rank = job->tasks[task].where,
-        .estimate_us = estimate(&job->ops[op], worker),
+        .estimate_us = estimate(&job->ops[op], worker, bytes),
         .bytes = bytes,
     };
     if (worker->outstanding == 0 && worker->delay_us > 0) {

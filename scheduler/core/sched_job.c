@@ -154,10 +154,12 @@ describe_size(struct tsi_sched_job *job, uint32_t op)
         info->gathers = info->gathers || (inputs > 0 && job->ops[walk.op].cuts);
         inputs++;
     }
-    info->cuts = inputs == 1 && info->bytes_max < bytes &&
-                 tsi_chunk_op_takes_parts(job->program, &job->program->ops[op]);
-    info->shrinks = info->cuts || (bytes > 0 && info->bytes_max <= bytes / SHRINK_BY &&
-                                   !tsi_sched_walk_next_dep(&walk, &dep));
+    const bool takes_parts = tsi_chunk_op_takes_parts(job->program, &job->program->ops[op]);
+    info->cuts = takes_parts &&
+                 (inputs == 1 ? info->bytes_max < bytes : info->bytes_max <= bytes / SHRINK_BY);
+    const bool frees = (bytes > 0 && info->bytes_max <= bytes / SHRINK_BY) ||
+                       tsi_chunk_op_is_between(job->program, (int)op);
+    info->shrinks = info->cuts || (frees && !tsi_sched_walk_next_dep(&walk, &dep));
 }
 
 static void

@@ -41,7 +41,7 @@ struct tsi_sched_op {
     uint8_t target_mode;  // or TSI_SCHED_NO_TARGET
     bool is_even;         // all chunks are taken to have bytes_max
     bool shrinks;         // a task makes much less of its inputs, or cuts one
-    bool cuts;            // a task makes a part of one chunk, and does nothing else (move.h)
+    bool cuts;            // a task makes a part of its chunks, and does nothing else (move.h)
     bool gathers;         // several such parts
     bool all_wanted;      // every task will be demanded
     bool is_measured;     // duration_us is not only from the cost model

@@ -312,6 +312,25 @@ take_free_stripe(struct tsi_sched *sched, struct tsi_sched_worker *worker)
     return true;
 }
 
+// How many tasks are the second half of a stripe. Ranks leave a gap where users were visited
+// between two tasks, the wider the less these have in common; it is parted at the widest.
+static size_t
+second_half(const struct tsi_sched *sched, const struct tsi_sched_stripe *stripe)
+{
+    const struct tsi_sched_task *records = sched->jobs.items[stripe->job_slot]->tasks;
+    const uint32_t *tasks = stripe->tasks.items + stripe->first;
+    const size_t count = stripe->tasks.count - stripe->first;
+    size_t best = count / 2;
+    uint32_t widest = 0;
+    for (size_t i = 0; i < count * 3 / 4; i++) {
+        const size_t at = i % 2 == 0 ? count / 2 - i / 2 : count / 2 + (i + 1) / 2;
+        const uint32_t gap = records[tasks[at]].where - records[tasks[at - 1]].where;
+        best = gap > widest ? at : best;
+        widest = gap > widest ? gap : widest;
+    }
+    return count - best;
+}
+
 // Moves the second half of the longest stripe of another worker, or all of it if that one has all
 // the tasks that it can run.
 static bool
@@ -332,8 +351,7 @@ split_stripe(struct tsi_sched *sched, struct tsi_sched_worker *worker)
     if (longest == TSI_STRIPE_NONE) {
         return false;
     }
-    size_t moved = (most + 1) / 2;
-    moved = moved < TSI_FOLD_FANIN ? moved : moved / TSI_FOLD_FANIN * TSI_FOLD_FANIN;
+    const size_t moved = second_half(sched, &sched->stripes.items.items[longest]);
     const uint32_t made = new_stripe(sched, sched->stripes.items.items[longest].job_slot);
     if (made == TSI_STRIPE_NONE) {
         return false;
@@ -353,6 +371,11 @@ split_stripe(struct tsi_sched *sched, struct tsi_sched_worker *worker)
         }
     }
     to->rank = from->rank;
+    // Tasks that have a user in common with its last one are still to come.
+    if (job->open_stripe == longest && moved < most && to->tasks.count > 0 &&
+        job->ops[tsi_sched_job_op(job, to->tasks.items[0])].target_mode == TSI_SCHED_NO_TARGET) {
+        job->open_stripe = made;
+    }
     from->tasks.count -= moved;
     sched->stealable -= moved;
     if (from->tasks.count == from->first) {

@@ -9,8 +9,9 @@
 // A client gets its share of that by the number of clients that have something to activate.
 //
 // A further target is opened if not too many tasks wait and if the workers have memory left; but as
-// many as there are threads may always be open, since somebody has to go on. Chunks to be delivered
-// wait until the client has taken earlier ones.
+// many as there are threads may always be open, since somebody has to go on. So may those whose
+// inputs are there: with few of them to choose from, workers would take each other's. Chunks to be
+// delivered wait until the client has taken earlier ones.
 
 #include "scheduler/core/sched_link.h"
 #include "scheduler/core/sched_state.h"
@@ -98,6 +99,21 @@ may_deliver(const struct tsi_sched *sched, const struct tsi_sched_job *job, uint
            (job->deliver_count < DELIVER_COUNT_MAX && job->deliver_bytes + bytes <= most);
 }
 
+// Whether nothing has to be made for a task.
+static bool
+has_inputs_at_hand(const struct tsi_sched_job *job, uint32_t op, uint32_t task)
+{
+    struct tsi_sched_walk walk;
+    uint32_t dep = 0;
+    tsi_sched_walk_deps(&walk, job, op, task);
+    while (tsi_sched_walk_next_dep(&walk, &dep)) {
+        if (job->ops[walk.op].work != TSI_WORK_KEPT && !tsi_sched_task_is_there(&job->tasks[dep])) {
+            return false;
+        }
+    }
+    return tsi_sched_walk_has_deps(job, op);
+}
+
 // Opens the next target; false if none may be opened now.
 static bool
 open_next(struct tsi_sched *sched, struct tsi_sched_job *job, bool crowded)
@@ -106,11 +122,12 @@ open_next(struct tsi_sched *sched, struct tsi_sched_job *job, bool crowded)
     if (cursor == NULL) {
         return false;
     }
+    const uint32_t task = job->ops[cursor->op].base + cursor->next;
     if (job->targets_active >= sched->threads &&
-        (crowded || job->counts[TSI_TASK_WAITING] >= WAITING_MAX)) {
+        (job->counts[TSI_TASK_WAITING] >= WAITING_MAX ||
+         (crowded && !has_inputs_at_hand(job, cursor->op, task)))) {
         return false;
     }
-    const uint32_t task = job->ops[cursor->op].base + cursor->next;
     if (job->ops[cursor->op].target_mode == TSI_TARGET_DELIVER &&
         !may_deliver(sched, job, tsi_sched_job_bytes(job, cursor->op, task))) {
         return false;

@@ -184,3 +184,28 @@ Test(plan_part, an_array_goes_between_where_parts_would_be_small)
         }
     }
 }
+
+Test(plan_part, small_parts_are_cut_out_of_several_chunks_where_a_task_may_have_those)
+{
+    session.part_bytes = 128;
+    session.whole_bytes = (uint64_t)20 * 512 * 8;
+    const struct tsi_program *const program =
+        plan_one(tess_rechunk(columns(512, 512, 1), TESS_CHUNKS(1, 512)));
+    const struct tsi_grid *const parts = &program->ops[program->op_count - 2].array;
+    cr_assert_eq(count_moves(program), 1);
+    cr_assert_eq(parts->axis[0].count, 512, "each has one reader");
+    cr_assert_eq(parts->axis[1].count, 512 / 16);
+}
+
+Test(plan_part, a_transposed_copy_is_not_taken_for_parts_of_the_same_cut)
+{
+    tess_array *x = columns(64, 64, 8);
+    const struct tsi_plan_target targets[] = {
+        {.array = tess_rechunk(tess_transpose(x, TESS_REVERSED), TESS_CHUNKS(8, 8))},
+        {.array = tess_rechunk(x, TESS_CHUNKS(8, 64))}};
+    session.whole_bytes = (uint64_t)2 * 64 * 8 * 8;
+    cr_assert_eq(tsi_plan_make(targets, 2, &plan, &error), TESS_OK, "%s", error.text);
+    cr_assert_lt(plan.target_ops[0], plan.target_ops[1]);
+    cr_assert_eq(count_moves(plan.program), 1);
+    cr_assert_neq(plan.program->ops[plan.target_ops[1]].inputs[0].op, plan.target_ops[0]);
+}

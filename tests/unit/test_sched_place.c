@@ -42,6 +42,29 @@ Test(sched_place, neighbours_go_to_one_worker)
     sched_case_fini(&c, 0);
 }
 
+Test(sched_place, a_stripe_is_parted_between_the_windows_of_folds)
+{
+    struct sched_case c;
+    sched_case_init(&c, NULL);
+    const uint32_t client = sched_case_client(&c);
+    sched_case_worker(&c, 1, 0);
+    sched_case_worker(&c, 1, 0);
+    c.duration_us = 1000; // so that far fewer tasks are ready than a stripe may have
+    sched_case_submit(&c, client, test_program_reduction(13310, 10, 11));
+    uint64_t torn = 0;
+    for (int quiet = 0; quiet < 3;) {
+        quiet = sched_case_work(&c, 3, true) ? 0 : quiet + 1;
+        for (uint32_t i = 0; i < 2 * 121; i++) {
+            const struct tsi_assignment *fold =
+                sched_case_assignment(&c, c.workers[i % 2].peer, 1331 + i / 2);
+            torn += fold != NULL && fold->location_count > 0;
+        }
+    }
+    cr_assert(c.ended == TESS_OK);
+    cr_assert_leq(torn, 2, "%d of 121 folds had inputs at both workers", (int)torn);
+    sched_case_fini(&c, 0);
+}
+
 Test(sched_place, all_workers_get_a_share)
 {
     struct sched_case c;

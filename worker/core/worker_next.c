@@ -9,6 +9,7 @@
 // needed late; one whose users are all behind, or that has none, such as a kept one, is needed last
 // of all. It is a guess, on which only time depends.
 
+#include "engine/program/move.h"
 #include "worker/core/worker_state.h"
 
 enum { USERS_LOOKED_AT = 64 };
@@ -37,7 +38,15 @@ distance_by(const struct tsi_chunk_op *op, const struct tsi_input *input,
     return part < 1 ? (uint32_t)(part * (double)UINT32_MAX) : UINT32_MAX;
 }
 
-// The same over all operations of a job that read `chunk` of operation `source`.
+// Whether operation `user` runs out of turn, as soon as `source` has made its inputs (move.h).
+static bool
+is_moved_at_once(const struct tsi_program *program, int source, int user)
+{
+    return program->ops[source].work != TSI_WORK_KEPT &&
+           (tsi_chunk_op_is_cut(program, user) || tsi_chunk_op_is_between(program, user));
+}
+
+// The distance over all operations of a job that read `chunk` of operation `source`.
 static uint32_t
 distance_in(const struct tsi_worker_job *job, int source, int64_t chunk)
 {
@@ -47,6 +56,9 @@ distance_in(const struct tsi_worker_job *job, int source, int64_t chunk)
         const struct tsi_chunk_op *op = &program->ops[i];
         for (int k = 0; k < op->input_count; k++) {
             if (op->inputs[k].op == source) {
+                if (is_moved_at_once(program, source, i)) {
+                    return 0;
+                }
                 const uint32_t distance = distance_by(op, &op->inputs[k], &program->ops[source],
                                                       chunk, job->needs[i].frontier);
                 least = distance < least ? distance : least;
