@@ -57,12 +57,10 @@ paste(struct tsi_making *making, tess_array *x, const struct tsi_node_view *slic
         return parts;
     }
     const struct tsi_call_input inputs[] = {tsi_call_chunks(x), tsi_call_chunks(parts)};
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.paste",
-                                                             .inputs = inputs,
-                                                             .input_count = 2,
-                                                             .grid = &x->grid,
-                                                             .integers = integers,
-                                                             .integer_count = 2 * grid.ndim});
+    const struct tsi_stage stage = {
+        .function = "tessera.paste",
+        .arguments = {.integers = integers, .integer_count = 2 * (size_t)grid.ndim}};
+    return tsi_making_move(making, stage, &x->grid, inputs, 2);
 }
 
 tess_array *(tess_assign)(tess_array *x, tess_indices indices, tess_array *values)

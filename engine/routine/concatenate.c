@@ -64,9 +64,8 @@ join_some(struct tsi_making *making, tess_array *const *arrays, int count, int a
         inputs[i].axis[axis].offset = -first;
         first += arrays[i]->grid.axis[axis].count;
     }
-    const struct tsi_making_call call = {
-        .function = TSI_FUNCTION_PASS, .inputs = inputs, .input_count = count, .grid = &grid};
-    return making->failed != NULL ? making->failed : tsi_making_call(making, &call);
+    const struct tsi_stage stage = {.function = TSI_FUNCTION_PASS};
+    return tsi_making_move(making, stage, &grid, inputs, count);
 }
 
 // Joins arrays that have elements along `axis`, and uses their list up.
@@ -114,7 +113,7 @@ cut_like(struct tsi_making *making, tess_array *x, const tess_array *model, int 
     struct tsi_grid grid = model->grid;
     grid.axis[axis] = x->grid.axis[axis];
     tsi_making_fit(making, &grid, ~(UINT32_C(1) << axis),
-                   tsi_number_larger(tsi_making_room(x), tsi_making_room(model)));
+                   tsi_number_larger(tsi_chunking_room(x), tsi_chunking_room(model)));
     return tsi_routine_cut(x, &grid);
 }
 

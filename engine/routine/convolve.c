@@ -25,10 +25,10 @@ in_one_call(tess_array *padded, const struct share *share, const struct tsi_grid
         tsi_call_elements(padded), tsi_call_whole(tess_rechunk(share->weights, TESS_CHUNKS_NONE))};
     for (int a = 0; a < grid->ndim; a++) {
         inputs[0].axis[a].offset = share->first[a];
-        inputs[0].axis[a].extent = tsi_algebra_size(share->weights, a);
+        inputs[0].axis[a].extent = tsi_array_size(share->weights, a);
     }
     const struct tsi_call call = {
-        .name = tsi_algebra_name(padded),
+        .name = tsi_routine_name(padded),
         .function = "tessera.correlate",
         .loop = *grid,
         .inputs = inputs,
@@ -51,12 +51,12 @@ by_halves(tess_array *padded, struct share share, const struct tsi_grid *grid)
     }
     int axis = 0;
     for (int a = 1; a < grid->ndim; a++) {
-        axis = tsi_algebra_size(weights, a) > tsi_algebra_size(weights, axis) ? a : axis;
+        axis = tsi_array_size(weights, a) > tsi_array_size(weights, axis) ? a : axis;
     }
-    const int64_t half = tsi_algebra_size(weights, axis) / 2;
-    share.weights = tsi_algebra_range(weights, axis, 0, half);
+    const int64_t half = tsi_array_size(weights, axis) / 2;
+    share.weights = tsi_array_range(weights, axis, 0, half);
     tess_array *sum = by_halves(padded, share, grid);
-    share.weights = tsi_algebra_range(weights, axis, half, TESS_OPEN);
+    share.weights = tsi_array_range(weights, axis, half, TESS_OPEN);
     share.first[axis] += half;
     return tess_add(sum, by_halves(padded, share, grid));
 }
@@ -75,13 +75,13 @@ slide(tess_array *padded, tess_array *weights, const struct tsi_grid *grid)
         return padded->status != TESS_OK ? padded : weights;
     }
     if (tess_array_count(weights) > WEIGHTS_MAX << 12) {
-        return TSI_ALGEBRA_FAIL(padded, TESS_ELIMIT, "more than 2^30 weights");
+        return TSI_ROUTINE_FAIL(padded, TESS_ELIMIT, "more than 2^30 weights");
     }
     const tess_dtype dtype = tess_dtype_promote(padded->dtype, weights->dtype);
     const tess_dtype wide =
         tsi_dtype_kind(tsi_dtype_part(dtype)) == TSI_KIND_FLOAT ? dtype : TESS_I64;
-    return tess_cast(tsi_algebra_by_parts(of_reals, tsi_term_cast(padded, wide),
-                                          tsi_term_cast(weights, wide), grid),
+    return tess_cast(tsi_array_by_parts(of_reals, tsi_term_cast(padded, wide),
+                                        tsi_term_cast(weights, wide), grid),
                      dtype);
 }
 
@@ -92,16 +92,16 @@ correlate(tess_array *x, tess_array *weights, tess_convolve_mode mode, bool lean
     struct tsi_grid grid = x->grid;
     tess_array *padded = x;
     for (int a = 0; a < grid.ndim && weights->status == TESS_OK; a++) {
-        const int64_t reach = tsi_algebra_size(weights, a) - 1;
+        const int64_t reach = tsi_array_size(weights, a) - 1;
         const int64_t middle = (reach + (leans_back ? 0 : 1)) / 2;
         const int64_t before = mode == TESS_CONVOLVE_FULL   ? reach
                                : mode == TESS_CONVOLVE_SAME ? middle
                                                             : 0;
         padded = tess_pad(padded, TESS_AXIS(a), before,
                           mode == TESS_CONVOLVE_SAME ? reach - middle : before, TESS_PAD_CONSTANT);
-        const int64_t size = tsi_algebra_size(padded, a) - reach;
+        const int64_t size = tsi_array_size(padded, a) - reach;
         if (size < 1) {
-            return tsi_algebra_fail_shapes(padded, weights, "neither covers the other");
+            return tsi_array_fail_shapes(padded, weights, "neither covers the other");
         }
         if (size != grid.axis[a].size) {
             grid.axis[a] = tsi_axis_regular(size, tsi_axis_chunk_size_max(&grid.axis[a]));
@@ -121,12 +121,12 @@ static tess_array *
 convolve(tess_array *x, tess_array *y, tess_convolve_mode mode, bool is_correlation)
 {
     if ((unsigned)mode > TESS_CONVOLVE_VALID) {
-        return TSI_ALGEBRA_FAIL(x, TESS_EINVAL, "%d is no mode", (int)mode);
+        return TSI_ROUTINE_FAIL(x, TESS_EINVAL, "%d is no mode", (int)mode);
     }
     if (x->grid.ndim != y->grid.ndim || tess_array_count(x) == 0 || tess_array_count(y) == 0) {
-        return tsi_algebra_fail_shapes(x, y, "both have as many axes, and neither is empty");
+        return tsi_array_fail_shapes(x, y, "both have as many axes, and neither is empty");
     }
-    y = is_correlation ? flipped(tsi_algebra_conj(y)) : y;
+    y = is_correlation ? flipped(tsi_array_conj(y)) : y;
     return tess_array_count(x) >= tess_array_count(y)
                ? correlate(x, flipped(y), mode, false)
                : correlate(y, flipped(x), mode, is_correlation);
@@ -148,15 +148,15 @@ static tess_array *
 filter(tess_array *x, tess_array *weights, tess_pad_mode mode, tess_array *value)
 {
     if (x->grid.ndim != weights->grid.ndim || tess_array_count(weights) == 0) {
-        return tsi_algebra_fail_shapes(x, weights,
-                                       "the weights have as many axes, and are not empty");
+        return tsi_array_fail_shapes(x, weights,
+                                     "the weights have as many axes, and are not empty");
     }
     tess_array *padded = tess_cast(x, tess_dtype_promote(x->dtype, weights->dtype));
     if (tess_array_count(x) == 0) {
         return padded;
     }
     for (int a = 0; a < x->grid.ndim; a++) {
-        const int64_t m = tsi_algebra_size(weights, a);
+        const int64_t m = tsi_array_size(weights, a);
         padded = value != NULL
                      ? tess_pad_values(padded, TESS_AXIS(a), m / 2, (m - 1) / 2, mode, value, value)
                      : tess_pad(padded, TESS_AXIS(a), m / 2, (m - 1) / 2, mode);

@@ -21,10 +21,8 @@ of_square(struct tsi_making *making, tess_array *x, struct tsi_axis cut)
     struct tsi_grid grid = input.array->grid;
     input.axis[axis].stride = cut.count + 1;
     grid.axis[axis] = cut;
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.diagonal",
-                                                             .inputs = &input,
-                                                             .input_count = 1,
-                                                             .grid = &grid});
+    const struct tsi_stage stage = {.function = "tessera.diagonal"};
+    return tsi_making_move(making, stage, &grid, &input, 1);
 }
 
 static tess_array *

@@ -28,7 +28,7 @@ decompose(const char *name, tess_array *x, enum kind kind, tess_array **values,
     tess_array **const wanted[] = {values, vectors};
     tess_array *bad = tsi_routine_begin(&x, 1, name);
     if (bad != NULL) {
-        return tsi_algebra_refuse(bad, wanted, 2);
+        return tsi_routine_refuse(bad, wanted, 2);
     }
     tess_array *made[2] = {NULL};
     tess_array *a = tsi_matrix_square(x);
@@ -41,7 +41,7 @@ decompose(const char *name, tess_array *x, enum kind kind, tess_array **values,
     } else {
         in_one_task(vectors != NULL ? &tsi_dense_eigh : &tsi_dense_eigvalsh, a, made);
     }
-    return tsi_algebra_end(x->session, made, wanted, 2);
+    return tsi_routine_end_wanted(x->session, made, wanted, 2);
 }
 
 tess_status(tess_eigh)(tess_array *x, bool upper, tess_array **values, tess_array **vectors)

@@ -28,7 +28,7 @@ struct word {
 static tess_array *
 fail_subscripts(const struct sum *sum, const char *problem)
 {
-    return TSI_ALGEBRA_FAIL(sum->terms[0].x, TESS_EINVAL, "\"%.200s\": %s", sum->subscripts,
+    return TSI_ROUTINE_FAIL(sum->terms[0].x, TESS_EINVAL, "\"%.200s\": %s", sum->subscripts,
                             problem);
 }
 
@@ -75,7 +75,7 @@ note_sizes(struct sum *sum, int index)
                               : sum->uses[label] > 0 ? sum->size[label]
                                                      : size;
         if (size != known && (first < a || (size != 1 && known != 1))) {
-            return TSI_ALGEBRA_FAIL(term->x, TESS_ESHAPE,
+            return TSI_ROUTINE_FAIL(term->x, TESS_ESHAPE,
                                     "\"%.200s\": axis %d of operand %d has %" PRId64
                                     " elements, another of its name %" PRId64,
                                     sum->subscripts, a, index, size, known);
@@ -131,7 +131,7 @@ read_subscripts(struct sum *sum)
         }
         at = read_word(at, &word);
         if (!spell_out(&word, term->x->grid.ndim - word.count, term->labels)) {
-            return TSI_ALGEBRA_FAIL(term->x, TESS_EINVAL,
+            return TSI_ROUTINE_FAIL(term->x, TESS_EINVAL,
                                     "\"%.200s\": %d letters for the %d axes of operand %d",
                                     sum->subscripts, word.count, term->x->grid.ndim, i);
         }
@@ -243,7 +243,7 @@ einsum(const char *subscripts, tess_array *const *operands, int count, const int
        int path_count)
 {
     if (subscripts == NULL || count > TESS_INPUTS_MAX) {
-        return TSI_ALGEBRA_FAIL(operands[0], TESS_EINVAL, "no subscripts, or more than %d operands",
+        return TSI_ROUTINE_FAIL(operands[0], TESS_EINVAL, "no subscripts, or more than %d operands",
                                 TESS_INPUTS_MAX);
     }
     struct sum sum = {.subscripts = subscripts, .count = count};

@@ -29,26 +29,26 @@ static tess_array *
 along_axis(tess_array *x, int64_t length, int axis, tess_fft_norm norm, int kind)
 {
     tess_array *bad =
-        x->status != TESS_OK ? x : tsi_axes_find(x, tsi_algebra_name(x), (int[]){axis}, 1, &axis);
+        x->status != TESS_OK ? x : tsi_axes_find(x, tsi_routine_name(x), (int[]){axis}, 1, &axis);
     if (bad != NULL) {
         return bad;
     }
     struct tsi_fft fft = {
-        .part = tsi_dtype_part(tsi_algebra_floating(x->dtype)),
+        .part = tsi_dtype_part(tsi_array_floating(x->dtype)),
         .length = length,
         .is_real = (kind & REAL) != 0,
         .is_inverse = ((kind & INVERSE) != 0) != ((kind & HERMITIAN) != 0),
     };
     const bool takes_reals = fft.is_real && !fft.is_inverse;
     if (takes_reals && tsi_complex_is(x)) {
-        return TSI_ALGEBRA_FAIL(x, TESS_EDTYPE, "of real numbers, not of %s",
+        return TSI_ROUTINE_FAIL(x, TESS_EDTYPE, "of real numbers, not of %s",
                                 tess_dtype_name(x->dtype));
     }
     if (length == TESS_FFT_OWN_LENGTH) {
-        const int64_t size = tsi_algebra_size(x, axis);
+        const int64_t size = tsi_array_size(x, axis);
         fft.length = fft.is_real && fft.is_inverse && size <= LENGTH_MAX ? 2 * (size - 1) : size;
     }
-    bad = bad_length(x->session, tsi_algebra_name(x), fft.length);
+    bad = bad_length(x->session, tsi_routine_name(x), fft.length);
     if (bad != NULL) {
         return bad;
     }
@@ -70,11 +70,11 @@ along_axes(tess_array *x, const tess_shape *lengths, const tess_order *axes, tes
 {
     const int count = axes->ndim;
     if ((unsigned)norm > TESS_FFT_FORWARD) {
-        return TSI_ALGEBRA_FAIL(x, TESS_EINVAL, "%d is no norm", (int)norm);
+        return TSI_ROUTINE_FAIL(x, TESS_EINVAL, "%d is no norm", (int)norm);
     }
     if (count < ((kind & REAL) != 0 ? 1 : 0) || count > TESS_NDIM_MAX ||
         (lengths->ndim != 0 && lengths->ndim != count)) {
-        return TSI_ALGEBRA_FAIL(x, TESS_EINVAL, "%d lengths for %d axes", lengths->ndim, count);
+        return TSI_ROUTINE_FAIL(x, TESS_EINVAL, "%d lengths for %d axes", lengths->ndim, count);
     }
     for (int step = 0; step < count; step++) {
         const int i = kind == (REAL | INVERSE) ? step : count - 1 - step;

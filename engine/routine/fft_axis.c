@@ -30,7 +30,7 @@ whole_lines(tess_array *x, int axis, int64_t most)
     struct tsi_grid grid = x->grid;
     const int64_t length = grid.axis[axis].size;
     grid.axis[axis] = tsi_axis_regular(1, 1);
-    tsi_algebra_fit(&grid, grid.ndim, most / length);
+    tsi_chunking_halve(&grid, grid.ndim, most / length);
     grid.axis[axis] = tsi_axis_regular(length, TESS_WHOLE_AXIS);
     return tsi_routine_cut(x, &grid);
 }
@@ -38,9 +38,9 @@ whole_lines(tess_array *x, int axis, int64_t most)
 static tess_array *
 resize(tess_array *x, int axis, int64_t size)
 {
-    const int64_t missing = size - tsi_algebra_size(x, axis);
+    const int64_t missing = size - tsi_array_size(x, axis);
     return missing > 0 ? tess_pad(x, TESS_AXIS(axis), 0, missing, TESS_PAD_CONSTANT)
-                       : tsi_algebra_range(x, axis, 0, size);
+                       : tsi_array_range(x, axis, 0, size);
 }
 
 static tess_array *
@@ -55,7 +55,7 @@ in_tasks(tess_array *x, int axis, struct tsi_fft fft)
     result.grid.axis[axis] = tsi_axis_regular(
         fft.is_real && !fft.is_inverse ? fft.length / 2 + 1 : fft.length, TESS_WHOLE_AXIS);
     const struct tsi_call call = {
-        .name = tsi_algebra_name(x),
+        .name = tsi_routine_name(x),
         .function = "tessera.fft",
         .loop = result.grid,
         .inputs = &input,
@@ -79,7 +79,7 @@ turn(tess_array *x, const char *function, int64_t order, bool is_inverse)
 {
     const struct tsi_call_input input = tsi_call_elements(x);
     const struct tsi_call call = {
-        .name = tsi_algebra_name(x),
+        .name = tsi_routine_name(x),
         .function = function,
         .loop = x->grid,
         .inputs = &input,
@@ -138,8 +138,8 @@ as_convolution(tess_array *x, struct tsi_fft fft, int64_t most)
     const struct tsi_fft back = {fft.part, longer, false, true, fft.scale / (double)longer};
     tess_array *half = turn(tess_ones(x->session, TESS_SHAPE(n), TESS_CHUNKS(most), x->dtype),
                             chirp, 2 * n, !fft.is_inverse);
-    tess_array *filter = tsi_algebra_join(resize(half, 0, longer - n + 1),
-                                          tess_flipud(tsi_algebra_range(half, 0, 1, n)), 0);
+    tess_array *filter = tsi_array_join(resize(half, 0, longer - n + 1),
+                                        tess_flipud(tsi_array_range(half, 0, 1, n)), 0);
     x = as_matrix(resize(turn(cut_last(x, 0, most), chirp, 2 * n, fft.is_inverse), -1, longer),
                   forth, most);
     x = as_matrix(tess_multiply(x, as_matrix(filter, forth, most)), back, most);
@@ -150,8 +150,8 @@ as_convolution(tess_array *x, struct tsi_fft fft, int64_t most)
 static tess_array *
 mirror(tess_array *half, int64_t length)
 {
-    tess_array *inner = tsi_algebra_range(half, -1, 1, (length + 1) / 2);
-    return tsi_algebra_join(half, tess_conj(tess_flip(inner, TESS_AXIS(-1))), -1);
+    tess_array *inner = tsi_array_range(half, -1, 1, (length + 1) / 2);
+    return tsi_array_join(half, tess_conj(tess_flip(inner, TESS_AXIS(-1))), -1);
 }
 
 static tess_array *

@@ -6,7 +6,7 @@
 #define TSI_ROUTINE_FFT_AXIS_H
 
 #include "engine/kernel/fft.h"
-#include "engine/routine/algebra.h"
+#include "engine/routine/making.h"
 
 // `x` has the dtype that `fft` takes, and any size on `axis`, which counts from the first. Failed
 // arrays are handed on.

@@ -107,7 +107,7 @@ cut_runs(struct tsi_grid *grid, int64_t run, int64_t words)
     const int64_t length = grid->axis[last].size / words;
     const struct dealing dealing = choose_dealing(length, run);
     grid->axis[last] = axis_of_records(length, dealing.piles * dealing.height, words);
-    tsi_stage_fit(grid, tsi_stage_axes(0, last), tsi_saturate_multiply_i64(run, words));
+    tsi_chunking_fit(grid, tsi_chunking_axes(0, last), tsi_saturate_multiply_i64(run, words));
 }
 
 static tess_array *
@@ -149,12 +149,12 @@ sort_runs(tess_array *records, int64_t run, int64_t words, int64_t from, int64_t
     if (dealing.piles == 1) {
         return tsi_stage_map(stage, &records->grid, records);
     }
-    tess_array *bad = tsi_stage_bad_ndim(records, 1, "sort");
+    tess_array *bad = tsi_array_bad_ndim(records, 1, "sort");
     if (bad != NULL) {
         return bad;
     }
-    struct tsi_grid bands = tsi_stage_replace(&records->grid, last, 0,
-                                              tsi_axis_regular(dealing.piles, TESS_WHOLE_AXIS));
+    struct tsi_grid bands = tsi_chunking_replace(&records->grid, last, 0,
+                                                 tsi_axis_regular(dealing.piles, TESS_WHOLE_AXIS));
     bands.axis[last + 1] = axis_of_records((length - 1) / dealing.piles + 1, dealing.height, words);
     struct tsi_grid by_piles = bands;
     cut_runs(&by_piles, run, words);
@@ -169,7 +169,7 @@ choose_run(const struct tsi_fields *table)
 {
     const tess_array *x = table->field[0];
     const struct tsi_axis *line = &x->grid.axis[x->grid.ndim - 1];
-    const int64_t run = tsi_stage_elements(x, line->size, tsi_fields_words(table));
+    const int64_t run = tsi_chunking_elements(x, line->size, tsi_fields_words(table));
     return line->count == 1 && line->size > run && line->size <= 4 * run ? line->size : run;
 }
 
@@ -199,8 +199,9 @@ tsi_fields_least(const struct tsi_fields *table, int64_t count)
         return tsi_fields_sort(table, 0, count);
     }
     const int64_t had = tsi_axis_chunk_size_max(&grid.axis[last]);
-    tsi_stage_cut(&grid, tsi_stage_axes(last, 1), ((count * TSI_STAGE_FANIN - 1) / had + 1) * had);
-    tsi_stage_fit(&grid, UINT32_MAX, run);
+    tsi_chunking_cut(&grid, tsi_chunking_axes(last, 1),
+                     ((count * TSI_STAGE_FANIN - 1) / had + 1) * had);
+    tsi_chunking_fit(&grid, UINT32_MAX, run);
     tess_array *records = tsi_fields_pack(table, &grid);
     const struct tsi_stage least = {
         .function = "tessera.records_least",

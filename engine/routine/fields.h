@@ -8,7 +8,7 @@
 
 #include "engine/function/ordinal.h"
 #include "engine/function/records.h"
-#include "engine/routine/stage.h"
+#include "engine/routine/making.h"
 
 // Fields that one array of complex numbers takes as a key.
 #define TSI_FIELDS_OF_KEY_MAX 3

@@ -4,7 +4,7 @@
 // element-wise on slices, so it is fused.
 
 #include "engine/graph/axes.h"
-#include "engine/routine/algebra.h"
+#include "engine/routine/making.h"
 
 // Between each element and the next along `axis`. `widths` has no axes where they are all the same.
 struct intervals {
@@ -16,8 +16,8 @@ struct intervals {
 static struct intervals
 some_of(struct intervals all, int64_t start, int64_t stop)
 {
-    return (struct intervals){tsi_algebra_range(all.slopes, all.axis, start, stop),
-                              tsi_algebra_range(all.widths, all.axis, start, stop), all.axis};
+    return (struct intervals){tsi_array_range(all.slopes, all.axis, start, stop),
+                              tsi_array_range(all.widths, all.axis, start, stop), all.axis};
 }
 
 // By how much the derivative at the end of `own` that `next` touches is more than its slope.
@@ -40,8 +40,8 @@ at_end(struct intervals all, int64_t own, int64_t next, int order)
 static tess_array *
 inside(tess_array *x, struct intervals all)
 {
-    tess_array *rise = tess_subtract(tsi_algebra_range(x, all.axis, 2, TESS_OPEN),
-                                     tsi_algebra_range(x, all.axis, 0, -2));
+    tess_array *rise = tess_subtract(tsi_array_range(x, all.axis, 2, TESS_OPEN),
+                                     tsi_array_range(x, all.axis, 0, -2));
     const struct intervals before = some_of(all, 0, -1);
     const struct intervals after = some_of(all, 1, TESS_OPEN);
     tess_array *even = tess_divide(rise, tess_add(before.widths, after.widths));
@@ -56,11 +56,11 @@ static tess_array *
 widths_of(tess_array *x, tess_array *spacing, int axis)
 {
     if (spacing == NULL || spacing->grid.ndim == 0) {
-        return spacing != NULL ? spacing : tsi_algebra_number(x, 1);
+        return spacing != NULL ? spacing : tsi_array_number(x, 1);
     }
-    if (spacing->grid.ndim != 1 || tess_array_count(spacing) != tsi_algebra_size(x, axis)) {
-        return tsi_algebra_fail_shapes(x, spacing,
-                                       "there is one coordinate for each element of the axis");
+    if (spacing->grid.ndim != 1 || tess_array_count(spacing) != tsi_array_size(x, axis)) {
+        return tsi_array_fail_shapes(x, spacing,
+                                     "there is one coordinate for each element of the axis");
     }
     // Large integers, as times are, have exact differences.
     const bool is_integer = tsi_dtype_kind(tsi_dtype_part(spacing->dtype)) != TSI_KIND_FLOAT;
@@ -78,15 +78,15 @@ gradient(tess_array *x, tess_array *spacing, int axis, int order)
     if (bad != NULL) {
         return bad;
     }
-    const int64_t n = tsi_algebra_size(x, axis);
+    const int64_t n = tsi_array_size(x, axis);
     if (order != 1 && order != 2) {
-        return TSI_ALGEBRA_FAIL(x, TESS_EINVAL, "the order at the edges is 1 or 2, not %d", order);
+        return TSI_ROUTINE_FAIL(x, TESS_EINVAL, "the order at the edges is 1 or 2, not %d", order);
     }
     if (n <= order) {
-        return tsi_algebra_fail_shapes(x, NULL,
-                                       "the axis needs more elements than the order at its edges");
+        return tsi_array_fail_shapes(x, NULL,
+                                     "the axis needs more elements than the order at its edges");
     }
-    const tess_dtype dtype = tsi_algebra_floating(x->dtype);
+    const tess_dtype dtype = tsi_array_floating(x->dtype);
     tess_array *f = tess_cast(x, dtype);
     struct intervals all = {.axis = axis - x->grid.ndim};
     all.widths = tess_cast(widths_of(x, spacing, all.axis), tsi_dtype_part(dtype));

@@ -38,7 +38,7 @@ result_dtype(tess_array *x, tess_statistic statistic)
     case TESS_STATISTIC_VAR:
     case TESS_STATISTIC_STD:
     case TESS_STATISTIC_MEDIAN:
-        return tsi_stage_mean_dtype(x);
+        return tsi_array_mean_dtype(x);
     case TESS_STATISTIC_ARGMIN:
     case TESS_STATISTIC_ARGMAX:
         return TESS_I64;
@@ -50,8 +50,8 @@ result_dtype(tess_array *x, tess_statistic statistic)
 static tess_array *
 of_nothing(tess_array *x, const struct grouping *by, tess_statistic statistic)
 {
-    const struct tsi_grid grid = tsi_stage_replace(&x->grid, by->axis, by->labels->grid.ndim,
-                                                   tsi_axis_regular(by->groups, STATE_WORDS_MAX));
+    const struct tsi_grid grid = tsi_chunking_replace(
+        &x->grid, by->axis, by->labels->grid.ndim, tsi_axis_regular(by->groups, STATE_WORDS_MAX));
     const tess_dtype dtype = result_dtype(x, statistic);
     double value = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT ? NAN : 0;
     if (statistic == TESS_STATISTIC_SUM || statistic == TESS_STATISTIC_PROD) {
@@ -59,29 +59,29 @@ of_nothing(tess_array *x, const struct grouping *by, tess_statistic statistic)
     } else if (statistic == TESS_STATISTIC_ARGMIN || statistic == TESS_STATISTIC_ARGMAX) {
         value = -1;
     }
-    return tsi_stage_full(x, &grid, dtype, value);
+    return tsi_array_full(x, &grid, dtype, value);
 }
 
 // The cut of `x` for tasks whose states have `words` for each line.
 static struct tsi_grid
 cut_for_states(const tess_array *x, const struct grouping *by, int64_t words)
 {
-    const uint32_t labelled = tsi_stage_axes(by->axis, by->labels->grid.ndim);
-    const int64_t elements = tsi_stage_elements(x, 0, 1);
-    struct tsi_grid line = tsi_stage_part(&x->grid, labelled);
+    const uint32_t labelled = tsi_chunking_axes(by->axis, by->labels->grid.ndim);
+    const int64_t elements = tsi_chunking_elements(x, 0, 1);
+    struct tsi_grid line = tsi_chunking_part(&x->grid, labelled);
     const int64_t had = tsi_grid_chunk_elements_max(&line);
     const int64_t lines = tsi_grid_chunk_elements_max(&x->grid) / had;
     const int64_t usual = had > elements           ? elements
                           : had > elements / lines ? had
                                                    : elements / lines;
-    tsi_stage_fit(&line, UINT32_MAX,
-                  usual > ELEMENTS_A_WORD * words ? usual : ELEMENTS_A_WORD * words);
+    tsi_chunking_fit(&line, UINT32_MAX,
+                     usual > ELEMENTS_A_WORD * words ? usual : ELEMENTS_A_WORD * words);
     struct tsi_grid grid = x->grid;
     for (int a = 0; a < line.ndim; a++) {
         grid.axis[by->axis + a] = line.axis[a];
     }
     const int64_t length = tsi_grid_chunk_elements_max(&line);
-    tsi_stage_fit(&grid, ~labelled, length < words ? elements / words * length : elements);
+    tsi_chunking_fit(&grid, ~labelled, length < words ? elements / words * length : elements);
     return grid;
 }
 
@@ -91,9 +91,9 @@ sweep(tess_array *x, const struct grouping *by, int planes, tess_arguments argum
     const int axes = by->labels->grid.ndim;
     const struct tsi_axis groups = tsi_axis_regular(by->groups, STATE_WORDS_MAX / planes);
     const struct tsi_grid grid = cut_for_states(x, by, tsi_axis_chunk_size(&groups, 0) * planes);
-    const struct tsi_grid line = tsi_stage_part(&grid, tsi_stage_axes(by->axis, axes));
-    const struct tsi_grid loop = tsi_stage_replace(&grid, by->axis + axes, 0, groups);
-    const struct tsi_grid states = tsi_stage_replace(
+    const struct tsi_grid line = tsi_chunking_part(&grid, tsi_chunking_axes(by->axis, axes));
+    const struct tsi_grid loop = tsi_chunking_replace(&grid, by->axis + axes, 0, groups);
+    const struct tsi_grid states = tsi_chunking_replace(
         &loop, by->axis, axes,
         tsi_axis_regular(tsi_saturate_multiply_i64(tsi_grid_chunk_count(&line), planes), planes));
     struct tsi_call_input inputs[] = {tsi_call_chunks(tsi_routine_cut(x, &grid)),
@@ -122,7 +122,7 @@ by_states(tess_array *x, const struct grouping *by, tess_statistic statistic)
     const struct tsi_stage merge = {"tessera.group_merge", TESS_U64, .arguments = arguments};
     tess_array *states =
         tsi_stage_fold(merge, sweep(x, by, tsi_group_planes(statistic), arguments), by->axis, 1);
-    const struct tsi_grid grid = tsi_stage_part(&states->grid, ~tsi_stage_axes(by->axis, 1));
+    const struct tsi_grid grid = tsi_chunking_part(&states->grid, ~tsi_chunking_axes(by->axis, 1));
     const struct tsi_stage finish = {"tessera.group_finish", result_dtype(x, statistic), arguments,
                                      .loop = &states->grid};
     return tsi_stage_map(finish, &grid, states);
@@ -131,7 +131,7 @@ by_states(tess_array *x, const struct grouping *by, tess_statistic statistic)
 static tess_array *
 of_reals(tess_array *x, const struct grouping *by, tess_statistic statistic)
 {
-    tess_array *bad = tsi_stage_bad_complex(x, "groupby");
+    tess_array *bad = tsi_array_bad_complex(x, "groupby");
     if (bad != NULL) {
         return bad;
     }
@@ -173,7 +173,7 @@ static tess_array *
 of_any_dtype(tess_array *x, const struct grouping *by, tess_statistic statistic)
 {
     tess_array *counts =
-        by->skips_nan ? tess_logical_not(tess_isnan(x)) : tsi_stage_full(x, &x->grid, TESS_BOOL, 1);
+        by->skips_nan ? tess_logical_not(tess_isnan(x)) : tsi_array_full(x, &x->grid, TESS_BOOL, 1);
     switch (statistic) {
     case TESS_STATISTIC_COUNT:
         return of_reals(counts, by, TESS_STATISTIC_SUM);
@@ -205,9 +205,9 @@ bad_labels(tess_array *x, tess_array *labels, int named, int *axis)
         return bad;
     }
     const int axes = labels->grid.ndim > 0 ? labels->grid.ndim : 1;
-    const struct tsi_grid line = tsi_stage_part(&x->grid, tsi_stage_axes(*axis, axes));
-    bad = tsi_stage_bad_shape(labels, &line, "groupby", "the labels");
-    return bad != NULL ? bad : tsi_stage_bad_ndim(x, 1, "groupby");
+    const struct tsi_grid line = tsi_chunking_part(&x->grid, tsi_chunking_axes(*axis, axes));
+    bad = tsi_array_bad_shape(labels, &line, "groupby", "the labels");
+    return bad != NULL ? bad : tsi_array_bad_ndim(x, 1, "groupby");
 }
 
 static tess_array *
@@ -216,7 +216,7 @@ count_groups(struct grouping *by)
     int64_t largest = -1;
     tess_array *bad = tsi_node_count(by->labels) == 0
                           ? NULL
-                          : tsi_stage_compute(tess_max(by->labels, TESS_AXES_ALL), &largest);
+                          : tsi_array_compute(tess_max(by->labels, TESS_AXES_ALL), &largest);
     by->groups = largest < 0 ? 0 : largest < INT64_MAX ? largest + 1 : largest;
     return bad;
 }
@@ -229,7 +229,7 @@ cut_as_operand(tess_array *made, const tess_array *x, const struct grouping *by)
         return made;
     }
     const struct tsi_grid grid =
-        tsi_stage_replace(&x->grid, by->axis, by->labels->grid.ndim, made->grid.axis[by->axis]);
+        tsi_chunking_replace(&x->grid, by->axis, by->labels->grid.ndim, made->grid.axis[by->axis]);
     const int64_t elements = tsi_grid_chunk_elements_max(&grid);
     const bool fits =
         elements <= STATE_WORDS_MAX || elements <= tsi_grid_chunk_elements_max(&x->grid);

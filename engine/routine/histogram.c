@@ -7,13 +7,13 @@
 #include "engine/base/memory.h"
 #include "engine/function/search.h"
 #include "engine/graph/owner.h"
-#include "engine/routine/stage.h"
+#include "engine/routine/making.h"
 
 static tess_array *
 bad_edges(tess_array *x, tess_array *edges, int64_t least, const char *name)
 {
-    tess_array *bad = tsi_stage_bad_complex(x, name);
-    bad = bad != NULL ? bad : tsi_stage_bad_complex(edges, name);
+    tess_array *bad = tsi_array_bad_complex(x, name);
+    bad = bad != NULL ? bad : tsi_array_bad_complex(edges, name);
     if (bad == NULL && (edges->grid.ndim != 1 || tsi_node_count(edges) < least)) {
         return tsi_node_fail(x->session, TESS_ESHAPE, name,
                              "%" PRId64 " edges along %d axes; bins need %" PRId64
@@ -28,7 +28,7 @@ place(tess_array *x, tess_array *edges, enum tsi_search search)
 {
     const tess_dtype dtype = tess_dtype_promote(x->dtype, edges->dtype);
     struct tsi_grid grid = x->grid;
-    tsi_stage_fit(&grid, UINT32_MAX, tsi_stage_elements(x, 0, 1));
+    tsi_chunking_fit(&grid, UINT32_MAX, tsi_chunking_elements(x, 0, 1));
     const struct tsi_call_input inputs[] = {
         tsi_call_chunks(tsi_routine_cut(tess_cast(x, dtype), &grid)),
         tsi_call_whole(tess_rechunk(tess_cast(edges, dtype), TESS_CHUNKS_NONE)),
@@ -46,7 +46,7 @@ digitize(tess_array *x, tess_array *edges, bool right)
         return bad;
     }
     if (tsi_node_count(edges) == 0) {
-        return tsi_stage_full(x, &x->grid, TESS_I64, 0);
+        return tsi_array_full(x, &x->grid, TESS_I64, 0);
     }
     return tsi_routine_cut(place(x, edges, right ? TSI_SEARCH_LESS : TSI_SEARCH_NOT_GREATER),
                            &x->grid);
@@ -63,7 +63,7 @@ tally(tess_array *labels, tess_array *weights, int64_t bins, const char *name)
 {
     if (weights != NULL) {
         tess_array *bad = tsi_node_bad((tess_array *[]){labels, weights}, 2, name);
-        bad = bad != NULL ? bad : tsi_stage_bad_shape(weights, &labels->grid, name, "the weights");
+        bad = bad != NULL ? bad : tsi_array_bad_shape(weights, &labels->grid, name, "the weights");
         if (bad != NULL) {
             return tsi_owner_give(bad);
         }
@@ -79,7 +79,7 @@ bincount(tess_array *x, tess_array *weights, int64_t length)
     int64_t least = 0;
     tess_array *bad = NULL;
     if (length < 0 && tsi_dtype_kind(x->dtype) == TSI_KIND_SIGNED && tsi_node_count(x) > 0) {
-        bad = tsi_stage_compute(tess_min(x, TESS_AXES_ALL), &least);
+        bad = tsi_array_compute(tess_min(x, TESS_AXES_ALL), &least);
     }
     if (bad == NULL && least < 0) {
         bad = tsi_node_fail(x->session, TESS_EINVAL, "bincount",
@@ -118,7 +118,7 @@ find_bins(const struct space *space, tess_shape *shape, int64_t *bins)
         bad = tsi_node_bad((tess_array *[]){x, space->edges[c]}, 2, space->name);
         bad = bad != NULL ? bad : bad_edges(x, space->edges[c], 1, space->name);
         bad = bad != NULL ? bad
-                          : tsi_stage_bad_shape(x, &first->grid, space->name, "some coordinates");
+                          : tsi_array_bad_shape(x, &first->grid, space->name, "some coordinates");
         shape->size[shape->ndim++] = tess_array_count(space->edges[c]) - 1;
         if (bad == NULL && !tsi_mul_i64(*bins, shape->size[c], bins)) {
             bad = tsi_node_fail(x->session, TESS_EOVERFLOW, space->name, "there are too many bins");
@@ -133,8 +133,8 @@ to_density(tess_array *counts, const struct space *space)
     tess_array *total = tess_sum(counts, TESS_AXES_ALL);
     for (int c = 0; c < space->count; c++) {
         tess_array *widths = tess_diff(tess_cast(space->edges[c], TESS_F64), 1, 0);
-        counts = tess_divide(
-            counts, tess_expand_dims(widths, (tess_axes)tsi_stage_axes(1, space->count - 1 - c)));
+        counts = tess_divide(counts, tess_expand_dims(widths, (tess_axes)tsi_chunking_axes(
+                                                                  1, space->count - 1 - c)));
     }
     return tess_divide(counts, total);
 }
@@ -195,8 +195,8 @@ static tess_array *
 even_edges(tess_array *x, int64_t bins)
 {
     tess_session *session = x->session;
-    const tess_dtype dtype = tsi_stage_mean_dtype(x);
-    tess_array *bad = tsi_stage_bad_complex(x, "histogram_bin_edges");
+    const tess_dtype dtype = tsi_array_mean_dtype(x);
+    tess_array *bad = tsi_array_bad_complex(x, "histogram_bin_edges");
     if (bad == NULL && (bins < 1 || bins == INT64_MAX)) {
         bad = tsi_node_fail(session, TESS_EINVAL, "histogram_bin_edges",
                             "there cannot be %" PRId64 " bins", bins);

@@ -6,7 +6,7 @@
 #include <math.h>
 
 #include "engine/graph/complex.h"
-#include "engine/routine/algebra.h"
+#include "engine/routine/making.h"
 
 // The places around each x, and their numbers. Outside of the table both are its end.
 struct neighbours {
@@ -56,8 +56,8 @@ checked_values(tess_array *places, tess_array *values)
 {
     if (places->grid.ndim != 1 || values->grid.ndim != 1 ||
         tess_array_count(places) != tess_array_count(values) || tess_array_count(places) == 0) {
-        return tsi_algebra_fail_shapes(places, values,
-                                       "places and values are one axis of the same size, not 0");
+        return tsi_array_fail_shapes(places, values,
+                                     "places and values are one axis of the same size, not 0");
     }
     return tess_cast(values, tess_dtype_promote(values->dtype, TESS_F64));
 }
@@ -105,9 +105,9 @@ with_period(tess_array *x, tess_array *places, tess_array *values, double period
 {
     if (values->status != TESS_OK || period == 0) {
         return values->status != TESS_OK ? values
-                                         : TSI_ALGEBRA_FAIL(values, TESS_EINVAL, "a period of 0");
+                                         : TSI_ROUTINE_FAIL(values, TESS_EINVAL, "a period of 0");
     }
-    tess_array *length = tsi_algebra_number(values, fabs(period));
+    tess_array *length = tsi_array_number(values, fabs(period));
     places = tess_remainder(places, length);
     tess_array *order = tess_argsort(places, 0, false);
     places = tess_take(places, order, 0);

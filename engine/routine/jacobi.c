@@ -77,8 +77,7 @@ decompose(tess_array *x, tess_array **v)
     tess_array *rows = rotate_rows(x);
     tess_array *lengths = tsi_matrix_cut(tess_vector_norm(rows, TESS_AXIS(-1) | TESS_KEEPDIMS, 2),
                                          TESS_WHOLE_AXIS, 1);
-    tess_array *order =
-        tsi_algebra_range(tess_argsort(lengths, -2, true), -2, 0, tsi_matrix_rows(x));
+    tess_array *order = tsi_array_range(tess_argsort(lengths, -2, true), -2, 0, tsi_matrix_rows(x));
     rows =
         tsi_matrix_cut(rows, TESS_WHOLE_AXIS, tess_array_chunk_size(rows, rows->grid.ndim - 2, 0));
     tess_qr(tsi_matrix_cut(tsi_matrix_adjoint(tess_take_along_axis(rows, order, -2)), tile, tile),
@@ -94,7 +93,7 @@ normalize(tess_array *x, tess_array **scale)
     x = tess_cast(x, tess_dtype_promote(x->dtype, TESS_F64));
     tess_array *largest = tess_max(tess_abs(x), TESS_AXIS(-2) | TESS_AXIS(-1) | TESS_KEEPDIMS);
     *scale = tess_squeeze(largest, TESS_AXIS(-1));
-    return tess_divide(x, tess_where(largest, largest, tsi_algebra_number(x, 1)));
+    return tess_divide(x, tess_where(largest, largest, tsi_array_number(x, 1)));
 }
 
 void

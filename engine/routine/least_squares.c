@@ -13,15 +13,15 @@ counted(tess_array *x, tess_array *s, tess_array *rtol)
     const double precision = s->dtype == TESS_F32 ? FLT_EPSILON : DBL_EPSILON;
     const int64_t longer = tsi_number_larger(tsi_matrix_rows(x), tsi_matrix_columns(x));
     rtol = rtol != NULL ? tess_expand_dims(rtol, TESS_AXIS(-1))
-                        : tsi_algebra_number(s, precision * (double)longer);
-    return tess_greater(s, tess_multiply(tsi_algebra_range(s, -1, 0, 1), rtol));
+                        : tsi_array_number(s, precision * (double)longer);
+    return tess_greater(s, tess_multiply(tsi_array_range(s, -1, 0, 1), rtol));
 }
 
 // V·Σ⁺.
 static tess_array *
 divide_vectors(tess_array *vh, tess_array *s, tess_array *counts)
 {
-    tess_array *inverses = tess_where(counts, tess_reciprocal(s), tsi_algebra_number(s, 0));
+    tess_array *inverses = tess_where(counts, tess_reciprocal(s), tsi_array_number(s, 0));
     return tess_multiply(tsi_matrix_adjoint(vh), tess_expand_dims(inverses, TESS_AXIS(-2)));
 }
 
@@ -57,14 +57,14 @@ shorten(tess_array **a, tess_array **b)
     if (n == 0 || tsi_matrix_rows(*a) / 2 <= n || tsi_matrix_columns(*b) != 1) {
         return;
     }
-    tess_array *joined = tsi_algebra_join(*a, *b, -1);
+    tess_array *joined = tsi_array_join(*a, *b, -1);
     if (n <= tsi_matrix_tile(*a)) {
         joined = tsi_matrix_cut(joined, tsi_matrix_tile_elements(*a) / n, TESS_WHOLE_AXIS);
     }
     tess_array *r;
     tess_qr(joined, false, NULL, &r);
-    *a = tsi_algebra_range(r, -1, 0, n);
-    *b = tsi_algebra_range(r, -1, n, n + 1);
+    *a = tsi_array_range(r, -1, 0, n);
+    *b = tsi_array_range(r, -1, n, n + 1);
 }
 
 tess_status(tess_lstsq)(tess_array *a, tess_array *b, tess_array *rtol, tess_array **x,
@@ -74,7 +74,7 @@ tess_status(tess_lstsq)(tess_array *a, tess_array *b, tess_array *rtol, tess_arr
     tess_array *bad =
         tsi_routine_begin((tess_array *[]){a, b, rtol}, rtol != NULL ? 3 : 2, "lstsq");
     if (bad != NULL) {
-        return tsi_algebra_refuse(bad, wanted, 4);
+        return tsi_routine_refuse(bad, wanted, 4);
     }
     tess_array *matrix = tsi_matrix_any(a);
     const bool is_vector = tsi_matrix_system(&matrix, &b);
@@ -93,5 +93,5 @@ tess_status(tess_lstsq)(tess_array *a, tess_array *b, tess_array *rtol, tess_arr
         tess_sum(counts, TESS_AXIS(-1)),
         values,
     };
-    return tsi_algebra_end(a->session, made, wanted, 4);
+    return tsi_routine_end_wanted(a->session, made, wanted, 4);
 }

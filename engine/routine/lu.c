@@ -120,7 +120,7 @@ tess_status(tess_lu)(tess_array *x, tess_array **p, tess_array **l, tess_array *
     tess_array **const wanted[] = {p, l, u};
     tess_array *bad = tsi_routine_begin(&x, 1, "lu");
     if (bad != NULL) {
-        return tsi_algebra_refuse(bad, wanted, 3);
+        return tsi_routine_refuse(bad, wanted, 3);
     }
     tess_array *a = tsi_matrix_any(x);
     const int64_t k = tsi_matrix_shorter(a);
@@ -128,11 +128,11 @@ tess_status(tess_lu)(tess_array *x, tess_array **p, tess_array **l, tess_array *
     tess_array *both = tsi_routine_cut(factors.triangles, &a->grid);
     tess_array *const made[] = {
         permutation(a, factors.pivots),
-        tess_add(tess_tril(tsi_algebra_range(both, -1, 0, k), -1),
+        tess_add(tess_tril(tsi_array_range(both, -1, 0, k), -1),
                  tsi_matrix_eye(a, tsi_matrix_rows(a), k)),
-        tess_triu(tsi_algebra_range(both, -2, 0, k), 0),
+        tess_triu(tsi_array_range(both, -2, 0, k), 0),
     };
-    return tsi_algebra_end(x->session, made, wanted, 3);
+    return tsi_routine_end_wanted(x->session, made, wanted, 3);
 }
 
 // A matrix that is repeated for many right sides is factored once.
@@ -189,7 +189,7 @@ signed_pivots(tess_array *x)
 static tess_array *
 sign_of_product(tess_array *x)
 {
-    return tess_add(tess_prod(tess_sign(x), TESS_AXIS(-1)), tsi_algebra_number(x, 0));
+    return tess_add(tess_prod(tess_sign(x), TESS_AXIS(-1)), tsi_array_number(x, 0));
 }
 
 static tess_array *
@@ -204,7 +204,7 @@ careful_product(tess_array *x)
 {
     tess_array *way = tess_sum(tess_abs(tess_log2(tess_abs(x))), TESS_AXIS(-1));
     const double exponent_max = tsi_dtype_part(x->dtype) == TESS_F32 ? 120 : 1000;
-    return tess_where(tess_less(way, tsi_algebra_number(x, exponent_max)),
+    return tess_where(tess_less(way, tsi_array_number(x, exponent_max)),
                       tess_prod(x, TESS_AXIS(-1)),
                       tess_multiply(sign_of_product(x), tess_exp(logarithm_of_product(x))));
 }
@@ -222,11 +222,11 @@ tess_status(tess_slogdet)(tess_array *x, tess_array **sign, tess_array **logarit
     tess_array **const wanted[] = {sign, logarithm};
     tess_array *bad = tsi_routine_begin(&x, 1, "slogdet");
     if (bad != NULL) {
-        return tsi_algebra_refuse(bad, wanted, 2);
+        return tsi_routine_refuse(bad, wanted, 2);
     }
     tess_array *pivots = signed_pivots(tsi_matrix_square(x));
     tess_array *const made[] = {sign_of_product(pivots), logarithm_of_product(pivots)};
-    return tsi_algebra_end(x->session, made, wanted, 2);
+    return tsi_routine_end_wanted(x->session, made, wanted, 2);
 }
 
 static tess_array *

@@ -15,7 +15,6 @@
 #include "engine/graph/axes.h"
 #include "engine/graph/broadcast.h"
 #include "engine/graph/owner.h"
-#include "engine/graph/session.h"
 #include "engine/graph/slice.h"
 #include "engine/graph/view.h"
 
@@ -98,16 +97,12 @@ tsi_making_list(struct tsi_making *making, int64_t count, size_t bytes)
 int64_t *
 tsi_making_compute(struct tsi_making *making, tess_array *x)
 {
-    x = tess_cast(x, TESS_I64);
     if (!tsi_making_has(making, x)) {
         return NULL;
     }
     int64_t *list = tsi_making_list(making, tsi_node_count(x), sizeof *list);
-    const tess_status status = list != NULL ? tess_compute(x, list, tess_array_bytes(x)) : TESS_OK;
-    if (status != TESS_OK) {
-        fail(making, status, tess_session_error(making->session));
-    }
-    return status == TESS_OK ? list : NULL;
+    tess_array *bad = list != NULL ? tsi_array_compute(x, list) : NULL;
+    return bad == NULL || tsi_making_has(making, bad) ? list : NULL;
 }
 
 struct tsi_axis
@@ -160,13 +155,6 @@ tsi_making_finer(struct tsi_making *making, const struct tsi_axis *axis, int64_t
     }
     const struct tsi_axis cut = tsi_making_cut(making, sizes, count);
     return making->failed == NULL ? cut : *axis;
-}
-
-int64_t
-tsi_making_room(const tess_array *x)
-{
-    const int64_t usual = (int64_t)(x->session->routine_bytes / tess_dtype_bytes(x->dtype));
-    return tsi_number_larger(usual, tsi_grid_chunk_elements_max(&x->grid));
 }
 
 void
@@ -222,35 +210,15 @@ tsi_making_values(struct tsi_making *making, tess_array *values, tess_dtype dtyp
 }
 
 tess_array *
-tsi_making_call(struct tsi_making *making, const struct tsi_making_call *call)
+tsi_making_move(struct tsi_making *making, struct tsi_stage stage, const struct tsi_grid *grid,
+                const struct tsi_call_input *inputs, int count)
 {
-    for (int i = 0; i < call->input_count; i++) {
-        tsi_making_has(making, call->inputs[i].array);
+    for (int i = 0; i < count; i++) {
+        tsi_making_has(making, inputs[i].array);
     }
-    if (making->failed != NULL) {
-        return making->failed;
-    }
-    const struct tsi_call_result result = {
-        call->dtype != TESS_NONE ? call->dtype : call->inputs[0].array->dtype, *call->grid};
-    // An axis without elements has one chunk, whatever it was made of, so no loop would fit it.
-    if (tsi_grid_element_count(call->grid) == 0) {
-        return tsi_routine_cut(
-            tess_zeros(making->session, TESS_SCALAR_SHAPE, TESS_CHUNKS_NONE, result.dtype),
-            call->grid);
-    }
-    const struct tsi_call whole = {
-        .name = making->name,
-        .function = call->function,
-        .loop = call->loop != NULL ? *call->loop : *call->grid,
-        .inputs = call->inputs,
-        .input_count = call->input_count,
-        .results = &result,
-        .result_count = 1,
-        .arguments = {.integers = call->integers, .integer_count = (size_t)call->integer_count},
-        .workspace_bytes = call->workspace_bytes,
-        .keeps_halves = true,
-    };
-    return tsi_call_make(making->session, &whole, NULL);
+    stage.moves = true;
+    return making->failed != NULL ? making->failed
+                                  : tsi_stage_make_in(making->session, stage, grid, inputs, count);
 }
 
 tess_array *
@@ -260,38 +228,20 @@ tsi_making_pass(struct tsi_making *making, tess_array *x, const struct tsi_grid 
         return making->failed != NULL ? making->failed : x;
     }
     const struct tsi_call_input input = tsi_call_chunks(x);
-    return tsi_making_call(making, &(struct tsi_making_call){.function = TSI_FUNCTION_PASS,
-                                                             .inputs = &input,
-                                                             .input_count = 1,
-                                                             .grid = grid,
-                                                             .loop = &x->grid});
-}
-
-struct tsi_call_input
-tsi_making_beside(tess_array *list, int axis)
-{
-    struct tsi_call_input input = tsi_call_chunks(list);
-    input.axis[0].axis = axis;
-    return input;
+    const struct tsi_stage stage = {.function = TSI_FUNCTION_PASS, .loop = &x->grid};
+    return tsi_making_move(making, stage, grid, &input, 1);
 }
 
 bool
 tsi_making_splice(struct tsi_making *making, tess_array *x, struct tsi_grid *grid, int axis,
                   int count, const struct tsi_grid *middle)
 {
-    const struct tsi_grid old = *grid;
-    if (old.ndim - count + middle->ndim > TESS_NDIM_MAX) {
+    if (grid->ndim - count + middle->ndim > TESS_NDIM_MAX) {
         tsi_making_fail(making, x, TESS_ESHAPE, "this takes more than %d axes", TESS_NDIM_MAX);
     }
     if (!tsi_making_has(making, x)) {
         return false;
     }
-    grid->ndim = axis;
-    for (int a = 0; a < middle->ndim; a++) {
-        grid->axis[grid->ndim++] = middle->axis[a];
-    }
-    for (int a = axis + count; a < old.ndim; a++) {
-        grid->axis[grid->ndim++] = old.axis[a];
-    }
+    *grid = tsi_chunking_splice(grid, axis, count, middle);
     return true;
 }

@@ -1,10 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A routine while it is under way: memory for the lists that it works out, and its first failure.
+// The toolkit of routines, which include this header alone:
+//
+//     routine.h   how one begins, ends and fails
+//     array.h     checks of arrays, their dtypes, small steps
+//     chunking.h  grids
+//     stage.h     calls of functions on chunks
+//
+// A routine that works out lists, such as the borders of chunks, can fail where there is no array
+// to say so. It has a *making*, which holds the memory of the lists and the first failure:
 //
 //     struct tsi_making making;
-//     const bool ok = tsi_making_begin(&making, &x, 1, "roll") && tsi_making_axis(&making, x,
-//     &axis); return tsi_making_end(&making, ok ? roll(&making, x, shift, axis) : NULL);
+//     const bool ok = tsi_making_begin(&making, &x, 1, "roll");
+//     return tsi_making_end(&making, ok ? roll(&making, x, shift) : NULL);
 //
 // After a failure every function here that makes an array returns the failed one, so a routine asks
 // only before it looks into an array or a list.
@@ -12,8 +20,9 @@
 #ifndef TSI_ROUTINE_MAKING_H
 #define TSI_ROUTINE_MAKING_H
 
-#include "engine/base/number.h"
-#include "engine/routine/routine.h"
+#include "engine/routine/array.h"
+#include "engine/routine/chunking.h"
+#include "engine/routine/stage.h"
 
 struct tsi_making {
     tess_session *session; // NULL if the routine has not begun
@@ -51,9 +60,6 @@ struct tsi_axis tsi_making_cut(struct tsi_making *making, const int64_t *sizes, 
 struct tsi_axis tsi_making_finer(struct tsi_making *making, const struct tsi_axis *axis,
                                  int64_t most);
 
-// The elements up to which chunks that are made of those of `x` may grow.
-int64_t tsi_making_room(const tess_array *x);
-
 // Cuts the axes of `grid` that are not in the set `fixed` finer, the first one first, until chunks
 // have `room` elements at most.
 void tsi_making_fit(struct tsi_making *making, struct tsi_grid *grid, uint32_t fixed, int64_t room);
@@ -71,26 +77,13 @@ tess_array *tsi_making_run(struct tsi_making *making, tess_array *x, int axis, i
 tess_array *tsi_making_values(struct tsi_making *making, tess_array *values, tess_dtype dtype,
                               tess_shape shape);
 
-// A call with one result, whose function has no arguments but integers. It gets halves as they are.
-struct tsi_making_call {
-    const char *function;
-    const struct tsi_call_input *inputs;
-    int input_count;
-    tess_dtype dtype; // TESS_NONE: that of the first input
-    const struct tsi_grid *grid;
-    const struct tsi_grid *loop; // NULL: `grid`
-    const int64_t *integers;
-    int64_t integer_count;
-    uint64_t workspace_bytes;
-};
-
-tess_array *tsi_making_call(struct tsi_making *making, const struct tsi_making_call *call);
+// tsi_stage_make() of a stage that moves elements, unless something has failed.
+tess_array *tsi_making_move(struct tsi_making *making, struct tsi_stage stage,
+                            const struct tsi_grid *grid, const struct tsi_call_input *inputs,
+                            int count);
 
 // The chunks of `x`, in their order, as those of `grid`, which have as many elements each.
 tess_array *tsi_making_pass(struct tsi_making *making, tess_array *x, const struct tsi_grid *grid);
-
-// `list`, which has one axis, read chunk by chunk along `axis` of a loop.
-struct tsi_call_input tsi_making_beside(tess_array *list, int axis);
 
 // Replaces `count` axes of `grid`, from `axis` on, by those of `middle`. Fails, and names `x`, if
 // these are too many.

@@ -22,8 +22,8 @@ tess_array *
 tsi_matrix_any(tess_array *x)
 {
     return x->grid.ndim >= 2
-               ? tess_cast(x, tsi_algebra_floating(x->dtype))
-               : tsi_algebra_fail_shapes(x, NULL, "the matrix is one of fewer than two axes");
+               ? tess_cast(x, tsi_array_floating(x->dtype))
+               : tsi_array_fail_shapes(x, NULL, "the matrix is one of fewer than two axes");
 }
 
 tess_array *
@@ -32,7 +32,7 @@ tsi_matrix_square(tess_array *x)
     x = tsi_matrix_any(x);
     return tsi_matrix_rows(x) == tsi_matrix_columns(x)
                ? x
-               : tsi_algebra_fail_shapes(x, NULL, "the matrix is not square");
+               : tsi_array_fail_shapes(x, NULL, "the matrix is not square");
 }
 
 // `x` with the leading axes of `grid` before such rows and columns, in chunks of no more than it
@@ -42,7 +42,7 @@ stack_as(tess_array *x, struct tsi_grid grid, struct tsi_axis rows, struct tsi_a
 {
     grid.axis[grid.ndim++] = rows;
     grid.axis[grid.ndim++] = columns;
-    tsi_algebra_fit(&grid, grid.ndim - 2, tsi_algebra_chunk_limit(x));
+    tsi_chunking_halve(&grid, grid.ndim - 2, tsi_chunking_room(x));
     return tsi_routine_cut(x, &grid);
 }
 
@@ -73,11 +73,11 @@ tsi_matrix_system(tess_array **a, tess_array **b)
     if (pair[0]->status != TESS_OK || pair[1]->status != TESS_OK) {
         *a = *b = pair[pair[0]->status == TESS_OK];
     } else if (pair[1]->grid.ndim < 2 || tsi_matrix_rows(*a) != tsi_matrix_rows(pair[1])) {
-        *a = *b = tsi_algebra_fail_shapes(*a, *b, "the numbers of rows differ");
+        *a = *b = tsi_array_fail_shapes(*a, *b, "the numbers of rows differ");
     } else if (tsi_broadcast_grid(pair, 2, 2, &leading, &error) != TESS_OK) {
-        *a = *b = tsi_algebra_fail_shapes(*a, *b, error.text);
+        *a = *b = tsi_array_fail_shapes(*a, *b, error.text);
     } else {
-        const tess_dtype dtype = tess_dtype_promote((*a)->dtype, tsi_algebra_floating((*b)->dtype));
+        const tess_dtype dtype = tess_dtype_promote((*a)->dtype, tsi_array_floating((*b)->dtype));
         *a = repeat_to(tess_cast(pair[0], dtype), &leading);
         *b = repeat_to(tess_cast(pair[1], dtype), &leading);
     }
@@ -87,13 +87,13 @@ tsi_matrix_system(tess_array **a, tess_array **b)
 int64_t
 tsi_matrix_rows(const tess_array *x)
 {
-    return tsi_algebra_size(x, -2);
+    return tsi_array_size(x, -2);
 }
 
 int64_t
 tsi_matrix_columns(const tess_array *x)
 {
-    return tsi_algebra_size(x, -1);
+    return tsi_array_size(x, -1);
 }
 
 int64_t
@@ -140,7 +140,7 @@ tsi_matrix_cut(tess_array *x, int64_t rows, int64_t columns)
 tess_array *
 tsi_matrix_adjoint(tess_array *x)
 {
-    return tess_swapaxes(tsi_algebra_conj(x), -1, -2);
+    return tess_swapaxes(tsi_array_conj(x), -1, -2);
 }
 
 tess_array *
@@ -168,8 +168,7 @@ tsi_matrix_eye(tess_array *like, int64_t rows, int64_t columns)
 tess_array *
 tsi_matrix_phase(tess_array *x)
 {
-    return tess_where(tess_equal(x, tsi_algebra_number(x, 0)), tsi_algebra_number(x, 1),
-                      tess_sign(x));
+    return tess_where(tess_equal(x, tsi_array_number(x, 0)), tsi_array_number(x, 1), tess_sign(x));
 }
 
 struct tsi_axis
@@ -236,13 +235,13 @@ draft_results(const struct tsi_matrix_step *step, struct draft *draft)
             elements, tsi_saturate_multiply_i64(draft->shapes[i].rows, draft->shapes[i].columns));
     }
     if (elements > TSI_DENSE_ELEMENTS_MAX) {
-        return TSI_ALGEBRA_FAIL(first, TESS_ELIMIT,
+        return TSI_ROUTINE_FAIL(first, TESS_ELIMIT,
                                 "a task would hold %" PRId64
                                 " elements of one matrix; LAPACK takes %" PRId64,
                                 elements, TSI_DENSE_ELEMENTS_MAX);
     }
     struct tsi_grid leading = leading_axes(first);
-    tsi_algebra_fit(&leading, leading.ndim, 2 * (tsi_algebra_chunk_limit(first) / elements));
+    tsi_chunking_halve(&leading, leading.ndim, 2 * (tsi_chunking_room(first) / elements));
     for (int i = 0; i < call->result_count; i++) {
         struct tsi_grid grid = leading;
         grid.axis[grid.ndim++] = i == 0 ? step->rows : tsi_matrix_whole(step->others[i - 1].rows);
@@ -264,7 +263,7 @@ tess_array *
 tsi_matrix_make(const struct tsi_matrix_step *step, tess_array **results)
 {
     struct draft draft = {.call = {
-                              .name = tsi_algebra_name(step->inputs[0].x),
+                              .name = tsi_routine_name(step->inputs[0].x),
                               .function = step->function->name,
                               .inputs = draft.inputs,
                               .results = draft.results,

@@ -7,7 +7,7 @@
 #define TSI_ROUTINE_MATRIX_H
 
 #include "engine/function/dense.h"
-#include "engine/routine/algebra.h"
+#include "engine/routine/making.h"
 
 enum {
     // Rows and columns of a tile, below which BLAS is slow.

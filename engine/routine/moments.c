@@ -6,7 +6,7 @@
 #include <math.h>
 
 #include "engine/graph/complex.h"
-#include "engine/routine/stage.h"
+#include "engine/routine/making.h"
 
 static tess_array *
 average(tess_array *x, tess_axes axes, tess_array *weights)
@@ -14,9 +14,9 @@ average(tess_array *x, tess_axes axes, tess_array *weights)
     if (weights == NULL) {
         return tess_mean(x, axes);
     }
-    const tess_dtype dtype = tess_dtype_promote(tsi_stage_mean_dtype(x), weights->dtype);
+    const tess_dtype dtype = tess_dtype_promote(tsi_array_mean_dtype(x), weights->dtype);
     tess_array *each =
-        tsi_routine_cut(tess_broadcast_to(tsi_stage_widen(weights), tess_array_shape(x)), &x->grid);
+        tsi_routine_cut(tess_broadcast_to(tsi_array_widen(weights), tess_array_shape(x)), &x->grid);
     return tess_cast(tess_divide(tess_sum(tess_multiply(x, each), axes), tess_sum(each, axes)),
                      dtype);
 }
@@ -32,7 +32,7 @@ static tess_array *
 raise_to(tess_array *x, int order)
 {
     if (order <= 1) {
-        return order == 1 ? x : tsi_stage_full(x, &x->grid, x->dtype, 1);
+        return order == 1 ? x : tsi_array_full(x, &x->grid, x->dtype, 1);
     }
     tess_array *even = tess_square(raise_to(x, order / 2));
     return order % 2 == 0 ? even : tess_multiply(even, x);
@@ -42,7 +42,7 @@ raise_to(tess_array *x, int order)
 static tess_array *
 central(tess_array *x, tess_axes axes, int order, double *count)
 {
-    tess_array *wide = tsi_stage_widen(x);
+    tess_array *wide = tsi_array_widen(x);
     tess_array *apart = tess_subtract(wide, tess_mean(wide, axes | TESS_KEEPDIMS));
     tess_array *moment = tess_mean(raise_to(apart, order), axes);
     *count = (double)tess_array_count(x) / (double)tess_array_count(moment);
@@ -54,7 +54,7 @@ static tess_array *
 finish(tess_array *x, tess_array *y, double scale, double shift)
 {
     y = tess_add(tess_multiply(y, tess_scalar(x->session, scale)), tess_scalar(x->session, shift));
-    return tess_cast(y, tsi_stage_mean_dtype(x));
+    return tess_cast(y, tsi_array_mean_dtype(x));
 }
 
 static tess_array *
@@ -116,13 +116,13 @@ bad_observations(tess_array *x, tess_array *frequencies, tess_array *weights)
         return tsi_node_fail(x->session, TESS_ESHAPE, "cov", "a matrix has two axes, not %d",
                              x->grid.ndim);
     }
-    const struct tsi_grid row = tsi_stage_part(&x->grid, tsi_stage_axes(1, 1));
+    const struct tsi_grid row = tsi_chunking_part(&x->grid, tsi_chunking_axes(1, 1));
     tess_array *bad = frequencies == NULL
                           ? NULL
-                          : tsi_stage_bad_shape(frequencies, &row, "cov", "the frequencies");
+                          : tsi_array_bad_shape(frequencies, &row, "cov", "the frequencies");
     return bad != NULL || weights == NULL
                ? bad
-               : tsi_stage_bad_shape(weights, &row, "cov", "the weights");
+               : tsi_array_bad_shape(weights, &row, "cov", "the weights");
 }
 
 static tess_array *
@@ -142,7 +142,7 @@ cov(tess_array *x, double ddof, tess_array *frequencies, tess_array *weights)
     }
     tess_array *total = each == NULL ? tess_scalar(session, (double)x->grid.axis[1].size)
                                      : tess_sum(each, TESS_AXES_ALL);
-    tess_array *wide = tsi_stage_widen(x);
+    tess_array *wide = tsi_array_widen(x);
     tess_array *apart = tess_subtract(wide, tess_average(wide, TESS_AXIS(1) | TESS_KEEPDIMS, each));
     tess_array *other = each == NULL ? apart : tess_multiply(apart, each);
     other = tess_transpose(tsi_complex_is(x) ? tess_conj(other) : other, TESS_REVERSED);

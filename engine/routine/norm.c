@@ -31,8 +31,8 @@ wide_norm(tess_array *x, tess_axes axes, double order)
     if (isinf(order)) {
         return order > 0 ? tess_max(tess_abs(x), axes) : tess_min(tess_abs(x), axes);
     }
-    tess_array *sum = tess_sum(tess_power(tess_abs(x), tsi_algebra_number(x, order)), axes);
-    return tess_power(sum, tsi_algebra_number(x, 1 / order));
+    tess_array *sum = tess_sum(tess_power(tess_abs(x), tsi_array_number(x, order)), axes);
+    return tess_power(sum, tsi_array_number(x, 1 / order));
 }
 
 static tess_array *
@@ -71,7 +71,7 @@ matrix_norm(tess_array *x, tess_norm norm)
     case TESS_NORM_SINGULAR_MIN:
         return tess_min(tess_svdvals(x), last);
     }
-    return x->status != TESS_OK ? x : TSI_ALGEBRA_FAIL(x, TESS_EINVAL, "%d is no norm", (int)norm);
+    return x->status != TESS_OK ? x : TSI_ROUTINE_FAIL(x, TESS_EINVAL, "%d is no norm", (int)norm);
 }
 
 tess_array *(tess_matrix_norm)(tess_array *x, tess_norm norm)

@@ -114,7 +114,7 @@ margin(struct padding *padding, tess_pad_mode mode, tess_array *x, int end, int6
     struct tsi_grid grid = x->grid;
     const int64_t step = tsi_axis_chunk_size_max(&grid.axis[padding->axis]);
     grid.axis[padding->axis] = tsi_axis_regular(width, width / CHUNKS_MAX < step ? step : width);
-    tsi_making_fit(making, &grid, ~(UINT32_C(1) << padding->axis), tsi_making_room(x));
+    tsi_making_fit(making, &grid, ~(UINT32_C(1) << padding->axis), tsi_chunking_room(x));
     tess_array *values = fill(padding, mode, x, end, &grid);
     return tsi_routine_cut(tsi_making_values(making, values, x->dtype, tsi_grid_shape(&grid)),
                            &grid);

@@ -101,12 +101,10 @@ locate_later(struct tsi_making *making, const struct tsi_points *points, tess_ar
         inputs[a] =
             tsi_call_chunks(tsi_routine_cut(tess_cast(indices[a], TESS_I64), &points->grid));
     }
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.locate",
-                                                             .inputs = inputs,
-                                                             .input_count = count,
-                                                             .grid = &points->grid,
-                                                             .integers = cuts,
-                                                             .integer_count = 2 * count});
+    const struct tsi_stage stage = {
+        .function = "tessera.locate",
+        .arguments = {.integers = cuts, .integer_count = 2 * (size_t)count}};
+    return tsi_making_move(making, stage, &points->grid, inputs, count);
 }
 
 bool
@@ -136,7 +134,7 @@ tsi_points_find(struct tsi_making *making, tess_array *x, tess_array *const *ind
     grid = points->line->grid;
     grid.axis[axis] = tsi_axis_regular(1, 1);
     const int64_t row = tsi_number_larger(tsi_grid_chunk_elements_max(&grid), 1);
-    tsi_making_fit(making, &points->grid, 0, tsi_making_room(x) / row);
+    tsi_making_fit(making, &points->grid, 0, tsi_chunking_room(x) / row);
     points->listed = locate_now(making, points, indices, count, cuts);
     if (points->listed == NULL) {
         points->places = locate_later(making, points, indices, count, cuts);
@@ -148,11 +146,11 @@ tsi_points_find(struct tsi_making *making, tess_array *x, tess_array *const *ind
 tess_array *
 tsi_points_array(struct tsi_making *making, const int64_t *list, struct tsi_axis cut)
 {
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.listed",
-                                                             .dtype = TESS_I64,
-                                                             .grid = &(struct tsi_grid){1, {cut}},
-                                                             .integers = list,
-                                                             .integer_count = cut.size});
+    const struct tsi_stage stage = {
+        .function = "tessera.listed",
+        .dtype = TESS_I64,
+        .arguments = {.integers = list, .integer_count = (size_t)cut.size}};
+    return tsi_making_move(making, stage, &(struct tsi_grid){1, {cut}}, NULL, 0);
 }
 
 // Sorts by one digit after the other, the lowest first.
@@ -202,7 +200,7 @@ tsi_points_cut(struct tsi_making *making, const struct tsi_axis *line, const int
 static struct tsi_call_input
 read_places(tess_array *places, int axis)
 {
-    return places->grid.ndim == 1 ? tsi_making_beside(places, axis) : tsi_call_chunks(places);
+    return places->grid.ndim == 1 ? tsi_stage_beside(places, axis) : tsi_call_chunks(places);
 }
 
 // The grid of the rows of `x` that `places` name.
@@ -222,12 +220,9 @@ tsi_points_gather(struct tsi_making *making, tess_array *x, tess_array *places, 
     if (x->grid.axis[axis].count == 1) {
         inputs[0].axis[axis] = tsi_call_whole(x).axis[axis];
     }
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.gather",
-                                                             .inputs = inputs,
-                                                             .input_count = 2,
-                                                             .grid = &grid,
-                                                             .integers = &(int64_t){axis},
-                                                             .integer_count = 1});
+    const struct tsi_stage stage = {.function = "tessera.gather",
+                                    .arguments = TSI_STAGE_INTEGERS(axis)};
+    return tsi_making_move(making, stage, &grid, inputs, 2);
 }
 
 tess_array *
@@ -240,10 +235,7 @@ tsi_points_scatter(struct tsi_making *making, tess_array *x, tess_array *places,
     const struct tsi_grid grid = grid_of_rows(x, places, axis);
     const struct tsi_call_input inputs[] = {tsi_call_chunks(x), read_places(places, axis),
                                             tsi_call_chunks(tsi_routine_cut(values, &grid))};
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.scatter",
-                                                             .inputs = inputs,
-                                                             .input_count = 3,
-                                                             .grid = &x->grid,
-                                                             .integers = &(int64_t){axis},
-                                                             .integer_count = 1});
+    const struct tsi_stage stage = {.function = "tessera.scatter",
+                                    .arguments = TSI_STAGE_INTEGERS(axis)};
+    return tsi_making_move(making, stage, &x->grid, inputs, 3);
 }

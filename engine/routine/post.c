@@ -52,13 +52,9 @@ count_pieces(const struct post *post, const int64_t *listed)
     }
     const struct tsi_call_input input = tsi_call_chunks(post->places);
     const struct tsi_grid grid = {1, {tsi_axis_regular(pieces, post->receivers)}};
-    const struct tsi_making_call call = {.function = "tessera.count_places",
-                                         .inputs = &input,
-                                         .input_count = 1,
-                                         .grid = &grid,
-                                         .integers = &post->step,
-                                         .integer_count = 1};
-    return tsi_making_compute(post->making, tsi_making_call(post->making, &call));
+    const struct tsi_stage stage = {.function = "tessera.count_places",
+                                    .arguments = TSI_STAGE_INTEGERS(post->step)};
+    return tsi_making_compute(post->making, tsi_making_move(post->making, stage, &grid, &input, 1));
 }
 
 static bool
@@ -72,7 +68,7 @@ open_post(struct post *post, tess_array *x, tess_array *places, const int64_t *l
     struct tsi_grid grid = x->grid;
     post->step = choose_step(x, post->axis, count);
     grid.axis[post->axis] = tsi_axis_regular(post->step, post->step);
-    tsi_making_fit(making, &grid, UINT32_C(1) << post->axis, tsi_making_room(x));
+    tsi_making_fit(making, &grid, UINT32_C(1) << post->axis, tsi_chunking_room(x));
     grid.axis[post->axis] = tsi_axis_regular(x->grid.axis[post->axis].size, post->step);
     post->x = tsi_routine_cut(x, &grid);
     post->places = tsi_making_recut(making, places, 0, tsi_axis_regular(count, post->step));
@@ -113,16 +109,11 @@ static tess_array *
 order(const struct post *post, bool is_back)
 {
     const struct tsi_call_input input = tsi_call_chunks(take_batch(post, post->places, 0));
-    return tsi_making_call(post->making,
-                           &(struct tsi_making_call){
-                               .function = "tessera.order_places",
-                               .inputs = &input,
-                               .input_count = 1,
-                               .grid = &input.array->grid,
-                               .integers = (int64_t[]){post->step, post->receivers, is_back},
-                               .integer_count = 3,
-                               .workspace_bytes = (uint64_t)post->receivers * sizeof(int64_t),
-                           });
+    const struct tsi_stage stage = {.function = "tessera.order_places",
+                                    .arguments =
+                                        TSI_STAGE_INTEGERS(post->step, post->receivers, is_back),
+                                    .workspace_words = post->receivers};
+    return tsi_making_move(post->making, stage, &input.array->grid, &input, 1);
 }
 
 // Each chunk of `x` along `axis` cut into a piece for each target, in the order of the targets.
@@ -153,13 +144,11 @@ cut_pieces(struct tsi_making *making, tess_array *x, int axis, struct tsi_axis p
         tsi_making_splice(making, x, &loop, loop.ndim, 0, &more);
         integers[1] *= a > axis ? count : 1;
     }
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.rows",
-                                                             .inputs = &input,
-                                                             .input_count = 1,
-                                                             .grid = &grid,
-                                                             .loop = &loop,
-                                                             .integers = integers,
-                                                             .integer_count = pieces.count + 2});
+    const struct tsi_stage stage = {
+        .function = "tessera.rows",
+        .arguments = {.integers = integers, .integer_count = (size_t)pieces.count + 2},
+        .loop = &loop};
+    return tsi_making_move(making, stage, &grid, &input, 1);
 }
 
 // Chunks of the batch's senders become those of the receivers, or the other way.

@@ -13,11 +13,11 @@ tensordot(tess_array *x, tess_array *y, tess_order x_axes, tess_order y_axes)
     const int count = x_axes.ndim;
     if (x->status != TESS_OK || y->status != TESS_OK || count != y_axes.ndim || count < 0 ||
         count > TESS_NDIM_MAX) {
-        return tsi_algebra_fail_shapes(x, y, "not as many axes of one as of the other");
+        return tsi_array_fail_shapes(x, y, "not as many axes of one as of the other");
     }
     int found[2][TESS_NDIM_MAX];
-    tess_array *bad = tsi_axes_find(x, tsi_algebra_name(x), x_axes.axis, count, found[0]);
-    bad = bad != NULL ? bad : tsi_axes_find(y, tsi_algebra_name(y), y_axes.axis, count, found[1]);
+    tess_array *bad = tsi_axes_find(x, tsi_routine_name(x), x_axes.axis, count, found[0]);
+    bad = bad != NULL ? bad : tsi_axes_find(y, tsi_routine_name(y), y_axes.axis, count, found[1]);
     if (bad != NULL) {
         return bad;
     }
@@ -26,8 +26,8 @@ tensordot(tess_array *x, tess_array *y, tess_order x_axes, tess_order y_axes)
     struct tsi_term right = {tsi_term_cast(y, dtype), "abcdefghijklmnop"};
     left.labels[x->grid.ndim] = right.labels[y->grid.ndim] = '\0';
     for (int i = 0; i < count; i++) {
-        if (tsi_algebra_size(x, found[0][i]) != tsi_algebra_size(y, found[1][i])) {
-            return tsi_algebra_fail_shapes(x, y, "sizes that are summed over differ");
+        if (tsi_array_size(x, found[0][i]) != tsi_array_size(y, found[1][i])) {
+            return tsi_array_fail_shapes(x, y, "sizes that are summed over differ");
         }
         right.labels[found[1][i]] = left.labels[found[0][i]];
     }
@@ -78,8 +78,7 @@ static tess_array *
 sum_conjugated(tess_array *x, tess_array *y, tess_axes axes)
 {
     const tess_dtype dtype = tess_dtype_promote(x->dtype, y->dtype);
-    tess_array *products =
-        tess_multiply(tsi_algebra_conj(tess_cast(x, tsi_algebra_widened(x->dtype))), y);
+    tess_array *products = tess_multiply(tsi_array_conj(tess_cast(x, tsi_dtype_wide(x->dtype))), y);
     return tess_cast(tess_sum(products, axes), dtype);
 }
 
@@ -87,7 +86,7 @@ static tess_array *
 vdot(tess_array *x, tess_array *y)
 {
     if (tess_array_count(x) != tess_array_count(y)) {
-        return tsi_algebra_fail_shapes(x, y, "the numbers of elements differ");
+        return tsi_array_fail_shapes(x, y, "the numbers of elements differ");
     }
     return sum_conjugated(x, tess_reshape(y, tess_array_shape(x)), TESS_AXES_ALL);
 }
@@ -107,9 +106,9 @@ to_last(tess_array *x, int axis)
 static tess_array *
 vecdot(tess_array *x, tess_array *y)
 {
-    return tsi_algebra_size(x, -1) == tsi_algebra_size(y, -1)
+    return tsi_array_size(x, -1) == tsi_array_size(y, -1)
                ? sum_conjugated(x, y, TESS_AXIS(-1))
-               : tsi_algebra_fail_shapes(x, y, "the lengths of the vectors differ");
+               : tsi_array_fail_shapes(x, y, "the lengths of the vectors differ");
 }
 
 tess_array *(tess_vecdot)(tess_array *x, tess_array *y, int axis)
@@ -140,11 +139,11 @@ kron(tess_array *x, tess_array *y)
         int64_t size = 1;
         if (a >= -x->grid.ndim) {
             order.axis[order.ndim++] = x->grid.ndim + a;
-            size = tsi_algebra_size(x, a);
+            size = tsi_array_size(x, a);
         }
         if (a >= -y->grid.ndim) {
             order.axis[order.ndim++] = a;
-            size = tsi_saturate_multiply_i64(size, tsi_algebra_size(y, a));
+            size = tsi_saturate_multiply_i64(size, tsi_array_size(y, a));
         }
         shape.size[shape.ndim + a] = size;
     }
@@ -160,14 +159,14 @@ tess_array *(tess_kron)(tess_array *x, tess_array *y)
 static tess_array *
 component(tess_array *x, int i)
 {
-    return tsi_algebra_range(x, -1, i % 3, i % 3 + 1);
+    return tsi_array_range(x, -1, i % 3, i % 3 + 1);
 }
 
 static tess_array *
 cross(tess_array *x, tess_array *y, int axis)
 {
-    if (tsi_algebra_size(x, -1) != 3 || tsi_algebra_size(y, -1) != 3) {
-        return tsi_algebra_fail_shapes(x, y, "vectors have three elements");
+    if (tsi_array_size(x, -1) != 3 || tsi_array_size(y, -1) != 3) {
+        return tsi_array_fail_shapes(x, y, "vectors have three elements");
     }
     tess_array *parts[3];
     for (int i = 0; i < 3; i++) {

@@ -38,12 +38,12 @@ put_computed(struct tsi_making *making, tess_array *x, tess_array *places, tess_
 {
     const int64_t count = tsi_node_count(places);
     const int64_t longest = tsi_number_larger(count, x->grid.axis[axis].size);
-    if (longest > tsi_making_room(x) || count > tsi_making_room(places)) {
+    if (longest > tsi_chunking_room(x) || count > tsi_chunking_room(places)) {
         return tsi_post_put(making, x, tess_ravel(places), values, axis);
     }
     struct tsi_grid grid = x->grid;
     grid.axis[axis] = tsi_axis_regular(longest, TESS_WHOLE_AXIS);
-    tsi_making_fit(making, &grid, UINT32_C(1) << axis, tsi_making_room(x));
+    tsi_making_fit(making, &grid, UINT32_C(1) << axis, tsi_chunking_room(x));
     grid.axis[axis] = tsi_axis_regular(x->grid.axis[axis].size, TESS_WHOLE_AXIS);
     places = tess_ravel(tess_rechunk(places, TESS_CHUNKS_NONE));
     return tsi_points_scatter(making, tsi_routine_cut(x, &grid), places, values, axis);
@@ -105,20 +105,17 @@ insert_apart(struct tsi_making *making, tess_array *x, const int64_t *list, tess
     }
     struct tsi_grid grid = x->grid;
     grid.axis[axis] = tsi_making_cut(making, sizes, line->count);
-    tsi_making_fit(making, &grid, UINT32_C(1) << axis, 2 * tsi_making_room(x));
+    tsi_making_fit(making, &grid, UINT32_C(1) << axis, 2 * tsi_chunking_room(x));
     struct tsi_grid old = grid;
     struct tsi_grid added = grid;
     old.axis[axis] = *line;
     added.axis[axis] = places->grid.axis[0];
     const struct tsi_call_input inputs[] = {tsi_call_chunks(tsi_routine_cut(x, &old)),
-                                            tsi_making_beside(places, axis),
+                                            tsi_stage_beside(places, axis),
                                             tsi_call_chunks(tsi_routine_cut(values, &added))};
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.insert",
-                                                             .inputs = inputs,
-                                                             .input_count = 3,
-                                                             .grid = &grid,
-                                                             .integers = &(int64_t){axis},
-                                                             .integer_count = 1});
+    const struct tsi_stage stage = {.function = "tessera.insert",
+                                    .arguments = TSI_STAGE_INTEGERS(axis)};
+    return tsi_making_move(making, stage, &grid, inputs, 3);
 }
 
 static tess_array *

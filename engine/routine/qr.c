@@ -27,13 +27,13 @@ reflection_of(const struct tsi_tall *tall)
     struct reflection h = {.q = tsi_tall_apply(tall, tsi_matrix_eye(tall->r, k, k))};
     if (tsi_matrix_rows(h.q) > k) {
         // What is not finite spreads through Q, and shall not fail the SVD.
-        tess_array *top = tsi_algebra_range(h.q, -2, 0, k);
+        tess_array *top = tsi_array_range(h.q, -2, 0, k);
         tess_array *s;
-        tess_svd(tess_where(tess_isfinite(top), top, tsi_algebra_number(top, 0)), false, &h.u, &s,
+        tess_svd(tess_where(tess_isfinite(top), top, tsi_array_number(top, 0)), false, &h.u, &s,
                  &h.vh);
         h.damped =
             tess_divide(tsi_matrix_adjoint(h.vh),
-                        tess_add(tess_expand_dims(s, TESS_AXIS(-2)), tsi_algebra_number(s, 1)));
+                        tess_add(tess_expand_dims(s, TESS_AXIS(-2)), tsi_array_number(s, 1)));
     }
     return h;
 }
@@ -59,19 +59,19 @@ static tess_array *
 reduce(tess_array **rest, int64_t tile, struct reflection *h)
 {
     struct tsi_tall tall;
-    tsi_tall_factor(tsi_algebra_range(*rest, -1, 0, tile), &tall);
+    tsi_tall_factor(tsi_array_range(*rest, -1, 0, tile), &tall);
     *h = reflection_of(&tall);
     if (tsi_matrix_columns(*rest) <= tile) {
         return tall.r;
     }
-    tess_array *others = tsi_algebra_range(*rest, -1, tile, TESS_OPEN);
+    tess_array *others = tsi_array_range(*rest, -1, tile, TESS_OPEN);
     tess_array *beside = tess_matmul(tsi_matrix_adjoint(h->q), others);
     if (h->u != NULL) {
         tess_array *top =
-            tess_matmul(tsi_matrix_adjoint(h->u), tsi_algebra_range(others, -2, 0, tile));
+            tess_matmul(tsi_matrix_adjoint(h->u), tsi_array_range(others, -2, 0, tile));
         *rest = subtract_lower(h, *rest, tile, tess_add(tess_matmul(h->vh, beside), top), tile);
     }
-    return tsi_algebra_join(tall.r, beside, -1);
+    return tsi_array_join(tall.r, beside, -1);
 }
 
 // Q of a matrix from that of its rest, `inner`, which is NULL if it has no columns.
@@ -82,11 +82,11 @@ extend(const struct reflection *h, tess_array *inner, int64_t tile)
     if (inner == NULL || h->u == NULL) {
         return own;
     }
-    tess_array *lower = tsi_algebra_range(own, -2, tsi_matrix_columns(own), TESS_OPEN);
+    tess_array *lower = tsi_array_range(own, -2, tsi_matrix_columns(own), TESS_OPEN);
     tess_array *z = tess_matmul(h->vh, tess_matmul(tsi_matrix_adjoint(lower), inner));
-    tess_array *reflected = tsi_algebra_join(tess_matmul(tess_negative(h->u), z),
-                                             subtract_lower(h, inner, 0, z, tile), -2);
-    return tsi_matrix_cut(tsi_algebra_join(own, reflected, -1), tile, tile);
+    tess_array *reflected = tsi_array_join(tess_matmul(tess_negative(h->u), z),
+                                           subtract_lower(h, inner, 0, z, tile), -2);
+    return tsi_matrix_cut(tsi_array_join(own, reflected, -1), tile, tile);
 }
 
 // Sets Q, with `added` columns beyond those that span `x`, and R without rows for these.
@@ -105,8 +105,8 @@ factor_tiles(tess_array *x, int64_t added, tess_array *made[2])
         tess_array *row = reduce(&rest, tile, &reflections[count]);
         rows[count] =
             count == 0 ? row
-                       : tsi_algebra_join(
-                             tsi_matrix_zeros(tiled, tsi_matrix_rows(row), count * tile), row, -1);
+                       : tsi_array_join(tsi_matrix_zeros(tiled, tsi_matrix_rows(row), count * tile),
+                                        row, -1);
     }
     made[1] = tess_concatenate(rows, count, -2);
     made[0] = added > 0 ? tsi_matrix_cut(tsi_matrix_eye(x, added, added), tile, tile) : NULL;
@@ -135,7 +135,7 @@ factor(tess_array *x, bool complete, tess_array *made[2])
     } else {
         factor_tiles(x, added, made);
     }
-    made[1] = added > 0 ? tsi_algebra_join(made[1], tsi_matrix_zeros(x, added, n), -2) : made[1];
+    made[1] = added > 0 ? tsi_array_join(made[1], tsi_matrix_zeros(x, added, n), -2) : made[1];
 }
 
 tess_status(tess_qr)(tess_array *x, bool complete, tess_array **q, tess_array **r)
@@ -143,9 +143,9 @@ tess_status(tess_qr)(tess_array *x, bool complete, tess_array **q, tess_array **
     tess_array **const wanted[] = {q, r};
     tess_array *bad = tsi_routine_begin(&x, 1, "qr");
     if (bad != NULL) {
-        return tsi_algebra_refuse(bad, wanted, 2);
+        return tsi_routine_refuse(bad, wanted, 2);
     }
     tess_array *made[2];
     factor(tsi_matrix_any(x), complete, made);
-    return tsi_algebra_end(x->session, made, wanted, 2);
+    return tsi_routine_end_wanted(x->session, made, wanted, 2);
 }

@@ -50,9 +50,9 @@ quantile(tess_array *x, tess_array *q, const struct wish *wish)
 {
     uint32_t folded = 0;
     tess_array *bad = tsi_axes_resolve(x, x->grid.ndim, wish->name, wish->axes, &folded);
-    bad = bad != NULL ? bad : tsi_stage_bad_complex(x, wish->name);
-    bad = bad != NULL ? bad : tsi_stage_bad_complex(q, wish->name);
-    bad = bad != NULL ? bad : tsi_stage_bad_ndim(x, q->grid.ndim, wish->name);
+    bad = bad != NULL ? bad : tsi_array_bad_complex(x, wish->name);
+    bad = bad != NULL ? bad : tsi_array_bad_complex(q, wish->name);
+    bad = bad != NULL ? bad : tsi_array_bad_ndim(x, q->grid.ndim, wish->name);
     if (bad != NULL) {
         return bad;
     }
@@ -75,7 +75,7 @@ quantile(tess_array *x, tess_array *q, const struct wish *wish)
     if (tsi_dtype_kind(dtype) != TSI_KIND_FLOAT && tsi_grid_element_count(&grid) != 0) {
         return tsi_node_fail(x->session, TESS_ESHAPE, wish->name, "there is no element to take");
     }
-    return tsi_stage_full(x, &grid, dtype, NAN);
+    return tsi_array_full(x, &grid, dtype, NAN);
 }
 
 static tess_array *

@@ -22,7 +22,7 @@
 tess_dtype
 tsi_ranks_dtype(const tess_array *x, tess_quantile_method method)
 {
-    return method >= TESS_QUANTILE_LOWER ? x->dtype : tsi_stage_mean_dtype(x);
+    return method >= TESS_QUANTILE_LOWER ? x->dtype : tsi_array_mean_dtype(x);
 }
 
 // Results of a line.
@@ -44,7 +44,7 @@ in_one_chunk(tess_array *x)
 static struct tsi_call_input
 read_lines(tess_array *x, const struct tsi_grid *grid, uint32_t line)
 {
-    const struct tsi_grid along = tsi_stage_part(&x->grid, line);
+    const struct tsi_grid along = tsi_chunking_part(&x->grid, line);
     const bool is_free = !x->kept && x->operand_count == 0 && x->kind != TSI_NODE_CALL;
     if (is_free || tsi_grid_chunk_count(&along) > TSI_STAGE_FANIN ||
         tsi_grid_chunk_elements_max(&x->grid) > GATHERED_CHUNK_MAX) {
@@ -60,11 +60,11 @@ read_lines(tess_array *x, const struct tsi_grid *grid, uint32_t line)
 static tess_array *
 of_whole_lines(const struct tsi_ranks *wish, int64_t length, int64_t elements)
 {
-    const uint32_t line = tsi_stage_axes(wish->first, wish->axes);
+    const uint32_t line = tsi_chunking_axes(wish->first, wish->axes);
     const int64_t width = width_of(wish);
     struct tsi_grid grid = wish->x->grid;
-    tsi_stage_cut(&grid, line, TESS_WHOLE_AXIS);
-    tsi_stage_fit(&grid, ~line, width > length ? elements / width * length : elements);
+    tsi_chunking_cut(&grid, line, TESS_WHOLE_AXIS);
+    tsi_chunking_fit(&grid, ~line, width > length ? elements / width * length : elements);
     struct tsi_call_input inputs[3] = {read_lines(wish->x, &grid, line),
                                        in_one_chunk(wish->shares)};
     if (wish->labels != NULL) {
@@ -79,8 +79,8 @@ of_whole_lines(const struct tsi_ranks *wish, int64_t length, int64_t elements)
             (4 + (lines < TSI_QUANTILE_LINES ? lines : TSI_QUANTILE_LINES)) * length + wish->groups,
         .loop = &grid,
     };
-    const struct tsi_grid made =
-        tsi_stage_replace(&grid, wish->first, wish->axes, tsi_axis_regular(width, TESS_WHOLE_AXIS));
+    const struct tsi_grid made = tsi_chunking_replace(&grid, wish->first, wish->axes,
+                                                      tsi_axis_regular(width, TESS_WHOLE_AXIS));
     return tsi_stage_make(stage, &made, inputs, wish->labels != NULL ? 3 : 2);
 }
 
@@ -89,9 +89,9 @@ static tess_array *
 next_digit(tess_array *x, tess_array *ranks, tess_array *prefixes, int shift, int bits)
 {
     const int last = ranks->grid.ndim - 1;
-    const struct tsi_grid line = tsi_stage_part(&x->grid, ~tsi_stage_axes(0, last));
-    struct tsi_grid grid =
-        tsi_stage_replace(&ranks->grid, last, 0, tsi_axis_regular(tsi_grid_chunk_count(&line), 1));
+    const struct tsi_grid line = tsi_chunking_part(&x->grid, ~tsi_chunking_axes(0, last));
+    struct tsi_grid grid = tsi_chunking_replace(&ranks->grid, last, 0,
+                                                tsi_axis_regular(tsi_grid_chunk_count(&line), 1));
     grid.axis[last + 1] =
         tsi_axis_regular(ranks->grid.axis[last].size * ((1 << bits) + 1), TESS_WHOLE_AXIS);
     struct tsi_call_input parts[] = {tsi_call_chunks(x), tsi_call_chunks(prefixes)};
@@ -110,21 +110,21 @@ next_digit(tess_array *x, tess_array *ranks, tess_array *prefixes, int shift, in
 static tess_array *
 select_by_digits(tess_array *x, tess_array *ranks, int64_t elements)
 {
-    tess_array *bad = tsi_stage_bad_ndim(ranks, 1, "quantile");
+    tess_array *bad = tsi_array_bad_ndim(ranks, 1, "quantile");
     if (bad != NULL) {
         return bad;
     }
     const int last = ranks->grid.ndim - 1;
     struct tsi_grid grid = x->grid;
-    tsi_stage_cut(&grid, tsi_stage_axes(0, last), 1);
-    tsi_stage_fit(&grid, ~tsi_stage_axes(0, last), elements);
+    tsi_chunking_cut(&grid, tsi_chunking_axes(0, last), 1);
+    tsi_chunking_fit(&grid, ~tsi_chunking_axes(0, last), elements);
     int most = DIGIT_BITS_MAX;
     while (most > DIGIT_BITS_MIN && ranks->grid.axis[last].size << most > elements / 4) {
         most--;
     }
     int unknown = 8 * (int)tess_dtype_bytes(tsi_dtype_wide(x->dtype));
     tess_array *parts = tsi_routine_cut(x, &grid);
-    tess_array *prefixes = tsi_stage_full(parts, &ranks->grid, TESS_U64, 0);
+    tess_array *prefixes = tsi_array_full(parts, &ranks->grid, TESS_U64, 0);
     for (int sweeps = (unknown - 1) / most + 1; sweeps > 0; sweeps--) {
         const int bits = (unknown - 1) / sweeps + 1;
         unknown -= bits;
@@ -158,7 +158,7 @@ count_members(const struct tsi_ranks *wish, tess_array *x, bool skips_nan)
         return tess_groupby(x, wish->labels, first, wish->groups, TESS_STATISTIC_COUNT, skips_nan,
                             0);
     }
-    return tess_expand_dims(tess_reduce_where(x, tsi_stage_axes(first, wish->axes),
+    return tess_expand_dims(tess_reduce_where(x, tsi_chunking_axes(first, wish->axes),
                                               TESS_STATISTIC_COUNT, NULL, NULL, skips_nan, 0),
                             TESS_AXIS(-1));
 }
@@ -170,9 +170,9 @@ of_long_lines(const struct tsi_ranks *wish, tess_array *x, int64_t elements)
     const int last = x->grid.ndim - wish->axes;
     const int64_t width = width_of(wish);
     struct tsi_grid single =
-        tsi_stage_replace(&x->grid, last, wish->axes, tsi_axis_regular(width, elements / 2));
-    tsi_stage_cut(&single, tsi_stage_axes(0, last), 1);
-    const struct tsi_grid paired = tsi_stage_replace(
+        tsi_chunking_replace(&x->grid, last, wish->axes, tsi_axis_regular(width, elements / 2));
+    tsi_chunking_cut(&single, tsi_chunking_axes(0, last), 1);
+    const struct tsi_grid paired = tsi_chunking_replace(
         &single, last, 1, tsi_axis_regular(tsi_saturate_multiply_i64(width, 2), elements / 2 * 2));
     tess_array *all = count_members(wish, x, false);
     tess_array *known = count_members(wish, x, true);
@@ -198,8 +198,8 @@ tess_array *
 tsi_ranks_quantiles(const struct tsi_ranks *wish)
 {
     const int64_t length =
-        tsi_stage_length(&wish->x->grid, tsi_stage_axes(wish->first, wish->axes));
-    const int64_t elements = tsi_stage_elements(wish->x, length, 1);
+        tsi_chunking_length(&wish->x->grid, tsi_chunking_axes(wish->first, wish->axes));
+    const int64_t elements = tsi_chunking_elements(wish->x, length, 1);
     if (length <= elements && (wish->labels == NULL || wish->groups <= elements)) {
         return of_whole_lines(wish, length, elements);
     }

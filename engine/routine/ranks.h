@@ -5,7 +5,7 @@
 #ifndef TSI_ROUTINE_RANKS_H
 #define TSI_ROUTINE_RANKS_H
 
-#include "engine/routine/stage.h"
+#include "engine/routine/making.h"
 
 // All arrays are sound, and have elements, which are real.
 struct tsi_ranks {

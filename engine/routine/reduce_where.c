@@ -6,7 +6,7 @@
 #include <math.h>
 
 #include "engine/graph/axes.h"
-#include "engine/routine/stage.h"
+#include "engine/routine/making.h"
 
 struct selection {
     tess_array *x;
@@ -54,7 +54,7 @@ count(const struct selection *some, tess_axes axes)
     if (some->mask != NULL) {
         return tess_sum(some->mask, axes);
     }
-    const int64_t length = tsi_stage_length(&some->x->grid, some->folded);
+    const int64_t length = tsi_chunking_length(&some->x->grid, some->folded);
     return everywhere(
         some,
         tess_full_int(some->x->session, TESS_SCALAR_SHAPE, TESS_CHUNKS_NONE, TESS_I64, length),
@@ -72,8 +72,8 @@ mean(const struct selection *some, tess_array *x, tess_axes axes, double ddof)
 static tess_array *
 of_moments(const struct selection *some, tess_statistic statistic, double ddof)
 {
-    const tess_dtype dtype = tsi_stage_mean_dtype(some->x);
-    tess_array *x = tsi_stage_widen(some->x);
+    const tess_dtype dtype = tsi_array_mean_dtype(some->x);
+    tess_array *x = tsi_array_widen(some->x);
     if (statistic == TESS_STATISTIC_MEAN) {
         return tess_cast(mean(some, x, some->axes, 0), dtype);
     }

@@ -5,7 +5,7 @@
 
 #include "engine/base/saturate.h"
 #include "engine/graph/axes.h"
-#include "engine/routine/stage.h"
+#include "engine/routine/making.h"
 
 static struct tsi_stage
 stage_of(const tess_apply *apply, const tess_array *input)
@@ -74,7 +74,7 @@ reduction(tess_array *x, tess_axes axes, const tess_reducer *reducer)
         }
     }
     grid = states->grid;
-    tsi_stage_cut(&grid, folded, TESS_WHOLE_AXIS);
+    tsi_chunking_cut(&grid, folded, TESS_WHOLE_AXIS);
     states = tsi_routine_cut(states, &grid);
     grid = of_size(grid, folded, reducer->result_size);
     tess_array *made = tsi_stage_map(stage_of(&reducer->aggregate, states), &grid, states);

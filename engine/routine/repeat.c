@@ -54,7 +54,7 @@ repeat_by_view(struct tsi_making *making, tess_array *x, int64_t times, int axis
     pair.axis[is_each ? 0 : 1] = is_each || keeps_chunks ? *line : tsi_axis_regular(line->size, 0);
     pair.axis[is_each ? 1 : 0] = tsi_axis_regular(times, keeps_chunks ? 1 : TESS_WHOLE_AXIS);
     tsi_making_splice(making, x, &grid, axis, 1, &pair);
-    tsi_making_fit(making, &grid, ~(UINT32_C(3) << axis), tsi_making_room(x));
+    tsi_making_fit(making, &grid, ~(UINT32_C(3) << axis), tsi_chunking_room(x));
     struct tsi_node_view view = tsi_view_identity(x->grid.ndim);
     for (int a = is_each ? axis + 1 : axis; a < x->grid.ndim; a++) {
         view.axis[a]++;

@@ -93,7 +93,7 @@ has_spans(const struct tsi_grid *group)
 static int
 cut_around_pivot(const tess_array *x, int64_t had, struct tsi_grid *group, int64_t *row)
 {
-    const int64_t room = tsi_making_room(x) / (tsi_grid_chunk_elements_max(&x->grid) / had);
+    const int64_t room = tsi_chunking_room(x) / (tsi_grid_chunk_elements_max(&x->grid) / had);
     int pivot = group->ndim - 1;
     *row = 1;
     while (pivot > 0 && *row * group->axis[pivot].size <= room) {

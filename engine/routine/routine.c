@@ -53,6 +53,45 @@ tsi_routine_end(tess_session *session, tess_array *result)
     return result;
 }
 
+tess_status
+tsi_routine_end_wanted(tess_session *session, tess_array *const *made, tess_array **const *wanted,
+                       int count)
+{
+    tess_array *kept[TESS_RESULTS_MAX] = {NULL};
+    int kept_count = 0;
+    for (int i = 0; i < count; i++) {
+        if (wanted[i] != NULL) {
+            kept[kept_count++] = made[i];
+        }
+    }
+    const tess_status status = tsi_routine_end_all(session, kept, kept_count);
+    for (int i = 0, k = 0; i < count; i++) {
+        if (wanted[i] != NULL) {
+            *wanted[i] = kept[k++];
+        }
+    }
+    return status;
+}
+
+tess_status
+tsi_routine_refuse(tess_array *bad, tess_array **const *wanted, int count)
+{
+    const tess_status status = bad->status;
+    for (int i = 0; i < count; i++) {
+        if (wanted[i] != NULL) {
+            *wanted[i] = tess_positive(bad); // which is `bad`, owned once more
+        }
+    }
+    tess_array_free(bad);
+    return status;
+}
+
+const char *
+tsi_routine_name(const tess_array *x)
+{
+    return x->session != NULL ? x->session->routine : "";
+}
+
 tess_array *
 tsi_routine_cut(tess_array *x, const struct tsi_grid *grid)
 {

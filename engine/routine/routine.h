@@ -34,6 +34,17 @@ tess_array *tsi_routine_end(tess_session *session, tess_array *result);
 // The same with several results. If one failed, all are that one afterwards.
 tess_status tsi_routine_end_all(tess_session *session, tess_array **results, int64_t count);
 
+// Ends a routine of several results, or one that could not begin because of `bad`: made[i] goes to
+// *wanted[i] where that is not NULL.
+tess_status tsi_routine_end_wanted(tess_session *session, tess_array *const *made,
+                                   tess_array **const *wanted, int count);
+tess_status tsi_routine_refuse(tess_array *bad, tess_array **const *wanted, int count);
+
+// A failed array in the name of the routine that is under way in the session of `x`.
+#define TSI_ROUTINE_FAIL(x, status, ...)                                                           \
+    tsi_node_fail((x)->session, status, tsi_routine_name(x), __VA_ARGS__)
+const char *tsi_routine_name(const tess_array *x);
+
 // `x` repeated to the shape of `grid`, which it must fit, and cut by it. Failed arrays are handed
 // on.
 tess_array *tsi_routine_cut(tess_array *x, const struct tsi_grid *grid);

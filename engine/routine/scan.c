@@ -27,13 +27,9 @@ static tess_array *
 call(struct scan *scan, enum tsi_running_way way, const struct tsi_call_input *inputs, int count,
      const struct tsi_grid *grid)
 {
-    return tsi_making_call(
-        &scan->making, &(struct tsi_making_call){.function = "tessera.scan",
-                                                 .inputs = inputs,
-                                                 .input_count = count,
-                                                 .grid = grid,
-                                                 .integers = (int64_t[]){scan->axis, scan->op, way},
-                                                 .integer_count = 3});
+    const struct tsi_stage stage = {.function = "tessera.scan",
+                                    .arguments = TSI_STAGE_INTEGERS(scan->axis, scan->op, way)};
+    return tsi_making_move(&scan->making, stage, grid, inputs, count);
 }
 
 // The scan of `x`, cut as that is, in `segments` at most.
@@ -54,7 +50,7 @@ chain(struct scan *scan, tess_array *x, int64_t segments)
     }
     struct tsi_grid grid = x->grid;
     grid.axis[axis] = tsi_making_cut(&scan->making, sizes, count);
-    tsi_making_fit(&scan->making, &grid, UINT32_C(1) << axis, tsi_making_room(x));
+    tsi_making_fit(&scan->making, &grid, UINT32_C(1) << axis, tsi_chunking_room(x));
     struct tsi_call_input inputs[2] = {tsi_call_chunks(tsi_routine_cut(x, &grid))};
     tess_array *parts[SEGMENTS_MAX];
     for (int64_t s = 0; s < count; s++) {
@@ -74,7 +70,7 @@ scan_dense(struct scan *scan, tess_array *x)
     const struct tsi_axis *line = &x->grid.axis[scan->axis];
     const int64_t beside = tsi_grid_chunk_count(&x->grid) / line->count;
     const int64_t segments =
-        tsi_number_smaller(tsi_node_count(x) / tsi_making_room(x) + 1, SEGMENTS_MAX);
+        tsi_number_smaller(tsi_node_count(x) / tsi_chunking_room(x) + 1, SEGMENTS_MAX);
     if (line->count <= (beside >= SIDE_BY_SIDE_LEAST ? SEGMENTS_MAX : 2)) {
         return chain(scan, x, line->count);
     }

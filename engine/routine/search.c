@@ -26,20 +26,20 @@ static tess_array *
 look_up(tess_array *sorted, const struct tsi_grid *parts, tess_array *values,
         enum tsi_search search)
 {
-    tess_array *bad = tsi_stage_bad_ndim(values, 1, "searchsorted");
+    tess_array *bad = tsi_array_bad_ndim(values, 1, "searchsorted");
     if (bad != NULL) {
         return bad;
     }
     int64_t words;
     struct tsi_grid grid = values->grid;
-    tsi_stage_fit(&grid, UINT32_MAX, tsi_stage_elements(values, 0, 1));
+    tsi_chunking_fit(&grid, UINT32_MAX, tsi_chunking_elements(values, 0, 1));
     struct tsi_call_input inputs[2];
     inputs[0] = tsi_call_chunks(pack_keys(values, &grid, &words));
     inputs[1] = tsi_call_chunks(pack_keys(sorted, parts, &words));
     for (int a = 0; a < grid.ndim; a++) {
         inputs[0].axis[a].axis++;
     }
-    grid = tsi_stage_replace(&grid, 0, 0, tsi_axis_regular(parts->axis[0].count, 1));
+    grid = tsi_chunking_replace(&grid, 0, 0, tsi_axis_regular(parts->axis[0].count, 1));
     const struct tsi_stage stage = {"tessera.records_search", TESS_I64,
                                     .arguments = TSI_STAGE_INTEGERS(words, search)};
     tess_array *found = tsi_stage_make(stage, &grid, inputs, 2);
@@ -58,7 +58,7 @@ sort_together(tess_array *sorted, tess_array *values, bool right)
     tess_array *in_first = tess_less(order, tess_scalar_int(sorted->session, seam));
     tess_array *passed =
         tsi_fields_arrange(tess_cumsum(right ? in_first : tess_logical_not(in_first), 0), order);
-    return tess_reshape(tsi_stage_range(passed, right ? seam : 0, right ? INT64_MAX : seam),
+    return tess_reshape(tsi_array_range(passed, -1, right ? seam : 0, right ? INT64_MAX : seam),
                         tess_array_shape(values));
 }
 
@@ -71,7 +71,7 @@ search_in(tess_array *sorted, tess_array *values, enum tsi_search search)
     }
     const int64_t length = tsi_node_count(sorted);
     if (length == 0 || tsi_node_count(values) == 0) {
-        return tsi_stage_full(values, &values->grid, TESS_I64, 0);
+        return tsi_array_full(values, &values->grid, TESS_I64, 0);
     }
     tess_array *found;
     if (length / SORTED_MAX < LOOKUPS_MAX || tsi_node_count(values) / SORTED_MAX < LOOKUPS_MAX) {

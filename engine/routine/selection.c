@@ -49,15 +49,12 @@ count_rows(struct tsi_making *making, tess_array *list)
     }
     const struct tsi_call_input input = tsi_call_chunks(list);
     const struct tsi_grid grid = tsi_call_units(&list->grid);
-    const struct tsi_making_call call = {.function = "tessera.count_spread",
-                                         .inputs = &input,
-                                         .input_count = 1,
-                                         .dtype = TESS_I64,
-                                         .grid = &grid};
+    const struct tsi_stage stage = {.function = "tessera.count_spread", .dtype = TESS_I64};
     // Memory and files that are named from now on may have other contents than were counted.
     making->session->epoch++;
-    return tsi_making_cut(making, tsi_making_compute(making, tsi_making_call(making, &call)),
-                          grid.axis[0].size);
+    return tsi_making_cut(
+        making, tsi_making_compute(making, tsi_making_move(making, stage, &grid, &input, 1)),
+        grid.axis[0].size);
 }
 
 // Each of the `count` rows of the result looks for the one that it repeats.
@@ -80,16 +77,12 @@ spread(struct tsi_making *making, tess_array *x, tess_array *list, int axis)
     }
     struct tsi_grid grid = x->grid;
     grid.axis[axis] = count_rows(making, list);
-    if (tsi_grid_chunk_elements_max(&grid) / GROWTH_MAX > tsi_making_room(x)) {
+    if (tsi_grid_chunk_elements_max(&grid) / GROWTH_MAX > tsi_chunking_room(x)) {
         return spread_far(x, list, axis, grid.axis[axis].size);
     }
-    const struct tsi_call_input inputs[] = {tsi_call_chunks(x), tsi_making_beside(list, axis)};
-    return tsi_making_call(making, &(struct tsi_making_call){.function = SPREAD,
-                                                             .inputs = inputs,
-                                                             .input_count = 2,
-                                                             .grid = &grid,
-                                                             .integers = &(int64_t){axis},
-                                                             .integer_count = 1});
+    const struct tsi_call_input inputs[] = {tsi_call_chunks(x), tsi_stage_beside(list, axis)};
+    const struct tsi_stage stage = {.function = SPREAD, .arguments = TSI_STAGE_INTEGERS(axis)};
+    return tsi_making_move(making, stage, &grid, inputs, 2);
 }
 
 static tess_array *

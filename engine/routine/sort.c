@@ -69,7 +69,7 @@ sort_last_axis(tess_array *x, const struct wish *wish)
                                        : tsi_fields_sort(&table, wish->from, wish->to);
     tess_array *sorted = wish->wants_indices ? tsi_fields_index(&table, records)
                                              : tsi_fields_values(&table, records, values, x->dtype);
-    return wish->is_top ? tsi_stage_range(sorted, 0, wish->to) : sorted;
+    return wish->is_top ? tsi_array_range(sorted, -1, 0, wish->to) : sorted;
 }
 
 static tess_array *
@@ -88,7 +88,7 @@ sort(tess_array *x, struct wish wish)
         *line = tsi_axis_regular(wish.to, tsi_axis_chunk_size_max(line));
     }
     if (tsi_grid_element_count(&grid) == 0) {
-        return tsi_stage_full(x, &grid, wish.wants_indices ? TESS_I64 : x->dtype, 0);
+        return tsi_array_full(x, &grid, wish.wants_indices ? TESS_I64 : x->dtype, 0);
     }
     return from_end(sort_last_axis(to_end(x, wish.axis), &wish), wish.axis, &grid);
 }
@@ -169,12 +169,12 @@ lexsort(tess_array *const *keys, int count, int named)
     const struct tsi_grid *grid = &keys[0]->grid;
     tess_array *bad = tsi_axes_find(keys[0], "lexsort", &named, 1, &axis);
     for (int k = 1; k < count && bad == NULL; k++) {
-        bad = tsi_stage_bad_shape(keys[k], grid, "lexsort", "some keys");
+        bad = tsi_array_bad_shape(keys[k], grid, "lexsort", "some keys");
     }
     if (bad != NULL) {
         return bad;
     }
-    return tsi_node_count(keys[0]) == 0 ? tsi_stage_full(keys[0], grid, TESS_I64, 0)
+    return tsi_node_count(keys[0]) == 0 ? tsi_array_full(keys[0], grid, TESS_I64, 0)
                                         : from_end(order_by_keys(keys, count, axis), axis, grid);
 }
 

@@ -56,12 +56,11 @@ of_tall(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
     tess_array *q;
     tess_array *r;
     tess_qr(x, vectors == FULL, &q, &r);
-    of_square(tsi_matrix_cut(tsi_algebra_range(r, -2, 0, n), tile, tile), vectors, made);
+    of_square(tsi_matrix_cut(tsi_array_range(r, -2, 0, n), tile, tile), vectors, made);
     if (vectors != NO_VECTORS) {
         tess_array *u =
-            tess_matmul(tsi_algebra_range(q, -1, 0, n), tsi_matrix_cut(made[U], tile, tile));
-        made[U] =
-            vectors == FULL ? tsi_algebra_join(u, tsi_algebra_range(q, -1, n, TESS_OPEN), -1) : u;
+            tess_matmul(tsi_array_range(q, -1, 0, n), tsi_matrix_cut(made[U], tile, tile));
+        made[U] = vectors == FULL ? tsi_array_join(u, tsi_array_range(q, -1, n, TESS_OPEN), -1) : u;
     }
 }
 
@@ -94,11 +93,11 @@ tess_status(tess_svd)(tess_array *x, bool full, tess_array **u, tess_array **s, 
     tess_array **const wanted[] = {u, s, vh};
     tess_array *bad = tsi_routine_begin(&x, 1, "svd");
     if (bad != NULL) {
-        return tsi_algebra_refuse(bad, wanted, RESULT_COUNT);
+        return tsi_routine_refuse(bad, wanted, RESULT_COUNT);
     }
     tess_array *made[RESULT_COUNT] = {NULL};
     decompose(tsi_matrix_any(x), full ? FULL : REDUCED, made);
-    return tsi_algebra_end(x->session, made, wanted, RESULT_COUNT);
+    return tsi_routine_end_wanted(x->session, made, wanted, RESULT_COUNT);
 }
 
 tess_array *(tess_svdvals)(tess_array *x)
@@ -129,7 +128,7 @@ find_range(tess_array *x, int64_t k, tess_array *probes, int iterations)
         return x;
     }
     if (k < 0 || iterations < 0 || iterations > TSI_MATRIX_STEPS_MAX) {
-        return TSI_ALGEBRA_FAIL(
+        return TSI_ROUTINE_FAIL(
             x, TESS_EINVAL,
             "%" PRId64
             " values by %d iterations; neither is negative, and there may be %d iterations",
@@ -141,7 +140,7 @@ find_range(tess_array *x, int64_t k, tess_array *probes, int iterations)
             x->session, TESS_SHAPE(tsi_matrix_columns(x), k + OVERSAMPLES),
             TESS_CHUNKS(TESS_AUTO_CHUNK, TESS_WHOLE_AXIS), TESS_F64);
     } else if (tess_array_shape(probes).ndim < 2 || tsi_matrix_columns(probes) < k) {
-        return tsi_algebra_fail_shapes(x, probes, "fewer probes than values");
+        return tsi_array_fail_shapes(x, probes, "fewer probes than values");
     }
     tess_array *q = span_product(x, tess_cast(probes, tsi_dtype_part(x->dtype)));
     for (int i = 0; i < iterations; i++) {
@@ -157,14 +156,14 @@ tess_status(tess_svd_compressed)(tess_array *x, int64_t k, tess_array *probes, i
     tess_array *bad =
         tsi_routine_begin((tess_array *[]){x, probes}, probes != NULL ? 2 : 1, "svd_compressed");
     if (bad != NULL) {
-        return tsi_algebra_refuse(bad, wanted, RESULT_COUNT);
+        return tsi_routine_refuse(bad, wanted, RESULT_COUNT);
     }
     tess_array *a = tsi_matrix_any(x);
     tess_array *q = find_range(a, k, probes, iterations);
     tess_array *made[RESULT_COUNT] = {NULL};
     decompose(tess_matmul(tsi_matrix_adjoint(q), a), REDUCED, made);
-    made[U] = tess_matmul(q, tsi_algebra_range(made[U], -1, 0, k));
-    made[S] = tsi_algebra_range(made[S], -1, 0, k);
-    made[VH] = tsi_algebra_range(made[VH], -2, 0, k);
-    return tsi_algebra_end(x->session, made, wanted, RESULT_COUNT);
+    made[U] = tess_matmul(q, tsi_array_range(made[U], -1, 0, k));
+    made[S] = tsi_array_range(made[S], -1, 0, k);
+    made[VH] = tsi_array_range(made[VH], -2, 0, k);
+    return tsi_routine_end_wanted(x->session, made, wanted, RESULT_COUNT);
 }

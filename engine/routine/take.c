@@ -30,7 +30,7 @@ static int64_t
 rows_max(const tess_array *x, int axis)
 {
     const int64_t rows = tsi_axis_chunk_size_max(&x->grid.axis[axis]);
-    return tsi_making_room(x) / (tsi_grid_chunk_elements_max(&x->grid) / rows);
+    return tsi_chunking_room(x) / (tsi_grid_chunk_elements_max(&x->grid) / rows);
 }
 
 // Whether `list` goes through the chunks in their order, and takes no more of one than fits.
@@ -60,10 +60,10 @@ make_whole(struct tsi_making *making, tess_array *x, int axis)
     const int last = grid.ndim - 1;
     const int64_t rows = tsi_grid_chunk_elements_max(&grid) /
                          tsi_number_larger(tsi_axis_chunk_size_max(&grid.axis[last]), 1);
-    if (grid.axis[last].count > 1 && rows <= tsi_making_room(x) / SPAN_LEAST) {
-        tsi_making_fit(making, &grid, ~(UINT32_C(1) << last), tsi_making_room(x));
+    if (grid.axis[last].count > 1 && rows <= tsi_chunking_room(x) / SPAN_LEAST) {
+        tsi_making_fit(making, &grid, ~(UINT32_C(1) << last), tsi_chunking_room(x));
     }
-    tsi_making_fit(making, &grid, UINT32_C(1) << axis, tsi_making_room(x));
+    tsi_making_fit(making, &grid, UINT32_C(1) << axis, tsi_chunking_room(x));
     return tsi_routine_cut(x, &grid);
 }
 
@@ -100,7 +100,7 @@ take_shuffled(struct tsi_making *making, tess_array *x, const int64_t *list, int
     for (int a = axis + 1; a < x->grid.ndim; a++) {
         run *= tsi_axis_chunk_size_max(&x->grid.axis[a]);
     }
-    if (x->grid.axis[axis].size > tsi_making_room(x) / tsi_number_smaller(run, RUN_LEAST)) {
+    if (x->grid.axis[axis].size > tsi_chunking_room(x) / tsi_number_smaller(run, RUN_LEAST)) {
         return tsi_post_take(making, x, tsi_points_array(making, list, tsi_axis_regular(count, 0)),
                              list, axis);
     }
@@ -143,7 +143,7 @@ static tess_array *
 take_computed(struct tsi_making *making, tess_array *x, tess_array *places, int axis)
 {
     tess_array *line = tsi_reshape_merge_chunks(making, places, 0, places->grid.ndim);
-    tess_array *rows = x->grid.axis[axis].size <= tsi_making_room(x)
+    tess_array *rows = x->grid.axis[axis].size <= tsi_chunking_room(x)
                            ? tsi_points_gather(making, make_whole(making, x, axis), line, axis)
                            : tsi_post_take(making, x, line, NULL, axis);
     rows = tsi_making_recut(making, rows, axis, line->grid.axis[0]);

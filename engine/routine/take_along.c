@@ -41,7 +41,7 @@ by_lines(struct tsi_making *making, tess_array *x, tess_array *indices, tess_arr
     const int64_t size = x->grid.axis[axis].size;
     const int64_t longest = tsi_number_larger(size, tsi_axis_chunk_size_max(&cut));
     const int64_t room =
-        tsi_number_larger(tsi_making_room(indices), tsi_grid_chunk_elements_max(&x->grid));
+        tsi_number_larger(tsi_chunking_room(indices), tsi_grid_chunk_elements_max(&x->grid));
     if (longest > room || x->grid.ndim == 1 || size == 0) {
         return by_points(x, indices, values, axis);
     }

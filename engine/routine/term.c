@@ -59,7 +59,7 @@ place_of(const char *labels, char label)
 tess_array *
 tsi_term_cast(tess_array *x, tess_dtype dtype)
 {
-    return tess_cast(x, tsi_algebra_widened(tsi_complex_is(x) ? dtype : tsi_dtype_part(dtype)));
+    return tess_cast(x, tsi_dtype_wide(tsi_complex_is(x) ? dtype : tsi_dtype_part(dtype)));
 }
 
 static void
@@ -151,8 +151,7 @@ cut_terms(struct product *product, const struct tsi_term *x, const struct tsi_te
 {
     const struct tsi_term *larger = tess_array_count(x->x) >= tess_array_count(y->x) ? x : y;
     const struct tsi_term *smaller = larger == x ? y : x;
-    const int64_t most =
-        tsi_number_larger(tsi_algebra_chunk_limit(x->x), tsi_algebra_chunk_limit(y->x));
+    const int64_t most = tsi_number_larger(tsi_chunking_room(x->x), tsi_chunking_room(y->x));
     set_cuts(product, smaller->labels, &smaller->x->grid);
     set_cuts(product, larger->labels, &larger->x->grid);
     for (const char *label = product->labels[SUMMED]; *label != '\0'; label++) {
@@ -164,7 +163,7 @@ cut_terms(struct product *product, const struct tsi_term *x, const struct tsi_te
     const char *const growing[] = {smaller->labels, product->result.labels};
     for (int i = 0; i < 2; i++) {
         struct tsi_grid grid = grid_of(product, growing[i]);
-        tsi_algebra_fit(&grid, grid.ndim, most);
+        tsi_chunking_halve(&grid, grid.ndim, most);
         set_cuts(product, growing[i], &grid);
     }
     const struct tsi_grid left = grid_of(product, product->left.labels);
@@ -200,7 +199,7 @@ multiply_chunks(tess_array *left, tess_array *right, const void *context)
         read_chunks(left, product->left.labels, partial.labels),
         read_chunks(right, product->right.labels, partial.labels)};
     const struct tsi_call call = {
-        .name = tsi_algebra_name(left),
+        .name = tsi_routine_name(left),
         .function = "tessera.contract",
         .loop = result.grid,
         .inputs = inputs,
@@ -252,7 +251,7 @@ tsi_term_multiply(struct tsi_term x, struct tsi_term y, const char *kept)
     if (x.x->status != TESS_OK || y.x->status != TESS_OK ||
         x.x->grid.ndim + count[COLUMNS] > TESS_NDIM_MAX) {
         return (struct tsi_term){
-            tsi_algebra_fail_shapes(x.x, y.x, "a product over more than 16 axes"), ""};
+            tsi_array_fail_shapes(x.x, y.x, "a product over more than 16 axes"), ""};
     }
     cut_terms(&product, &x, &y);
     if (count[ROWS] == 0 || count[SUMMED] == 0 || count[COLUMNS] == 0 ||
@@ -261,7 +260,7 @@ tsi_term_multiply(struct tsi_term x, struct tsi_term y, const char *kept)
     }
     const bool has_matrices = count[ROWS] == 1 && count[SUMMED] == 1 && count[COLUMNS] == 1;
     product.result.x = has_matrices ? tess_matmul(product.left.x, product.right.x)
-                                    : tsi_algebra_by_parts(multiply_chunks, product.left.x,
-                                                           product.right.x, &product);
+                                    : tsi_array_by_parts(multiply_chunks, product.left.x,
+                                                         product.right.x, &product);
     return product.result;
 }

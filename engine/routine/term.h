@@ -5,7 +5,7 @@
 #ifndef TSI_ROUTINE_TERM_H
 #define TSI_ROUTINE_TERM_H
 
-#include "engine/routine/algebra.h"
+#include "engine/routine/making.h"
 
 // A label is a character below this, and not 0; lists and sets of them are strings.
 enum { TSI_TERM_LABELS = 128 };

@@ -42,7 +42,7 @@ cholesky_step(tess_array **rest, int64_t first, int64_t tile)
         .arguments = {true},
     };
     *rest = tsi_matrix_make(&update, NULL);
-    return tsi_algebra_join(corner, below, -2);
+    return tsi_array_join(corner, below, -2);
 }
 
 static tess_array *
@@ -56,8 +56,8 @@ cholesky(tess_array *x)
         tess_array *column = cholesky_step(&rest, first, tile);
         columns[count++] =
             first == 0 ? column
-                       : tsi_algebra_join(tsi_matrix_zeros(x, first, tsi_matrix_columns(column)),
-                                          column, -2);
+                       : tsi_array_join(tsi_matrix_zeros(x, first, tsi_matrix_columns(column)),
+                                        column, -2);
     }
     return count > 0 ? tess_concatenate(columns, count, -1) : x;
 }

@@ -29,8 +29,8 @@ static tess_array *
 sweep(tess_array *x, int64_t *places)
 {
     struct tsi_grid grid = x->grid;
-    const int64_t elements = tsi_stage_elements(x, tsi_node_count(x), 1);
-    tsi_stage_fit(&grid, UINT32_MAX, elements);
+    const int64_t elements = tsi_chunking_elements(x, tsi_node_count(x), 1);
+    tsi_chunking_fit(&grid, UINT32_MAX, elements);
     *places = elements / ELEMENTS_A_PLACE + 2;
     const int64_t words = *places * TSI_DISTINCT_WORDS;
     const struct tsi_grid tables = {1,
@@ -49,7 +49,7 @@ find_few(tess_array *x, bool equal_nan, bool wants_all, tess_array **results)
     int64_t places;
     int64_t count = 0;
     const struct tsi_fields table = {.count = TSI_DISTINCT_WORDS};
-    tess_array *records = tsi_stage_persist(sweep(x, &places));
+    tess_array *records = tsi_array_persist(sweep(x, &places));
     tess_array *values = tsi_fields_values(&table, records, TSI_DISTINCT_VALUE, x->dtype);
     tess_array *first = tsi_fields_values(&table, records, TSI_DISTINCT_FIRST, TESS_U64);
     tess_array *counts = tsi_fields_values(&table, records, TSI_DISTINCT_COUNT, TESS_U64);
@@ -60,15 +60,15 @@ find_few(tess_array *x, bool equal_nan, bool wants_all, tess_array **results)
         taken =
             tess_where(tess_any(merged, TESS_AXES_ALL), tess_scalar_int(x->session, places), taken);
     }
-    tess_array *bad = tsi_stage_compute(taken, &count);
+    tess_array *bad = tsi_array_compute(taken, &count);
     if (bad == NULL && count == places) {
         return false;
     }
-    results[TESS_UNIQUE_VALUES] = bad != NULL ? bad : tsi_stage_range(values, 0, count);
+    results[TESS_UNIQUE_VALUES] = bad != NULL ? bad : tsi_array_range(values, -1, 0, count);
     if (wants_all) {
-        results[TESS_UNIQUE_INDEX] = tess_cast(tsi_stage_range(first, 0, count), TESS_I64);
+        results[TESS_UNIQUE_INDEX] = tess_cast(tsi_array_range(first, -1, 0, count), TESS_I64);
         results[TESS_UNIQUE_INVERSE] = tess_searchsorted(results[TESS_UNIQUE_VALUES], x, false);
-        results[TESS_UNIQUE_COUNTS] = tess_cast(tsi_stage_range(counts, 0, count), TESS_I64);
+        results[TESS_UNIQUE_COUNTS] = tess_cast(tsi_array_range(counts, -1, 0, count), TESS_I64);
     }
     return true;
 }
@@ -79,8 +79,8 @@ find_heads(tess_array *sorted, bool equal_nan)
     if (sorted->status != TESS_OK) {
         return sorted;
     }
-    tess_array *before = tsi_stage_range(sorted, 0, -1);
-    tess_array *differs = tess_not_equal(tsi_stage_range(sorted, 1, INT64_MAX), before);
+    tess_array *before = tsi_array_range(sorted, -1, 0, -1);
+    tess_array *differs = tess_not_equal(tsi_array_range(sorted, -1, 1, INT64_MAX), before);
     if (equal_nan) {
         differs = tess_logical_and(differs, tess_logical_not(tess_isnan(before)));
     }
@@ -101,7 +101,7 @@ find_many(tess_array *x, bool equal_nan, tess_array **results)
     const int index = tsi_fields_add_values(&table, places, false);
     const bool has_zeros = tsi_dtype_kind(x->dtype) == TSI_KIND_FLOAT;
     const int values = has_zeros ? tsi_fields_add_values(&table, flat, false) : 0;
-    tess_array *records = tsi_stage_persist(tsi_fields_sort(&table, 0, INT64_MAX));
+    tess_array *records = tsi_array_persist(tsi_fields_sort(&table, 0, INT64_MAX));
     tess_array *sorted = tsi_fields_values(&table, records, values, x->dtype);
     tess_array *order = tsi_fields_values(&table, records, index, TESS_I64);
     tess_array *heads = find_heads(sorted, equal_nan);
@@ -120,7 +120,7 @@ unique(tess_array *x, bool equal_nan, bool wants_all, tess_array **results)
     if (tsi_node_count(x) == 0) {
         const struct tsi_grid none = {1, {tsi_axis_regular(0, TESS_WHOLE_AXIS)}};
         for (int r = 0; r < TESS_UNIQUE_RESULTS; r++) {
-            results[r] = tsi_stage_full(x, r == TESS_UNIQUE_INVERSE ? &x->grid : &none,
+            results[r] = tsi_array_full(x, r == TESS_UNIQUE_INVERSE ? &x->grid : &none,
                                         r == TESS_UNIQUE_VALUES ? x->dtype : TESS_I64, 0);
         }
         return;
@@ -132,7 +132,7 @@ unique(tess_array *x, bool equal_nan, bool wants_all, tess_array **results)
         find_many(x, equal_nan, results);
         return;
     }
-    tess_array *sorted = tsi_stage_persist(tess_sort(tess_ravel(x), 0, false));
+    tess_array *sorted = tsi_array_persist(tess_sort(tess_ravel(x), 0, false));
     results[TESS_UNIQUE_VALUES] = select_where(sorted, find_heads(sorted, equal_nan));
 }
 
@@ -170,7 +170,7 @@ static tess_array *
 sift(tess_array *x, tess_array *y, bool inside)
 {
     tess_array *found = tess_isin(x, y);
-    return select_where(x, tsi_stage_persist(inside ? found : tess_logical_not(found)));
+    return select_where(x, tsi_array_persist(inside ? found : tess_logical_not(found)));
 }
 
 static tess_array *

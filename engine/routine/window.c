@@ -37,7 +37,7 @@ read_windows(struct tsi_making *making, tess_array *x, int64_t window, int axis,
     const int64_t had = tsi_axis_chunk_size_max(line);
     if (had < window - 1) {
         *line = tsi_axis_regular(line->size, ((window - 2) / had + 1) * had);
-        tsi_making_fit(making, grid, UINT32_C(1) << axis, tsi_making_room(x));
+        tsi_making_fit(making, grid, UINT32_C(1) << axis, tsi_chunking_room(x));
     }
     struct tsi_call_input input = tsi_call_elements(tsi_routine_cut(x, grid));
     input.axis[axis].extent = window;
@@ -51,18 +51,14 @@ slide(struct tsi_making *making, tess_array *x, int64_t window, int axis)
 {
     struct tsi_grid loop;
     const struct tsi_call_input input = read_windows(making, x, window, axis, &loop);
-    tsi_making_fit(making, &loop, 0, tsi_making_room(x) / window);
+    tsi_making_fit(making, &loop, 0, tsi_chunking_room(x) / window);
     struct tsi_grid grid = loop;
     tsi_making_splice(making, x, &grid, axis + 1, 0,
                       &(struct tsi_grid){1, {tsi_axis_regular(window, window)}});
-    const struct tsi_making_call call = {.function = "tessera.windows",
-                                         .inputs = &input,
-                                         .input_count = 1,
-                                         .grid = &grid,
-                                         .loop = &loop,
-                                         .integers = &(int64_t){axis},
-                                         .integer_count = 1};
-    return tess_moveaxis(tsi_making_call(making, &call), TESS_ORDER(axis + 1), TESS_ORDER(-1));
+    const struct tsi_stage stage = {
+        .function = "tessera.windows", .arguments = TSI_STAGE_INTEGERS(axis), .loop = &loop};
+    return tess_moveaxis(tsi_making_move(making, stage, &grid, &input, 1), TESS_ORDER(axis + 1),
+                         TESS_ORDER(-1));
 }
 
 tess_array *(tess_sliding_window_view)(tess_array *x, int64_t window, int axis)
@@ -84,13 +80,10 @@ move(struct tsi_making *making, enum tsi_running_op op, tess_array *x, int64_t w
     for (int a = axis + 1; a < grid.ndim; a++) {
         bytes = tsi_saturate_multiply(bytes, (uint64_t)tsi_axis_chunk_size_max(&grid.axis[a]));
     }
-    return tsi_making_call(making, &(struct tsi_making_call){.function = "tessera.moving",
-                                                             .inputs = &input,
-                                                             .input_count = 1,
-                                                             .grid = &grid,
-                                                             .integers = (int64_t[]){axis, op},
-                                                             .integer_count = 2,
-                                                             .workspace_bytes = bytes});
+    const struct tsi_stage stage = {.function = "tessera.moving",
+                                    .arguments = TSI_STAGE_INTEGERS(axis, op),
+                                    .workspace_words = (int64_t)(bytes / sizeof(int64_t)) + 1};
+    return tsi_making_move(making, stage, &grid, &input, 1);
 }
 
 // `reduce` says which dtypes there are, and that of the result. Floats add up in float64, as its
