@@ -320,10 +320,12 @@ second_half(const struct tsi_sched *sched, const struct tsi_sched_stripe *stripe
     const struct tsi_sched_task *records = sched->jobs.items[stripe->job_slot]->tasks;
     const uint32_t *tasks = stripe->tasks.items + stripe->first;
     const size_t count = stripe->tasks.count - stripe->first;
-    size_t best = count / 2;
+    const size_t half = (count + 1) / 2;
+    const size_t middle = count - (half < TSI_FOLD_FANIN ? half : half - half % TSI_FOLD_FANIN);
+    size_t best = middle;
     uint32_t widest = 0;
-    for (size_t i = 0; i < count * 3 / 4; i++) {
-        const size_t at = i % 2 == 0 ? count / 2 - i / 2 : count / 2 + (i + 1) / 2;
+    for (size_t i = 0; i < count / 2; i++) {
+        const size_t at = i % 2 == 0 ? middle - i / 2 : middle + (i + 1) / 2;
         const uint32_t gap = records[tasks[at]].where - records[tasks[at - 1]].where;
         best = gap > widest ? at : best;
         widest = gap > widest ? gap : widest;

@@ -205,7 +205,7 @@ Test(plan_part, a_transposed_copy_is_not_taken_for_parts_of_the_same_cut)
         {.array = tess_rechunk(x, TESS_CHUNKS(8, 64))}};
     session.whole_bytes = (uint64_t)2 * 64 * 8 * 8;
     cr_assert_eq(tsi_plan_make(targets, 2, &plan, &error), TESS_OK, "%s", error.text);
-    cr_assert_lt(plan.target_ops[0], plan.target_ops[1]);
+    cr_assert(plan.target_ops[0] < plan.target_ops[1]);
     cr_assert_eq(count_moves(plan.program), 1);
     cr_assert_neq(plan.program->ops[plan.target_ops[1]].inputs[0].op, plan.target_ops[0]);
 }
