@@ -168,6 +168,7 @@ make_node(struct tess_session *session, const struct tsi_call *call,
           const struct tsi_call_result *made)
 {
     const struct tsi_call_result stored = tsi_call_stored(made);
+    struct tess_array *operands[TSI_NODE_OPERANDS_MAX];
     struct tess_array draft = {
         .name = call->name,
         .kind = TSI_NODE_CALL,
@@ -175,13 +176,14 @@ make_node(struct tess_session *session, const struct tsi_call *call,
         .epoch = call->input_count == 0 ? session->epoch : 0,
         .grid = stored.grid,
         .operand_count = call->input_count + (call->tied != NULL),
+        .operand = operands,
         .call = {.word_count = tsi_call_words_put(call, NULL), .input_count = call->input_count},
     };
     for (int i = 0; i < draft.operand_count; i++) {
         struct tess_array *operand = i < call->input_count ? call->inputs[i].array : call->tied;
-        draft.operand[i] = tsi_cast_strong(tsi_half_stored(operand));
-        if (draft.operand[i]->status != TESS_OK) {
-            return draft.operand[i];
+        operands[i] = tsi_cast_strong(tsi_half_stored(operand));
+        if (operands[i]->status != TESS_OK) {
+            return operands[i];
         }
     }
     int64_t *words = tsi_calloc(draft.call.word_count, sizeof *words);

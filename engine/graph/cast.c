@@ -71,7 +71,7 @@ tsi_cast_to(struct tess_array *x, tess_dtype dtype)
         .dtype = dtype,
         .grid = x->grid,
         .operand_count = 1,
-        .operand = {x},
+        .operand = &x,
     };
     return tsi_node_make(x->session, &draft);
 }
@@ -89,7 +89,7 @@ tsi_cast_truth(struct tess_array *x)
         .dtype = TESS_BOOL,
         .grid = x->grid,
         .operand_count = 1,
-        .operand = {x},
+        .operand = &x,
         .op = TSI_OP_ABS,
     };
     return tsi_node_make(x->session, &draft);

@@ -72,13 +72,13 @@ map(struct tess_session *session, const char *name, enum tsi_op op, const struct
         .dtype = TESS_BOOL,
         .grid = *grid,
         .operand_count = tsi_op_row(op)->arity,
+        .operand = operands,
         .op = op,
     };
     for (int i = 0; i < OPERANDS_MAX && operands[i] != NULL; i++) {
         if (operands[i]->status != TESS_OK) {
             return operands[i];
         }
-        draft.operand[i] = operands[i];
     }
     return tsi_node_make(session, &draft);
 }

@@ -46,7 +46,7 @@ tsi_complex_of(struct tess_array *pairs, const char *name)
         .dtype = pairs->dtype == TESS_F32 ? TESS_C64 : TESS_C128,
         .grid = pairs->grid,
         .operand_count = 1,
-        .operand = {pairs},
+        .operand = &pairs,
         .view = tsi_view_identity(ndim + 1),
     };
     draft.grid.ndim = ndim;

@@ -81,10 +81,12 @@ copy_node(const struct copying *copying, const struct tess_array *node)
     if (hindrance != NULL) {
         return tsi_node_fail(session, TESS_EINVAL, "copy_to", "%s", hindrance);
     }
+    struct tess_array *operands[TSI_NODE_OPERANDS_MAX];
     struct tess_array draft = *node;
+    draft.operand = operands;
     draft.epoch = session->epoch;
     for (int i = 0; i < node->operand_count; i++) {
-        draft.operand[i] = find_copy(copying, node->operand[i]);
+        operands[i] = find_copy(copying, node->operand[i]);
     }
     if (!copy_lease(copying, node, &draft)) {
         return tsi_node_fail(session, TESS_ENOMEM, "copy_to", "out of memory");

@@ -63,7 +63,8 @@ all_weak(struct tess_array *const *operands, int count)
 
 // Fills the operands of `*draft`; the failed array of one that could not be brought to it, or NULL.
 static struct tess_array *
-bring(struct tess_array *draft, struct tess_array *const *operands, tess_dtype compute)
+bring(const struct tess_array *draft, struct tess_array *const *operands, tess_dtype compute,
+      struct tess_array **brought)
 {
     for (int i = 0; i < draft->operand_count; i++) {
         const tess_dtype dtype = i < first_value(draft->op) ? TESS_BOOL : compute;
@@ -74,7 +75,7 @@ bring(struct tess_array *draft, struct tess_array *const *operands, tess_dtype c
         if (x->status != TESS_OK) {
             return x;
         }
-        draft->operand[i] = x;
+        brought[i] = x;
     }
     return NULL;
 }
@@ -92,6 +93,7 @@ make(enum tsi_op op, struct tess_array *const *operands, int count, const struct
     if (compute == TESS_F32 && met != TESS_F32) {
         return tsi_half_map(op, operands, met);
     }
+    struct tess_array *brought[TSI_NODE_OPERANDS_MAX];
     struct tess_array draft = {
         .name = name,
         .kind = TSI_NODE_MAP,
@@ -99,6 +101,7 @@ make(enum tsi_op op, struct tess_array *const *operands, int count, const struct
         .weak = all_weak(operands, count),
         .grid = *grid,
         .operand_count = count,
+        .operand = brought,
         .op = op,
     };
     struct tess_array *failed = tsi_node_too_large(session, grid, compute, name);
@@ -106,7 +109,7 @@ make(enum tsi_op op, struct tess_array *const *operands, int count, const struct
         failed = refuse_weak(op, operands, count, compute);
     }
     if (failed == NULL) {
-        failed = bring(&draft, operands, compute);
+        failed = bring(&draft, operands, compute, brought);
     }
     return failed != NULL ? failed : tsi_node_make(session, &draft);
 }

@@ -23,7 +23,7 @@ tsi_half_of(struct tess_array *bits, tess_dtype dtype, const char *name)
         .dtype = dtype,
         .grid = bits->grid,
         .operand_count = 1,
-        .operand = {bits},
+        .operand = &bits,
         .view = tsi_view_identity(bits->grid.ndim),
     };
     return tsi_node_make(bits->session, &draft);

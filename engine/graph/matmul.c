@@ -90,7 +90,7 @@ multiply(struct tess_array *x, struct tess_array *y, const struct tsi_grid *batc
         .dtype = dtype,
         .grid = grid,
         .operand_count = 2,
-        .operand = {left, right},
+        .operand = (struct tess_array *[]){left, right},
     };
     return tsi_half_narrow(tsi_node_make(x->session, &draft), met);
 }

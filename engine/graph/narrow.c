@@ -139,10 +139,12 @@ narrow_node(struct narrowing *narrowing, const struct tess_array *x)
     if (draft == NULL || (x->kind == TSI_NODE_CALL && !narrow_call(narrowing, x, &draft->call))) {
         return NULL;
     }
+    struct tess_array *operands[TSI_NODE_OPERANDS_MAX];
     draft->grid = narrowing->grid;
+    draft->operand = operands;
     for (int i = 0; i < x->operand_count; i++) {
-        draft->operand[i] = narrow_node(narrowing, x->operand[i]);
-        if (draft->operand[i] == NULL) {
+        operands[i] = narrow_node(narrowing, x->operand[i]);
+        if (operands[i] == NULL) {
             return NULL;
         }
     }

@@ -273,7 +273,8 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     const size_t path_bytes = draft->kind == TSI_NODE_FILE ? strlen(draft->file.path) + 1 : 0;
     const size_t call_bytes =
         draft->kind == TSI_NODE_CALL ? draft->call.word_count * sizeof(int64_t) : 0;
-    struct tess_array *node = tsi_alloc(sizeof *node + path_bytes + call_bytes);
+    const size_t operand_bytes = (size_t)draft->operand_count * sizeof(struct tess_array *);
+    struct tess_array *node = tsi_alloc(sizeof *node + operand_bytes + path_bytes + call_bytes);
     if (node == NULL) {
         return NULL;
     }
@@ -283,11 +284,17 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
         tsi_free(node);
         return NULL;
     }
+    struct tess_array **operands = tsi_node_operands(node);
+    void *rest = operands + draft->operand_count;
+    for (int i = 0; i < draft->operand_count; i++) {
+        operands[i] = draft->operand[i];
+    }
+    node->operand = operands;
     if (path_bytes > 0) {
-        node->file.path = memcpy(node + 1, draft->file.path, path_bytes);
+        node->file.path = memcpy(rest, draft->file.path, path_bytes);
     }
     if (call_bytes > 0) {
-        node->call.words = memcpy(node + 1, draft->call.words, call_bytes);
+        node->call.words = memcpy(rest, draft->call.words, call_bytes);
     }
     node->status = TESS_OK;
     node->scope_entry = 0;

@@ -119,7 +119,7 @@ struct tess_array {
     uint64_t epoch;
     struct tsi_grid grid;
     int operand_count;
-    struct tess_array *operand[TSI_NODE_OPERANDS_MAX];
+    struct tess_array *const *operand; // behind the node; of a draft, anywhere
     union {
         struct tsi_scalar constant; // CONST
         struct tsi_node_source source;
@@ -160,6 +160,13 @@ struct tess_array {
     uint64_t hash;                   // of its contents
     struct tess_array *next_equal;   // another one with that hash
 };
+
+// Where a node that was made has its operands.
+static inline struct tess_array **
+tsi_node_operands(struct tess_array *node)
+{
+    return (struct tess_array **)(node + 1);
+}
 
 // The failed operand among `operands` if there is one, so that constructors return it: the leftmost
 // failed one; a failed array that names the operand if that is NULL, or the array for NULL where no

@@ -238,7 +238,7 @@ tsi_owner_relink(struct tess_array *node, struct tess_array *operand)
         old->takers -= node->takes;
         lose_reason(old);
     }
-    node->operand[node->operand_count++] = operand;
+    tsi_node_operands(node)[node->operand_count++] = operand;
 }
 
 void

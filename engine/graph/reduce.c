@@ -70,7 +70,7 @@ tsi_reduce_of(enum tsi_reduction reduction, const char *name, struct tess_array 
         .dtype = tsi_reduction_result_dtype(reduction, x->dtype),
         .grid = result_grid(&x->grid, folded, keepdims),
         .operand_count = 1,
-        .operand = {x},
+        .operand = &x,
         .reduce = {reduction, folded, keepdims, ddof},
     };
     if (!tsi_reduction_allows_empty(reduction) && folds_nothing(&x->grid, folded, &draft.grid)) {

@@ -22,7 +22,7 @@ tsi_selection_of(struct tess_array *all, struct tess_array *mask, int axis,
         .dtype = all->dtype,
         .grid = {.ndim = all->grid.ndim - mask->grid.ndim + 1},
         .operand_count = 2,
-        .operand = {all, mask},
+        .operand = (struct tess_array *[]){all, mask},
         .selection = {axis, rules},
     };
     for (int a = 0; a < draft.grid.ndim; a++) {

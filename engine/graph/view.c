@@ -130,11 +130,12 @@ view_source(const struct tsi_node_source *source, const struct tsi_node_view *vi
     return seen;
 }
 
-// Fills `*draft` with `view` of `base`, a node of the kind that node.h says.
+// Fills `*draft` with `view` of `*operand`, a node of the kind that node.h says.
 static void
-fill_draft(struct tess_array *base, const struct tsi_node_view *view, const struct tsi_grid *grid,
-           const char *name, struct tess_array *draft)
+fill_draft(struct tess_array *const *operand, const struct tsi_node_view *view,
+           const struct tsi_grid *grid, const char *name, struct tess_array *draft)
 {
+    const struct tess_array *base = *operand;
     const int ndim = base->grid.ndim;
     const bool is_source = base->kind == TSI_NODE_SOURCE;
     *draft = (struct tess_array){
@@ -143,7 +144,7 @@ fill_draft(struct tess_array *base, const struct tsi_node_view *view, const stru
         .dtype = base->dtype,
         .grid = *grid,
         .operand_count = 1,
-        .operand = {base},
+        .operand = operand,
         .view = *view,
     };
     if (base->kind == TSI_NODE_CONST) {
@@ -181,7 +182,7 @@ tsi_view_of(struct tess_array *x, const struct tsi_node_view *view, const struct
         return base;
     }
     struct tess_array draft;
-    fill_draft(base, &own, grid, name, &draft);
+    fill_draft(&base, &own, grid, name, &draft);
     return tsi_node_make(strong->session, &draft);
 }
 
@@ -198,7 +199,7 @@ tsi_view_settled(const struct tess_array *view, struct tess_array *x)
         return base;
     }
     struct tess_array draft;
-    fill_draft(base, &whole, &view->grid, view->name, &draft);
+    fill_draft(&base, &whole, &view->grid, view->name, &draft);
     return tsi_node_make_for(view, &draft);
 }
 

@@ -42,9 +42,11 @@ make(const struct settling *settling, struct tess_array *array)
     if (array->kind == TSI_NODE_VIEW) {
         return tsi_view_settled(array, find(settling, array->operand[0]));
     }
+    struct tess_array *operands[TSI_NODE_OPERANDS_MAX];
     struct tess_array draft = *array;
+    draft.operand = operands;
     for (int i = 0; i < draft.operand_count; i++) {
-        draft.operand[i] = find(settling, array->operand[i]);
+        operands[i] = find(settling, array->operand[i]);
     }
     return tsi_node_make_for(array, &draft);
 }

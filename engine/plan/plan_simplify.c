@@ -74,7 +74,7 @@ tsi_plan_simplify(const struct tess_array *array, struct tess_array *simpler)
     for (int i = 0; i < 2; i++) {
         if (is_own_mean(centred->operand[1 - i], centred->operand[i], array->reduce.axes)) {
             *simpler = *array;
-            simpler->operand[0] = centred->operand[i];
+            simpler->operand = &centred->operand[i];
             simpler->name = array->reduce.reduction == TSI_REDUCE_VAR ? "var (centring left out)"
                                                                       : "std (centring left out)";
             return true;
