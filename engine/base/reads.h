@@ -32,4 +32,14 @@ struct tsi_map_axis {
 // The function that takes one result, whose number is its argument, of a task that has several.
 #define TSI_FUNCTION_PICK "tessera.pick"
 
+// The function that merges the accumulators of a window of chunks, in their order. Loop axis a is
+// source axis a. On folded axes both have one element a chunk, and windows lie side by side from 0
+// on; on the others they are cut alike. Where it makes results and not accumulators, its two reals
+// are the number of elements in each, and ddof.
+#define TSI_FUNCTION_FOLD "tessera.fold"
+
+// The function that waits for chunks and makes nothing. If it has bytes they are a path, which it
+// gives to the file that was written along its first inputs.
+#define TSI_FUNCTION_JOIN "tessera.join"
+
 #endif

@@ -5,9 +5,6 @@
 
 #include "engine/exec/exec.h"
 
-#include <fcntl.h>
-#include <string.h>
-
 #include "engine/base/buf.h"
 #include "engine/base/check.h"
 #include "engine/base/text.h"
@@ -36,33 +33,6 @@ tsi_run_check(const struct tsi_run *run)
         return tsi_error_set(run->error, TESS_ECANCELLED, "cancelled");
     }
     return TESS_OK;
-}
-
-static bool
-are_beside(const char *a, const char *b)
-{
-    const char *const a_end = strrchr(a, '/');
-    const char *const b_end = strrchr(b, '/');
-    const size_t count = a_end == NULL ? 0 : (size_t)(a_end - a) + 1;
-    return count == (b_end == NULL ? 0 : (size_t)(b_end - b) + 1) && memcmp(a, b, count) == 0;
-}
-
-tess_status
-tsi_run_open_target(const struct tsi_run *run, int *directory)
-{
-    const struct tsi_work_target_file *const file = &run->op->target_file;
-    if (file->temporary == NULL) {
-        return tsi_run_internal(run, "it writes a file without a name");
-    }
-    const tess_status status =
-        tsi_files_open_target(run->task->files, file->temporary, directory, run->error);
-    if (status == TESS_OK && *directory != AT_FDCWD && file->path != NULL &&
-        !are_beside(file->temporary, file->path)) {
-        tsi_files_close_target(*directory);
-        return tsi_error_set(run->error, TESS_EACCESS, "%s and %s are in two directories",
-                             file->temporary, file->path);
-    }
-    return status;
 }
 
 tess_status
@@ -138,14 +108,10 @@ run_work(struct tsi_run *run)
     switch (run->op->work) {
     case TSI_WORK_TILE:
         return tsi_run_tile(run);
-    case TSI_WORK_FOLD:
-        return tsi_run_fold(run);
     case TSI_WORK_MATMUL:
         return tsi_run_matmul(run);
     case TSI_WORK_CALL:
         return tsi_run_call(run);
-    case TSI_WORK_JOIN:
-        return tsi_run_join(run);
     default:
         return tsi_run_internal(run, "its chunks are not made by tasks");
     }
@@ -193,7 +159,7 @@ tsi_exec_takes_strides(const struct tsi_program *program, int op)
 static bool
 leaves_lone_chunk(const struct tsi_chunk_op *op)
 {
-    return tsi_chunk_op_calls(op, TSI_FUNCTION_PASS) || tsi_chunk_op_calls(op, "tessera.paste") ||
+    return op->call.builtin == TSI_BUILTIN_PASS || tsi_chunk_op_calls(op, "tessera.paste") ||
            tsi_chunk_op_calls(op, "tessera.scatter");
 }
 

@@ -502,7 +502,7 @@ tsi_files_remove_temporaries(const struct tsi_files *files, const struct tsi_pro
 {
     for (int i = 0; program != NULL && i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
-        const char *temporary = op->target_file.temporary;
+        const char *temporary = op->temporary;
         int directory = AT_FDCWD;
         if (op->work != TSI_WORK_TILE || op->tile.sink != TSI_SINK_WRITE || temporary == NULL ||
             tsi_files_open_target(files, temporary, &directory, NULL) != TESS_OK) {

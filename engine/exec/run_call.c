@@ -161,7 +161,7 @@ call_again(struct tsi_run *run, tess_box *boxes, size_t bytes)
 }
 
 static tess_status
-pick(struct tsi_run *run, size_t bytes)
+pick(struct tsi_run *run)
 {
     const struct tsi_exec_task *const task = run->task;
     const struct tsi_chunk_op *const source = &task->program->ops[run->op->inputs[0].op];
@@ -170,24 +170,16 @@ pick(struct tsi_run *run, size_t bytes)
         return tsi_run_internal(run, "a chunk that it reads is missing");
     }
     const unsigned char *const all = task->chunks[0].data;
-    memcpy(task->out, all + tsi_chunk_op_result_offset(source, result, task->chunk), bytes);
+    memcpy(task->out, all + tsi_chunk_op_result_offset(source, result, task->chunk),
+           tsi_chunk_op_bytes(run->op, task->chunk));
     return TESS_OK;
 }
 
-tess_status
-tsi_run_call(struct tsi_run *run)
+static tess_status
+call_on_boxes(struct tsi_run *run)
 {
     const struct tsi_chunk_op *const op = run->op;
     const size_t bytes = tsi_chunk_op_bytes(op, run->task->chunk);
-    if (bytes == 0) {
-        return TESS_OK;
-    }
-    if (tsi_chunk_op_calls(op, TSI_FUNCTION_PASS)) {
-        return tsi_call_box_pass(run);
-    }
-    if (tsi_chunk_op_calls(op, TSI_FUNCTION_PICK)) {
-        return pick(run, bytes);
-    }
     void *memory = NULL;
     const int count = op->input_count + count_results(op);
     tess_status status = tsi_run_take(run, (size_t)count * sizeof(tess_box), &memory);
@@ -200,12 +192,27 @@ tsi_run_call(struct tsi_run *run)
     return status == TESS_OK && checks_calls ? call_again(run, boxes, bytes) : status;
 }
 
+tess_status
+tsi_run_call(struct tsi_run *run)
+{
+    static tess_status (*const runs[TSI_BUILTIN_COUNT])(struct tsi_run *) = {
+        [TSI_BUILTIN_NONE] = call_on_boxes, [TSI_BUILTIN_PASS] = tsi_call_box_pass,
+        [TSI_BUILTIN_PICK] = pick,          [TSI_BUILTIN_FOLD] = tsi_run_fold,
+        [TSI_BUILTIN_JOIN] = tsi_run_join,
+    };
+    const struct tsi_chunk_op *const op = run->op;
+    const bool is_empty =
+        tsi_chunk_op_has_output(op) && tsi_chunk_op_bytes(op, run->task->chunk) == 0;
+    return is_empty ? TESS_OK : runs[op->call.builtin](run);
+}
+
 void
 tsi_exec_look_up(struct tsi_program *program, const char *worker)
 {
     for (int i = 0; i < program->op_count && program->lacking == NULL; i++) {
         const struct tsi_chunk_op *const op = &program->ops[i];
-        if (op->work == TSI_WORK_CALL && !tsi_function_exists(op->call.function)) {
+        if (op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_NONE &&
+            !tsi_function_exists(op->call.function)) {
             program->lacking = op;
             program->lacking_worker = worker;
         }

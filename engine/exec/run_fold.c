@@ -28,9 +28,9 @@ merge_chunks(struct tsi_run *run, const struct tsi_kernel_reduction *kernel,
 tess_status
 tsi_run_fold(struct tsi_run *run)
 {
-    const struct tsi_work_fold *const fold = &run->op->fold;
-    const enum tsi_reduction reduction = (enum tsi_reduction)fold->reduction;
-    const tess_dtype dtype = (tess_dtype)fold->dtype;
+    const struct tsi_chunk_op *const source = &run->task->program->ops[run->op->inputs[0].op];
+    const enum tsi_reduction reduction = source->plane_reduction;
+    const tess_dtype dtype = (tess_dtype)source->dtype;
     const struct tsi_kernel_reduction *const kernel = &run->kernel->reduction[reduction][dtype];
     const struct tsi_acc_layout layout = tsi_acc_layout(reduction, dtype);
     // Folded axes of the loop have one element a chunk, so its elements are the accumulators.
@@ -40,7 +40,7 @@ tsi_run_fold(struct tsi_run *run)
     if (kernel->merge == NULL) {
         return tsi_run_internal(run, "there is no such reduction");
     }
-    if (fold->finish) {
+    if (!run->op->is_planes) {
         const tess_status status =
             tsi_run_take(run, tsi_acc_offset(&layout, layout.planes, count), &memory);
         if (status != TESS_OK) {
@@ -50,9 +50,10 @@ tsi_run_fold(struct tsi_run *run)
     tsi_run_planes(&layout, count, memory, planes);
     kernel->start(count, planes);
     const tess_status status = merge_chunks(run, kernel, &layout, planes);
-    if (status != TESS_OK || !fold->finish) {
+    if (status != TESS_OK || run->op->is_planes) {
         return status;
     }
-    const struct tsi_run_results results = {reduction, dtype, fold->folded, fold->ddof};
+    const double *const reals = run->op->call.arguments.reals;
+    const struct tsi_run_results results = {reduction, dtype, reals[0], reals[1]};
     return tsi_run_finish(run, &results, count, planes);
 }

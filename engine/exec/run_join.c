@@ -4,6 +4,7 @@
 // file gives the file its name. What is in the file is known by the operation that wrote its
 // chunks.
 
+#include <fcntl.h>
 #include <string.h>
 
 #include "engine/exec/files.h"
@@ -11,34 +12,37 @@
 #include "engine/exec/run.h"
 #include "engine/io/npy.h"
 
-// The operation that writes the chunks of `temporary`, found along first inputs; NULL if there is
-// none. Inputs are earlier operations, so this ends.
+// The operation that writes a file, found along first inputs; NULL if there is none. Inputs are
+// earlier operations, so this ends.
 static const struct tsi_chunk_op *
-find_writer(const struct tsi_program *program, const struct tsi_chunk_op *op, const char *temporary)
+find_writer(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
-    while (op->input_count > 0) {
+    while (op->temporary == NULL && op->input_count > 0) {
         op = &program->ops[op->inputs[0].op];
-        if (op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_WRITE &&
-            op->target_file.temporary != NULL && op->tile.instruction_count > 0 &&
-            strcmp(op->target_file.temporary, temporary) == 0) {
-            return op;
-        }
     }
-    return NULL;
+    return op->temporary != NULL ? op : NULL;
+}
+
+static bool
+are_beside(const char *a, const char *b)
+{
+    const char *const a_end = strrchr(a, '/');
+    const char *const b_end = strrchr(b, '/');
+    const size_t count = a_end == NULL ? 0 : (size_t)(a_end - a) + 1;
+    return count == (b_end == NULL ? 0 : (size_t)(b_end - b) + 1) && memcmp(a, b, count) == 0;
 }
 
 static tess_status
-commit_in(struct tsi_run *run, const int *directory)
+commit_in(struct tsi_run *run, const struct tsi_chunk_op *writer, const int *directory)
 {
-    const struct tsi_work_target_file *const file = &run->op->target_file;
-    const struct tsi_chunk_op *const writer =
-        find_writer(run->task->program, run->op, file->temporary);
-    if (writer == NULL) {
-        return tsi_run_internal(run, "nothing writes the file that it ends");
+    const char *const path = run->op->call.arguments.bytes;
+    if (*directory != AT_FDCWD && !are_beside(writer->temporary, path)) {
+        return tsi_error_set(run->error, TESS_EACCESS, "%s and %s are in two directories",
+                             writer->temporary, path);
     }
     const struct tsi_npy_target target = {
-        .path = file->path,
-        .temporary = file->temporary,
+        .path = path,
+        .temporary = writer->temporary,
         .dtype = tsi_pipeline_dtype(&writer->tile, writer->tile.instruction_count - 1),
         .shape = tsi_grid_shape(&writer->loop),
         .chunk_count = tsi_grid_chunk_count(&writer->loop),
@@ -64,12 +68,17 @@ tess_status
 tsi_run_join(struct tsi_run *run)
 {
     int directory = 0;
-    if (run->op->target_file.path == NULL) {
+    if (run->op->call.arguments.byte_count == 0) {
         return TESS_OK;
     }
-    tess_status status = tsi_run_open_target(run, &directory);
+    const struct tsi_chunk_op *const writer = find_writer(run->task->program, run->op);
+    if (writer == NULL) {
+        return tsi_run_internal(run, "nothing writes the file that it ends");
+    }
+    tess_status status =
+        tsi_files_open_target(run->task->files, writer->temporary, &directory, run->error);
     if (status == TESS_OK) {
-        status = commit_in(run, &directory);
+        status = commit_in(run, writer, &directory);
         tsi_files_close_target(directory);
     }
     return status;

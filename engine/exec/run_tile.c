@@ -177,9 +177,9 @@ static tess_status
 write_chunk_in(struct tsi_run *run, const int *directory)
 {
     const struct tsi_chunk_op *const op = run->op;
-    const char *const temporary = op->target_file.temporary;
+    const char *const temporary = op->temporary;
     const struct tsi_npy_target target = {
-        .path = op->target_file.path != NULL ? op->target_file.path : temporary,
+        .path = temporary,
         .temporary = temporary,
         .dtype = tsi_pipeline_dtype(&op->tile, op->tile.instruction_count - 1),
         .shape = tsi_grid_shape(&op->loop),
@@ -213,7 +213,8 @@ static tess_status
 write_chunk(struct tsi_run *run)
 {
     int directory = 0;
-    tess_status status = tsi_run_open_target(run, &directory);
+    tess_status status =
+        tsi_files_open_target(run->task->files, run->op->temporary, &directory, run->error);
     if (status == TESS_OK) {
         status = write_chunk_in(run, &directory);
         tsi_files_close_target(directory);

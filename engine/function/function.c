@@ -21,10 +21,7 @@ struct row {
     size_t reals;
 };
 
-// The first two are run by the executor itself.
 static const struct row rows[] = {
-    {.name = TSI_FUNCTION_PASS, .run = tsi_function_refuse},
-    {.name = TSI_FUNCTION_PICK, .run = tsi_function_refuse},
 #define TSI_FUNCTION(name, ...) {TSI_FUNCTION_OWN #name, tsi_function_##name, __VA_ARGS__},
 #include "engine/function/functions.def"
 #undef TSI_FUNCTION

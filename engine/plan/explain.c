@@ -5,6 +5,8 @@
 
 #include "engine/plan/explain.h"
 
+#include <string.h>
+
 static const char *
 work_name(const struct tsi_chunk_op *op)
 {
@@ -15,14 +17,11 @@ work_name(const struct tsi_chunk_op *op)
         return "kept";
     case TSI_WORK_FILE:
         return "file";
-    case TSI_WORK_FOLD:
-        return "fold";
     case TSI_WORK_MATMUL:
         return "matmul";
     case TSI_WORK_CALL:
-        return "call";
-    case TSI_WORK_JOIN:
-        return "join";
+        return op->call.builtin == TSI_BUILTIN_NONE ? "call"
+                                                    : op->call.function + strlen(TSI_FUNCTION_OWN);
     default:
         return op->tile.sink == TSI_SINK_STORE    ? "tile"
                : op->tile.sink == TSI_SINK_SWEEP  ? "tile, sweep"

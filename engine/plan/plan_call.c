@@ -8,6 +8,7 @@
 
 #include "engine/graph/call_words.h"
 #include "engine/plan/plan_build.h"
+#include "engine/program/builtin.h"
 
 // Fills input `index` of the operation; those before it are filled.
 static tess_status
@@ -71,6 +72,7 @@ set_call(struct tsi_arena *arena, const struct tsi_call_words *words, struct tsi
     const struct tsi_call *call = &words->call;
     op->call = (struct tsi_work_call){
         .function = tsi_arena_strdup(arena, call->function),
+        .builtin = tsi_builtin_find(call->function),
         .arguments = call->arguments,
         .sources = tsi_arena_alloc(arena, (size_t)call->input_count * sizeof *op->call.sources + 1),
         .workspace_bytes = call->workspace_bytes,

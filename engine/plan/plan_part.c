@@ -42,12 +42,6 @@ struct parting {
     uint16_t *place;
 };
 
-static bool
-is_readable_in_part(const struct tsi_chunk_op *source)
-{
-    return source->work != TSI_WORK_FILE && source->work != TSI_WORK_JOIN && !source->is_planes;
-}
-
 // Where loop index `at` stands on a source axis, as a boundary between elements: what the loop
 // chunks on both sides of it use lies on both sides of it there.
 static int64_t
@@ -91,7 +85,7 @@ measure_input(const struct tsi_grid *loop, const struct tsi_chunk_op *source,
         used = tsi_saturate_multiply_i64(used, axis_used);
         touched = tsi_saturate_multiply_i64(touched, axis_touched);
     }
-    *in_part = is_readable_in_part(source) && used <= touched / 2;
+    *in_part = source->work != TSI_WORK_FILE && used <= touched / 2;
     return touched;
 }
 
@@ -344,13 +338,17 @@ reads_elements(const struct tsi_chunk_op *op, const struct tsi_index_map *map)
     if (op->work != TSI_WORK_CALL) {
         return op->work == TSI_WORK_TILE || op->work == TSI_WORK_MATMUL;
     }
+    if (op->call.builtin == TSI_BUILTIN_PASS ? op->input_count > 1
+                                             : op->call.builtin != TSI_BUILTIN_NONE) {
+        return false;
+    }
     for (int a = 0; a < map->ndim; a++) {
         const struct tsi_map_axis *const rule = &map->axis[a];
         if (rule->by_chunks || (rule->axis >= 0 && rule->stride != rule->extent)) {
             return false;
         }
     }
-    return op->input_count == 1 || !tsi_chunk_op_calls(op, TSI_FUNCTION_PASS);
+    return true;
 }
 
 // Appends `reader` to the new list, with moves before it where they pay.

@@ -16,6 +16,7 @@
 #include "engine/base/saturate.h"
 #include "engine/graph/session.h"
 #include "engine/plan/plan_build.h"
+#include "engine/program/builtin.h"
 
 // Accumulators of a chunk that was cut finer, so that a window of them stays in the caches.
 #define NARROW_BYTES ((int64_t)1 << 20)
@@ -243,11 +244,12 @@ fold_level(struct tsi_plan_builder *builder, int source, uint32_t axes,
             input.map.axis[a].extent = fanin[a];
         }
     }
-    const tess_status status = tsi_plan_add_op(builder, TSI_WORK_FOLD, origin, &loop, &loop, op);
+    const tess_status status = tsi_plan_add_op(builder, TSI_WORK_CALL, origin, &loop, &loop, op);
     if (status != TESS_OK) {
         return status;
     }
     struct tsi_chunk_op *fold = &builder->ops.items[*op];
+    tsi_builtin_set(fold, TSI_BUILTIN_FOLD, (tess_arguments){0});
     fold->dtype = below.dtype;
     fold->is_planes = true;
     fold->plane_reduction = below.plane_reduction;
@@ -258,28 +260,21 @@ tess_status
 tsi_plan_fold(struct tsi_plan_builder *builder, int partial, uint32_t axes, double folded,
               double ddof, const struct tess_array *array, int *op)
 {
-    const uint8_t element = builder->ops.items[partial].dtype;
-    const enum tsi_reduction reduction = builder->ops.items[partial].plane_reduction;
-    bool finish = false;
+    struct tsi_arena *arena = &builder->program->arena;
+    const double reals[] = {folded, ddof};
     *op = partial;
-    while (!finish) {
+    do {
         const tess_status status = fold_level(builder, *op, axes, array, op);
         if (status != TESS_OK) {
             return status;
         }
-        struct tsi_chunk_op *fold = &builder->ops.items[*op];
-        finish = is_one_chunk(&fold->array, axes);
-        fold->fold = (struct tsi_work_fold){.reduction = (uint8_t)reduction,
-                                            .dtype = element,
-                                            .finish = finish,
-                                            .axes = axes,
-                                            .folded = folded,
-                                            .ddof = ddof};
-    }
+    } while (!is_one_chunk(&builder->ops.items[*op].array, axes));
     struct tsi_chunk_op *last = &builder->ops.items[*op];
     last->is_planes = false;
     last->dtype = (uint8_t)array->dtype;
-    return tsi_grid_copy(&builder->program->arena, &array->grid, &last->array)
+    last->call.arguments.reals = tsi_arena_copy(arena, reals, sizeof reals);
+    last->call.arguments.real_count = 2;
+    return last->call.arguments.reals != NULL && tsi_grid_copy(arena, &array->grid, &last->array)
                ? TESS_OK
                : tsi_plan_nomem(builder);
 }

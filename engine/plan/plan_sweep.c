@@ -12,6 +12,7 @@
 #include "engine/base/saturate.h"
 #include "engine/graph/call.h"
 #include "engine/plan/plan_build.h"
+#include "engine/program/builtin.h"
 #include "engine/program/sweep.h"
 
 enum {
@@ -275,18 +276,15 @@ static bool
 make_pick(struct tsi_plan_builder *builder, int from, int64_t result, struct tsi_chunk_op *op)
 {
     struct tsi_arena *arena = &builder->program->arena;
-    op->work = TSI_WORK_CALL;
     op->loop = builder->ops.items[from].array;
     op->tile = (struct tsi_tile){0};
-    op->call = (struct tsi_work_call){
-        .function = TSI_FUNCTION_PICK,
-        .arguments = {.integers = tsi_arena_copy(arena, &result, sizeof result),
-                      .integer_count = 1},
-        .sources = tsi_arena_alloc(arena, sizeof *op->call.sources)};
+    tsi_builtin_set(op, TSI_BUILTIN_PICK,
+                    (tess_arguments){.integers = tsi_arena_copy(arena, &result, sizeof result),
+                                     .integer_count = 1});
     const struct tsi_input input = {(uint16_t)from, tsi_index_map_identity(&op->loop)};
     op->inputs = tsi_arena_copy(arena, &input, sizeof input);
     op->input_count = 1;
-    return op->inputs != NULL && op->call.arguments.integers != NULL && op->call.sources != NULL;
+    return op->inputs != NULL && op->call.arguments.integers != NULL;
 }
 
 static bool

@@ -7,9 +7,12 @@
 // A join's loop is the array cut more coarsely, at every so many boundaries of the level below, so
 // its chunks depend on just the chunks that they cover.
 
+#include <string.h>
+
 #include "engine/base/saturate.h"
 #include "engine/graph/session.h"
 #include "engine/plan/plan_build.h"
+#include "engine/program/builtin.h"
 
 static tess_status
 coarsen_grid(struct tsi_plan_builder *builder, const struct tsi_grid *grid, struct tsi_grid *coarse)
@@ -29,18 +32,6 @@ coarsen_grid(struct tsi_plan_builder *builder, const struct tsi_grid *grid, stru
 }
 
 static tess_status
-set_file(struct tsi_plan_builder *builder, const struct tsi_plan_target *target, bool commits,
-         int op)
-{
-    struct tsi_arena *arena = &builder->program->arena;
-    struct tsi_work_target_file *file = &builder->ops.items[op].target_file;
-    file->temporary = tsi_arena_strdup(arena, target->temporary);
-    file->path = commits ? tsi_arena_strdup(arena, target->path) : NULL;
-    return file->temporary != NULL && (file->path != NULL || !commits) ? TESS_OK
-                                                                       : tsi_plan_nomem(builder);
-}
-
-static tess_status
 join_level(struct tsi_plan_builder *builder, const struct tsi_plan_target *target, int *op)
 {
     struct tsi_grid coarse = {0};
@@ -48,9 +39,10 @@ join_level(struct tsi_plan_builder *builder, const struct tsi_plan_target *targe
     const struct tsi_input input = {.op = (uint16_t)*op, .map = tsi_index_map_identity(&below)};
     tess_status status = coarsen_grid(builder, &below, &coarse);
     if (status == TESS_OK) {
-        status = tsi_plan_add_op(builder, TSI_WORK_JOIN, target->array, &coarse, &coarse, op);
+        status = tsi_plan_add_op(builder, TSI_WORK_CALL, target->array, &coarse, &coarse, op);
     }
     if (status == TESS_OK) {
+        tsi_builtin_set(&builder->ops.items[*op], TSI_BUILTIN_JOIN, (tess_arguments){0});
         builder->ops.items[*op].label = "save_npy";
         status = tsi_plan_set_inputs(builder, *op, &input, 1);
     }
@@ -111,6 +103,11 @@ widen(struct tsi_plan_builder *builder, const struct tsi_plan_target *target, in
 tess_status
 tsi_plan_write(struct tsi_plan_builder *builder, const struct tsi_plan_target *target, int *op)
 {
+    const char *temporary = tsi_arena_strdup(&builder->program->arena, target->temporary);
+    const char *path = tsi_arena_strdup(&builder->program->arena, target->path);
+    if (temporary == NULL || path == NULL) {
+        return tsi_plan_nomem(builder);
+    }
     struct tsi_grid grid;
     tess_status status = tsi_plan_cut(builder, &target->array->grid, &grid);
     if (status == TESS_OK) {
@@ -118,9 +115,7 @@ tsi_plan_write(struct tsi_plan_builder *builder, const struct tsi_plan_target *t
     }
     if (status == TESS_OK) {
         builder->ops.items[*op].tile.sink = TSI_SINK_WRITE;
-        status = set_file(builder, target, false, *op);
-    }
-    if (status == TESS_OK) {
+        builder->ops.items[*op].temporary = temporary;
         status = widen(builder, target, *op);
     }
     do {
@@ -128,5 +123,9 @@ tsi_plan_write(struct tsi_plan_builder *builder, const struct tsi_plan_target *t
             status = join_level(builder, target, op);
         }
     } while (status == TESS_OK && tsi_grid_chunk_count(&builder->ops.items[*op].loop) > 1);
-    return status != TESS_OK ? status : set_file(builder, target, true, *op);
+    if (status == TESS_OK) {
+        builder->ops.items[*op].call.arguments =
+            (tess_arguments){.bytes = path, .byte_count = strlen(path)};
+    }
+    return status;
 }

@@ -16,9 +16,13 @@
 tess_status tsi_call_validate(const struct tsi_program *program, const struct tsi_chunk_op *op,
                               struct tsi_error *error);
 
-// `op->call` but for the name of its function, as bytes and back; the inputs are there already.
+// What is declared of `op->call`, as bytes and back; the inputs are there already.
 void tsi_call_put(struct tsi_packer *out, const struct tsi_chunk_op *op);
 void tsi_call_take(struct tsi_unpacker *in, struct tsi_budget *budget, struct tsi_chunk_op *op);
+
+void tsi_call_put_arguments(struct tsi_packer *out, const tess_arguments *arguments);
+void tsi_call_take_arguments(struct tsi_unpacker *in, struct tsi_budget *budget,
+                             tess_arguments *arguments);
 
 // As tsi_chunk_op_workspace_max(): what was declared, and boxes that are put together.
 size_t tsi_call_workspace(const struct tsi_program *program, const struct tsi_chunk_op *op);

@@ -25,7 +25,6 @@ void
 tsi_call_put(struct tsi_packer *out, const struct tsi_chunk_op *op)
 {
     const struct tsi_work_call *call = &op->call;
-    const tess_arguments *arguments = &call->arguments;
     tsi_packer_put_uint(out, call->complex_results | (uint64_t)call->half_results << 32);
     tsi_packer_put_uint(out, call->workspace_bytes);
     tsi_packer_put_uint(out, call->cost_ns);
@@ -33,6 +32,11 @@ tsi_call_put(struct tsi_packer *out, const struct tsi_chunk_op *op)
     for (int i = 0; i < op->input_count; i++) {
         put_source(out, &call->sources[i], op->inputs[i].map.ndim);
     }
+}
+
+void
+tsi_call_put_arguments(struct tsi_packer *out, const tess_arguments *arguments)
+{
     tsi_packer_put_uint(out, arguments->integer_count);
     tsi_packer_put_uint(out, arguments->real_count);
     tsi_packer_put_uint(out, arguments->byte_count);
@@ -47,8 +51,9 @@ tsi_call_put(struct tsi_packer *out, const struct tsi_chunk_op *op)
     }
 }
 
-static void
-take_arguments(struct tsi_unpacker *in, struct tsi_budget *budget, tess_arguments *arguments)
+void
+tsi_call_take_arguments(struct tsi_unpacker *in, struct tsi_budget *budget,
+                        tess_arguments *arguments)
 {
     const size_t integer_count = tsi_unpacker_take_count(in);
     const size_t real_count = tsi_unpacker_take_count(in);
@@ -96,5 +101,4 @@ tsi_call_take(struct tsi_unpacker *in, struct tsi_budget *budget, struct tsi_chu
             call->sources[i].origin[a] = tsi_unpacker_take_int(in);
         }
     }
-    take_arguments(in, budget, &call->arguments);
 }

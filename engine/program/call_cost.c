@@ -60,16 +60,14 @@ is_one_chunk(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
            tsi_axis_equal(&loop->axis[rule->axis], source);
 }
 
-static bool
-only_copies(const struct tsi_chunk_op *op)
-{
-    return tsi_chunk_op_calls(op, TSI_FUNCTION_PASS) || tsi_chunk_op_calls(op, TSI_FUNCTION_PICK);
-}
-
 size_t
 tsi_call_workspace(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
-    if (only_copies(op)) {
+    if (op->call.builtin == TSI_BUILTIN_FOLD && !op->is_planes) {
+        const struct tsi_chunk_op *source = &program->ops[op->inputs[0].op];
+        return tsi_chunk_op_finish_bytes(op, source->plane_reduction, (tess_dtype)source->dtype);
+    }
+    if (op->call.builtin != TSI_BUILTIN_NONE) {
         return 0;
     }
     const size_t boxes = (size_t)op->input_count + (size_t)op->result_count + 1;
@@ -105,8 +103,10 @@ tsi_call_cost_ns(const struct tsi_program *program, const struct tsi_chunk_op *o
     if (op->call.cost_ns > 0) {
         return (double)op->call.cost_ns;
     }
-    return only_copies(op) ? (double)tsi_chunk_op_bytes_max(op) / copied_bytes_per_ns
-                           : (double)all_bytes(program, op) / computed_bytes_per_ns;
+    const bool computes =
+        op->call.builtin == TSI_BUILTIN_NONE || op->call.builtin == TSI_BUILTIN_FOLD;
+    return !computes ? (double)tsi_chunk_op_bytes_max(op) / copied_bytes_per_ns
+                     : (double)all_bytes(program, op) / computed_bytes_per_ns;
 }
 
 // OpenBLAS packs no more than the matrices that it is given, in a buffer of 128 MiB.

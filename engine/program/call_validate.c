@@ -3,8 +3,8 @@
 // What a call has to keep so that its boxes are what they say. Whether they suit its function is
 // for that to see, so a scheduler needs to know none.
 
+#include "engine/program/builtin.h"
 #include "engine/program/call.h"
-#include "engine/program/sweep.h"
 #include "engine/program/validate.h"
 
 // Bytes and indices are so small that sums of a few of them fit 64 bits.
@@ -47,27 +47,7 @@ are_results_valid(const struct tsi_chunk_op *op)
             return false;
         }
     }
-    return !op->is_planes || tsi_chunk_op_calls(op, TSI_FUNCTION_PICK);
-}
-
-// Task c takes a result of task c of its input, and has the array of that result.
-static bool
-is_pick_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
-{
-    if (op->input_count != 1 || op->call.arguments.integer_count != 1 || op->result_count > 0) {
-        return false;
-    }
-    const struct tsi_chunk_op *from = &program->ops[op->inputs[0].op];
-    const int64_t index = op->call.arguments.integers[0];
-    if (index < 0 || index >= from->result_count) {
-        return false;
-    }
-    const struct tsi_tile_reduce *planes = tsi_sweep_planes(from, (int)index);
-    return op->is_planes == (planes != NULL) &&
-           (planes == NULL || (int)op->plane_reduction == planes->reduction) &&
-           tsi_index_map_is_identity(&op->inputs[0].map) &&
-           tsi_grid_equal(&op->loop, &from->array) && op->dtype == from->results[index].dtype &&
-           tsi_grid_equal(&op->array, &from->results[index].grid);
+    return !op->is_planes;
 }
 
 tess_status
@@ -77,14 +57,20 @@ tsi_call_validate(const struct tsi_program *program, const struct tsi_chunk_op *
     if (op->call.workspace_bytes > NUMBER_MAX || tsi_chunk_op_bytes_max(op) > NUMBER_MAX) {
         return tsi_error_set(error, TESS_ELIMIT, "its workspace or its results are too large");
     }
+    const struct tsi_builtin_row *row = tsi_builtin_row(op->call.builtin);
+    if (row->is_valid != NULL) {
+        return op->result_count == 0 && row->is_valid(program, op)
+                   ? TESS_OK
+                   : tsi_error_set(error, TESS_EPROTOCOL,
+                                   "its inputs, arguments or results do not suit %s", row->name);
+    }
     for (int i = 0; i < op->input_count; i++) {
         const struct tsi_input *input = &op->inputs[i];
         if (!is_source_valid(&op->call.sources[i], &input->map, &program->ops[input->op])) {
             return tsi_error_set(error, TESS_EPROTOCOL, "input %d makes no boxes", i);
         }
     }
-    if (!are_results_valid(op) ||
-        (tsi_chunk_op_calls(op, TSI_FUNCTION_PICK) && !is_pick_valid(program, op))) {
+    if (!are_results_valid(op)) {
         return tsi_error_set(error, TESS_EPROTOCOL, "its results are not what it says");
     }
     return TESS_OK;

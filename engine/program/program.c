@@ -71,10 +71,10 @@ tsi_program_op_of(const struct tsi_program *program, uint32_t task)
     return low;
 }
 
-static bool
-has_output(const struct tsi_chunk_op *op)
+bool
+tsi_chunk_op_has_output(const struct tsi_chunk_op *op)
 {
-    return op->work != TSI_WORK_JOIN &&
+    return op->call.builtin != TSI_BUILTIN_JOIN &&
            !(op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_WRITE);
 }
 
@@ -89,7 +89,7 @@ accumulator_bytes(enum tsi_reduction reduction, tess_dtype dtype, int64_t elemen
 static size_t
 output_bytes(const struct tsi_chunk_op *op, int64_t elements)
 {
-    if (!has_output(op)) {
+    if (!tsi_chunk_op_has_output(op)) {
         return 0;
     }
     if (op->is_planes) {

@@ -13,14 +13,12 @@
 //
 // How loop and array belong together:
 //
-//     FOREIGN, KEPT, FILE, JOIN; TILE that stores or writes; FOLD of accumulators: equal
+//     FOREIGN, KEPT, FILE; TILE that stores or writes: equal
 //     TILE that reduces to accumulators: a folded axis has one element a chunk, as many as the loop
-//     has
-//         chunks; the others are cut as in the loop
+//         has chunks; the others are cut as in the loop
 //     TILE that reduces to results: the loop is one chunk on each folded axis, and the array lacks
-//     the
-//         axis or has size 1 there
-//     FOLD that finishes, MATMUL, CALL: see there
+//         the axis or has size 1 there
+//     MATMUL, CALL: see there
 //
 // Where results are told, axes of one element and one chunk may be missing or added in the array.
 //
@@ -46,15 +44,12 @@
 
 // Numbers travel between processes: append, never move.
 enum tsi_work {
-    TSI_WORK_FOREIGN, // chunks in the client's memory, fetched from it
-    TSI_WORK_KEPT,    // chunks that an earlier program left in the cluster
-    TSI_WORK_FILE,    // an NPY file, one chunk without a task, read in place
-    TSI_WORK_TILE,    // a tile program
-    TSI_WORK_FOLD,    // merges accumulators of a window of chunks, in order
-    TSI_WORK_MATMUL,  // one block product
-    TSI_WORK_JOIN,    // waits for a window of chunks; the last one may commit a file
-    TSI_WORK_CALL,    // a function, by its name
-    TSI_WORK_COUNT
+    TSI_WORK_FOREIGN,    // chunks in the client's memory, fetched from it
+    TSI_WORK_KEPT,       // chunks that an earlier program left in the cluster
+    TSI_WORK_FILE,       // an NPY file, one chunk without a task, read in place
+    TSI_WORK_TILE,       // a tile program
+    TSI_WORK_MATMUL = 5, // one block product
+    TSI_WORK_CALL = 7,   // a function, by its name
 };
 
 // A task reads at most TSI_TASK_READS_MAX chunks, all its inputs together, and the tasks that read
@@ -62,8 +57,7 @@ enum tsi_work {
 // and of 32 bits do.
 #define TSI_TASK_READS_MAX 0xFFFFFF
 
-// Only a JOIN may wait for a JOIN or a TILE that writes; only a FOLD
-// and a JOIN may read accumulators.
+// What is no array of elements is read by builtins alone.
 struct tsi_input {
     uint16_t op; // an earlier one
     struct tsi_index_map map;
@@ -84,18 +78,6 @@ struct tsi_work_file {
     bool fortran_order;
     int64_t data_offset;
     struct tsi_file_state state; // in which the file was when the array was loaded
-};
-
-// Merges the accumulators of input 0 in chunk order. Loop axis a is source axis a. Axes in `axes`
-// are folded: there loop and source have one element a chunk, and the map has windows side by side
-// from 0 on, which cover the source; on all others loop and source are cut alike.
-struct tsi_work_fold {
-    uint8_t reduction;
-    uint8_t dtype; // of the elements that were folded
-    bool finish;   // results of type tsi_chunk_op.dtype, not accumulators
-    uint32_t axes;
-    double folded;
-    double ddof;
 };
 
 // The product of a block of input 0 and a block of input 1. Loop axes: batch …, i, j, k. The maps
@@ -121,12 +103,24 @@ struct tsi_call_source {
     int64_t origin[TESS_NDIM_MAX]; // the index that boxes call 0
 };
 
+// The functions that take chunks as they lie, not as boxes (builtin.h). Numbers travel between
+// processes.
+enum tsi_builtin {
+    TSI_BUILTIN_NONE,
+    TSI_BUILTIN_PASS,
+    TSI_BUILTIN_PICK,
+    TSI_BUILTIN_FOLD,
+    TSI_BUILTIN_JOIN,
+    TSI_BUILTIN_COUNT
+};
+
 // A function of boxes (engine/graph/call.h). Its array is any grid with as many chunks as the loop.
 // It reads no FILE.
 struct tsi_work_call {
     const char *function;
+    enum tsi_builtin builtin; // of that name
     tess_arguments arguments;
-    struct tsi_call_source *sources; // for each input
+    struct tsi_call_source *sources; // for each input; may be NULL where it takes no boxes
     uint32_t complex_results;        // one bit each
     uint32_t half_results;           // two bits each: enum tsi_call_half
     uint64_t workspace_bytes;
@@ -140,13 +134,6 @@ struct tsi_work_call {
 struct tsi_result {
     uint8_t dtype;
     struct tsi_grid grid;
-};
-
-// A file that TSI_SINK_WRITE fills under its temporary name and to which TSI_WORK_JOIN gives its
-// own.
-struct tsi_work_target_file {
-    const char *path;
-    const char *temporary;
 };
 
 struct tsi_chunk_op {
@@ -168,10 +155,9 @@ struct tsi_chunk_op {
     struct tsi_work_kept kept;
     struct tsi_work_file file;
     struct tsi_tile tile;
-    struct tsi_work_fold fold;
     struct tsi_work_matmul matmul;
     struct tsi_work_call call;
-    struct tsi_work_target_file target_file; // TILE that writes, JOIN that commits; path NULL: none
+    const char *temporary; // of a TILE that writes: the name of its file until a join ends it
 };
 
 // Numbers travel between processes: append, never move.
@@ -183,7 +169,7 @@ enum tsi_target_mode {
 };
 
 // A target is made by the program's tasks: not FOREIGN, KEPT or FILE. What is delivered or kept has
-// elements: neither accumulators nor the empty output of a JOIN or of a TILE that writes.
+// elements: neither accumulators nor the empty output of a join or of a TILE that writes.
 struct tsi_target {
     uint16_t op;
     uint8_t mode;
@@ -226,11 +212,18 @@ size_t tsi_chunk_op_result_offset(const struct tsi_chunk_op *op, int result, int
 // Whether `map` goes through the axes of `op` in the order in which its elements lie.
 bool tsi_chunk_op_is_read_in_order(const struct tsi_chunk_op *op, const struct tsi_index_map *map);
 
+// False of a join and of a TILE that writes, whose tasks have an effect instead.
+bool tsi_chunk_op_has_output(const struct tsi_chunk_op *op);
+
 // Whether `op` is a call of `function`.
 bool tsi_chunk_op_calls(const struct tsi_chunk_op *op, const char *function);
 
 // Bytes that a task of `op` takes beside its inputs and its output, at most.
 size_t tsi_chunk_op_workspace_max(const struct tsi_program *program, const struct tsi_chunk_op *op);
+
+// Of those, what it takes to make its results of accumulators.
+size_t tsi_chunk_op_finish_bytes(const struct tsi_chunk_op *op, enum tsi_reduction reduction,
+                                 tess_dtype dtype);
 
 // Whether tasks of `op`, a TILE that stores, write by non-temporal stores: their output is larger
 // than the caches of a core, the whole array is larger than what the last cache has room for, and

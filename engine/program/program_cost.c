@@ -140,8 +140,9 @@ factor_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op,
 }
 
 // Accumulators of the largest chunk of `op`, and their results before they are cast to its type.
-static size_t
-fold_bytes(const struct tsi_chunk_op *op, enum tsi_reduction reduction, tess_dtype dtype)
+size_t
+tsi_chunk_op_finish_bytes(const struct tsi_chunk_op *op, enum tsi_reduction reduction,
+                          tess_dtype dtype)
 {
     const struct tsi_acc_layout layout = tsi_acc_layout(reduction, dtype);
     const int64_t count = tsi_grid_chunk_elements_max(&op->array);
@@ -265,9 +266,9 @@ tap_bytes(const struct tsi_chunk_op *op)
         struct tsi_chunk_op member;
         tsi_sweep_member(op, i, &member);
         if (reduce->finish) {
-            bytes =
-                tsi_saturate_add(bytes, fold_bytes(&member, (enum tsi_reduction)reduce->reduction,
-                                                   (tess_dtype)reduce->dtype));
+            bytes = tsi_saturate_add(
+                bytes, tsi_chunk_op_finish_bytes(&member, (enum tsi_reduction)reduce->reduction,
+                                                 (tess_dtype)reduce->dtype));
         }
     }
     return bytes;
@@ -288,8 +289,9 @@ tile_workspace(const struct tsi_program *program, const struct tsi_chunk_op *op)
     bytes += tsi_chunk_op_is_nontemporal(op) ? TSI_NONTEMPORAL_BLOCK_BYTES : 0;
     bytes = tsi_saturate_add(bytes, tsi_saturate_add(file_bytes(program, op), tap_bytes(op)));
     if (tile->sink == TSI_SINK_REDUCE && tile->reduce.finish) {
-        bytes = tsi_saturate_add(bytes, fold_bytes(op, (enum tsi_reduction)tile->reduce.reduction,
-                                                   (tess_dtype)tile->reduce.dtype));
+        bytes = tsi_saturate_add(
+            bytes, tsi_chunk_op_finish_bytes(op, (enum tsi_reduction)tile->reduce.reduction,
+                                             (tess_dtype)tile->reduce.dtype));
     }
     if (tile->sink == TSI_SINK_WRITE) {
         const size_t elements = (size_t)tsi_grid_chunk_elements_max(&op->loop);
@@ -331,10 +333,6 @@ tsi_chunk_op_workspace_max(const struct tsi_program *program, const struct tsi_c
     switch ((enum tsi_work)op->work) {
     case TSI_WORK_TILE:
         return tile_workspace(program, op);
-    case TSI_WORK_FOLD:
-        return op->fold.finish ? fold_bytes(op, (enum tsi_reduction)op->fold.reduction,
-                                            (tess_dtype)op->fold.dtype)
-                               : 0;
     case TSI_WORK_MATMUL:
         return matmul_workspace(program, op);
     case TSI_WORK_CALL:
@@ -378,32 +376,14 @@ tsi_program_library_bytes(const struct tsi_program *program)
     return most;
 }
 
-static double
-input_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op)
-{
-    double bytes = 0;
-    for (int i = 0; i < op->input_count; i++) {
-        const struct tsi_chunk_op *source = &program->ops[op->inputs[i].op];
-        const struct tsi_acc_layout layout =
-            tsi_acc_layout(source->plane_reduction, (tess_dtype)source->dtype);
-        size_t item_bytes = source->is_planes ? 0 : tess_dtype_bytes((tess_dtype)source->dtype);
-        for (int plane = 0; source->is_planes && plane < layout.planes; plane++) {
-            item_bytes += tess_dtype_bytes(layout.dtype[plane]);
-        }
-        bytes += (double)view_elements(program, op, &op->inputs[i]) * (double)item_bytes;
-    }
-    return bytes;
-}
-
 uint64_t
 tsi_chunk_op_cost_ns(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
-    // What any task takes, and the rates by which the rest was guessed: two additions, thirty fused
-    // multiply-adds of a product, and eight bytes of accumulators a nanosecond.
+    // What any task takes, and the rates by which the rest was guessed: two additions, or thirty
+    // fused multiply-adds of a product, a nanosecond.
     const double task_ns = 1000;
     const double flops_per_ns = 2;
     const double product_flops_per_ns = 30;
-    const double fold_bytes_per_ns = 8;
     const double cost_ns_max = 1e18;
 
     const double elements = (double)tsi_grid_chunk_elements_max(&op->loop);
@@ -411,9 +391,6 @@ tsi_chunk_op_cost_ns(const struct tsi_program *program, const struct tsi_chunk_o
     switch ((enum tsi_work)op->work) {
     case TSI_WORK_TILE:
         ns += elements * tile_flops(&op->tile) / flops_per_ns;
-        break;
-    case TSI_WORK_FOLD:
-        ns += input_bytes(program, op) / fold_bytes_per_ns;
         break;
     case TSI_WORK_CALL:
         ns += tsi_call_cost_ns(program, op);

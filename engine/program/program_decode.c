@@ -15,6 +15,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
 #include "engine/program/budget.h"
+#include "engine/program/builtin.h"
 #include "engine/program/call.h"
 #include "engine/program/codec_format.h"
 #include "engine/program/index_map_codec.h"
@@ -173,17 +174,6 @@ take_input(struct decoder *decoder, int index, struct tsi_input *input)
 }
 
 static void
-take_fold(struct tsi_unpacker *in, struct tsi_work_fold *fold)
-{
-    fold->reduction = tsi_unpacker_take_byte(in);
-    fold->dtype = tsi_unpacker_take_byte(in);
-    fold->finish = tsi_unpacker_take_bool(in);
-    fold->axes = (uint32_t)tsi_unpacker_take_up_to(in, UINT32_MAX);
-    fold->folded = tsi_unpacker_take_double(in);
-    fold->ddof = tsi_unpacker_take_double(in);
-}
-
-static void
 take_file(struct decoder *decoder, struct tsi_work_file *file)
 {
     file->path = take_text(decoder);
@@ -197,13 +187,6 @@ take_file(struct decoder *decoder, struct tsi_work_file *file)
 }
 
 static void
-take_target_file(struct decoder *decoder, struct tsi_work_target_file *file)
-{
-    file->temporary = take_optional_text(decoder);
-    file->path = take_optional_text(decoder);
-}
-
-static void
 take_results(struct decoder *decoder, struct tsi_chunk_op *op)
 {
     op->result_count = (int)tsi_unpacker_take_up_to(&decoder->in, TESS_RESULTS_MAX);
@@ -211,6 +194,54 @@ take_results(struct decoder *decoder, struct tsi_chunk_op *op)
     for (int i = 0; i < op->result_count && op->results != NULL; i++) {
         op->results[i].dtype = tsi_unpacker_take_byte(&decoder->in);
         take_grid(decoder, &op->results[i].grid);
+    }
+}
+
+// Older formats have builtins by their names too.
+static void
+take_call(struct decoder *decoder, struct tsi_chunk_op *op)
+{
+    struct tsi_unpacker *in = &decoder->in;
+    const enum tsi_builtin builtin =
+        decoder->format < TSI_PROGRAM_FORMAT_BUILTINS
+            ? TSI_BUILTIN_NONE
+            : (enum tsi_builtin)tsi_unpacker_take_up_to(in, TSI_BUILTIN_COUNT - 1);
+    tsi_builtin_set(op, builtin, (tess_arguments){0});
+    if (builtin == TSI_BUILTIN_NONE) {
+        op->call.function = take_text(decoder);
+        op->call.builtin =
+            op->call.function != NULL ? tsi_builtin_find(op->call.function) : builtin;
+    }
+    if (tsi_builtin_takes_boxes(builtin)) {
+        take_results(decoder, op);
+        tsi_call_take(in, &decoder->budget, op);
+    }
+    tsi_call_take_arguments(in, &decoder->budget, &op->call.arguments);
+}
+
+// Folds and joins of older formats. What is skipped follows from their inputs and their output.
+static void
+take_old_work(struct decoder *decoder, struct tsi_chunk_op *op)
+{
+    enum { FOLD = 4, JOIN = 6 };
+    struct tsi_unpacker *in = &decoder->in;
+    const bool is_old = decoder->format < TSI_PROGRAM_FORMAT_BUILTINS;
+    if (is_old && op->work == FOLD) {
+        (void)tsi_unpacker_take_bytes(in, 3); // reduction, dtype, whether it finishes
+        (void)tsi_unpacker_take_uint(in);     // axes
+        double *reals = allocate(decoder, 2, sizeof *reals);
+        for (int i = 0; i < 2 && reals != NULL; i++) {
+            reals[i] = tsi_unpacker_take_double(in);
+        }
+        tsi_builtin_set(op, TSI_BUILTIN_FOLD, (tess_arguments){.reals = reals, .real_count = 2});
+    } else if (is_old && op->work == JOIN) {
+        (void)take_optional_text(decoder); // the temporary name
+        const char *path = take_optional_text(decoder);
+        tsi_builtin_set(
+            op, TSI_BUILTIN_JOIN,
+            (tess_arguments){.bytes = path, .byte_count = path != NULL ? strlen(path) : 0});
+    } else {
+        tsi_unpacker_fail(in);
     }
 }
 
@@ -234,24 +265,19 @@ take_work(struct decoder *decoder, struct tsi_chunk_op *op)
         if (op->tile.sink == TSI_SINK_SWEEP) {
             take_results(decoder, op);
         }
-        take_target_file(decoder, &op->target_file);
-        break;
-    case TSI_WORK_FOLD:
-        take_fold(in, &op->fold);
+        op->temporary = take_optional_text(decoder);
+        if (decoder->format < TSI_PROGRAM_FORMAT_BUILTINS) {
+            (void)take_optional_text(decoder); // the file's own name, which its join has too
+        }
         break;
     case TSI_WORK_MATMUL:
         op->matmul.finish = tsi_unpacker_take_bool(in);
         break;
     case TSI_WORK_CALL:
-        op->call.function = take_text(decoder);
-        take_results(decoder, op);
-        tsi_call_take(in, &decoder->budget, op);
-        break;
-    case TSI_WORK_JOIN:
-        take_target_file(decoder, &op->target_file);
+        take_call(decoder, op);
         break;
     default:
-        tsi_unpacker_fail(in);
+        take_old_work(decoder, op);
         break;
     }
 }

@@ -17,6 +17,7 @@
 #include "engine/base/map.h"
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
+#include "engine/program/builtin.h"
 #include "engine/program/call.h"
 #include "engine/program/codec_format.h"
 #include "engine/program/index_map_codec.h"
@@ -150,17 +151,6 @@ put_input(struct encoder *encoder, const struct tsi_input *input)
 }
 
 static void
-put_fold(struct tsi_packer *out, const struct tsi_work_fold *fold)
-{
-    tsi_packer_put_byte(out, fold->reduction);
-    tsi_packer_put_byte(out, fold->dtype);
-    tsi_packer_put_byte(out, fold->finish);
-    tsi_packer_put_uint(out, fold->axes);
-    tsi_packer_put_double(out, fold->folded);
-    tsi_packer_put_double(out, fold->ddof);
-}
-
-static void
 put_file(struct encoder *encoder, const struct tsi_work_file *file)
 {
     put_text(encoder, file->path);
@@ -172,13 +162,6 @@ put_file(struct encoder *encoder, const struct tsi_work_file *file)
 }
 
 static void
-put_target_file(struct encoder *encoder, const struct tsi_work_target_file *file)
-{
-    put_optional_text(encoder, file->temporary);
-    put_optional_text(encoder, file->path);
-}
-
-static void
 put_results(struct encoder *encoder, const struct tsi_chunk_op *op)
 {
     tsi_packer_put_uint(&encoder->out, (uint64_t)op->result_count);
@@ -186,6 +169,20 @@ put_results(struct encoder *encoder, const struct tsi_chunk_op *op)
         tsi_packer_put_byte(&encoder->out, op->results[i].dtype);
         put_grid(encoder, &op->results[i].grid);
     }
+}
+
+static void
+put_call(struct encoder *encoder, const struct tsi_chunk_op *op)
+{
+    tsi_packer_put_byte(&encoder->out, (uint8_t)op->call.builtin);
+    if (op->call.builtin == TSI_BUILTIN_NONE) {
+        put_text(encoder, op->call.function);
+    }
+    if (tsi_builtin_takes_boxes(op->call.builtin)) {
+        put_results(encoder, op);
+        tsi_call_put(&encoder->out, op);
+    }
+    tsi_call_put_arguments(&encoder->out, &op->call.arguments);
 }
 
 static void
@@ -207,23 +204,13 @@ put_work(struct encoder *encoder, const struct tsi_chunk_op *op)
         if (op->tile.sink == TSI_SINK_SWEEP) {
             put_results(encoder, op);
         }
-        put_target_file(encoder, &op->target_file);
-        break;
-    case TSI_WORK_FOLD:
-        put_fold(&encoder->out, &op->fold);
+        put_optional_text(encoder, op->temporary);
         break;
     case TSI_WORK_MATMUL:
         tsi_packer_put_byte(&encoder->out, op->matmul.finish);
         break;
-    case TSI_WORK_JOIN:
-        put_target_file(encoder, &op->target_file);
-        break;
     case TSI_WORK_CALL:
-        put_text(encoder, op->call.function);
-        put_results(encoder, op);
-        tsi_call_put(&encoder->out, op);
-        break;
-    case TSI_WORK_COUNT:
+        put_call(encoder, op);
         break;
     }
 }

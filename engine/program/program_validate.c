@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
+#include "engine/program/builtin.h"
 #include "engine/program/sweep.h"
 #include "engine/program/validate.h"
 
@@ -141,37 +142,29 @@ static tess_status
 validate_texts(const struct tsi_chunk_op *op, struct tsi_error *error)
 {
     const bool is_write = op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_WRITE;
-    const struct tsi_work_target_file *target = &op->target_file;
     if (!is_printable(op->label) || !is_printable(op->site)) {
         return broken(error, "its label or its place is no line of text");
     }
-    if (op->work == TSI_WORK_CALL && !is_printable(op->call.function)) {
+    if (op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_NONE &&
+        !is_printable(op->call.function)) {
         return broken(error, "the name of its function is no line of text");
     }
     if (op->work == TSI_WORK_FILE && (op->file.path == NULL || !is_path(op->file.path))) {
         return broken(error, "a file without a name");
     }
-    if (target->temporary != NULL && !is_path(target->temporary)) {
-        return broken(error, "a temporary file without a name");
-    }
-    if (target->path != NULL && (!is_path(target->path) || target->temporary == NULL)) {
-        return broken(error, "a target file without a name or a temporary one");
-    }
-    if (is_write && target->temporary == NULL) {
+    if (is_write && (op->temporary == NULL || !is_path(op->temporary))) {
         return broken(error, "it writes no file");
     }
-    if (target->temporary != NULL && !is_write && op->work != TSI_WORK_JOIN) {
+    if (!is_write && op->temporary != NULL) {
         return broken(error, "it names a target file but does not write");
     }
     return TESS_OK;
 }
 
-// Whether nothing can be read from `op`.
 static bool
-has_no_array(const struct tsi_chunk_op *op)
+has_elements(const struct tsi_chunk_op *op)
 {
-    return op->work == TSI_WORK_JOIN ||
-           (op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_WRITE);
+    return tsi_chunk_op_has_output(op) && !op->is_planes && op->result_count == 0;
 }
 
 static tess_status
@@ -180,14 +173,8 @@ validate_input(const struct tsi_program *program, const struct tsi_chunk_op *op,
 {
     const struct tsi_input *input = &op->inputs[index];
     const struct tsi_chunk_op *source = &program->ops[input->op];
-    if (op->work != TSI_WORK_JOIN && has_no_array(source)) {
-        return tsi_error_set(error, TESS_EPROTOCOL, "input %d has no data", index);
-    }
-    if (op->work != TSI_WORK_JOIN && op->work != TSI_WORK_FOLD && source->is_planes) {
-        return tsi_error_set(error, TESS_EPROTOCOL, "input %d is accumulators", index);
-    }
-    if (source->result_count > 0 && !tsi_chunk_op_calls(op, TSI_FUNCTION_PICK)) {
-        return tsi_error_set(error, TESS_EPROTOCOL, "input %d is several results", index);
+    if (!has_elements(source) && tsi_builtin_takes_boxes(op->call.builtin)) {
+        return tsi_error_set(error, TESS_EPROTOCOL, "input %d is no array of elements", index);
     }
     const tess_status status =
         op->work == TSI_WORK_CALL
@@ -224,9 +211,6 @@ static tess_status
 validate_op(const struct tsi_program *program, const struct tsi_chunk_op *op,
             struct tsi_error *error)
 {
-    if (op->work >= TSI_WORK_COUNT) {
-        return broken(error, "its kind of work is unknown");
-    }
     if (!tsi_dtype_is_real(op->dtype)) {
         return broken(error, "its element type is unknown");
     }
@@ -282,8 +266,7 @@ validate_target(const struct tsi_program *program, int index, struct tsi_error *
     if (op->work == TSI_WORK_FOREIGN || op->work == TSI_WORK_KEPT || op->work == TSI_WORK_FILE) {
         return tsi_error_set(error, TESS_EPROTOCOL, "target %d is not made by the program", index);
     }
-    if (target->mode != TSI_TARGET_RUN &&
-        (op->is_planes || op->result_count > 0 || has_no_array(op))) {
+    if (target->mode != TSI_TARGET_RUN && !has_elements(op)) {
         return tsi_error_set(error, TESS_EPROTOCOL, "target %d has no results", index);
     }
     return TESS_OK;

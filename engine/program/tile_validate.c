@@ -210,9 +210,7 @@ validate_reduce(const struct walk *walk, uint8_t dtype)
 {
     const struct tsi_chunk_op *op = walk->op;
     const struct tsi_tile_reduce *reduce = &walk->tile->reduce;
-    const struct tsi_fold_rule rule = {reduce->reduction, reduce->dtype, reduce->finish,
-                                       reduce->axes, reduce->folded};
-    const tess_status status = tsi_fold_validate(op, &rule, walk->error);
+    const tess_status status = tsi_fold_validate(op, reduce, walk->error);
     if (status != TESS_OK) {
         return status;
     }

@@ -25,14 +25,7 @@ tess_status tsi_reads_validate(const struct tsi_program *program, struct tsi_err
 
 // Whether a fold says a reduction, an element type and a count that there are, and folds only axes
 // that the loop of `op` has. On failure sets `*error`.
-struct tsi_fold_rule {
-    uint8_t reduction;
-    uint8_t dtype;
-    bool finish;
-    uint32_t axes;
-    double folded;
-};
-tess_status tsi_fold_validate(const struct tsi_chunk_op *op, const struct tsi_fold_rule *rule,
+tess_status tsi_fold_validate(const struct tsi_chunk_op *op, const struct tsi_tile_reduce *rule,
                               struct tsi_error *error);
 
 // Whether `array` is cut as `loop` once the loop axes in `dropped` and all axes of one element and

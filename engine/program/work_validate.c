@@ -45,7 +45,7 @@ tsi_grid_agrees(const struct tsi_grid *loop, uint32_t dropped, const struct tsi_
 }
 
 tess_status
-tsi_fold_validate(const struct tsi_chunk_op *op, const struct tsi_fold_rule *rule,
+tsi_fold_validate(const struct tsi_chunk_op *op, const struct tsi_tile_reduce *rule,
                   struct tsi_error *error)
 {
     if (rule->reduction >= TSI_REDUCE_COUNT || !tsi_dtype_is_real(rule->dtype)) {
@@ -86,62 +86,6 @@ validate_leaf(const struct tsi_chunk_op *op, struct tsi_error *error)
         return broken(error, "its file has several chunks or an impossible start");
     }
     return TESS_OK;
-}
-
-// A folded axis takes windows side by side that cover the source, which has one element a chunk.
-static bool
-is_folded_axis(const struct tsi_map_axis *rule, const struct tsi_axis *loop,
-               const struct tsi_axis *source)
-{
-    return rule->offset == 0 && rule->stride == rule->extent &&
-           tsi_axis_is_unit(source, source->size) &&
-           tsi_axis_is_unit(loop, (source->size - 1) / rule->extent + 1);
-}
-
-static bool
-is_carried_axis(const struct tsi_map_axis *rule, const struct tsi_axis *loop,
-                const struct tsi_axis *source)
-{
-    return rule->offset == 0 && rule->stride == 1 && rule->extent == 1 &&
-           tsi_axis_equal(loop, source);
-}
-
-static tess_status
-validate_fold(const struct tsi_program *program, const struct tsi_chunk_op *op,
-              struct tsi_error *error)
-{
-    const struct tsi_work_fold *fold = &op->fold;
-    const struct tsi_fold_rule rule = {fold->reduction, fold->dtype, fold->finish, fold->axes,
-                                       fold->folded};
-    const tess_status status = tsi_fold_validate(op, &rule, error);
-    if (status != TESS_OK) {
-        return status;
-    }
-    if (op->input_count != 1) {
-        return broken(error, "a fold has one input");
-    }
-    const struct tsi_index_map *map = &op->inputs[0].map;
-    const struct tsi_chunk_op *source = &program->ops[op->inputs[0].op];
-    if (!source->is_planes || (int)source->plane_reduction != fold->reduction ||
-        source->dtype != fold->dtype) {
-        return broken(error, "its input is not accumulators of its reduction");
-    }
-    if (source->array.ndim != op->loop.ndim) {
-        return broken(error, "its input has another number of axes");
-    }
-    for (int i = 0; i < op->loop.ndim; i++) {
-        const struct tsi_axis *loop = &op->loop.axis[i];
-        const struct tsi_axis *from = &source->array.axis[i];
-        const bool is_folded = (fold->axes >> i & 1) != 0;
-        if (map->axis[i].axis != i || (is_folded ? !is_folded_axis(&map->axis[i], loop, from)
-                                                 : !is_carried_axis(&map->axis[i], loop, from))) {
-            return tsi_error_set(error, TESS_EPROTOCOL,
-                                 "axis %d is neither folded side by side nor left as it is", i);
-        }
-    }
-    const bool agrees = fold->finish ? tsi_grid_agrees(&op->loop, 0, &op->array)
-                                     : tsi_grid_equal(&op->loop, &op->array);
-    return agrees ? TESS_OK : broken(error, "its array is not cut as its loop");
 }
 
 // Whether the operand's elements vary along loop axis `axis`, or the axis has no second index.
@@ -225,16 +169,6 @@ validate_matmul(const struct tsi_program *program, const struct tsi_chunk_op *op
     return TESS_OK;
 }
 
-static tess_status
-validate_join(const struct tsi_chunk_op *op, struct tsi_error *error)
-{
-    if (op->input_count < 1 || op->is_planes) {
-        return broken(error, "it waits for nothing");
-    }
-    return tsi_grid_equal(&op->loop, &op->array) ? TESS_OK
-                                                 : broken(error, "its loop is not its array");
-}
-
 tess_status
 tsi_work_validate(const struct tsi_program *program, const struct tsi_chunk_op *op,
                   struct tsi_error *error)
@@ -246,16 +180,10 @@ tsi_work_validate(const struct tsi_program *program, const struct tsi_chunk_op *
         return validate_leaf(op, error);
     case TSI_WORK_TILE:
         return tsi_tile_validate(program, op, error);
-    case TSI_WORK_FOLD:
-        return validate_fold(program, op, error);
     case TSI_WORK_MATMUL:
         return validate_matmul(program, op, error);
-    case TSI_WORK_JOIN:
-        return validate_join(op, error);
     case TSI_WORK_CALL:
         return tsi_call_validate(program, op, error);
-    case TSI_WORK_COUNT:
-        break;
     }
     return broken(error, "its kind of work is unknown");
 }

@@ -151,10 +151,7 @@ is_folded(const struct tsi_chunk_op *op, int axis)
         return axis == op->loop.ndim - 1;
     }
     const bool reduces = op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_REDUCE;
-    const uint32_t axes = op->work == TSI_WORK_FOLD ? op->fold.axes
-                          : reduces                 ? op->tile.reduce.axes
-                                                    : 0;
-    return (axes >> axis & 1) != 0;
+    return reduces && (op->tile.reduce.axes >> axis & 1) != 0;
 }
 
 // The operation with chunks of `size` in its loop, and in its array where that is cut alike.
@@ -322,13 +319,20 @@ find_fitting(const struct tsi_program *program, const struct need *need, uint64_
     return true;
 }
 
+// Whether the loop of `op` may count nothing but tasks.
+static bool
+counts_tasks(const struct tsi_chunk_op *op)
+{
+    return op->work == TSI_WORK_CALL && op->call.builtin != TSI_BUILTIN_FOLD;
+}
+
 // What may be done about it, in words.
 static const char *
 advise(char out[TSI_SHAPE_TEXT_MAX + 64], const struct tsi_program *program,
        const struct need *need, uint64_t limit, int64_t size[TESS_NDIM_MAX])
 {
     char shape[TSI_SHAPE_TEXT_MAX];
-    if (program->ops[need->op].work == TSI_WORK_CALL) {
+    if (counts_tasks(&program->ops[need->op])) {
         return "smaller chunks of its inputs may fit";
     }
     if (!find_fitting(program, need, limit, size)) {
@@ -349,10 +353,9 @@ refuse(struct tsi_sched *sched, struct tsi_sched_job *job, const struct need *ne
     char limit[TSI_BYTES_TEXT_MAX];
     char advice[TSI_SHAPE_TEXT_MAX + 64];
     int64_t size[TESS_NDIM_MAX] = {0};
-    // The loop of a call may count nothing but tasks.
-    const struct tsi_grid *grid = largest->work != TSI_WORK_CALL ? &largest->loop
-                                  : largest->result_count > 0    ? &largest->results[0].grid
-                                                                 : &largest->array;
+    const struct tsi_grid *grid = !counts_tasks(largest)      ? &largest->loop
+                                  : largest->result_count > 0 ? &largest->results[0].grid
+                                                              : &largest->array;
     for (int i = 0; i < grid->ndim; i++) {
         size[i] = tsi_axis_chunk_size_max(&grid->axis[i]);
     }

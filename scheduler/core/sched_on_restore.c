@@ -176,9 +176,7 @@ tsi_sched_on_job_claimed(struct tsi_sched *sched, const struct tsi_sched_event *
 static bool
 is_believed(const struct tsi_sched_job *job, uint32_t op)
 {
-    const struct tsi_chunk_op *chunk_op = &job->program->ops[op];
-    const bool writes = chunk_op->work == TSI_WORK_TILE && chunk_op->tile.sink == TSI_SINK_WRITE;
-    return tsi_sched_op_runs(&job->ops[op]) && chunk_op->work != TSI_WORK_JOIN && !writes;
+    return tsi_sched_op_runs(&job->ops[op]) && tsi_chunk_op_has_output(&job->program->ops[op]);
 }
 
 // Takes a task that has not begun to where it is claimed and nothing else; false if nobody needs

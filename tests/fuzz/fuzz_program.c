@@ -32,7 +32,7 @@ may_run(const struct tsi_program *program)
     bool may = program->task_count <= 64;
     for (int i = 0; i < program->op_count && may; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
-        may = op->work > TSI_WORK_FILE && op->target_file.temporary == NULL &&
+        may = op->work > TSI_WORK_FILE && op->temporary == NULL &&
               op->call.arguments.byte_count == 0 && is_small(&op->loop) && is_small(&op->array) &&
               tsi_chunk_op_bytes_max(op) <= 1 << 16 && op->call.workspace_bytes <= 1 << 20;
     }

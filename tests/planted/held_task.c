@@ -38,8 +38,8 @@ work_of(const struct tsi_chunk_op *op)
         return tsi_run_is_only_load(op)           ? HELD_MOVE
                : op->tile.sink == TSI_SINK_REDUCE ? HELD_REDUCE
                                                   : HELD_STORE;
-    case TSI_WORK_FOLD:
-        return HELD_MERGE;
+    case TSI_WORK_CALL:
+        return op->call.builtin == TSI_BUILTIN_FOLD ? HELD_MERGE : HELD_NOTHING;
     case TSI_WORK_MATMUL:
         return HELD_PRODUCT;
     default:

@@ -16,6 +16,7 @@
 #include "engine/base/check.h"
 #include "engine/exec/files.h"
 #include "tests/support/exec_case.h"
+#include "tests/support/program_build.h"
 
 // To end a file waits for the disk, so not all are ended.
 enum { SAVES = 20000, ENDS_EVERY = 64, PATH_BYTES = 128 };
@@ -58,11 +59,10 @@ add_save(struct exec_case *c, const char *path, const char *temporary)
     exec_case_input(c, op, array, &map);
     exec_case_step(c, op, (struct tsi_tile_instruction){TSI_TILE_LOAD, TESS_F64, 0, 0, {0}, 0});
     c->program->ops[op].tile.sink = TSI_SINK_WRITE;
-    c->program->ops[op].target_file.temporary = temporary;
-    const int join = exec_case_op(c, TSI_WORK_JOIN, TESS_F64, &one, NULL);
+    c->program->ops[op].temporary = temporary;
+    const int join = exec_case_op(c, TSI_WORK_CALL, TESS_F64, &one, NULL);
     exec_case_input(c, join, op, &all);
-    c->program->ops[join].target_file.path = path;
-    c->program->ops[join].target_file.temporary = temporary;
+    test_build_as_join(&c->program->ops[join], path);
     return op;
 }
 

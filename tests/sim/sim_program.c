@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/base/check.h"
+#include "engine/program/builtin.h"
 #include "tests/support/program_build.h"
 
 enum { OPS_MAX = 24, AXES_MAX = 3 };
@@ -227,11 +228,11 @@ add_tree(struct builder *b, int axis, int64_t fan_in)
         }
         struct tsi_grid loop = grid;
         loop.axis[axis] = one_each((grid.axis[axis].count + fan_in - 1) / fan_in);
-        struct tsi_chunk_op *op = add_op(b, TSI_WORK_FOLD, &loop, 1);
+        struct tsi_chunk_op *op = add_op(b, TSI_WORK_CALL, &loop, 1);
         op->inputs[0] = (struct tsi_input){(uint16_t)source, tsi_index_map_identity(&loop)};
         op->inputs[0].map.axis[axis].stride = fan_in;
         op->inputs[0].map.axis[axis].extent = fan_in;
-        op->fold.axes = UINT32_C(1) << axis;
+        tsi_builtin_set(op, TSI_BUILTIN_FOLD, (tess_arguments){0});
     }
 }
 
@@ -283,7 +284,7 @@ add_call(struct builder *b)
     const int64_t rows = sim_between(b->random, 1, 12);
     const struct tsi_grid loop = {.ndim = 1, .axis = {one_each(rows)}};
     struct tsi_chunk_op *op = add_op(b, TSI_WORK_CALL, &loop, (int)sim_between(b->random, 1, 2));
-    op->call.function = TSI_FUNCTION_PASS;
+    tsi_builtin_set(op, TSI_BUILTIN_PASS, (tess_arguments){0});
     op->array.axis[0] = listed_axis(b, rows);
     for (int i = 0; i < op->input_count && i < 2; i++) {
         struct tsi_index_map *map = &op->inputs[i].map;
@@ -310,7 +311,8 @@ add_join(struct builder *b)
         const int64_t extent = grid.axis[i].size > 1 ? grid.axis[i].size : 2;
         map.axis[i] = (struct tsi_map_axis){.axis = -1, .extent = extent};
     }
-    struct tsi_chunk_op *op = add_op(b, TSI_WORK_JOIN, &loop, 1);
+    struct tsi_chunk_op *op = add_op(b, TSI_WORK_CALL, &loop, 1);
+    tsi_builtin_set(op, TSI_BUILTIN_JOIN, (tess_arguments){0});
     op->inputs[0] = (struct tsi_input){(uint16_t)source, map};
 }
 
@@ -347,7 +349,8 @@ static bool
 may_be_target(const struct builder *b, int op, enum tsi_target_mode mode)
 {
     const uint8_t work = b->program->ops[op].work;
-    return work != TSI_WORK_FOREIGN && work != TSI_WORK_FILE && work != TSI_WORK_JOIN &&
+    return work != TSI_WORK_FOREIGN && work != TSI_WORK_FILE &&
+           tsi_chunk_op_has_output(&b->program->ops[op]) &&
            (work != TSI_WORK_KEPT || mode == TSI_TARGET_DELIVER);
 }
 
@@ -356,7 +359,7 @@ add_targets(struct builder *b)
 {
     int last = b->program->op_count - 1;
     const enum tsi_target_mode mode = b->shape->keeps ? TSI_TARGET_KEEP : TSI_TARGET_DELIVER;
-    const bool is_join = b->program->ops[last].work == TSI_WORK_JOIN;
+    const bool is_join = b->program->ops[last].call.builtin == TSI_BUILTIN_JOIN;
     if (!is_join && !may_be_target(b, last, mode)) {
         struct tsi_chunk_op *op = add_op(b, TSI_WORK_TILE, array_of(b, last), 1);
         op->inputs[0] = (struct tsi_input){(uint16_t)last, tsi_index_map_identity(&op->loop)};

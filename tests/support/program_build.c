@@ -4,6 +4,7 @@
 // from the start, so that pointers into it stay valid.
 
 #include "tests/support/program_build.h"
+#include "engine/program/builtin.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -252,16 +253,12 @@ test_build_folds(struct test_build *build, int from, uint32_t axes, int64_t fani
         const tess_dtype dtype = (tess_dtype)source.dtype;
         const tess_dtype made = tsi_reduction_result_dtype(reduction, dtype);
         const int previous = op;
-        op = test_build_op(build, TSI_WORK_FOLD, finish ? made : dtype, &loop, &result);
+        op = test_build_op(build, TSI_WORK_CALL, finish ? made : dtype, &loop, &result);
         struct tsi_chunk_op *target = test_build_at(build, op);
         test_build_input(build, op, previous, &map);
         target->is_planes = !finish;
         target->plane_reduction = finish ? 0 : reduction;
-        target->fold = (struct tsi_work_fold){.reduction = (uint8_t)reduction,
-                                              .dtype = (uint8_t)dtype,
-                                              .finish = finish,
-                                              .axes = axes,
-                                              .folded = 100};
+        test_build_as_fold(build->program, op, 100, 1.5);
     }
     return op;
 }
@@ -300,7 +297,25 @@ test_build_join(struct test_build *build, int from)
         map.axis[i] = (struct tsi_map_axis){-1, false, 0, 0, size > 1 ? size : 2};
     }
     const struct tsi_grid loop = {.ndim = 0};
-    const int op = test_build_op(build, TSI_WORK_JOIN, TESS_BOOL, &loop, NULL);
+    const int op = test_build_op(build, TSI_WORK_CALL, TESS_BOOL, &loop, NULL);
+    test_build_as_join(test_build_at(build, op), NULL);
     test_build_input(build, op, from, &map);
     return op;
+}
+
+void
+test_build_as_join(struct tsi_chunk_op *op, const char *path)
+{
+    tsi_builtin_set(op, TSI_BUILTIN_JOIN,
+                    (tess_arguments){.bytes = path, .byte_count = path != NULL ? strlen(path) : 0});
+}
+
+void
+test_build_as_fold(struct tsi_program *program, int op, double folded, double ddof)
+{
+    double *reals = allocate(&(struct test_build){program}, 2, sizeof *reals);
+    reals[0] = folded;
+    reals[1] = ddof;
+    tsi_builtin_set(&program->ops[op], TSI_BUILTIN_FOLD,
+                    (tess_arguments){.reals = reals, .real_count = 2});
 }

@@ -52,6 +52,10 @@ int test_build_folds(struct test_build *build, int from, uint32_t axes, int64_t 
 int test_build_matmul(struct test_build *build, const struct tsi_grid *loop, int a, int b,
                       int64_t fanin);
 
+// Make an operation a join that gives `path` to a file (NULL: none), or a fold.
+void test_build_as_join(struct tsi_chunk_op *op, const char *path);
+void test_build_as_fold(struct tsi_program *program, int op, double folded, double ddof);
+
 // JOIN: one task that waits for all chunks of `from`.
 int test_build_join(struct test_build *build, int from);
 

@@ -356,8 +356,8 @@ add_join(struct growth *growth)
     static struct tsi_call_source plain;
     const tess_dtype dtype = (tess_dtype)test_build_at(&growth->build, from)->dtype;
     const int op = test_build_op(&growth->build, TSI_WORK_CALL, dtype, &loop, source);
-    test_build_at(&growth->build, op)->call =
-        (struct tsi_work_call){.function = TSI_FUNCTION_PASS, .sources = &plain};
+    test_build_at(&growth->build, op)->call = (struct tsi_work_call){
+        .function = TSI_FUNCTION_PASS, .builtin = TSI_BUILTIN_PASS, .sources = &plain};
     test_build_input(&growth->build, op, from, &map);
     test_build_target(&growth->build, op, TSI_TARGET_RUN);
 }
@@ -402,8 +402,9 @@ pick_targets(struct growth *growth)
     for (int i = 0; i < growth->array_count; i++) {
         const int op = growth->arrays[i];
         const uint8_t work = test_build_at(&growth->build, op)->work;
-        const bool is_made =
-            work == TSI_WORK_TILE || work == TSI_WORK_FOLD || work == TSI_WORK_MATMUL;
+        const bool is_made = work == TSI_WORK_TILE ||
+                             test_build_at(&growth->build, op)->call.builtin == TSI_BUILTIN_FOLD ||
+                             work == TSI_WORK_MATMUL;
         if (is_made && (!growth->is_read[op] || test_random_one_in(&growth->random, 8))) {
             const int64_t mode = test_random_between(&growth->random, 0, 4);
             test_build_target(&growth->build, op,

@@ -104,9 +104,9 @@ sched_program_write(int64_t n)
     const int write = add_copy(&build, &grid, op);
     struct tsi_chunk_op *writer = test_build_at(&build, write);
     writer->tile.sink = TSI_SINK_WRITE;
-    writer->target_file = (struct tsi_work_target_file){"/out.npy", "/out.npy.part"};
+    writer->temporary = "/out.npy.part";
     const int join = test_build_join(&build, write);
-    test_build_at(&build, join)->target_file = writer->target_file;
+    test_build_as_join(test_build_at(&build, join), "/out.npy");
     test_build_target(&build, join, TSI_TARGET_RUN);
     return test_build_finish(&build);
 }

@@ -9,6 +9,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/memory.h"
+#include "tests/support/program_build.h"
 
 enum { OPS = 6, CHUNKS = 4, CHUNK = 1000 };
 
@@ -56,7 +57,8 @@ worker_case_program(void)
     set_input(op, 0, 3);
     set_input(op, 1, 2);
     set_input(op, 2, 3);
-    op = add_op(program, TSI_WORK_JOIN, 1);
+    op = add_op(program, TSI_WORK_CALL, 1);
+    test_build_as_join(op, NULL);
     op->loop = (struct tsi_grid){.ndim = 0};
     op->array = op->loop;
     op->inputs[0].op = 3;

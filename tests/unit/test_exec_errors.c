@@ -8,6 +8,7 @@
 #include "engine/base/buf.h"
 #include "engine/base/memory.h"
 #include "tests/support/exec_case.h"
+#include "tests/support/program_build.h"
 
 // The sum of a client's array and a cast of it, over several tiles and source chunks.
 static int
@@ -48,9 +49,8 @@ add_mean(struct exec_case *c, int from)
     grid.axis[0] = tsi_axis_regular(1, 1);
     window.axis[0].stride = 2;
     window.axis[0].extent = 2;
-    const int fold = exec_case_op(c, TSI_WORK_FOLD, TESS_F32, &grid, NULL);
-    c->program->ops[fold].fold = (struct tsi_work_fold){
-        .reduction = TSI_REDUCE_MEAN, .dtype = TESS_F64, .finish = true, .axes = 1, .folded = 90};
+    const int fold = exec_case_op(c, TSI_WORK_CALL, TESS_F32, &grid, NULL);
+    test_build_as_fold(c->program, fold, 90, 0);
     exec_case_input(c, fold, op, &window);
     return fold;
 }
@@ -149,10 +149,7 @@ Test(exec_errors, our_own_mistakes_are_errors)
     expect_internal(c.program, op, NULL, 0, "empty");
     to->work = TSI_WORK_MATMUL;
     expect_internal(c.program, op, NULL, 0, "no product");
-    to->work = TSI_WORK_JOIN;
-    to->target_file.path = "x";
-    expect_internal(c.program, op, NULL, 0, "without a name");
-    to->target_file.temporary = "y";
+    test_build_as_join(to, "x");
     expect_internal(c.program, op, NULL, 0, "nothing writes");
     exec_case_fini(&c);
 }

@@ -15,6 +15,7 @@
 #include "engine/io/npy.h"
 #include "engine/kernel/kernel.h"
 #include "tests/support/exec_case.h"
+#include "tests/support/program_build.h"
 #include "tests/support/sanitizer.h"
 
 static const tess_dtype dtypes[] = {TESS_BOOL, TESS_I8,  TESS_I16, TESS_I32, TESS_I64, TESS_U8,
@@ -238,16 +239,15 @@ run_write(const char *path, const char *temporary, uint64_t seed)
             (struct tsi_tile_instruction){TSI_TILE_MAP, type, 0, 0, {0, 0}, TSI_OP_MAXIMUM});
     }
     c.program->ops[op].tile.sink = TSI_SINK_WRITE;
-    c.program->ops[op].target_file.temporary = temporary;
+    c.program->ops[op].temporary = temporary;
     // The join's one chunk waits for all chunks that write.
     struct tsi_index_map all = {.ndim = loop.ndim};
     for (int i = 0; i < loop.ndim; i++) {
         all.axis[i] = (struct tsi_map_axis){-1, false, 0, 1, loop.axis[i].size};
     }
-    const int join = exec_case_op(&c, TSI_WORK_JOIN, dtype, &one, NULL);
+    const int join = exec_case_op(&c, TSI_WORK_CALL, dtype, &one, NULL);
     exec_case_input(&c, join, op, &all);
-    c.program->ops[join].target_file.path = path;
-    c.program->ops[join].target_file.temporary = temporary;
+    test_build_as_join(&c.program->ops[join], path);
     exec_case_run(&c);
 
     struct tsi_npy_header header;

@@ -8,6 +8,7 @@
 #include "engine/base/dtype.h"
 #include "engine/base/memory.h"
 #include "tests/support/exec_case.h"
+#include "tests/support/program_build.h"
 
 static const tess_dtype dtypes[] = {TESS_BOOL, TESS_I8,  TESS_I16, TESS_I32, TESS_I64, TESS_U8,
                                     TESS_U16,  TESS_U32, TESS_U64, TESS_F32, TESS_F64};
@@ -86,11 +87,8 @@ add_product(struct exec_case *c, struct product *p)
     map.axis[k].stride = grid.axis[k].size;
     map.axis[k].extent = grid.axis[k].size;
     grid.axis[k] = tsi_axis_regular(1, 1);
-    const int fold = exec_case_op(c, TSI_WORK_FOLD, p->dtype, &grid, NULL);
-    c->program->ops[fold].fold = (struct tsi_work_fold){.reduction = (uint8_t)sum,
-                                                        .dtype = (uint8_t)p->dtype,
-                                                        .finish = true,
-                                                        .axes = UINT32_C(1) << k};
+    const int fold = exec_case_op(c, TSI_WORK_CALL, p->dtype, &grid, NULL);
+    test_build_as_fold(c->program, fold, 0, 0);
     exec_case_input(c, fold, op, &map);
     return fold;
 }

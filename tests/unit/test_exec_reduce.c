@@ -9,6 +9,7 @@
 #include "engine/base/dtype.h"
 #include "engine/base/memory.h"
 #include "tests/support/exec_case.h"
+#include "tests/support/program_build.h"
 
 struct reduction_case {
     uint64_t seed;
@@ -113,15 +114,8 @@ add_folds(struct exec_case *c, const struct reduction_case *r, const struct tsi_
                 map.axis[i].extent = FANIN;
             }
         }
-        const int next = exec_case_op(c, TSI_WORK_FOLD, r->dtype, &grid, NULL);
-        c->program->ops[next].fold = (struct tsi_work_fold){
-            .reduction = (uint8_t)r->reduction,
-            .dtype = (uint8_t)r->dtype,
-            .finish = finish,
-            .axes = r->axes,
-            .folded = count_folded(loop, r->axes),
-            .ddof = 1,
-        };
+        const int next = exec_case_op(c, TSI_WORK_CALL, r->dtype, &grid, NULL);
+        test_build_as_fold(c->program, next, count_folded(loop, r->axes), 1);
         exec_case_input(c, next, op, &map);
         set_output(c, next, r, finish);
         op = next;

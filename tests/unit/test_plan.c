@@ -128,7 +128,7 @@ fold_levels(int64_t chunks)
     const struct tsi_program *program = plan_one(tess_sum(x, TESS_AXES_ALL));
     cr_assert_eq(program->ops[0].tile.sink, TSI_SINK_REDUCE);
     cr_assert_eq(program->ops[0].tile.reduce.finish, chunks == 1);
-    return count_work(program, TSI_WORK_FOLD);
+    return count_work(program, TSI_WORK_CALL);
 }
 
 Test(plan, reductions_are_trees_of_sixteen)
@@ -269,7 +269,7 @@ Test(plan, matrix_operands_are_arrays)
     const struct tsi_program *program = plan_one(tess_matmul(turned, x));
     cr_assert_eq(program->ops[0].work, TSI_WORK_TILE);
     cr_assert_eq(count_work(program, TSI_WORK_MATMUL), 1);
-    cr_assert_eq(count_work(program, TSI_WORK_FOLD), 0, "the inner axis is one block");
+    cr_assert_eq(count_work(program, TSI_WORK_CALL), 0, "the inner axis is one block");
 
     static const double data[600] = {0};
     tess_array *foreign =
@@ -308,7 +308,7 @@ Test(plan, targets)
     cr_assert_eq(plan.target_ops[3], plan.target_ops[4]);
     cr_assert_eq(program->ops[plan.target_ops[0]].work, TSI_WORK_TILE);
     cr_assert_eq(program->ops[plan.target_ops[3]].work, TSI_WORK_TILE, "leaves are copied");
-    cr_assert_eq(program->ops[plan.target_ops[1]].work, TSI_WORK_FOLD);
+    cr_assert_eq(program->ops[plan.target_ops[1]].call.builtin, TSI_BUILTIN_FOLD);
 }
 
 Test(plan, kept_arrays_are_leaves)
@@ -335,11 +335,11 @@ joins_of(int64_t chunks)
     const struct tsi_program *program = plan_targets(&target, 1);
     const struct tsi_chunk_op *last = &program->ops[program->op_count - 1];
     cr_assert_eq(program->ops[0].tile.sink, TSI_SINK_WRITE);
-    cr_assert_str_eq(program->ops[0].target_file.temporary, "/a/x.part");
-    cr_assert_eq(last->work, TSI_WORK_JOIN);
+    cr_assert_str_eq(program->ops[0].temporary, "/a/x.part");
+    cr_assert_eq(last->call.builtin, TSI_BUILTIN_JOIN);
     cr_assert_eq(last->task_count, 1);
-    cr_assert_str_eq(last->target_file.path, "/a/x.npy");
-    return count_work(program, TSI_WORK_JOIN);
+    cr_assert_str_eq((const char *)last->call.arguments.bytes, "/a/x.npy");
+    return count_work(program, TSI_WORK_CALL);
 }
 
 Test(plan, files_are_written_by_chunks_and_joined)

@@ -41,9 +41,9 @@ make_program(void)
     const int seven = 7;
     test_build_sum(&build, &grid, 1, &seven, &same);
     test_build_at(&build, 9)->tile.sink = TSI_SINK_WRITE;
-    test_build_at(&build, 9)->target_file.temporary = ".b";
+    test_build_at(&build, 9)->temporary = ".b";
     test_build_join(&build, 9);
-    test_build_at(&build, 10)->target_file = (struct tsi_work_target_file){"b", ".b"};
+    test_build_as_join(test_build_at(&build, 10), "b");
     test_build_target(&build, 4, TSI_TARGET_DELIVER);
     test_build_target(&build, 6, TSI_TARGET_KEEP);
     test_build_target(&build, 8, TSI_TARGET_DELIVER);
@@ -102,7 +102,7 @@ Test(program_validate, operations)
     const struct tsi_axis wider = tsi_axis_regular(12, 3);
     const struct tsi_axis shorter = tsi_axis_regular(11, 2);
     const struct patch patches[] = {
-        PATCH(ops[0].work, TSI_WORK_COUNT),
+        PATCH(ops[0].work, TSI_WORK_CALL + 1),
         PATCH(ops[0].work, TSI_WORK_KEPT), // at numbers that there are not
         PATCH(ops[0].dtype, TESS_NONE),
         PATCH(ops[0].dtype, TESS_DTYPE_COUNT),
@@ -123,7 +123,7 @@ Test(program_validate, operations)
         PATCH(ops[1].inputs[0].map.axis[0].extent, 2),
         PATCH(ops[1].inputs[0].map.ndim, 1),
         PATCH(ops[1].inputs[0].map.axis[0].by_chunks, true),
-        PATCH(ops[1].target_file.temporary, "c"),
+        PATCH(ops[1].temporary, "c"),
         PATCH(ops[1].task_base, 35),
         PATCH(ops[1].task_count, 37),
         PATCH(ops[2].is_planes, false),
@@ -135,10 +135,10 @@ Test(program_validate, operations)
         PATCH(ops[7].file.data_offset, -1),
         PATCH(ops[7].file.data_offset, INT64_MAX),
         PATCH(ops[7].work, TSI_WORK_FOREIGN),
-        PATCH(ops[9].target_file.temporary, NULL),
+        PATCH(ops[9].temporary, NULL),
         PATCH(ops[9].is_planes, true),
-        PATCH(ops[10].target_file.temporary, NULL),
-        PATCH(ops[10].target_file.path, ""),
+        PATCH(ops[10].temporary, ".b"),
+        PATCH(ops[10].call.arguments.bytes, ""),
         PATCH(ops[10].input_count, 0),
         PATCH(program->task_count, 0),
     };
@@ -222,20 +222,21 @@ Test(program_validate, folds)
     struct tsi_program *program = make_program();
     struct tsi_chunk_op *fold = &program->ops[3];
     struct tsi_chunk_op *last = &program->ops[4];
+    static const double negative[] = {-0.5, 0};
     const struct tsi_axis wider = tsi_axis_regular(12, 4);
     const struct patch patches[] = {
-        PATCH(fold->fold.reduction, TSI_REDUCE_SUM),
-        PATCH(fold->fold.dtype, TESS_F32),
-        PATCH(fold->fold.axes, 1),
-        PATCH(fold->fold.axes, 4),
-        PATCH(fold->fold.finish, true),
-        PATCH(fold->fold.folded, -0.5),
+        PATCH(fold->plane_reduction, TSI_REDUCE_SUM),
+        PATCH(fold->dtype, TESS_F32),
+        PATCH(fold->inputs[0].map.axis[0].extent, 2),
+        PATCH(fold->inputs[0].map.axis[0].by_chunks, true),
+        PATCH(last->call.arguments.real_count, 1),
+        PATCH(last->call.arguments.reals, negative),
         PATCH(fold->input_count, 0),
         PATCH(fold->inputs[0].op, 0),
         PATCH(fold->inputs[0].map.axis[1].stride, 3),
         PATCH(fold->inputs[0].map.axis[1].offset, 1),
         PATCH(fold->inputs[0].map.axis[1].axis, -1),
-        PATCH(last->fold.finish, false),
+        PATCH(last->is_planes, true),
         PATCH(last->array.ndim, 0),
         PATCH_BY(last->array.axis[0], wider),
     };

@@ -24,7 +24,7 @@ fail_run(struct tsi_worker_loop *loop, uint32_t run, const char *text)
 static bool
 touches_files(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
-    bool any = op->target_file.path != NULL;
+    bool any = op->call.builtin == TSI_BUILTIN_JOIN && op->call.arguments.byte_count > 0;
     for (int i = 0; i < op->input_count; i++) {
         any = any || program->ops[op->inputs[i].op].work == TSI_WORK_FILE;
     }
