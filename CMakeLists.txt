@@ -54,8 +54,13 @@ tess_layer(wire scheduler/wire DEPENDS base program)
 tess_layer(net engine/net DEPENDS base program wire
            LIBRARIES PkgConfig::zmq PkgConfig::jansson)
 tess_layer(task engine/task DEPENDS base wire net)
+tess_layer(record scheduler/record DEPENDS base program scheduler_core worker_core wire
+           LIBRARIES Threads::Threads)
+tess_layer(worker_loop worker/loop DEPENDS base program io exec worker_core wire record net
+           LIBRARIES PkgConfig::zmq)
 tess_layer(runtime engine/runtime
            DEPENDS base kernel program io exec graph plan scheduler_core worker_core wire net task
+                   worker_loop
            LIBRARIES PkgConfig::zmq)
 tess_layer(routine engine/routine DEPENDS base format function graph runtime)
 
@@ -63,15 +68,13 @@ tess_shared_library(tessera)
 
 # What the daemons alone have. CZMQ is theirs too: it keeps settings and signal handlers for a whole
 # process, which a library has to leave to the program that uses it.
-tess_layer(record scheduler/record DEPENDS base program scheduler_core worker_core wire
-           LIBRARIES Threads::Threads)
 tess_layer(queue scheduler/queue DEPENDS base wire)
 tess_layer(daemon engine/daemon DEPENDS base net LIBRARIES PkgConfig::zmq PkgConfig::czmq)
 include(cmake/TessPage.cmake)
 tess_program(tessera-scheduler scheduler/daemon
              DEPENDS base program scheduler_core queue wire record net daemon)
 tess_program(tessera-worker worker/daemon
-             DEPENDS base kernel program io exec worker_core wire record net task daemon)
+             DEPENDS base worker_loop task daemon)
 tess_program(tessera-cli scheduler/cli DEPENDS base net LIBRARIES PkgConfig::jansson)
 set_target_properties(tessera-cli PROPERTIES OUTPUT_NAME tessera)
 

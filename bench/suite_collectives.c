@@ -2,7 +2,9 @@
 //
 // MPI's collectives as array expressions (docs/messages.md), and a message between two sessions.
 // Two workers stand for two ranks: `x` has a row of n float64 for each, and is kept. Results are
-// kept too, but for those that MPI gives to one rank: these come into this process's memory.
+// kept too, but for those that MPI gives to one rank: these come into this process's memory,
+// which is of tess_shared_new() unless the row says malloc. Each run has an `x` that no worker has
+// fetched yet.
 
 #include <stdlib.h>
 #include <tessera.h>
@@ -10,7 +12,7 @@
 #include "bench/bench.h"
 #include "bench/bench_cluster.h"
 
-enum { RANKS = 2 };
+enum { RANKS = 2, OF_MALLOC = 16 };
 enum kind { BROADCAST, SCATTER, GATHER, ALLGATHER, REDUCE, ALLREDUCE, ALLTOALL, SCAN, MESSAGE };
 
 struct state {
@@ -20,7 +22,8 @@ struct state {
     tess_array *x;
     enum kind kind;
     int64_t n;
-    double memory[]; // RANKS × n
+    bool is_shared;
+    double *memory; // RANKS × n
 };
 
 static void
@@ -30,6 +33,7 @@ close_state(void *context)
     tess_session_close(state->receiver);
     tess_session_close(state->session);
     bench_cluster_stop(state->cluster);
+    (state->is_shared ? tess_shared_free : free)(state->memory);
     free(state);
 }
 
@@ -37,12 +41,21 @@ static void *
 open_state(const struct bench_setup *setup)
 {
     const int64_t n = setup->size;
-    struct state *state = malloc(sizeof *state + (size_t)n * RANKS * sizeof(double));
+    struct state *state = malloc(sizeof *state);
     if (state == NULL) {
         bench_fail("out of memory");
         return NULL;
     }
-    *state = (struct state){.kind = (enum kind)setup->variant, .n = n};
+    *state = (struct state){.kind = (enum kind)(setup->variant % OF_MALLOC),
+                            .n = n,
+                            .is_shared = setup->variant < OF_MALLOC};
+    state->memory =
+        (state->is_shared ? tess_shared_new : malloc)((size_t)n * RANKS * sizeof(double));
+    if (state->memory == NULL) {
+        bench_fail("out of memory");
+        free(state);
+        return NULL;
+    }
     state->cluster = bench_cluster_start(RANKS, BENCH_IPC);
     if (state->cluster == NULL) {
         close_state(state);
@@ -103,7 +116,7 @@ exchange(struct state *state)
     case SCAN:
         return tess_persist(tess_cumsum(x, 0));
     default:
-        return tess_send(own_rows(state, 1, 2 * RANKS), "row") != TESS_OK
+        return tess_send(own_rows(state, 1, RANKS), "row") != TESS_OK
                    ? TESS_EINTERNAL
                    : tess_compute(tess_receive(state->receiver, "row", 0), &state->memory[n],
                                   row_bytes);
@@ -122,25 +135,35 @@ run(void *context)
     const double seconds = bench_now() - start;
     tess_scope_end(state->receiver);
     tess_scope_end(state->session);
+    tess_release(state->x);
+    status = status == TESS_OK ? tess_persist(state->x) : status;
     return status == TESS_OK ? seconds
                              : bench_fail("%s%s", tess_session_error(state->session),
                                           tess_session_error(state->receiver));
 }
 
-#define ROW(job, kind)                                                                             \
+#define ROW(job, kind) NAMED_ROW("mpi-" job, job, kind)
+#define NAMED_ROW(title, job, kind)                                                                \
     {                                                                                              \
-        .name = "mpi-" job, .work = job " of n float64 a rank, between two", .unit = "s",          \
+        .name = (title), .work = job " of n float64 a rank, between two", .unit = "s",             \
         .size = 2000000, .quick_size = 10000, .variant = (kind), .open = open_state, .run = run,   \
         .close = close_state, .rivals = {{BENCH_PEER, "mpi", "mpi_collectives.py", job, 0}},       \
         .targets = {{BENCH_RATIO, "mpi", 1, 0}},                                                   \
     }
 
 static const struct bench benches[] = {
-    ROW("broadcast", BROADCAST), ROW("scatter", SCATTER),
-    ROW("gather", GATHER),       ROW("allgather", ALLGATHER),
-    ROW("reduce", REDUCE),       ROW("allreduce", ALLREDUCE),
-    ROW("alltoall", ALLTOALL),   ROW("scan", SCAN),
-    ROW("message", MESSAGE),     {.name = NULL},
+    ROW("broadcast", BROADCAST),
+    ROW("scatter", SCATTER),
+    ROW("gather", GATHER),
+    ROW("allgather", ALLGATHER),
+    ROW("reduce", REDUCE),
+    ROW("allreduce", ALLREDUCE),
+    ROW("alltoall", ALLTOALL),
+    ROW("scan", SCAN),
+    ROW("message", MESSAGE),
+    NAMED_ROW("mpi-broadcast-malloc", "broadcast", OF_MALLOC + BROADCAST),
+    NAMED_ROW("mpi-scatter-malloc", "scatter", OF_MALLOC + SCATTER),
+    {.name = NULL},
 };
 
 const struct bench_suite bench_suite_collectives = {"collectives", "what MPI's users do", benches};

@@ -76,6 +76,7 @@
 #include "tessera/serve.h"
 #include "tessera/call.h"
 #include "tessera/message.h"
+#include "tessera/worker.h"
 // clang-format on
 
 #endif

@@ -1,12 +1,12 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Tries `tessera launch` under the real mpirun and srun, and has the files of examples/deploy/ checked by
-# their own tools. What is not installed is said and left out. It needs root:
+# Starts clusters under the real mpirun and srun, lends the ranks of an MPI program, and has the files of
+# examples/deploy/ checked by their own tools. What is not installed is said and left out. As root:
 #
 #   sh scripts/launchers.sh BUILD-DIRECTORY
 #
-# Debian's packages: openmpi-bin; slurmctld, slurmd, slurm-client; systemd; iproute2. From PyPI:
+# Debian's packages: openmpi-bin, libopenmpi-dev; slurmctld, slurmd, slurm-client; systemd; iproute2. From PyPI:
 # kubernetes-validate. All runs in namespaces of its own, so Slurm is reached by nothing else and
 # ends with the script.
 
@@ -16,7 +16,8 @@ if [ $$ -ne 1 ]; then
     exec unshare --net --uts --pid --fork --kill-child --mount-proc sh "$0" "$@"
 fi
 build=$(cd "${1:?the build directory}" && pwd)
-deploy=$(cd "$(dirname "$0")/../examples/deploy" && pwd)
+source=$(cd "$(dirname "$0")/.." && pwd)
+deploy=$source/examples/deploy
 room=$(mktemp -d)
 trap 'rm -rf "$room"' EXIT
 cd "$room"
@@ -39,7 +40,7 @@ has()
 launch_by()
 {
     example=$build/examples/there_and_back
-    timeout 120 "$@" -n 4 "$build/bin/tessera" launch --nthreads 1 --log-level error -- \
+    timeout 120 "$@" -n 4 "$build/bin/tessera-worker" --mpi --nthreads 1 --log-level error -- \
         sh -c "'$example' 1 & '$example' 0; wait; '$build/bin/tessera' status" >said
     grep -q 'the sum ends with 2999997' said
     grep -q 'workers    3 ' said
@@ -73,6 +74,15 @@ END
 
 if has mpirun; then
     launch_by mpirun --allow-run-as-root --oversubscribe --bind-to none
+fi
+if has mpicc; then
+    mpicc -Wall -Werror -I "$source/include" "$source/examples/mpi/lend.c" -L "$build/lib" -ltessera \
+        -Wl,-rpath,"$build/lib" -o lend
+    timeout 120 mpirun --allow-run-as-root --oversubscribe --bind-to none -n 4 \
+        "$build/bin/tessera" launch --all-ranks -- ./lend >said 2>logged
+    grep -q 'step 1: the mean is 3$' said
+    grep -q 'worker joined' logged
+    echo "lent ranks: ok"
 fi
 if has systemd-analyze; then
     for unit in "$deploy"/*.service; do

@@ -52,6 +52,7 @@ BROAD = [
     ("scheduler/core/", ["unit.sched_*", "sim.seeds_0", "sim.seeds_1"]),
     ("worker/core/", ["unit.worker*", "sim.seeds_0", "sim.seeds_1"]),
     ("scheduler/daemon/", [*FAULTS, "cluster.claims"]),
+    ("worker/loop/", [*FAULTS, "cluster.memory", "cluster.hosted"]),
     ("worker/daemon/", [*FAULTS, "cluster.memory", "cluster.nanny"]),
     ("engine/runtime/remote", ["cluster.test_identity", *FAULTS, "cluster.save", "cluster.firewall"]),
     ("engine/net/", ["race.transfer", "race.auth", "cluster.worker_faults", "cluster.security",

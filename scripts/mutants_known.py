@@ -57,7 +57,7 @@ KNOWN = [
           "if (event->loaded.status == TESS_OK && !tsi_worker_chunk_reserve_release(worker)) {",
           "if (event->loaded.status == TESS_OK && worker == NULL) {",
           ["unit.worker_memory"]),
-    Known("time-limit-not-cancelled", "worker/daemon/link.c",
+    Known("time-limit-not-cancelled", "worker/loop/link.c",
           "    loop->pause_ns = 0;\n    loop->keep_until_ns = 0;\n",
           "    loop->pause_ns = 0;\n",
           ["unit.link"]),

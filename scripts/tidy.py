@@ -161,7 +161,7 @@ def check_library_include(name, line, target):
         breach(name, line, "czmq.h outside engine/daemon")
     if target == "zmq.h":
         remote = name.startswith("engine/runtime/") and "remote" in name
-        if not (name.startswith("engine/net/") or "/daemon/" in name or remote):
+        if not (name.startswith(("engine/net/", "worker/loop/")) or "/daemon/" in name or remote):
             breach(name, line, f"{target} outside engine/net, the daemons and the remote runtime")
     if target == "jansson.h" and not name.startswith(("engine/net/", "engine/format/", "scheduler/cli/")):
         breach(name, line, "jansson.h outside engine/net, engine/format and scheduler/cli")

@@ -35,11 +35,6 @@ tess_plant(unit_test_slab named_files.c open)
 target_sources(unit_test_journal_file PRIVATE
     ${PROJECT_SOURCE_DIR}/scheduler/daemon/journal_file.c)
 
-tess_sources(worker/daemon worker_daemon_sources)
-list(FILTER worker_daemon_sources EXCLUDE REGEX "_main\\.c$")
-target_sources(unit_test_link PRIVATE ${worker_daemon_sources})
-target_link_libraries(unit_test_link PRIVATE PkgConfig::zmq PkgConfig::czmq)
-
 # Where LeakSanitizer may be linked to all programs, as scripts/mutants.sh does, it cannot be in these:
 # they count what is allocated, or have a forked child that waits for threads.
 foreach(target IN ITEMS api_test_memory api_test_steady unit_test_cores_steady api_test_save

@@ -343,6 +343,24 @@ tsi_pages_give(void *pages, size_t bytes)
     pthread_mutex_unlock(&mutex);
 }
 
+static size_t
+apart_bytes(size_t bytes)
+{
+    return is_small(bytes) ? TSI_PAGES_SHARED_MIN : block_bytes(bytes);
+}
+
+void *
+tsi_pages_take_apart(size_t bytes)
+{
+    return map_fresh(apart_bytes(bytes), whole_pages(bytes));
+}
+
+void
+tsi_pages_give_apart(void *pages, size_t bytes)
+{
+    drop_block((struct block){pages, apart_bytes(bytes)});
+}
+
 bool
 tsi_pages_are_kept(size_t bytes)
 {

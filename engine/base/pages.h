@@ -34,6 +34,10 @@ bool tsi_pages_share(uint64_t bytes_max);
 void *tsi_pages_take(size_t bytes);
 void tsi_pages_give(void *pages, size_t bytes);
 
+// The same for the program's own use: all zero, in the file whatever their size, not counted.
+void *tsi_pages_take_apart(size_t bytes);
+void tsi_pages_give_apart(void *pages, size_t bytes);
+
 // Whether pages for `bytes` are kept, so that tsi_pages_take() costs nothing.
 bool tsi_pages_are_kept(size_t bytes);
 

@@ -12,6 +12,9 @@
 // A lender that dies leaves the memory as it is; one that takes memory back changes its word first.
 // So what was read was the chunk if the word is unchanged after the reading. A lender that only
 // pretends can at worst give other bytes, as it could in any other way.
+//
+// A *view* is of memory of the lender's program, which vouches for it as long as the compute runs.
+// Views begin anywhere and may share pages with each other, so they are never copied.
 
 #include "engine/net/borrower.h"
 
@@ -39,8 +42,9 @@ struct lease {
     struct tsi_borrower *borrower;
     uint64_t lease;
     uint64_t offset;
-    uint64_t bytes;         // whole steps of pages
-    uint64_t copied_bytes;  // of them, from the start
+    uint64_t bytes;        // whole steps of pages
+    uint64_t copied_bytes; // of them, from the start
+    bool is_view;
     atomic_bool is_copy;    // the pages are this process's
     atomic_bool was_broken; // and were not the chunk's any more when they were copied
 };
@@ -166,6 +170,35 @@ drop_copy(const struct lease *lease)
     }
 }
 
+// The bytes at each end of a lease that may be those of its neighbours too.
+static uint64_t
+rim_bytes(const struct lease *lease)
+{
+    return lease->is_view && lease->bytes > 2 * TSI_PAGES_STEP ? TSI_PAGES_STEP : 0;
+}
+
+static void
+use_pages(const struct lease *lease)
+{
+    const uint64_t rim = rim_bytes(lease);
+    tsi_pages_use_mapped(lease->borrower->base + lease->offset + rim, lease->bytes - 2 * rim);
+}
+
+static void
+leave_pages(const struct lease *lease)
+{
+    unsigned char *pages = lease->borrower->base + lease->offset;
+    const uint64_t rim = rim_bytes(lease);
+    if (lease->is_view) {
+        use_pages(lease); // another view may have left them
+        (void)madvise(pages, rim, MADV_DONTNEED);
+        (void)madvise(pages + lease->bytes - rim, rim, MADV_DONTNEED);
+    }
+    if (!tsi_pages_keep_mapped(pages + rim, lease->bytes - 2 * rim)) {
+        (void)madvise(pages, lease->bytes, MADV_DONTNEED);
+    }
+}
+
 // A buffer over borrowed memory has lost its last reference.
 static void
 end_lease(void *owner)
@@ -185,9 +218,7 @@ end_lease(void *owner)
         drop_copy(lease);
     }
     if (!atomic_load(&lease->is_copy)) {
-        if (!tsi_pages_keep_mapped(borrower->base + lease->offset, lease->bytes)) {
-            (void)madvise(borrower->base + lease->offset, lease->bytes, MADV_DONTNEED);
-        }
+        leave_pages(lease);
         tell_return(borrower, lease->lease);
     }
     pthread_mutex_unlock(&borrower->lock);
@@ -212,11 +243,15 @@ copy_piece(unsigned char *pages, size_t count)
 }
 
 // Puts a copy in the place of borrowed pages, a piece after the other, so that there is never more
-// than a piece twice. The lock is held. False when memory is out; what was copied then stays.
+// than a piece twice. The lock is held. False for a view, and when memory is out; what was copied
+// then stays.
 static bool
 copy_lease(struct lease *lease)
 {
     unsigned char *pages = lease->borrower->base + lease->offset;
+    if (lease->is_view) {
+        return false;
+    }
     while (lease->copied_bytes < lease->bytes) {
         const uint64_t left = lease->bytes - lease->copied_bytes;
         const uint64_t count = left < PIECE_BYTES ? left : PIECE_BYTES;
@@ -351,13 +386,15 @@ is_in_file(struct tsi_borrower *borrower, uint64_t offset, uint64_t bytes)
     return offset + bytes <= borrower->file_bytes;
 }
 
-// Whether a lease of this connection has some of these bytes already. The lock is held.
+// Whether a lease of this connection has bytes of the fresh one that it cannot share. The lock is
+// held.
 static bool
-overlaps(const struct tsi_borrower *borrower, uint64_t offset, uint64_t bytes)
+overlaps(const struct tsi_borrower *borrower, const struct lease *fresh)
 {
     for (size_t i = 0; i < borrower->leases.count; i++) {
         const struct lease *lease = borrower->leases.items[i];
-        if (offset < lease->offset + lease->bytes && lease->offset < offset + bytes) {
+        if (fresh->offset < lease->offset + lease->bytes &&
+            lease->offset < fresh->offset + fresh->bytes && !(fresh->is_view && lease->is_view)) {
             return true;
         }
     }
@@ -366,23 +403,26 @@ overlaps(const struct tsi_borrower *borrower, uint64_t offset, uint64_t bytes)
 
 // NULL when memory is out, or the place has been lent already.
 static struct tsi_buf *
-make_chunk(struct tsi_borrower *borrower, const struct tsi_lease_record *lent, uint64_t whole)
+make_chunk(struct tsi_borrower *borrower, const struct tsi_lease_record *lent, uint64_t offset,
+           uint64_t whole)
 {
     struct lease *lease = tsi_calloc(1, sizeof *lease);
     struct tsi_buf *chunk = lease == NULL ? NULL
                                           : tsi_buf_wrap(borrower->base + lent->offset,
                                                          (size_t)lent->bytes, end_lease, lease);
     if (chunk != NULL) {
-        *lease = (struct lease){
-            .borrower = borrower, .lease = lent->lease, .offset = lent->offset, .bytes = whole};
+        *lease = (struct lease){.borrower = borrower,
+                                .lease = lent->lease,
+                                .offset = offset,
+                                .bytes = whole,
+                                .is_view = lent->type == TSI_LEASE_SHOWN};
         pthread_mutex_lock(&borrower->lock);
-        tsi_pages_use_mapped(borrower->base + lent->offset, (size_t)whole);
-        const bool ok =
-            !overlaps(borrower, lent->offset, whole) && tsi_vec_push(&borrower->leases, lease);
+        use_pages(lease);
+        const bool ok = !overlaps(borrower, lease) && tsi_vec_push(&borrower->leases, lease);
         pthread_mutex_unlock(&borrower->lock);
         if (ok) {
             atomic_fetch_add_explicit(&borrower->refs, 1, memory_order_relaxed);
-            chunk->is_sound = is_sound;
+            chunk->is_sound = lease->is_view ? NULL : is_sound;
             tsi_pages_count((int64_t)whole);
             return chunk;
         }
@@ -400,13 +440,16 @@ static bool
 take_lent(struct tsi_borrower *borrower, const struct tsi_lease_record *lent,
           struct tsi_borrowed *borrowed)
 {
-    const uint64_t whole = lent->bytes <= FILE_BYTES_MAX ? (lent->bytes + TSI_PAGES_STEP - 1) /
-                                                               TSI_PAGES_STEP * TSI_PAGES_STEP
-                                                         : UINT64_MAX;
-    if (lent->bytes == 0 || !is_in_file(borrower, lent->offset, whole)) {
+    const uint64_t before = lent->type == TSI_LEASE_SHOWN ? lent->offset % TSI_PAGES_STEP : 0;
+    const uint64_t offset = lent->offset - before;
+    const uint64_t whole =
+        lent->bytes <= FILE_BYTES_MAX
+            ? (before + lent->bytes + TSI_PAGES_STEP - 1) / TSI_PAGES_STEP * TSI_PAGES_STEP
+            : UINT64_MAX;
+    if (lent->bytes == 0 || !is_in_file(borrower, offset, whole)) {
         return false;
     }
-    *borrowed = (struct tsi_borrowed){lent->key, make_chunk(borrower, lent, whole)};
+    *borrowed = (struct tsi_borrowed){lent->key, make_chunk(borrower, lent, offset, whole)};
     return true;
 }
 
@@ -451,6 +494,7 @@ tsi_borrower_next(struct tsi_borrower *borrower, struct tsi_borrowed *borrowed)
         borrowed->key = record.key;
         switch (record.type) {
         case TSI_LEASE_LENT:
+        case TSI_LEASE_SHOWN:
             if (take_lent(borrower, &record, borrowed)) {
                 return TSI_LEASE_GOT;
             }

@@ -21,6 +21,7 @@ enum tsi_lease_type {
     TSI_LEASE_REFUSED,   // lender: `key` cannot be lent; it may be fetched
     TSI_LEASE_RETURN,    // borrower: `lease` is over
     TSI_LEASE_RECALL,    // lender: wants `lease` back soon
+    TSI_LEASE_SHOWN,     // lender: as LENT, of its program's memory: anywhere, and never copied
 };
 
 struct tsi_lease_record {

@@ -288,6 +288,13 @@ put_off(struct tsi_lender *lender, struct connection *connection,
     return true;
 }
 
+// Whether a chunk in the file is memory of the program, which nobody waits for.
+static bool
+is_view(const struct tsi_buf *chunk)
+{
+    return chunk->on_free != NULL;
+}
+
 // False if the borrower does not read what it asks for.
 static bool
 answer(struct tsi_lender *lender, struct connection *connection,
@@ -299,12 +306,13 @@ answer(struct tsi_lender *lender, struct connection *connection,
     if (chunk == NULL && text == tsi_server_later && put_off(lender, connection, want)) {
         return true;
     }
-    if (chunk == NULL || chunk->bytes != want->bytes || chunk->on_free != NULL ||
+    if (chunk == NULL || chunk->bytes != want->bytes ||
         !tsi_pages_place(chunk->data, &lent.offset) ||
         !add_lease(lender, connection, chunk, &lent.lease)) {
         tsi_buf_unref(chunk);
         lent.type = TSI_LEASE_REFUSED;
     } else {
+        lent.type = is_view(chunk) ? TSI_LEASE_SHOWN : TSI_LEASE_LENT;
         atomic_store_explicit(&chunk->was_lent, true, memory_order_relaxed);
     }
     lent.bytes = want->bytes;
@@ -400,7 +408,7 @@ static void
 recall_if_left_over(struct tsi_lender *lender, struct connection *connection, struct lent *lent,
                     bool is_short, uint64_t now_ns)
 {
-    if (!is_left_over(lender, lent->chunk)) {
+    if (is_view(lent->chunk) || !is_left_over(lender, lent->chunk)) {
         lent->left_over_ns = 0;
         return;
     }

@@ -18,6 +18,7 @@
 #include "engine/kernel/kernel.h"
 #include "engine/net/lender.h"
 #include "engine/runtime/future.h"
+#include "engine/runtime/shared_memory.h"
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static TSI_VEC(struct tess_session *) sessions;
@@ -32,6 +33,7 @@ before_fork(void)
 {
     (void)tsi_kernel(); // by now, so that no other thread is just filling its table
     pthread_mutex_lock(&mutex);
+    tsi_shared_memory_fork(TSI_FORK_BEFORE);
     tsi_guard_fork(TSI_FORK_BEFORE);
     tsi_lender_fork(TSI_FORK_BEFORE);
     tsi_blas_room_fork(TSI_FORK_BEFORE);
@@ -49,6 +51,7 @@ end_fork(enum tsi_fork side)
     tsi_blas_room_fork(side);
     tsi_lender_fork(side);
     tsi_guard_fork(side);
+    tsi_shared_memory_fork(side);
     pthread_mutex_unlock(&mutex);
 }
 
@@ -98,10 +101,16 @@ watch_forks(void)
     (void)pthread_atfork(before_fork, in_parent, in_child);
 }
 
+void
+tsi_forked_prepare(void)
+{
+    pthread_once(&once, watch_forks);
+}
+
 bool
 tsi_forked_watch(struct tess_session *session)
 {
-    pthread_once(&once, watch_forks);
+    tsi_forked_prepare();
     pthread_mutex_lock(&mutex);
     const bool ok = tsi_vec_push(&sessions, session);
     pthread_mutex_unlock(&mutex);

@@ -16,4 +16,7 @@
 bool tsi_forked_watch(struct tess_session *session);
 void tsi_forked_unwatch(const struct tess_session *session);
 
+// For who uses what sessions share, without a session.
+void tsi_forked_prepare(void);
+
 #endif

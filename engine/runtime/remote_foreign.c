@@ -11,6 +11,8 @@
 // A copy of many megabytes takes so long that the scheduler and the workers would wait for a sign
 // of life. So a thread of its own makes it, and whoever asks for it is told to wait. One that is
 // being made or read in parts is not given up for the next; that one waits.
+//
+// Memory of tess_shared_new() needs none of this: it stays for as long as anybody reads it.
 
 #include <string.h>
 
@@ -20,6 +22,7 @@
 #include "engine/base/pages.h"
 #include "engine/runtime/remote.h"
 #include "engine/runtime/scatter.h"
+#include "engine/runtime/shared_memory.h"
 
 // Bytes of copies that stay; the one in use may be larger.
 #define COPIES_BYTES_MAX ((uint64_t)256 << 20)
@@ -195,12 +198,35 @@ make_copy(struct tsi_remote *remote, tsi_key key, size_t bytes)
     return copy.chunk;
 }
 
+// The chunk where it lies in shared memory; NULL if it has to be copied.
+static struct tsi_buf *
+view_of(const struct tess_array *array, int64_t chunk)
+{
+    const size_t item_bytes = tess_dtype_bytes(array->dtype);
+    int64_t start[TESS_NDIM_MAX];
+    int64_t size[TESS_NDIM_MAX];
+    int64_t bytes = (int64_t)item_bytes;
+    tsi_grid_box(&array->grid, chunk, start, size);
+    for (int axis = array->grid.ndim; axis-- > 0; bytes *= size[axis]) {
+        if (size[axis] > 1 && array->memory.stride[axis] != bytes) {
+            return NULL;
+        }
+    }
+    const void *data =
+        tsi_chunk_origin(&array->grid, chunk, array->memory.data, array->memory.stride);
+    return (uintptr_t)data % item_bytes == 0 ? tsi_shared_memory_view(data, (size_t)bytes) : NULL;
+}
+
 struct tsi_buf *
 tsi_remote_foreign(struct tsi_remote *remote, tsi_key key, const struct tsi_chunk_op *op,
                    const struct tess_array *array, const char **text)
 {
     const int64_t index = tsi_key_task(key) - op->task_base;
     const uint64_t bytes = tsi_chunk_op_bytes(op, index);
+    struct tsi_buf *view = bytes >= TSI_PAGES_SHARED_MIN ? view_of(array, index) : NULL;
+    if (view != NULL) {
+        return view;
+    }
     if (bytes >= TSI_MAKER_BYTES_MIN) {
         return large_copy(remote, key, bytes, array, index, text);
     }

@@ -18,6 +18,9 @@ enum {
 
 #define HEARTBEAT_NS (1 * TSI_SECOND)
 
+// Between looks at a large copy that a worker waits for.
+#define MAKING_NS (1 * TSI_MILLISECOND)
+
 // A scheduler that is silent for so long is gone; it sends a sign of life every second.
 #define SILENCE_NS (15 * TSI_SECOND)
 
@@ -175,6 +178,11 @@ wait_ms(const struct tsi_remote *remote, uint64_t now)
         tsi_poll_deadline(remote->server, remote->fetcher, now + TURN_MS_MAX * TSI_MILLISECOND);
     until =
         remote->later.due_ns != 0 && remote->later.due_ns < until ? remote->later.due_ns : until;
+    for (size_t i = 0; i < remote->copies.count; i++) {
+        if (remote->copies.items[i].made != NULL && now + MAKING_NS < until) {
+            until = now + MAKING_NS;
+        }
+    }
     return tsi_clock_wait_ms(now, until);
 }
 

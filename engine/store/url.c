@@ -105,8 +105,7 @@ void
 tsi_url_restrict(const char *const *prefixes, int count)
 {
     tsi_lock_take(TSI_LOCK_URLS);
-    is_restricted = true;
-    is_trusted = false;
+    is_restricted = prefixes != NULL;
     allowed = prefixes;
     allowed_count = count;
     tsi_lock_give(TSI_LOCK_URLS);
@@ -116,7 +115,7 @@ void
 tsi_url_trust(void)
 {
     tsi_lock_take(TSI_LOCK_URLS);
-    is_trusted = !is_restricted;
+    is_trusted = true;
     tsi_lock_give(TSI_LOCK_URLS);
 }
 
@@ -130,7 +129,7 @@ tsi_url_check(const char *url, const char *name, struct tsi_error *error)
         return status;
     }
     tsi_lock_take(TSI_LOCK_URLS);
-    bool is_allowed = is_trusted;
+    bool is_allowed = is_trusted && !is_restricted;
     for (int i = 0; i < allowed_count; i++) {
         is_allowed |= is_below(whole, allowed[i]);
     }

@@ -24,8 +24,8 @@ bool tsi_url_has_dots(const char *path);
 tess_status tsi_url_check_form(const char *url, struct tsi_error *error);
 
 // No address may be asked until one of these is called. The first, which a worker calls, allows
-// those below `prefixes` alone, for good; their memory must stay. The second allows all, unless the
-// first was called: the process's own program has named one.
+// those below `prefixes` alone, until it is called with NULL and 0; their memory must stay. The
+// second allows all while the first does not hold: the process's own program has named one.
 void tsi_url_restrict(const char *const *prefixes, int count);
 void tsi_url_trust(void);
 

@@ -55,6 +55,7 @@ extern PyMethodDef tsi_py_operation_methods[];
 extern PyMethodDef tsi_py_value_methods[];
 extern PyMethodDef tsi_py_call_methods[];
 extern PyMethodDef tsi_py_serve_methods[];
+extern PyMethodDef tsi_py_worker_methods[];
 extern PyMethodDef tsi_py_profile_methods[];
 extern PyMethodDef tsi_py_compute_methods[];
 extern PyMethodDef tsi_py_store_methods[];

@@ -8,7 +8,7 @@ change and keep them: the library's memory is gone when the task ends.
 from __future__ import annotations
 
 import functools
-import itertools
+import os
 import weakref
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -20,7 +20,6 @@ from tessera.array._apply import Kernel, Task
 
 Box = tuple[memoryview, str, bytes, bytes]  # elements, dtype, start and size as int64
 
-_tokens = itertools.count(1)
 _keepers: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
 
 
@@ -30,7 +29,7 @@ class Keeper(bytearray):
     def __init__(self, kernel: Kernel) -> None:
         super().__init__(1)
         self.kernel = kernel
-        self.token = next(_tokens)
+        self.token = int.from_bytes(os.urandom(7)) + 1  # no other process has the same
         _keepers[self.token] = self
 
 
@@ -96,9 +95,13 @@ _read = functools.lru_cache(64)(_describe.read)
 
 def run_own(token: int, description: bytes, *task: Any) -> str | None:
     """Runs a task of an array that this process made. Returns why it failed, if it did."""
+    if token not in _keepers:  # this process is lent as a worker
+        return run_described(token, description, *task)
     return _attempt(lambda: _keepers[token].kernel, _errors.keep, *task)
 
 
 def run_described(token: int, description: bytes, *task: Any) -> str | None:
     """The same in a worker."""
+    if not description:
+        return "its function has no name that a worker could offer"
     return _attempt(lambda: _read(description), _errors.summary, *task)

@@ -3,7 +3,7 @@
 // `tessera launch`: a cluster of the processes that mpirun or srun has started. They learn their
 // ranks from the environment and find each other by the connection file, so nothing is linked with
 // MPI. Rank 0 starts the program when all workers have joined; the others end when the file is
-// gone.
+// gone. With --all-ranks each rank runs the program, and none starts a worker.
 
 #include <errno.h>
 #include <poll.h>
@@ -17,6 +17,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/base/sibling.h"
 #include "engine/base/signals.h"
 #include "engine/net/guest.h"
 #include "scheduler/cli/cli.h"
@@ -37,7 +38,7 @@ static const struct launcher {
     {"SLURM_PROCID", "SLURM_STEP_NUM_TASKS", {"SLURM_JOB_ID", "SLURM_STEP_ID"}},
 };
 
-// Flags of the scheduler, all with a value; every other one is the workers'.
+// Flags of the scheduler; every other one is the workers'.
 static const char *const scheduler_flags[] = {"--host",
                                               "--port",
                                               "--journal",
@@ -46,6 +47,7 @@ static const char *const scheduler_flags[] = {"--host",
                                               "--result-lease",
                                               "--result-limit",
                                               "--client-lease",
+                                              "--no-dashboard",
                                               "--dashboard-address",
                                               "--dashboard-token-file"};
 
@@ -54,6 +56,8 @@ struct launch {
     long size;
     char file[TSI_PATH_MAX];
     bool is_file_ours;
+    bool is_for_all_ranks;
+    bool has_worker_flags;
     char *words[WORDS_MAX + OWN_WORDS]; // of this rank's daemon
     int count;
     char **program; // may be empty
@@ -100,6 +104,10 @@ take_flag(struct launch *launch, char **words)
     const int count = equals == NULL && words[1] != NULL && strncmp(words[1], "--", 2) != 0 ? 2 : 1;
     const bool is_of_both = is_flag(words[0], "--interface") || strncmp(words[0], "--log-", 6) == 0;
     bool is_of_scheduler = false;
+    if (strcmp(words[0], "--all-ranks") == 0) {
+        launch->is_for_all_ranks = true;
+        return 1;
+    }
     if (is_flag(words[0], "--scheduler-file") && (equals != NULL || count == 2)) {
         snprintf(launch->file, sizeof launch->file, "%s", equals != NULL ? equals + 1 : words[1]);
         launch->is_file_ours = false;
@@ -108,6 +116,7 @@ take_flag(struct launch *launch, char **words)
     for (size_t i = 0; i < sizeof scheduler_flags / sizeof *scheduler_flags; i++) {
         is_of_scheduler = is_of_scheduler || is_flag(words[0], scheduler_flags[i]);
     }
+    launch->has_worker_flags |= !is_of_both && !is_of_scheduler;
     for (int i = 0; i < count && (is_of_both || is_of_scheduler == (launch->rank == 0)); i++) {
         launch->words[launch->count++] = words[i];
     }
@@ -139,6 +148,11 @@ read_words(struct launch *launch, char **words)
         words += take_flag(launch, words);
     }
     launch->program = *words != NULL ? words + 1 : words;
+    if (launch->is_for_all_ranks && (launch->program[0] == NULL || launch->has_worker_flags)) {
+        fputs("tessera launch: --all-ranks needs a program, and takes no flags of workers\n",
+              stderr);
+        return false;
+    }
     return true;
 }
 
@@ -162,15 +176,11 @@ start(const char *path, char *const *words)
     return child;
 }
 
-// It lies beside this program.
 static pid_t
 start_daemon(const struct launch *launch)
 {
-    char path[TSI_PATH_MAX + 32] = "";
-    (void)!readlink("/proc/self/exe", path, TSI_PATH_MAX);
-    const char *slash = strrchr(path, '/');
-    const size_t folder = slash != NULL ? (size_t)(slash + 1 - path) : 0;
-    snprintf(path + folder, sizeof path - folder, "%s", launch->words[0]);
+    char path[TSI_PATH_MAX];
+    tsi_sibling_path(launch->words[0], path);
     return start(path, launch->words);
 }
 
@@ -225,10 +235,12 @@ await_workers(const struct launch *launch, pid_t scheduler)
 {
     const uint64_t until_ns = tsi_clock_ns() + PATIENCE_NS;
     struct tsi_guest guest = {.place = launch->file};
-    long missing = launch->size - 1;
+    const long wanted = launch->is_for_all_ranks ? 0 : launch->size - 1;
+    long missing = 1;
     int code = RUNS;
     while (missing > 0 && tsi_clock_ns() < until_ns && (code = look_at(scheduler)) == RUNS) {
-        missing = launch->size - 1 - (access(launch->file, F_OK) == 0 ? count_workers(&guest) : 0);
+        missing =
+            access(launch->file, F_OK) == 0 ? wanted - count_workers(&guest) : launch->size - 1;
     }
     tsi_guest_fini(&guest);
     if (missing > 0 && code == RUNS) {
@@ -240,23 +252,34 @@ await_workers(const struct launch *launch, pid_t scheduler)
 }
 
 static int
+await_end(pid_t child)
+{
+    int code;
+    while ((code = look_at(child)) == RUNS) {
+    }
+    return code;
+}
+
+static int
+run_program(const struct launch *launch)
+{
+    setenv("TESSERA_SCHEDULER", launch->file, 1);
+    return await_end(start(launch->program[0], launch->program));
+}
+
+static int
 lead(const struct launch *launch)
 {
     const pid_t scheduler = start_daemon(launch);
-    const bool has_program = launch->program[0] != NULL;
-    int code;
-    if (!has_program) {
+    if (launch->program[0] == NULL) {
         fprintf(stderr, "tessera launch: export TESSERA_SCHEDULER=%s\n", launch->file);
-    } else if (!await_workers(launch, scheduler)) {
+        return await_end(scheduler);
+    }
+    if (!await_workers(launch, scheduler)) {
         return EXIT_FAILURE;
     }
-    setenv("TESSERA_SCHEDULER", launch->file, 1);
-    const pid_t last = has_program ? start(launch->program[0], launch->program) : scheduler;
-    while ((code = look_at(last)) == RUNS) {
-    }
-    if (has_program) {
-        stop(scheduler);
-    }
+    const int code = run_program(launch);
+    stop(scheduler);
     return code;
 }
 
@@ -271,6 +294,9 @@ work(const struct launch *launch)
             return EXIT_FAILURE;
         }
         poll(NULL, 0, LOOK_MS);
+    }
+    if (launch->is_for_all_ranks) {
+        return run_program(launch);
     }
     const pid_t worker = start_daemon(launch);
     while ((code = look_at(worker)) == RUNS) {

@@ -18,11 +18,11 @@ launch()
     shift
     others=
     for rank in 2 1; do
-        start others env "$variable=$rank" "$bin/tessera" launch --nthreads 1 "$@"
+        start others env "$variable=$rank" "$bin/tessera-worker" --log-level info --mpi "$@"
         others="$others $started"
     done
     code=0
-    output=$(env "$variable=0" "$bin/tessera" launch --nthreads 1 "$@" 2>>first.log) || code=$?
+    output=$(env "$variable=0" "$bin/tessera" launch "$@" 2>>first.log) || code=$?
     for other in $others; do
         wait "$other" || fail "a worker's rank ended with $?"
     done
@@ -34,13 +34,20 @@ runs 2 "$bin/tessera" launch
 
 export SLURM_STEP_NUM_TASKS=3 SLURM_JOB_NUM_NODES=1 SLURM_JOB_ID=7
 runs 2 "$bin/tessera" launch true
-launch SLURM_PROCID --host 127.0.0.1 --port=0 -- sh -c "'$bin/tessera' status --timeout 100; exit 7"
+launch SLURM_PROCID --nthreads 1 --no-dashboard --host 127.0.0.1 --port=0 -- sh -c "'$bin/tessera' status --timeout 100; exit 7"
 [ "$code" -eq 7 ] || fail "the program's exit status became $code"
 says "tcp://127.0.0.1:"
 says "workers    2 "
+says "page       none"
+
+runs 2 "$bin/tessera" launch --all-ranks
+runs 2 "$bin/tessera" launch --all-ranks --nthreads 1 -- true
+launch SLURM_PROCID --all-ranks -- sh -ec "'$bin/tessera' status --timeout 100; touch ran-\$SLURM_PROCID
+    until [ -e ran-1 ] && [ -e ran-2 ]; do sleep 0.05; done"
+says "workers    0 "
 
 export OMPI_COMM_WORLD_SIZE=3 OMPI_COMM_WORLD_LOCAL_SIZE=3
-launch OMPI_COMM_WORLD_RANK --module "$bin/../tests/tasks.so" -- sh -ec "cd '$examples'
+launch OMPI_COMM_WORLD_RANK --nthreads 1 --module "$bin/../tests/tasks.so" -- sh -ec "cd '$examples'
     ./message 0; ./message 1; ./there_and_back 1 & ./there_and_back 0; wait \$!; ./call"
 [ "$code" -eq 0 ] || fail "the examples ended with $code"
 says "1 has received 0 to 99"

@@ -20,6 +20,8 @@
 #include "engine/base/pages.h"
 #include "engine/net/borrower.h"
 #include "engine/net/lender.h"
+#include "engine/runtime/shared_memory.h"
+#include "tessera/worker.h"
 #include "tests/support/random.h"
 
 #define ENDPOINT "ipc:///somewhere"
@@ -549,4 +551,27 @@ Test(lease, is_not_believed_where_it_cannot_be)
         other.bytes = sizes[i];
         check_false_lender(F_SEAL_SHRINK, &hello, &other);
     }
+}
+
+Test(lease, views_of_a_programs_memory_overlap_and_are_never_copied)
+{
+    unsigned char *memory = tess_shared_new(3 * MIB);
+    struct tsi_buf *seen[2];
+    cr_assert(tsi_shared_memory_view(memory + 1, 3 * MIB) == NULL);
+    for (size_t key = 0; key < 2; key++) {
+        tsi_buf_unref(chunks[key]);
+        chunks[key] = tsi_shared_memory_view(memory + 5 + key, (key + 1) * MIB + key);
+        seen[key] = borrow(key);
+        cr_assert(seen[key] != NULL);
+        give_up(key);
+    }
+    let_time_pass();
+    cr_assert(settle() == TSI_LEASE_NOTHING);
+    memory[6] = 42;
+    tess_shared_free(memory);
+    cr_assert(seen[0]->data[1] == 42);
+    tsi_buf_unref(seen[0]);
+    cr_assert(seen[1]->data[0] == 42);
+    tsi_buf_unref(seen[1]);
+    cr_assert(settle() == TSI_LEASE_NOTHING && tsi_lender_count(lender) == 0);
 }

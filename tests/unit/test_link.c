@@ -9,7 +9,7 @@
 #include "engine/base/clock.h"
 #include "engine/exec/exec.h"
 #include "tests/support/program_build.h"
-#include "worker/daemon/loop.h"
+#include "worker/loop/loop.h"
 
 enum { JOB = 7, TASK = 2, PEER = 4, EPOCH = 10 };
 

@@ -26,7 +26,6 @@
 #include "engine/base/signals.h"
 #include "engine/net/net.h"
 #include "worker/daemon/last_words.h"
-#include "worker/daemon/loop.h"
 
 // Its value is the pipe for last words, or −1.
 #define MARK "TESSERA_WORKER_IS_WATCHED"

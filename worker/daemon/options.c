@@ -62,6 +62,8 @@ static const char help[] =
     "  --no-restart              end when the worker dies, instead of starting it again\n"
     "  --no-nanny                run in this process; without a parent that watches, nobody can\n"
     "                            tell how the worker died, or start it again\n"
+    "  --mpi                     under mpirun or srun: rank 0 is the scheduler, the rest are\n"
+    "                            workers; the same as 'tessera launch'\n"
     "  --log-level LEVEL         error, warning, info or debug (default info)\n"
     "  --log-format FORMAT       plain or json (default plain)\n"
     "  --version                 print the version and exit\n"
@@ -300,24 +302,4 @@ tsi_worker_options_read(int argc, char **argv, struct tsi_worker_options *option
            (settle_directory(options) ||
             tsi_command_line_refuse(program, "local-directory", options->local_directory,
                                     exit_code));
-}
-
-int
-tsi_worker_options_threads(const struct tsi_worker_options *options)
-{
-    const int threads = options->threads > 0 ? options->threads : tsi_machine_processors();
-    return threads < TSI_THREADS_MAX ? threads : TSI_THREADS_MAX;
-}
-
-void
-tsi_worker_options_name(const struct tsi_worker_options *options, long pid,
-                        char name[TSI_WIRE_NAME_MAX + 1])
-{
-    char host[64] = "worker";
-    if (options->name[0] != '\0') {
-        snprintf(name, TSI_WIRE_NAME_MAX + 1, "%s", options->name);
-        return;
-    }
-    gethostname(host, sizeof host - 1);
-    snprintf(name, TSI_WIRE_NAME_MAX + 1, "%s-%ld", host, pid);
 }

@@ -1,52 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The command line of tessera-worker.
+// The command line of tessera-worker, and its exit codes.
 
 #ifndef TSI_WORKER_OPTIONS_H
 #define TSI_WORKER_OPTIONS_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "engine/base/log.h"
-#include "engine/net/ports.h"
-#include "scheduler/wire/message.h"
-
-#define TSI_WORKER_PATHS_MAX 64
-
-struct tsi_worker_options {
-    char scheduler[TSI_PATH_MAX];       // an address or a connection file; "" for the default file
-    char name[TSI_WIRE_NAME_MAX + 1];   // "" for one made of host and process
-    char host[TSI_WIRE_ENDPOINT_MAX];   // where others reach its chunks; "" for the route's end
-    struct tsi_ports ports;             // for its chunks
-    char local_directory[TSI_PATH_MAX]; // working directory, whole; "" to stay
-    int threads;                        // 0: as many as processors
-    int runners;                        // of tasks, for each language; −1: as many as threads
-    char record_file[TSI_PATH_MAX];     // "": nothing is recorded
-    uint64_t memory_bytes;              // 0: what the machine leaves; more than it has: all
-    char spill_directory[TSI_PATH_MAX]; // for chunks that memory has no room for; "": the usual one
-    uint64_t spill_bytes;               // that they may take there; 0: none go there
-    uint64_t death_timeout_ns;          // without a scheduler; 0: wait for ever
-    const char *allow_paths[TSI_WORKER_PATHS_MAX]; // none: files may be anywhere
-    int allow_path_count;
-    const char *allow_urls[TSI_WORKER_PATHS_MAX]; // none: no server is asked
-    int allow_url_count;
-    const char *modules[TSI_WORKER_PATHS_MAX]; // whose functions it offers
-    int module_count;
-    const char *python_modules[TSI_WORKER_PATHS_MAX];
-    int python_module_count;
-    bool insecure; // a tcp address without keys may be used
-    bool nanny;    // a parent process watches over the worker
-    bool restart;  // and starts it again when it died
-};
+#include "worker/loop/settings.h"
 
 // Reads the command line. Returns false if the program shall end now with `*exit_code`.
 bool tsi_worker_options_read(int argc, char **argv, struct tsi_worker_options *options,
                              int *exit_code);
 
-// What they mean where they leave it open, for the worker whose process is `pid`.
-int tsi_worker_options_threads(const struct tsi_worker_options *options);
-void tsi_worker_options_name(const struct tsi_worker_options *options, long pid,
-                             char name[TSI_WIRE_NAME_MAX + 1]);
+#define TSI_WORKER_EXIT_NO_MODULE 2 // as of a wrong command line
+#define TSI_WORKER_EXIT_NO_SCHEDULER 3
+#define TSI_WORKER_EXIT_REFUSED 4
+
+// To its nanny: it cannot go on, but may when it is started again. Everybody else sees
+// EXIT_FAILURE.
+#define TSI_WORKER_EXIT_ANEW 5
 
 #endif

@@ -2,13 +2,17 @@
 //
 // tessera-worker: the program.
 
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 
+#include "engine/base/sibling.h"
 #include "engine/store/url.h"
 #include "tessera/function.h"
-#include "worker/daemon/loop.h"
+#include "worker/daemon/drive.h"
 #include "worker/daemon/nanny.h"
 #include "worker/daemon/python.h"
 #include "worker/daemon/runners.h"
@@ -35,9 +39,23 @@ work(char **argv, const struct tsi_worker_options *options)
         tsi_log(TSI_LOG_ERROR, "cannot start", "%s", error.text);
         return TSI_WORKER_EXIT_NO_MODULE;
     }
-    const int exit_code = tsi_worker_loop_run(options);
+    const int exit_code = tsi_drive_worker(options);
     tsi_runners_close(runners, exit_code != 0);
     return exit_code;
+}
+
+// Becomes `tessera launch` with all words but the one at `flag`.
+static int
+launch(char **argv, int flag)
+{
+    char path[TSI_PATH_MAX];
+    tsi_sibling_path("tessera", path);
+    memmove(argv + 2, argv + 1, (size_t)(flag - 1) * sizeof *argv);
+    argv[0] = "tessera";
+    argv[1] = "launch";
+    execv(path, argv);
+    fprintf(stderr, "tessera-worker: --mpi: %s: %s\n", path, strerror(errno));
+    return EXIT_FAILURE;
 }
 
 int
@@ -47,6 +65,11 @@ main(int argc, char **argv)
     int exit_code;
     // Lists of processes show this; one that its nanny has started would be called "exe".
     (void)prctl(PR_SET_NAME, "tessera-worker");
+    for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
+        if (strcmp(argv[i], "--mpi") == 0) {
+            return launch(argv, i);
+        }
+    }
     if (!tsi_worker_options_read(argc, argv, &options, &exit_code)) {
         return exit_code;
     }
@@ -54,7 +77,8 @@ main(int argc, char **argv)
     if (strcmp(argv[0], TSI_RUNNER_C) == 0 || strcmp(argv[0], TSI_RUNNER_PYTHON) == 0) {
         return tsi_runner_process_run(&options, strcmp(argv[0], TSI_RUNNER_PYTHON) == 0);
     }
-    if (options.nanny && !tsi_nanny_watches()) {
+    options.is_watched = tsi_nanny_watches();
+    if (options.nanny && !options.is_watched) {
         return tsi_nanny_run(argv, &options);
     }
     return load_modules(&options) ? work(argv, &options) : TSI_WORKER_EXIT_NO_MODULE;

@@ -3,8 +3,8 @@
 // The workers of one user that share a machine's memory, or that of a control group: each takes its
 // part, unless somebody said how much.
 
-#ifndef TSI_WORKER_DAEMON_CROWD_H
-#define TSI_WORKER_DAEMON_CROWD_H
+#ifndef TSI_WORKER_LOOP_CROWD_H
+#define TSI_WORKER_LOOP_CROWD_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -4,7 +4,7 @@
 // the worker is dead, however it died, and removes it. A file gets its name when it is locked and
 // written. It says which memory the worker shares, and how much it takes of it.
 
-#include "worker/daemon/crowd.h"
+#include "worker/loop/crowd.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,23 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The worker daemon's parts: loop.c starts, waits and ends, link.c keeps the connection to the
-// scheduler, loop_receive.c turns messages into events of the core, loop_act.c carries out its
-// actions.
+// A worker with its sockets, threads and disk, whose turns the daemon or tess_worker_run() take:
+// loop.c starts and ends, link.c keeps the connection to the scheduler, loop_receive.c turns
+// messages into events of the core, loop_act.c carries out its actions.
 
-#ifndef TSI_WORKER_DAEMON_LOOP_H
-#define TSI_WORKER_DAEMON_LOOP_H
+#ifndef TSI_WORKER_LOOP_LOOP_H
+#define TSI_WORKER_LOOP_LOOP_H
 
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
-#include "engine/daemon/reactor.h"
 #include "engine/io/spill.h"
+#include "engine/net/poll.h"
 #include "engine/net/transfer.h"
 #include "scheduler/record/recorder.h"
 #include "worker/core/worker.h"
-#include "worker/daemon/meter.h"
-#include "worker/daemon/options.h"
-#include "worker/daemon/pool.h"
-#include "worker/daemon/room.h"
+#include "worker/loop/meter.h"
+#include "worker/loop/pool.h"
+#include "worker/loop/room.h"
+#include "worker/loop/settings.h"
+
+enum tsi_worker_end {
+    TSI_WORKER_END_ORDERLY,
+    TSI_WORKER_END_FAILED,
+    TSI_WORKER_END_BROKEN, // a new one may do better
+    TSI_WORKER_END_ALONE,  // no scheduler came
+    TSI_WORKER_END_REFUSED,
+};
 
 struct tsi_worker_loop {
     const struct tsi_worker_options *options;
@@ -27,7 +35,6 @@ struct tsi_worker_loop {
     struct tsi_room room;    // what it may take
     struct tsi_spill *spill; // NULL: off
     int spill_fd;            // readable when something was written or read
-    struct tsi_reactor *reactor;
     struct tsi_worker *core;
     struct tsi_recorder *recorder; // NULL: nothing is recorded
     struct tsi_files *files;
@@ -61,7 +68,6 @@ struct tsi_worker_loop {
     uint64_t alone_since_ns; // without a scheduler
     bool told_waiting;       // that there is none
     int refusals;            // since it had a scheduler: as tsi_net_broke() counts them
-    uint64_t draining_since_ns;
     bool draining;           // told the scheduler that it wants to go
     uint64_t drain_until_ns; // unless something changes in what it has
     size_t drain_left;       // assignments and chunks, as last seen
@@ -70,10 +76,31 @@ struct tsi_worker_loop {
     uint64_t damaged;        // chunks that did not fit their checksums
     uint64_t bad_frames;     // on the data socket
     bool stopping;
-    int exit_code;
+    bool has_started;
+    enum tsi_worker_end end;
+    struct tsi_error error; // why, unless it is orderly
 };
 
-int tsi_worker_loop_run(const struct tsi_worker_options *options);
+// One that cannot start is `stopping` at once. Either is finished, after which `end` and `error`
+// are left.
+void tsi_worker_loop_init(struct tsi_worker_loop *loop, const struct tsi_worker_options *options);
+void tsi_worker_loop_fini(struct tsi_worker_loop *loop);
+
+// What the next turn waits for, their number, and when it is due at the latest.
+enum { TSI_WORKER_LOOP_ITEMS_MAX = 5 + TSI_POLL_CHUNKS_MAX };
+int tsi_worker_loop_items(const struct tsi_worker_loop *loop, zmq_pollitem_t *items);
+uint64_t tsi_worker_loop_deadline(const struct tsi_worker_loop *loop);
+
+// Tells of one of these items that can be read; a turn has to follow.
+void tsi_worker_loop_hear(struct tsi_worker_loop *loop, const zmq_pollitem_t *ready);
+void tsi_worker_loop_turn(struct tsi_worker_loop *loop);
+
+// Has it stop once others have what only it holds.
+void tsi_worker_loop_drain(struct tsi_worker_loop *loop);
+
+// Logs why it cannot go on, and has it stop.
+void tsi_worker_loop_fail(struct tsi_worker_loop *loop, enum tsi_worker_end end, tess_status status,
+                          const char *event, const char *text);
 
 // link.c: connects and says hello. Fails if the connection file is not there yet, or the sockets
 // cannot be made; then it is tried again later.
@@ -130,16 +157,5 @@ void tsi_worker_loop_spilled(struct tsi_worker_loop *loop);
 void tsi_worker_loop_act(struct tsi_worker_loop *loop);
 // Feeds the ends of runs to the core.
 void tsi_worker_loop_collect(struct tsi_worker_loop *loop);
-
-#define TSI_WORKER_EXIT_NO_MODULE 2 // as of a wrong command line
-#define TSI_WORKER_EXIT_NO_SCHEDULER 3
-#define TSI_WORKER_EXIT_REFUSED 4
-
-// To its nanny: it cannot go on, but may when it is started again. Everybody else sees
-// EXIT_FAILURE.
-#define TSI_WORKER_EXIT_ANEW 5
-
-// The exit code of a worker that cannot go on.
-int tsi_worker_loop_failure(void);
 
 #endif

@@ -6,7 +6,7 @@
 // reports them in few messages. A short task alone, when all threads sleep, is executed by the loop
 // itself: that saves two switches between threads, which take longer than it does.
 
-#include "worker/daemon/pool.h"
+#include "worker/loop/pool.h"
 
 #include <pthread.h>
 #include <string.h>

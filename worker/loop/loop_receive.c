@@ -8,7 +8,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/program/codec.h"
-#include "worker/daemon/loop.h"
+#include "worker/loop/loop.h"
 
 enum { MESSAGES_PER_TURN = 1000 };
 
@@ -43,10 +43,9 @@ tsi_worker_loop_event(struct tsi_worker_loop *loop, struct tsi_worker_event *eve
     event->now_ns = tsi_clock_ns();
     if (!tsi_worker_loop_step(loop, event)) {
         // The core and the scheduler would not know the same any more: others must take over.
-        tsi_log(TSI_LOG_ERROR, "out of memory", "the worker cannot go on and ends");
+        tsi_worker_loop_fail(loop, TSI_WORKER_END_BROKEN, TESS_ENOMEM, "out of memory",
+                             "the worker cannot go on and ends");
         take_back(event);
-        loop->stopping = true;
-        loop->exit_code = tsi_worker_loop_failure();
     }
 }
 
@@ -203,13 +202,14 @@ take_welcome(struct tsi_worker_loop *loop, const struct tsi_message *message)
 static void
 take_refusal(struct tsi_worker_loop *loop, const struct tsi_refuse *refuse)
 {
-    tsi_log(TSI_LOG_ERROR, "refused by the scheduler", "%s: %s", tess_status_name(refuse->status),
-            refuse->text);
+    static const char event[] = "refused by the scheduler";
+    struct tsi_error why;
+    tsi_error_set(&why, refuse->status, "%s: %s", tess_status_name(refuse->status), refuse->text);
     if (refuse->status == TESS_ELOST) {
+        tsi_log(TSI_LOG_ERROR, event, "%s", why.text);
         loop->heard_ns = 0;
     } else {
-        loop->stopping = true;
-        loop->exit_code = TSI_WORKER_EXIT_REFUSED;
+        tsi_worker_loop_fail(loop, TSI_WORKER_END_REFUSED, why.status, event, why.text);
     }
 }
 

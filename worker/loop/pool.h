@@ -3,8 +3,8 @@
 // The worker daemon's threads: they execute what the loop gives them, and a descriptor wakes the
 // loop when there is something to collect.
 
-#ifndef TSI_WORKER_DAEMON_POOL_H
-#define TSI_WORKER_DAEMON_POOL_H
+#ifndef TSI_WORKER_LOOP_POOL_H
+#define TSI_WORKER_LOOP_POOL_H
 
 #include "engine/exec/attempt.h"
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The disk of the worker daemon. The threads of the spill wake the loop by a descriptor.
+// The disk of a worker. The threads of the spill wake the loop by a descriptor.
 
 #include <inttypes.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "engine/base/memory.h"
-#include "worker/daemon/loop.h"
+#include "worker/loop/loop.h"
 
 static void
 wake(void *context)

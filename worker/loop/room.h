@@ -4,14 +4,14 @@
 // stays below. So what a worker takes before it has a chunk, and what it takes beside them, is
 // reserved.
 
-#ifndef TSI_WORKER_DAEMON_ROOM_H
-#define TSI_WORKER_DAEMON_ROOM_H
+#ifndef TSI_WORKER_LOOP_ROOM_H
+#define TSI_WORKER_LOOP_ROOM_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "engine/base/error.h"
-#include "worker/daemon/crowd.h"
+#include "worker/loop/crowd.h"
 
 struct tsi_room {
     uint64_t limit_bytes;   // of resident memory, now
@@ -25,19 +25,17 @@ struct tsi_room {
     uint64_t beside_bytes;    // likewise, what blocks take beside chunks: tsi_room_fit()
     uint64_t wire_bytes;      // of the reserve: chunks that are just being received
     bool has_addresses;       // enough to map what other processes lend
+    bool is_beside_host;      // the limit is not that of the process: its program takes more
     struct tsi_crowd crowd;   // who shares the memory
     uint64_t next_look_ns;
     uint64_t next_limit_ns;
 };
 
-// Makes the C library give back what is freed. Before there are threads.
-void tsi_room_prepare(void);
-
 // What a worker with so many threads may take. `wanted_bytes` 0 is as much as the machine, the
 // control groups and the limits of the process allow; more than that is cut. Fails with
 // TESS_EMEMLIMIT if nothing is left for chunks. The C library keeps free from then on what messages
-// may take of that.
-tess_status tsi_room_find(struct tsi_room *room, uint64_t wanted_bytes, int threads,
+// may take of that, unless the process is a host's. To be undone by tsi_room_leave().
+tess_status tsi_room_find(struct tsi_room *room, uint64_t wanted_bytes, int threads, bool is_hosted,
                           struct tsi_error *error);
 
 // Takes the worker's part of the memory, if nobody said how much it shall take, and waits a moment

@@ -3,13 +3,13 @@
 // Nothing changes in the core between two turns, so a stall that is seen after one has lasted until
 // the next. While no thread stalls, the clock is not read.
 
-#include "worker/daemon/meter.h"
+#include "worker/loop/meter.h"
 
 #include <string.h>
 
 #include "engine/base/clock.h"
 #include "worker/core/worker_view.h"
-#include "worker/daemon/loop.h"
+#include "worker/loop/loop.h"
 
 static struct tsi_wait *
 find_wait(struct tsi_waits *waits, struct tsi_stall stall)

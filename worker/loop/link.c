@@ -16,8 +16,7 @@
 #include "engine/base/clock.h"
 #include "engine/net/address.h"
 #include "tessera/version.h"
-#include "worker/daemon/loop.h"
-#include "worker/daemon/nanny.h"
+#include "worker/loop/loop.h"
 
 #define HEARTBEAT_DEFAULT_NS (1 * TSI_SECOND)
 
@@ -50,7 +49,7 @@ say_hello(struct tsi_worker_loop *loop)
                                           .endpoint = loop->endpoint,
                                           .host = loop->host,
                                           .pid = (uint32_t)getpid(),
-                                          .is_watched = tsi_nanny_watches()}};
+                                          .is_watched = loop->options->is_watched}};
     loop->told_bytes = hello.hello.memory_bytes;
     if (tsi_message_encode(&hello, &loop->out)) {
         tsi_net_send(loop->socket, NULL, loop->out.bytes, loop->out.count);
@@ -188,9 +187,8 @@ offer(struct tsi_worker_loop *loop)
     if (tsi_worker_loop_offer(loop, &held)) {
         tsi_link_send_held(loop, &held);
     } else {
-        tsi_log(TSI_LOG_ERROR, "out of memory", "what is held cannot be offered");
-        loop->stopping = true;
-        loop->exit_code = tsi_worker_loop_failure();
+        tsi_worker_loop_fail(loop, TSI_WORKER_END_BROKEN, TESS_ENOMEM, "out of memory",
+                             "what is held cannot be offered");
     }
 }
 

@@ -5,7 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "scheduler/record/record.h"
-#include "worker/daemon/loop.h"
+#include "worker/loop/loop.h"
 
 tess_status
 tsi_worker_loop_record(struct tsi_worker_loop *loop, const struct tsi_worker_config *config,

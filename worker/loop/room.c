@@ -8,7 +8,7 @@
 // of it than they take memory, and what other processes lend is mapped as large as it may become.
 // So then memory is not lent unless there is plenty.
 
-#include "worker/daemon/room.h"
+#include "worker/loop/room.h"
 
 #include <malloc.h>
 #include <pthread.h>
@@ -58,15 +58,16 @@ less(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-void
-tsi_room_prepare(void)
+// Makes the C library give back what is freed. Before there are threads.
+static void
+set_allocator(const struct tsi_room *room)
 {
     // All threads take from one heap, since what one frees another needs: with heaps of their own
     // each would keep its peak. What is free at its end goes back, but for what messages under way
     // may take: fresh pages for each of them cost more than they do.
     (void)mallopt(M_ARENA_MAX, 1);
     (void)mallopt(M_MMAP_THRESHOLD, (int)MAPPED_BYTES_MIN);
-    (void)mallopt(M_TRIM_THRESHOLD, (int)WIRE_BYTES_MIN);
+    (void)mallopt(M_TRIM_THRESHOLD, (int)room->wire_bytes);
 }
 
 static uint64_t
@@ -125,27 +126,36 @@ fail_small(const struct tsi_room *room, uint64_t limit, int threads, struct tsi_
 }
 
 tess_status
-tsi_room_find(struct tsi_room *room, uint64_t wanted_bytes, int threads, struct tsi_error *error)
+tsi_room_find(struct tsi_room *room, uint64_t wanted_bytes, int threads, bool is_hosted,
+              struct tsi_error *error)
 {
     const uint64_t most = tsi_machine_memory_bytes();
     const uint64_t limit = wanted_bytes == 0 ? most : tsi_number_smaller_u64(wanted_bytes, most);
     const uint64_t wire = limit / 16 < WIRE_BYTES_MIN ? WIRE_BYTES_MIN : limit / 16;
     *room = (struct tsi_room){.limit_bytes = limit,
                               .most_bytes = limit,
+                              .is_beside_host = is_hosted && wanted_bytes != 0,
                               .wire_bytes = tsi_number_smaller_u64(wire, WIRE_BYTES_MAX)};
     room->crowd.file = room->crowd.watch = -1;
-    room->reserve_bytes = tsi_machine_resident_bytes() + LATER_BYTES +
+    room->reserve_bytes = (room->is_beside_host ? 0 : tsi_machine_resident_bytes()) + LATER_BYTES +
                           (uint64_t)threads * THREAD_BYTES + room->wire_bytes;
     if (limit >= tsi_cgroup_limits("").memory_bytes) {
         room->reserve_bytes += GROUP_BYTES;
     }
     room->pages_bytes = less(limit, reserve_of(room, limit));
-    (void)mallopt(M_TRIM_THRESHOLD, (int)room->wire_bytes);
+    if (!is_hosted) {
+        set_allocator(room);
+    }
     fit_addresses(room, threads);
     // Blocks are whole pages, and may have got more by an earlier use.
     room->chunk_bytes = room->pages_bytes - room->pages_bytes / 32;
     room->chunk_bytes_now = room->chunk_bytes;
     room->pages_bytes_now = room->pages_bytes;
+    tsi_pages_expect((int64_t)room->pages_bytes);
+    // Without shared memory chunks are sent; that is only slower. A host uses the same file.
+    if (room->has_addresses) {
+        (void)tsi_pages_share(is_hosted ? tsi_machine_chunk_bytes() : room->pages_bytes);
+    }
     return room->chunk_bytes < CHUNK_BYTES_MIN ? fail_small(room, limit, threads, error) : TESS_OK;
 }
 
@@ -153,7 +163,8 @@ tsi_room_find(struct tsi_room *room, uint64_t wanted_bytes, int threads, struct 
 static void
 trim(const struct tsi_room *room)
 {
-    if (tsi_machine_resident_bytes() > room->limit_bytes - room->limit_bytes / 64) {
+    if (!room->is_beside_host &&
+        tsi_machine_resident_bytes() > room->limit_bytes - room->limit_bytes / 64) {
         tsi_pages_trim();
         (void)malloc_trim(0);
     }
@@ -257,6 +268,7 @@ tsi_room_enter(struct tsi_room *room, uint64_t wanted_bytes, int threads, struct
 void
 tsi_room_leave(struct tsi_room *room)
 {
+    tsi_pages_expect(-(int64_t)room->pages_bytes_now);
     tsi_crowd_leave(&room->crowd);
 }
 

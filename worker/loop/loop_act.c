@@ -6,7 +6,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/exec/files.h"
-#include "worker/daemon/loop.h"
+#include "worker/loop/loop.h"
 
 // Times in one turn that the loop executes short tasks itself, each for the ends of those before.
 enum { ROUNDS_HERE = 8 };

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The worker daemon: one thread that waits for messages, ends of tasks, chunks and signals; tasks
+// One thread takes in messages, ends of tasks and chunks; tasks
 // run on the threads of the pool.
 
-#include "worker/daemon/loop.h"
+#include "worker/loop/loop.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -13,14 +13,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
-#include "engine/base/machine.h"
-#include "engine/base/pages.h"
-#include "engine/net/poll.h"
 #include "tessera/version.h"
-#include "worker/daemon/nanny.h"
-
-enum { OWN_ITEMS = 5 };
-_Static_assert(OWN_ITEMS + TSI_POLL_CHUNKS_MAX <= TSI_REACTOR_ITEMS_MAX, "all can be watched");
 
 // Between tries to find a scheduler.
 #define RETRY_NS (200 * TSI_MILLISECOND)
@@ -31,32 +24,28 @@ _Static_assert(OWN_ITEMS + TSI_POLL_CHUNKS_MAX <= TSI_REACTOR_ITEMS_MAX, "all ca
 // How long a worker that drains waits while nothing moves.
 #define DRAIN_PATIENCE_NS (60 * TSI_SECOND)
 
-// Whoever signals all processes of a service reaches the worker directly and through its nanny:
-// that is one wish, not a second one.
-#define SAME_SIGNAL_NS (300 * TSI_MILLISECOND)
-
-int
-tsi_worker_loop_failure(void)
+void
+tsi_worker_loop_fail(struct tsi_worker_loop *loop, enum tsi_worker_end end, tess_status status,
+                     const char *event, const char *text)
 {
-    return tsi_nanny_watches() ? TSI_WORKER_EXIT_ANEW : EXIT_FAILURE;
+    if (!loop->options->is_hosted) {
+        tsi_log(TSI_LOG_ERROR, event, "%s", text);
+    }
+    tsi_error_set(&loop->error, status, "%s: %s", event, text);
+    loop->end = end;
+    loop->stopping = true;
 }
 
-static void
-take_signal(void *context, int number)
+void
+tsi_worker_loop_drain(struct tsi_worker_loop *loop)
 {
-    struct tsi_worker_loop *loop = context;
-    if (loop->draining && tsi_clock_ns() < loop->draining_since_ns + SAME_SIGNAL_NS) {
-        return;
-    }
-    if (loop->draining || loop->peer == 0) {
-        loop->stopping = true;
-        return;
-    }
     struct tsi_message message = {.type = TSI_MESSAGE_DRAINING};
-    tsi_log(TSI_LOG_INFO, "draining", "signal=%d", number);
-    loop->draining = true;
-    loop->draining_since_ns = tsi_clock_ns();
-    tsi_link_send(loop, &message);
+    if (loop->peer == 0) {
+        loop->stopping = true;
+    } else if (!loop->draining) {
+        loop->draining = true;
+        tsi_link_send(loop, &message);
+    }
 }
 
 // Makes the directory at `path`, which is whole, and all that it is in.
@@ -83,14 +72,9 @@ start(struct tsi_worker_loop *loop, struct tsi_error *error)
                              strerror(errno));
     }
     loop->threads = tsi_worker_options_threads(options);
-    tsi_room_prepare();
-    if (tsi_room_find(&loop->room, options->memory_bytes, loop->threads, error) != TESS_OK) {
+    if (tsi_room_find(&loop->room, options->memory_bytes, loop->threads, options->is_hosted,
+                      error) != TESS_OK) {
         return error->status;
-    }
-    tsi_pages_expect((int64_t)loop->room.pages_bytes);
-    // Without shared memory chunks are sent; that is only slower.
-    if (loop->room.has_addresses) {
-        (void)tsi_pages_share(loop->room.pages_bytes);
     }
     if (tsi_room_enter(&loop->room, options->memory_bytes, loop->threads, error) != TESS_OK) {
         return error->status;
@@ -113,13 +97,29 @@ start(struct tsi_worker_loop *loop, struct tsi_error *error)
     loop->files = tsi_files_new(options->allow_path_count > 0 ? options->allow_paths : NULL,
                                 options->allow_path_count);
     loop->pool = loop->files != NULL ? tsi_pool_new(loop->threads, loop->files) : NULL;
-    return loop->core != NULL && loop->pool != NULL && loop->reactor != NULL
+    return loop->core != NULL && loop->pool != NULL
                ? TESS_OK
                : tsi_error_set(error, TESS_ENOMEM, "out of memory or threads");
 }
 
-static uint64_t
-deadline(const struct tsi_worker_loop *loop)
+void
+tsi_worker_loop_init(struct tsi_worker_loop *loop, const struct tsi_worker_options *options)
+{
+    struct tsi_error error = {.status = TESS_OK};
+    *loop = (struct tsi_worker_loop){.options = options, .spill_fd = -1};
+    loop->room.crowd.file = loop->room.crowd.watch = -1;
+    if (start(loop, &error) != TESS_OK) {
+        tsi_worker_loop_fail(loop, TSI_WORKER_END_FAILED, error.status, "cannot start", error.text);
+        return;
+    }
+    loop->has_started = true;
+    tsi_log(TSI_LOG_INFO, "worker started", "version=%s name=%s threads=%d limit=%llu memory=%llu",
+            tess_version(), loop->name, loop->threads, (unsigned long long)loop->room.limit_bytes,
+            (unsigned long long)loop->room.chunk_bytes_now);
+}
+
+uint64_t
+tsi_worker_loop_deadline(const struct tsi_worker_loop *loop)
 {
     if (loop->socket == NULL) {
         return tsi_clock_ns() + RETRY_NS;
@@ -139,11 +139,9 @@ tell_refused(struct tsi_worker_loop *loop)
             loop->connection.insecure ? "connections without keys" : "the keys of this worker");
 }
 
-// Tells the reactor what the next turn waits for.
-static void
-watch(const struct tsi_worker_loop *loop)
+int
+tsi_worker_loop_items(const struct tsi_worker_loop *loop, zmq_pollitem_t *items)
 {
-    static zmq_pollitem_t items[OWN_ITEMS + TSI_POLL_CHUNKS_MAX];
     int count = 0;
     items[count++] = (zmq_pollitem_t){.fd = tsi_pool_fd(loop->pool), .events = ZMQ_POLLIN};
     items[count++] = (zmq_pollitem_t){.fd = loop->spill_fd, .events = ZMQ_POLLIN};
@@ -155,21 +153,17 @@ watch(const struct tsi_worker_loop *loop)
     if (loop->room.crowd.watch >= 0) {
         items[count++] = (zmq_pollitem_t){.fd = loop->room.crowd.watch, .events = ZMQ_POLLIN};
     }
-    tsi_reactor_watch(loop->reactor, items, count);
-    tsi_reactor_wake(loop->reactor, deadline(loop));
+    return count;
 }
 
-// Takes in what happened to tasks, the disk, the other workers of the machine and the connection.
-static void
-take_events(struct tsi_worker_loop *loop, const zmq_pollitem_t *ready)
+void
+tsi_worker_loop_hear(struct tsi_worker_loop *loop, const zmq_pollitem_t *ready)
 {
-    if (ready != NULL && ready->socket == NULL && ready->fd == loop->room.crowd.watch) {
+    if (ready->socket == NULL && ready->fd == loop->room.crowd.watch) {
         loop->room.next_limit_ns = 0;
     }
-    tsi_worker_loop_collect(loop);
-    tsi_worker_loop_spilled(loop);
     const int refusals = loop->refusals;
-    if (loop->socket != NULL && ready != NULL && ready->socket == loop->monitor &&
+    if (loop->socket != NULL && ready->socket == loop->monitor &&
         tsi_net_broke(loop->monitor, &loop->refusals)) {
         tsi_log(loop->peer != 0 ? TSI_LOG_WARNING : TSI_LOG_DEBUG, "connection broke",
                 "scheduler=%s", loop->connection.address);
@@ -242,9 +236,8 @@ look_for_scheduler(struct tsi_worker_loop *loop, uint64_t now)
     tsi_worker_loop_act(loop); // runs from before end
     tsi_link_watch_grace(loop, now);
     if (patience != 0 && now > loop->alone_since_ns + patience) {
-        tsi_log(TSI_LOG_ERROR, "no scheduler", "none came within the death timeout");
-        loop->stopping = true;
-        loop->exit_code = TSI_WORKER_EXIT_NO_SCHEDULER;
+        tsi_worker_loop_fail(loop, TSI_WORKER_END_ALONE, TESS_ECONNECT, "no scheduler",
+                             "none came within the death timeout");
         return;
     }
     if (now < loop->next_try_ns) {
@@ -256,9 +249,7 @@ look_for_scheduler(struct tsi_worker_loop *loop, uint64_t now)
         loop->told_waiting = true;
     }
     if (is_final(loop, status)) {
-        tsi_log(TSI_LOG_ERROR, "cannot connect", "%s", error.text);
-        loop->stopping = true;
-        loop->exit_code = EXIT_FAILURE;
+        tsi_worker_loop_fail(loop, TSI_WORKER_END_FAILED, status, "cannot connect", error.text);
     }
 }
 
@@ -325,11 +316,11 @@ serve_scheduler(struct tsi_worker_loop *loop, uint64_t now)
     }
 }
 
-static bool
-turn(void *context, const zmq_pollitem_t *ready)
+void
+tsi_worker_loop_turn(struct tsi_worker_loop *loop)
 {
-    struct tsi_worker_loop *loop = context;
-    take_events(loop, ready);
+    tsi_worker_loop_collect(loop);
+    tsi_worker_loop_spilled(loop);
     const uint64_t now = tsi_clock_ns();
     tsi_worker_loop_watch_limit(loop, now);
     if (loop->socket == NULL) {
@@ -337,8 +328,6 @@ turn(void *context, const zmq_pollitem_t *ready)
     } else {
         serve_scheduler(loop, now);
     }
-    watch(loop);
-    return !loop->stopping;
 }
 
 static void
@@ -355,11 +344,10 @@ release_program(void *context, const struct tsi_program *program)
     tsi_program_free((struct tsi_program *)(uintptr_t)program);
 }
 
-static void
-finish(struct tsi_worker_loop *loop)
+void
+tsi_worker_loop_fini(struct tsi_worker_loop *loop)
 {
     struct tsi_message goodbye = {.type = TSI_MESSAGE_GOODBYE};
-    tsi_reactor_free(loop->reactor);
     tsi_link_send(loop, &goodbye);
     // The core is told first, and cancels what runs; the threads read chunks and programs of the
     // core until they have ended.
@@ -376,34 +364,10 @@ finish(struct tsi_worker_loop *loop)
     tsi_arena_fini(&loop->scratch);
     tsi_wire_buf_fini(&loop->out);
     tsi_room_leave(&loop->room);
-}
-
-int
-tsi_worker_loop_run(const struct tsi_worker_options *options)
-{
-    static const struct tsi_reactor_calls calls = {turn, take_signal};
-    struct tsi_worker_loop loop = {.options = options, .spill_fd = -1};
-    loop.room.crowd.file = loop.room.crowd.watch = -1;
-    struct tsi_error error = {.status = TESS_OK};
-    bool has_run = false;
-    loop.reactor = tsi_reactor_new(&calls, &loop);
-    if (start(&loop, &error) != TESS_OK) {
-        tsi_log(TSI_LOG_ERROR, "cannot start", "%s", error.text);
-        loop.exit_code = EXIT_FAILURE;
-    } else {
-        tsi_log(TSI_LOG_INFO, "worker started",
-                "version=%s name=%s threads=%d limit=%llu memory=%llu", tess_version(), loop.name,
-                loop.threads, (unsigned long long)loop.room.limit_bytes,
-                (unsigned long long)loop.room.chunk_bytes_now);
-        tsi_reactor_run(loop.reactor);
-        has_run = true;
-    }
-    finish(&loop);
-    if (has_run) {
+    if (loop->has_started) {
         tsi_log(TSI_LOG_INFO, "worker ended",
-                "name=%s fetched_bytes=%llu borrowed=%llu damaged=%llu bad_frames=%llu", loop.name,
-                (unsigned long long)loop.fetched_bytes, (unsigned long long)loop.borrowed,
-                (unsigned long long)loop.damaged, (unsigned long long)loop.bad_frames);
+                "name=%s fetched_bytes=%llu borrowed=%llu damaged=%llu bad_frames=%llu", loop->name,
+                (unsigned long long)loop->fetched_bytes, (unsigned long long)loop->borrowed,
+                (unsigned long long)loop->damaged, (unsigned long long)loop->bad_frames);
     }
-    return loop.exit_code;
 }
