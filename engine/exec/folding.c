@@ -1,11 +1,65 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tiles may be folded in any order in which each accumulator gets its elements as in a whole sweep.
+//
+// A sweep takes all tiles of the same accumulators, a *band*, before the next. Where a task has
+// many results, each band is started and finished by itself, in the first cache: a sum of few long
+// rows would else go through memory three times.
 
 #include "engine/exec/folding.h"
 
+#include <string.h>
+
 #include "engine/exec/pieces.h"
 #include "engine/exec/tile_drawn.h"
+#include "engine/program/mirror.h"
+
+enum { BANDED_RESULTS_MIN = 1 << 16, BAND_MIN = 64 };
+
+// The results that a tile of `count` indices goes into; 0 if they are not consecutive.
+static int64_t
+count_band(const struct tsi_folding *folding, const int64_t *count)
+{
+    const struct tsi_tiling *const tiling = &folding->tiling;
+    int64_t band = 1;
+    for (int i = 0; i < tiling->ndim; i++) {
+        if ((folding->run->op->tile.reduce.axes >> tiling->axis[i] & 1) == 0) {
+            band *= band > 1 && count[i] < tiling->size[i] ? 0 : count[i];
+        }
+    }
+    return band;
+}
+
+// Random numbers alone and mirror images are folded in other orders.
+static bool
+is_for_bands(const struct tsi_folding *folding)
+{
+    const struct tsi_chunk_op *const op = folding->run->op;
+    const struct tsi_tile_reduce *const reduce = &op->tile.reduce;
+    return reduce->finish && op->input_count > 0 &&
+           tsi_tile_fold_count(folding->run) >= BANDED_RESULTS_MIN &&
+           count_band(folding, folding->tiling.block) >= BAND_MIN && tsi_mirror_find(op).low < 0 &&
+           tsi_reduction_result_dtype((enum tsi_reduction)reduce->reduction,
+                                      (tess_dtype)reduce->dtype) == (tess_dtype)op->dtype;
+}
+
+// Every tile finds its accumulators at the start of the planes.
+static tess_status
+place_band(struct tsi_folding *folding)
+{
+    const struct tsi_tile_reduce *const reduce = &folding->run->op->tile.reduce;
+    const struct tsi_acc_layout layout =
+        tsi_acc_layout((enum tsi_reduction)reduce->reduction, (tess_dtype)reduce->dtype);
+    const int64_t band = count_band(folding, folding->tiling.block);
+    void *memory = NULL;
+    const tess_status status =
+        tsi_run_take(folding->run, tsi_acc_offset(&layout, layout.planes, band), &memory);
+    if (status == TESS_OK) {
+        tsi_run_planes(&layout, band, memory, folding->fold.planes);
+        memset(folding->fold.acc_step, 0, sizeof folding->fold.acc_step);
+    }
+    return status;
+}
 
 static tess_status
 begin_tiles(struct tsi_folding *folding, void *memory)
@@ -16,10 +70,10 @@ begin_tiles(struct tsi_folding *folding, void *memory)
     if (status != TESS_OK) {
         return status;
     }
-    tsi_tiling_choose(run, &folding->tiling);
     status = tsi_tile_fold_make(run, &folding->tiling, memory, &folding->fold);
     if (status == TESS_OK) {
-        status = tsi_tile_drawn_fold(run, &folding->fold, &folding->is_over);
+        status = folding->is_banded ? place_band(folding)
+                                    : tsi_tile_drawn_fold(run, &folding->fold, &folding->is_over);
     }
     if (status == TESS_OK && !folding->is_over) {
         status = tsi_pipeline_make(run, &folding->tiling, views, false, &folding->pipeline);
@@ -55,8 +109,12 @@ tsi_folding_begin(struct tsi_folding *folding, struct tsi_run *run)
 {
     void *memory = NULL;
     folding->run = run;
-    folding->status = tsi_folding_place(run, &memory);
     folding->is_over = run->elements == 0;
+    if (!folding->is_over) {
+        tsi_tiling_choose(run, &folding->tiling);
+    }
+    folding->is_banded = !folding->is_over && is_for_bands(folding);
+    folding->status = folding->is_banded ? TESS_OK : tsi_folding_place(run, &memory);
     if (folding->status == TESS_OK) {
         folding->status = folding->is_over ? tsi_tile_fold_make(run, NULL, memory, &folding->fold)
                                            : begin_tiles(folding, memory);
@@ -79,10 +137,51 @@ fold_tile(struct tsi_folding *folding)
     tsi_tile_fold_take(&folding->fold, at, made);
 }
 
+static int64_t
+count_tiles_of_band(const struct tsi_folding *folding)
+{
+    const struct tsi_tiling *const tiling = &folding->tiling;
+    int64_t tiles = 1;
+    for (int i = 0; i < tiling->ndim; i++) {
+        if ((folding->fold.axes >> tiling->axis[i] & 1) != 0) {
+            tiles *= (tiling->size[i] + tiling->block[i] - 1) / tiling->block[i];
+        }
+    }
+    return tiles;
+}
+
+static void
+sweep_bands(struct tsi_folding *folding)
+{
+    const struct tsi_chunk_op *const op = folding->run->op;
+    const struct tsi_tile_fold *const fold = &folding->fold;
+    const int64_t tiles = count_tiles_of_band(folding);
+    unsigned char *out = folding->run->task->out;
+    for (bool goes_on = true; goes_on;) {
+        const int64_t band = count_band(folding, folding->at.count);
+        fold->kernel->start(band, fold->planes);
+        for (int64_t i = 0; i < tiles; i++) {
+            folding->status = tsi_run_check(folding->run);
+            if (folding->status != TESS_OK) {
+                return;
+            }
+            fold_tile(folding);
+            goes_on = tsi_tiling_next(&folding->tiling, &folding->at);
+        }
+        fold->kernel->finish(band, out, (const void *const *)fold->planes, op->tile.reduce.folded,
+                             op->tile.reduce.ddof);
+        out += (size_t)band * tess_dtype_bytes((tess_dtype)op->dtype);
+    }
+}
+
 void
 tsi_folding_sweep(struct tsi_folding *folding)
 {
     if (folding->status != TESS_OK || folding->is_over) {
+        return;
+    }
+    if (folding->is_banded) {
+        sweep_bands(folding);
         return;
     }
     do {
@@ -117,6 +216,7 @@ tsi_folding_finish(struct tsi_run *run, const struct tsi_tile_fold *fold)
 tess_status
 tsi_folding_end(struct tsi_folding *folding)
 {
-    return folding->status != TESS_OK ? folding->status
-                                      : tsi_folding_finish(folding->run, &folding->fold);
+    return folding->status != TESS_OK || folding->is_banded
+               ? folding->status
+               : tsi_folding_finish(folding->run, &folding->fold);
 }

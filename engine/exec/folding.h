@@ -11,6 +11,7 @@ struct tsi_folding {
     struct tsi_run *run;
     tess_status status; // not TESS_OK: nothing more is folded
     bool is_over;       // nothing is left to be folded tile by tile
+    bool is_banded;     // there are accumulators for one tile alone
     struct tsi_tiling tiling;
     struct tsi_tile_at at;
     struct tsi_tile_fold fold;

@@ -13,6 +13,7 @@
 
 // Arrays of at least so many bytes are not in a cache when they are complete.
 #define NONTEMPORAL_BYTES_MIN ((int64_t)8 << 20)
+#define STREAM_SPAN_MIN ((int64_t)16 << 10)
 
 // The next chunk of the task, NULL at the end.
 static const struct tsi_exec_chunk *
@@ -73,6 +74,16 @@ is_for_later(const struct tsi_run *run, size_t bytes)
            tsi_grid_element_count(&run->op->array) >= NONTEMPORAL_BYTES_MIN / (int64_t)bytes;
 }
 
+// Whether a part goes in long spans to an output that no cache holds.
+static bool
+is_streamed(const struct tsi_run *run, const int64_t *count, const int64_t *in_stride, size_t bytes)
+{
+    const int last = run->op->loop.ndim - 1;
+    return last >= 0 && in_stride[last] == (int64_t)bytes &&
+           count[last] * (int64_t)bytes >= STREAM_SPAN_MIN && tsi_run_is_only_load(run->op) &&
+           tsi_chunk_op_is_nontemporal(run->op);
+}
+
 // Copies one chunk's part to its place in `out`, which has the given strides along the loop axes; a
 // loop axis with `out` stride 0 takes one index.
 static void
@@ -112,7 +123,7 @@ gather_chunk(const struct tsi_run *run, const struct tsi_index_map *map,
         offset += (at - low[i]) * strides[i];
     }
     const unsigned char *const data = (const unsigned char *)from->data + offset;
-    if (is_for_later(run, bytes)) {
+    if (is_for_later(run, bytes) || is_streamed(run, count, in_stride, bytes)) {
         tsi_box_copy_nontemporal(ndim, count, bytes, out, out_stride, data, in_stride);
     } else {
         tsi_box_copy(ndim, count, bytes, out, out_stride, data, in_stride);

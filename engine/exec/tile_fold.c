@@ -93,11 +93,13 @@ tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *m
             return status;
         }
     }
-    tsi_run_planes(&layout, count, memory, fold->planes);
     for (int i = 0; i < TSI_ACC_PLANES_MAX; i++) {
         fold->plane_bytes[i] = i < layout.planes ? tess_dtype_bytes(layout.dtype[i]) : 0;
     }
-    fold->kernel->start(count, fold->planes);
+    if (memory != NULL) {
+        tsi_run_planes(&layout, count, memory, fold->planes);
+        fold->kernel->start(count, fold->planes);
+    }
     return TESS_OK;
 }
 

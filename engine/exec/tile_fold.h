@@ -47,7 +47,7 @@ struct tsi_tile_fold {
 int64_t tsi_tile_fold_count(const struct tsi_run *run);
 
 // Makes ready to fold the run's tiles into accumulators in `memory`, and starts them. `tiling` is
-// NULL for an empty chunk, which has no tiles.
+// NULL for an empty chunk, which has no tiles. Without `memory` the planes are left to the caller.
 tess_status tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *memory,
                                struct tsi_tile_fold *fold);
 
