@@ -18,7 +18,7 @@ __all__ = ["run", "shared_zeros"]
 _GO_ON, _LEAVE = 0, 1  # of tess_worker_wish
 
 
-def run(  # noqa: PLR0913
+def run(
     scheduler: str | os.PathLike[str] | None = None,
     *,
     until: Callable[[], object] = lambda: False,
