@@ -34,18 +34,6 @@ begin_member(const struct tsi_run *run, const struct tsi_tiling *tiling, int res
                              : tsi_tile_fold_make(&member->run, tiling, memory, &member->fold);
 }
 
-// While a tile is folded for the second time and later, memory would be idle. So before each such
-// `turn` as many lines of the next tile are prefetched as a core can wait for at once.
-static void
-prefetch_next(const struct tsi_step *step, int64_t elements, int turn)
-{
-    const int64_t turn_bytes = 2048;
-    if (turn > 0 && step->code == TSI_TILE_LOAD && step->value != step->buffer) {
-        tsi_kernel_prefetch(step->value, elements * step->bytes + (turn - 1) * turn_bytes,
-                            turn_bytes);
-    }
-}
-
 static tess_status
 fold_tiles(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *members)
 {
@@ -65,7 +53,6 @@ fold_tiles(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *
     do {
         (void)tsi_pipeline_run(&pipeline, &at, NULL);
         for (int i = 0; i < tile->tap_count; i++) {
-            prefetch_next(&pipeline.steps[0], at.elements, i);
             tsi_tile_fold_take(&members[i].fold, &at, pipeline.steps[tile->taps[i].value].value);
         }
         status = tsi_run_check(run);

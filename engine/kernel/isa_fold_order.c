@@ -98,6 +98,8 @@ TSI_FOR_ALL(FIND)
 
 // Whether `best` stays whatever a span has, as it nearly always does when much is folded already.
 // That takes one comparison an element, none of which waits for another. Integers gain nothing.
+// Memory brings the second half of the next span meanwhile: in a sweep, a variance asks for the
+// first.
 #define STAYS(name, suffix, T, BELOW)                                                              \
     static bool name##_stays_##suffix(int64_t count, const T *x, T best)                           \
     {                                                                                              \
@@ -109,6 +111,8 @@ TSI_FOR_ALL(FIND)
         }                                                                                          \
         for (int64_t t = 0; t < count; t += STEP) {                                                \
             const T *from = x + (t + STEP <= count ? t : count - STEP);                            \
+            __builtin_prefetch(                                                                    \
+                (const void *)((uintptr_t)x + (size_t)(3 * count + t) * sizeof(T) / 2), 0, 2);     \
             for (int k = 0; k < STEP; k += WIDTH) {                                                \
                 vector now;                                                                        \
                 __builtin_memcpy(&now, from + k, sizeof(now));                                     \

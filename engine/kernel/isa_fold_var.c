@@ -77,15 +77,23 @@ growth(double s1, double s2, double one_in_all)
     return s2 - (less == INFINITY && fabs(s1) < INFINITY ? 0.0 : less);
 }
 
-// Joins a span of at most as many elements as `all` has, in twice as many virtual lanes.
+// Joins a span of at most as many elements as `all` has, in twice as many virtual lanes. This is
+// slower than memory, which meanwhile brings the first half of the span behind it.
 static struct moments
 join_span(struct moments all, int64_t count, const double *x)
 {
-    tsi_vector_f64 sums[2 * LANE_VECTORS] = {{0}};
-    tsi_vector_f64 squares[2 * LANE_VECTORS] = {{0}};
+    tsi_vector_f64 sums[2 * LANE_VECTORS];
+    tsi_vector_f64 squares[2 * LANE_VECTORS];
     double lane[2][TSI_VECTOR_F64];
     int64_t t = 0;
+    TSI_UNROLL
+    for (int k = 0; k < 2 * LANE_VECTORS; k++) {
+        sums[k] = squares[k] = (tsi_vector_f64){0};
+    }
     for (; t + 2 * LANES <= count; t += 2 * LANES) {
+        const uintptr_t next = (uintptr_t)x + (size_t)(count + t / 2) * sizeof *x;
+        __builtin_prefetch((const void *)next, 0, 2);
+        __builtin_prefetch((const void *)(next + 64), 0, 2);
         TSI_UNROLL
         for (int k = 0; k < 2 * LANE_VECTORS; k++) {
             const tsi_vector_f64 d = tsi_isa_load_f64(x + t + k * TSI_VECTOR_F64) - all.mean;
@@ -93,7 +101,9 @@ join_span(struct moments all, int64_t count, const double *x)
             squares[k] += d * d;
         }
     }
+    TSI_UNROLL
     for (int half = LANE_VECTORS; half > 0; half /= 2) {
+        TSI_UNROLL
         for (int k = 0; k < half; k++) {
             sums[k] += sums[k + half];
             squares[k] += squares[k + half];
