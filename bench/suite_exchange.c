@@ -13,9 +13,11 @@
 #include <unistd.h>
 
 #include "bench/bench_job.h"
+#include "bench/bench_stats.h"
 
 #define INNER 8
 #define WIDTH 256
+#define SWEEPS 8
 #define COLUMNS 80
 #define WORKER_BYTES 256e6
 #define LARGE_WORKER_BYTES 1e9
@@ -76,7 +78,12 @@ note_plan(const struct place *place, const char *plan)
 {
     bench_note("told-peak", told_bytes(plan, "predicted peak "), "B");
     bench_note("peak", (double)tess_session_report(place->session).peak_bytes_measured, "B");
-    bench_note("told-moved", told_bytes(plan, "exchanges move "), "B");
+    // The sum in the last line has fewer digits.
+    double moved = 0;
+    for (const char *at = strstr(plan, "fetches "); at != NULL; at = strstr(at + 1, "fetches ")) {
+        moved += told_bytes(at, "fetches ");
+    }
+    bench_note("told-moved", moved, "B");
 }
 
 // The factors of a product that has columns of chunks, and the sums of its rows.
@@ -295,6 +302,20 @@ compute_statistics(const struct place *place, tess_array *x)
     return seconds;
 }
 
+// The median of several computes, since they are short; the first brings a file to the page cache.
+static double
+time_statistics(const struct place *place, tess_array *x)
+{
+    double seconds[SWEEPS];
+    for (int i = 0; i < SWEEPS; i++) {
+        seconds[i] = compute_statistics(place, x);
+        if (seconds[i] < 0) {
+            return -1;
+        }
+    }
+    return bench_summarize(seconds + 1, SWEEPS - 1).median;
+}
+
 static tess_array *
 make_normal(const struct place *place)
 {
@@ -305,7 +326,7 @@ make_normal(const struct place *place)
 static double
 sweep_random(struct place *place)
 {
-    return compute_statistics(place, make_normal(place));
+    return time_statistics(place, make_normal(place));
 }
 
 static double
@@ -314,9 +335,8 @@ sweep_file(struct place *place)
     char path[64];
     snprintf(path, sizeof path, "/tmp/tessera-bench-%d.npy", (int)getpid());
     double seconds = tess_save_npy(make_normal(place), path) == TESS_OK ? 0 : fail(place);
-    // The first time brings the file to the page cache.
-    for (int i = 0; i < 2 && seconds >= 0; i++) {
-        seconds = compute_statistics(place, tess_load_npy(place->session, path, TESS_CHUNKS_AUTO));
+    if (seconds >= 0) {
+        seconds = time_statistics(place, tess_load_npy(place->session, path, TESS_CHUNKS_AUTO));
     }
     unlink(path);
     return seconds;

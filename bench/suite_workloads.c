@@ -20,7 +20,8 @@
 #define WORKER_BYTES(n) (8.0 * CHUNKS * (double)(n) * (double)(n) / (5 * WORKERS))
 // However little the data are, since a worker of Dask takes a good part of this for itself.
 #define WORKER_BYTES_MIN 400e6
-#define PRODUCT_TILES 4
+// The limit of a product is one of squares with so many times the side.
+#define LIMIT_SIDES 4
 #define MONTHS 12
 #define MONTH_DAYS 30
 
@@ -112,9 +113,10 @@ shifted_difference(struct data data)
 static tess_array *
 gram(struct data data)
 {
-    tess_array *a = tiles(data, PRODUCT_TILES, PRODUCT_TILES);
+    tess_array *a =
+        uniform(data, TESS_SHAPE(data.n, CHUNKS * data.n), TESS_CHUNKS(data.n / 2, 2 * data.n));
     return tess_divide(tess_sum(tess_matmul(a, tess_transpose(a, TESS_REVERSED)), TESS_AXES_ALL),
-                       tess_scalar(data.session, pow((double)(PRODUCT_TILES * data.n), 3)));
+                       tess_scalar(data.session, CHUNKS * pow((double)data.n, 3)));
 }
 
 static tess_array *
@@ -281,14 +283,14 @@ measure(struct data data, int variant)
     if (!(fabs(mean - wanted) < 0.01 * (1 + wanted))) {
         return bench_fail("the result is %g, not about %g", mean, wanted);
     }
-    return variant == WORK_GRAM ? 2 * pow((double)(PRODUCT_TILES * data.n), 3) / seconds : seconds;
+    return variant == WORK_GRAM ? 2 * CHUNKS * pow((double)data.n, 3) / seconds : seconds;
 }
 
 static double
 run_workload(void *state)
 {
     const struct bench_setup *setup = state;
-    const int64_t side = setup->variant == WORK_GRAM ? setup->size / PRODUCT_TILES : setup->size;
+    const int64_t side = setup->variant == WORK_GRAM ? setup->size / LIMIT_SIDES : setup->size;
     const int64_t n = ((side - 1) / SIDE_STEP + 1) * SIDE_STEP;
     const double worker_bytes = fmax(WORKER_BYTES(n), WORKER_BYTES_MIN);
     char limit[32];
@@ -323,11 +325,11 @@ run_workload(void *state)
 static const struct bench benches[] = {
     WORKLOADS(ROW){
         .name = "gram",
-        .work = "(a @ a.T).sum() of n x n in 4 x 4 tiles, which fit the memory",
+        .work = "(a @ a.T).sum() of n/4 x 64 n in 2 x 128 chunks",
         .unit = "FLOP/s",
         .more_is_better = true,
-        .size = PRODUCT_TILES * SIDE,
-        .quick_size = PRODUCT_TILES * SIDE_QUICK,
+        .size = LIMIT_SIDES * SIDE,
+        .quick_size = LIMIT_SIDES * SIDE_QUICK,
         .variant = WORK_GRAM,
         COMMON,
         .rivals = {{BENCH_LIMIT, "openblas", "blas", "f64", 0},

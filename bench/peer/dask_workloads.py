@@ -9,8 +9,8 @@ np, da, distributed = need("numpy", "dask.array", "distributed")
 
 WORKERS = 2
 CHUNKS = 256
-PRODUCT_TILES = 4
-N = -(-(SIZE // PRODUCT_TILES if JOB == "gram" else SIZE) // 32) * 32
+LIMIT_SIDES = 4
+N = -(-(SIZE // LIMIT_SIDES if JOB == "gram" else SIZE) // 32) * 32
 WORKER_BYTES = max(CHUNKS * 8 * N * N // (5 * WORKERS), 400_000_000)
 RANDOM = da.random.default_rng(1)
 
@@ -45,7 +45,7 @@ def periodic_slope(axis):
 
 
 def gram():
-    a = tiles(PRODUCT_TILES, PRODUCT_TILES)
+    a = uniform((N, CHUNKS * N), (N // 2, 2 * N))
     return (a @ a.T).sum()
 
 
@@ -104,7 +104,7 @@ WORKLOADS = {
 
 def measure():
     seconds = timed(lambda: WORKLOADS[JOB]().mean().compute())
-    return 2 * (PRODUCT_TILES * N) ** 3 / seconds if JOB == "gram" else seconds
+    return 2 * CHUNKS * N**3 / seconds if JOB == "gram" else seconds
 
 
 def main():
