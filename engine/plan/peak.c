@@ -115,6 +115,7 @@ find_peak(const struct tsi_program *program, const struct op_peak *peaks,
     const uint64_t open_max = (uint64_t)crew->threads * OPEN_PER_THREAD / workers;
     uint64_t whole = 0;
     uint64_t need = 0;
+    uint64_t dealt = 0; // the largest chunk of which each worker has some
     for (int i = 0; i < program->op_count; i++) {
         const uint64_t tasks = program->ops[i].task_count;
         const uint64_t open =
@@ -122,10 +123,14 @@ find_peak(const struct tsi_program *program, const struct op_peak *peaks,
         const uint64_t held = peaks[i].shared ? all_bytes(&program->ops[i]) : 0;
         // One chunk that is all of its array is no more for being made.
         const uint64_t twice = tasks == 1 ? tsi_number_smaller_u64(held / workers, open) : 0;
+        dealt =
+            tsi_number_larger_u64(dealt, held > 0 && tasks > workers ? peaks[i].chunk_bytes : 0);
         whole = tsi_saturate_add(whole, held);
         need = tsi_number_larger_u64(need, open - twice);
     }
-    const uint64_t all = tsi_saturate_add(whole / workers, need);
+    // Shares differ by about a chunk, and the largest of n such deviations is about √(2 ln n).
+    const double uneven = fmin((double)dealt * sqrt(2 * log((double)workers)), (double)whole / 2);
+    const uint64_t all = tsi_saturate_add(whole / workers + (uint64_t)uneven, need);
     estimate->peak_bytes =
         crew->memory_bytes != 0 && all > crew->memory_bytes ? crew->memory_bytes : all;
     estimate->spilled_bytes = tsi_saturate_multiply(all - estimate->peak_bytes, workers);

@@ -20,7 +20,7 @@ struct tsi_estimate {
     uint64_t bytes_read;    // of inputs, over all tasks
     uint64_t bytes_written; // of outputs, over all tasks
     uint64_t bytes_moved;   // between workers, in exchanges
-    uint64_t peak_bytes;    // of chunk memory at one worker
+    uint64_t peak_bytes;    // of chunk memory at the worker that has most
     uint64_t spilled_bytes; // that wait on the disks of all at that time
 };
 

@@ -30,7 +30,7 @@ enum {
     UNKNOWN_US = 2000,
     // The same for one that goes far away: so many times what the cost model says.
     UNKNOWN_TIMES = 4,
-    GATHERED_BYTES_PER_US = 500,
+    FILLED_BYTES_PER_US = 500,
     // Locations of one task among which doubles are looked for.
     DOUBLES_LOOKED_FOR = 32,
     // Tasks shorter than this are not taken back from a worker.
@@ -145,13 +145,15 @@ fits(const struct tsi_sched_worker *worker, uint64_t bytes)
 
 // How long a task is taken to run. Before one of its operation was measured it may be anything, so
 // few are given at once; where it takes longer to hear of them than to take some back, more are.
-// One that gathers parts takes at least as long as its `bytes` need to come: given far ahead, it
-// would only have them twice in memory.
+// It takes at least the time to fill its `bytes`, and so does one that gathers parts: given far
+// ahead, that would only have them twice in memory.
 static uint32_t
 estimate(const struct tsi_sched_op *op, const struct tsi_sched_worker *worker, uint64_t bytes)
 {
-    if (op->gathers && bytes / GATHERED_BYTES_PER_US > op->duration_us) {
-        return (uint32_t)tsi_number_smaller_u64(bytes / GATHERED_BYTES_PER_US, UINT32_MAX);
+    const uint64_t filling_us = bytes / FILLED_BYTES_PER_US;
+    if ((op->gathers || !op->is_measured) && filling_us > op->duration_us &&
+        filling_us > UNKNOWN_US) {
+        return (uint32_t)tsi_number_smaller_u64(filling_us, UINT32_MAX);
     }
     if (op->is_measured || op->duration_us > UNKNOWN_US) {
         return op->duration_us;

@@ -20,7 +20,7 @@ purge_heap(struct tsi_sched_heap *heap, uint32_t job_slot)
     const size_t gone = left.places.count - kept;
     heap->places.count = kept;
     if (gone > 0) {
-        tsi_sched_ready_reorder(heap);
+        tsi_sched_heap_reorder(heap);
     }
     return gone;
 }

@@ -19,65 +19,7 @@
 #include "scheduler/core/sched_place.h"
 #include "scheduler/core/sched_state.h"
 
-enum { STRIPE_TASKS_MAX = 1024 };
-
-static bool
-place_before(const struct tsi_sched_place *a, const struct tsi_sched_place *b)
-{
-    return tsi_sched_rank_before(a->rank, b->rank);
-}
-
-static void
-sift_down(struct tsi_sched_heap *heap, size_t at)
-{
-    struct tsi_sched_place *places = heap->places.items;
-    const size_t count = heap->places.count;
-    for (;;) {
-        size_t least = at;
-        for (size_t child = 2 * at + 1; child <= 2 * at + 2 && child < count; child++) {
-            least = place_before(&places[child], &places[least]) ? child : least;
-        }
-        if (least == at) {
-            return;
-        }
-        const struct tsi_sched_place swapped = places[at];
-        places[at] = places[least];
-        places[least] = swapped;
-        at = least;
-    }
-}
-
-static bool
-push(struct tsi_sched_heap *heap, const struct tsi_sched_place *place)
-{
-    if (!tsi_vec_push(&heap->places, *place)) {
-        return false;
-    }
-    struct tsi_sched_place *places = heap->places.items;
-    size_t at = heap->places.count - 1;
-    while (at > 0 && place_before(&places[at], &places[(at - 1) / 2])) {
-        const struct tsi_sched_place swapped = places[at];
-        places[at] = places[(at - 1) / 2];
-        places[(at - 1) / 2] = swapped;
-        at = (at - 1) / 2;
-    }
-    return true;
-}
-
-static void
-pop(struct tsi_sched_heap *heap)
-{
-    heap->places.items[0] = heap->places.items[--heap->places.count];
-    sift_down(heap, 0);
-}
-
-void
-tsi_sched_ready_reorder(struct tsi_sched_heap *heap)
-{
-    for (size_t i = heap->places.count / 2; i-- > 0;) {
-        sift_down(heap, i);
-    }
-}
+enum { STRIPE_TASKS_MAX = 1024, CUTS_SKIPPED_MAX = 256 };
 
 // The job of a place or stripe, if the task is still where the ticket says.
 static struct tsi_sched_job *
@@ -104,7 +46,7 @@ tsi_sched_ready_push(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     const struct tsi_sched_place place = {record->where, job->slot, task, new_ticket(sched)};
     struct tsi_sched_heap *heap =
         slot == TSI_SLOT_NONE ? &sched->loose : &sched->workers.items[slot]->heap;
-    if (!push(heap, &place)) {
+    if (!tsi_sched_heap_push(heap, &place)) {
         return false;
     }
     record->link = place.ticket;
@@ -126,7 +68,7 @@ tsi_sched_ready_steer(struct tsi_sched *sched, struct tsi_sched_job *job, uint32
 {
     struct tsi_sched_task *record = &job->tasks[task];
     const struct tsi_sched_place place = {record->where, job->slot, task, new_ticket(sched)};
-    if (!push(&sched->workers.items[slot]->steered, &place)) {
+    if (!tsi_sched_heap_push(&sched->workers.items[slot]->steered, &place)) {
         return false;
     }
     record->link = place.ticket;
@@ -436,13 +378,29 @@ peek_heap(struct tsi_sched *sched, struct tsi_sched_heap *heap, bool counts,
             *pick = (struct tsi_sched_pick){source, 0, job, top->task};
             return true;
         }
-        pop(heap);
+        tsi_sched_heap_remove(heap, 0);
         sched->stealable -= counts ? 1 : 0;
     }
     return false;
 }
 
-// The last place in the fullest heap of another worker, if moving it pays.
+// The last place in a heap whose task does not cut a chunk and so may go elsewhere; the very last
+// if none is found.
+static size_t
+last_movable(const struct tsi_sched *sched, const struct tsi_sched_heap *heap)
+{
+    const size_t last = heap->places.count - 1;
+    for (size_t i = 0; i <= last && i < CUTS_SKIPPED_MAX; i++) {
+        const struct tsi_sched_place *place = &heap->places.items[last - i];
+        struct tsi_sched_job *job = job_of(sched, place->job_slot, place->task, place->ticket);
+        if (job != NULL ? !job->ops[tsi_sched_job_op(job, place->task)].cuts : i == 0) {
+            return last - i;
+        }
+    }
+    return last;
+}
+
+// That place in the fullest heap of another worker, if moving it pays.
 static bool
 peek_stolen(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
             struct tsi_sched_pick *pick)
@@ -459,7 +417,8 @@ peek_stolen(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
         if (victim == NULL) {
             return false;
         }
-        const struct tsi_sched_place *last = &tsi_vec_last(&victim->heap.places);
+        const struct tsi_sched_place *last =
+            &victim->heap.places.items[last_movable(sched, &victim->heap)];
         struct tsi_sched_job *job = job_of(sched, last->job_slot, last->task, last->ticket);
         if (job == NULL) {
             victim->heap.places.count--;
@@ -553,22 +512,24 @@ tsi_sched_ready_take(struct tsi_sched *sched, struct tsi_sched_worker *worker,
 {
     switch (pick->source) {
     case TSI_PICK_OWN:
-        pop(&worker->heap);
+        tsi_sched_heap_remove(&worker->heap, 0);
         sched->stealable--;
         break;
     case TSI_PICK_STEERED:
-        pop(&worker->steered);
+        tsi_sched_heap_remove(&worker->steered, 0);
         break;
     case TSI_PICK_LOOSE:
-        pop(&sched->loose);
+        tsi_sched_heap_remove(&sched->loose, 0);
         break;
     case TSI_PICK_STRIPE:
         sched->stripes.items.items[pick->from].first++;
         sched->stealable--;
         break;
-    case TSI_PICK_STOLEN:
-        sched->workers.items[pick->from]->heap.places.count--;
+    case TSI_PICK_STOLEN: {
+        struct tsi_sched_heap *heap = &sched->workers.items[pick->from]->heap;
+        tsi_sched_heap_remove(heap, last_movable(sched, heap));
         sched->stealable--;
         break;
+    }
     }
 }

@@ -18,25 +18,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "engine/base/vec.h"
+#include "scheduler/core/sched_heap.h"
 
 struct tsi_sched;
 struct tsi_sched_job;
 struct tsi_sched_worker;
 
 #define TSI_STRIPE_NONE UINT32_C(0xFFFFFFFF)
-
-struct tsi_sched_place {
-    uint32_t rank;
-    uint32_t job_slot;
-    uint32_t task;
-    uint32_t ticket;
-};
-
-// A binary heap, the lowest rank first.
-struct tsi_sched_heap {
-    TSI_VEC(struct tsi_sched_place) places;
-};
 
 struct tsi_sched_stripe {
     uint32_t job_slot;
@@ -71,13 +59,6 @@ struct tsi_sched_pick {
     uint32_t task;
 };
 
-// Whether rank `a` comes before rank `b`; ranks wrap around.
-static inline bool
-tsi_sched_rank_before(uint32_t a, uint32_t b)
-{
-    return (int32_t)(a - b) < 0;
-}
-
 // Puts a task in the heap of `slot`, or with TSI_SLOT_NONE among the loose ones; false when memory
 // is out.
 bool tsi_sched_ready_push(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
@@ -111,9 +92,6 @@ void tsi_sched_ready_take(struct tsi_sched *sched, struct tsi_sched_worker *work
 
 // Takes out all tasks of a job.
 void tsi_sched_ready_purge(struct tsi_sched *sched, uint32_t job_slot);
-
-// Makes a heap of places in any order.
-void tsi_sched_ready_reorder(struct tsi_sched_heap *heap);
 
 // The stripes of a worker go back to those without an owner.
 void tsi_sched_ready_free_own(struct tsi_sched *sched, struct tsi_sched_worker *worker);
