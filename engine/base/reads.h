@@ -38,6 +38,9 @@ struct tsi_map_axis {
 // are the number of elements in each, and ddof.
 #define TSI_FUNCTION_FOLD "tessera.fold"
 
+// The function that cuts accumulators: each of its chunks is a part of one chunk of its input.
+#define TSI_FUNCTION_PART "tessera.part"
+
 // The function that waits for chunks and makes nothing. If it has bytes they are a path, which it
 // gives to the file that was written along its first inputs.
 #define TSI_FUNCTION_JOIN "tessera.join"

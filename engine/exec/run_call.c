@@ -198,7 +198,7 @@ tsi_run_call(struct tsi_run *run)
     static tess_status (*const runs[TSI_BUILTIN_COUNT])(struct tsi_run *) = {
         [TSI_BUILTIN_NONE] = call_on_boxes, [TSI_BUILTIN_PASS] = tsi_call_box_pass,
         [TSI_BUILTIN_PICK] = pick,          [TSI_BUILTIN_FOLD] = tsi_run_fold,
-        [TSI_BUILTIN_JOIN] = tsi_run_join,
+        [TSI_BUILTIN_JOIN] = tsi_run_join,  [TSI_BUILTIN_PART] = tsi_run_part,
     };
     const struct tsi_chunk_op *const op = run->op;
     const bool is_empty =

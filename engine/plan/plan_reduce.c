@@ -9,17 +9,25 @@
 // alone.
 //
 // A fold needs its window whole. Where that would be too much for a worker, as with long columns
-// that are added up, the axes that stay are cut finer, and a move restores the user's cut. This is
-// done only where every accumulator gets its elements as before, so no bit depends on it.
+// that are added up, the axes that stay are cut finer, and a move restores the user's cut. The
+// first level itself is cut so where every accumulator gets its elements as before; elsewhere its
+// accumulators are cut once they are made. So no bit depends on it.
+
+#include <math.h>
 
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/graph/session.h"
 #include "engine/plan/plan_build.h"
 #include "engine/program/builtin.h"
+#include "engine/program/validate.h"
 
 // Accumulators of a chunk that was cut finer, so that a window of them stays in the caches.
 #define NARROW_BYTES ((int64_t)1 << 20)
+
+// To cut accumulators that are made costs a copy. It is done where a fold would have so many times
+// what a task may have of chunks that it uses in part, which is most of a worker's memory.
+#define COPIED_FROM 3
 
 // Chunks that an axis is cut into for that, at most.
 #define NARROW_CHUNKS_MAX 65536
@@ -114,53 +122,38 @@ split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis, int64_t piec
     return status;
 }
 
-// Cuts the first level finer if a fold would have more than `room_bytes`, and `result` with it.
-static tess_status
-narrow(struct tsi_plan_builder *builder, struct tsi_chunk_op *op, uint64_t room_bytes,
-       struct tsi_grid *result)
+// The chunks of accumulators that a fold over `op` has at once, its own among them.
+static uint64_t
+window_of(const struct tsi_chunk_op *op, uint32_t axes)
 {
-    const uint32_t axes = op->tile.reduce.axes;
-    const int64_t tasks = tsi_grid_chunk_count(&op->loop) / tsi_grid_chunk_count(result);
-    const uint64_t window = (uint64_t)tsi_number_smaller(tasks, TSI_FOLD_FANIN) + 1;
-    if (tsi_saturate_multiply(tsi_chunk_op_bytes_max(op), window) <= room_bytes) {
-        return TESS_OK;
-    }
+    return (uint64_t)fmin(folded_count(&op->array, axes), TSI_FOLD_FANIN) + 1;
+}
+
+static bool
+does_fold_fit(const struct tsi_chunk_op *op, uint32_t axes, uint64_t room_bytes)
+{
+    return tsi_saturate_multiply(tsi_chunk_op_bytes_max(op), window_of(op, axes)) <= room_bytes;
+}
+
+// Cuts the axes of `op` that stay, from `first` on, until a fold over it is small.
+static tess_status
+narrow(struct tsi_plan_builder *builder, struct tsi_chunk_op *op, uint32_t axes, int first,
+       uint64_t room_bytes)
+{
     const int64_t most = tsi_number_smaller(
-        NARROW_BYTES, tsi_number_larger((int64_t)(room_bytes / window), NARROW_BYTES / 16));
+        NARROW_BYTES,
+        tsi_number_larger((int64_t)(room_bytes / window_of(op, axes)), NARROW_BYTES / 16));
     tess_status status = TESS_OK;
-    for (int a = first_axis_to_narrow(builder, op); a < op->loop.ndim && status == TESS_OK; a++) {
+    for (int a = first; a < op->loop.ndim && status == TESS_OK; a++) {
         const int64_t pieces =
             tsi_number_smaller(((int64_t)tsi_chunk_op_bytes_max(op) - 1) / most + 1,
                                NARROW_CHUNKS_MAX / op->loop.axis[a].count);
-        const int dropped =
-            result->ndim == op->loop.ndim ? 0 : __builtin_popcount(axes & ((UINT32_C(1) << a) - 1));
         if ((axes >> a & 1) == 0 && pieces > 1) {
             status = split_axis(builder, &op->loop.axis[a], pieces);
-            result->axis[a - dropped] = op->array.axis[a] = op->loop.axis[a];
+            op->array.axis[a] = op->loop.axis[a];
         }
     }
     return status;
-}
-
-// The tree over the first level `*op`.
-static tess_status
-plan_tree(struct tsi_plan_builder *builder, const struct tess_array *array, double folded, int *op)
-{
-    struct tsi_grid cut = array->grid;
-    tess_status status =
-        narrow(builder, &builder->ops.items[*op], array->session->whole_bytes, &cut);
-    if (status == TESS_OK) {
-        status =
-            tsi_plan_fold(builder, *op, array->reduce.axes, folded, array->reduce.ddof, array, op);
-    }
-    if (status != TESS_OK || tsi_grid_equal(&cut, &array->grid)) {
-        return status;
-    }
-    if (!tsi_grid_copy(&builder->program->arena, &cut, &builder->ops.items[*op].array)) {
-        return tsi_plan_nomem(builder);
-    }
-    tsi_plan_node(builder, array)->op = *op; // so the region is one load of it
-    return tsi_plan_region(builder, array, &array->grid, op);
 }
 
 tess_status
@@ -209,7 +202,13 @@ tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array
             first->array.axis[a] = tsi_axis_regular(operand->grid.axis[a].count, 1);
         }
     }
-    return plan_tree(builder, array, folded, op);
+    const uint64_t room_bytes = array->session->whole_bytes;
+    if (!does_fold_fit(first, reduce->axes, room_bytes)) {
+        status =
+            narrow(builder, first, reduce->axes, first_axis_to_narrow(builder, first), room_bytes);
+    }
+    return status != TESS_OK ? status
+                             : tsi_plan_fold(builder, *op, reduce->axes, folded, ddof, array, op);
 }
 
 // The fan-in of each folded axis for one level: as much as possible of the last axis first.
@@ -226,34 +225,72 @@ choose_fanin(const struct tsi_grid *grid, uint32_t axes, int64_t fanin[TESS_NDIM
     }
 }
 
-// One level of the tree over operation `source`.
+// A call of `builtin` over `loop` that makes accumulators like those that it reads.
 static tess_status
-fold_level(struct tsi_plan_builder *builder, int source, uint32_t axes,
-           const struct tess_array *origin, int *op)
+add_level(struct tsi_plan_builder *builder, enum tsi_builtin builtin, const struct tsi_input *input,
+          const struct tsi_grid *loop, const struct tess_array *origin, int *op)
 {
-    const struct tsi_chunk_op below = builder->ops.items[source];
-    struct tsi_grid loop = below.array;
+    const tess_status status = tsi_plan_add_op(builder, TSI_WORK_CALL, origin, loop, loop, op);
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct tsi_chunk_op *level = &builder->ops.items[*op];
+    tsi_builtin_set(level, builtin, (tess_arguments){0});
+    level->dtype = builder->ops.items[input->op].dtype;
+    level->is_planes = true;
+    level->plane_reduction = builder->ops.items[input->op].plane_reduction;
+    return tsi_plan_set_inputs(builder, *op, input, 1);
+}
+
+// Cuts the accumulators of operation `*op` into parts.
+static tess_status
+part_level(struct tsi_plan_builder *builder, uint32_t axes, const struct tess_array *origin,
+           int *op)
+{
+    struct tsi_chunk_op parts = builder->ops.items[*op];
+    const struct tsi_input input = {(uint16_t)*op, tsi_index_map_identity(&parts.array)};
+    parts.loop = parts.array;
+    const tess_status status = narrow(builder, &parts, axes, 0, origin->session->whole_bytes);
+    return status != TESS_OK || tsi_grid_equal(&parts.array, &builder->ops.items[*op].array)
+               ? status
+               : add_level(builder, TSI_BUILTIN_PART, &input, &parts.array, origin, op);
+}
+
+// One level of the tree over operation `*op`.
+static tess_status
+fold_level(struct tsi_plan_builder *builder, uint32_t axes, const struct tess_array *origin,
+           int *op)
+{
+    struct tsi_grid loop = builder->ops.items[*op].array;
+    struct tsi_input input = {(uint16_t)*op, tsi_index_map_identity(&loop)};
     int64_t fanin[TESS_NDIM_MAX];
-    struct tsi_input input = {.op = (uint16_t)source, .map = tsi_index_map_identity(&below.array)};
-    choose_fanin(&below.array, axes, fanin);
+    choose_fanin(&loop, axes, fanin);
     for (int a = 0; a < loop.ndim; a++) {
         if ((axes >> a & 1) != 0) {
-            const int64_t count = below.array.axis[a].count;
-            loop.axis[a] = tsi_axis_regular((count + fanin[a] - 1) / fanin[a], 1);
+            loop.axis[a] = tsi_axis_regular((loop.axis[a].count + fanin[a] - 1) / fanin[a], 1);
             input.map.axis[a].stride = fanin[a];
             input.map.axis[a].extent = fanin[a];
         }
     }
-    const tess_status status = tsi_plan_add_op(builder, TSI_WORK_CALL, origin, &loop, &loop, op);
-    if (status != TESS_OK) {
-        return status;
+    return add_level(builder, TSI_BUILTIN_FOLD, &input, &loop, origin, op);
+}
+
+// Gives the results of the last fold `*op` the cut of its loop, whose axes are theirs but for those
+// of one element, and moves them to the cut of `array`.
+static tess_status
+restore_cut(struct tsi_plan_builder *builder, const struct tess_array *array, int *op)
+{
+    struct tsi_chunk_op *last = &builder->ops.items[*op];
+    for (int a = 0, b = 0; a < last->loop.ndim; a++) {
+        if (!tsi_axis_is_unit(&last->loop.axis[a], 1)) {
+            while (tsi_axis_is_unit(&last->array.axis[b], 1)) {
+                b++;
+            }
+            last->array.axis[b++] = last->loop.axis[a];
+        }
     }
-    struct tsi_chunk_op *fold = &builder->ops.items[*op];
-    tsi_builtin_set(fold, TSI_BUILTIN_FOLD, (tess_arguments){0});
-    fold->dtype = below.dtype;
-    fold->is_planes = true;
-    fold->plane_reduction = below.plane_reduction;
-    return tsi_plan_set_inputs(builder, *op, &input, 1);
+    tsi_plan_node(builder, array)->op = *op; // so the region is one load of it
+    return tsi_plan_region(builder, array, &array->grid, op);
 }
 
 tess_status
@@ -262,19 +299,26 @@ tsi_plan_fold(struct tsi_plan_builder *builder, int partial, uint32_t axes, doub
 {
     struct tsi_arena *arena = &builder->program->arena;
     const double reals[] = {folded, ddof};
+    const uint64_t room_bytes = tsi_saturate_multiply(array->session->whole_bytes, COPIED_FROM);
     *op = partial;
-    do {
-        const tess_status status = fold_level(builder, *op, axes, array, op);
-        if (status != TESS_OK) {
-            return status;
-        }
-    } while (!is_one_chunk(&builder->ops.items[*op].array, axes));
+    tess_status status = does_fold_fit(&builder->ops.items[partial], axes, room_bytes)
+                             ? TESS_OK
+                             : part_level(builder, axes, array, op);
+    while (status == TESS_OK && !is_one_chunk(&builder->ops.items[*op].array, axes)) {
+        status = fold_level(builder, axes, array, op);
+    }
+    if (status != TESS_OK) {
+        return status;
+    }
     struct tsi_chunk_op *last = &builder->ops.items[*op];
     last->is_planes = false;
     last->dtype = (uint8_t)array->dtype;
     last->call.arguments.reals = tsi_arena_copy(arena, reals, sizeof reals);
     last->call.arguments.real_count = 2;
-    return last->call.arguments.reals != NULL && tsi_grid_copy(arena, &array->grid, &last->array)
+    if (last->call.arguments.reals == NULL || !tsi_grid_copy(arena, &array->grid, &last->array)) {
+        return tsi_plan_nomem(builder);
+    }
+    return tsi_grid_chunk_count(&last->loop) == tsi_grid_chunk_count(&last->array)
                ? TESS_OK
-               : tsi_plan_nomem(builder);
+               : restore_cut(builder, array, op);
 }

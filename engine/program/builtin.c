@@ -49,6 +49,29 @@ is_carried_axis(const struct tsi_map_axis *rule, const struct tsi_axis *loop,
 }
 
 static bool
+has_planes_of(const struct tsi_chunk_op *op, const struct tsi_chunk_op *source)
+{
+    return op->is_planes && source->is_planes && op->plane_reduction == source->plane_reduction &&
+           op->dtype == source->dtype && tsi_grid_equal(&op->loop, &op->array);
+}
+
+// That a chunk lies in one of the source is seen when its task runs.
+static bool
+is_part_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
+{
+    if (op->input_count != 1) {
+        return false;
+    }
+    const struct tsi_chunk_op *source = &program->ops[op->inputs[0].op];
+    bool is_valid = has_planes_of(op, source) && source->array.ndim == op->loop.ndim &&
+                    tsi_index_map_is_identity(&op->inputs[0].map);
+    for (int a = 0; a < op->loop.ndim && is_valid; a++) {
+        is_valid = op->loop.axis[a].size == source->array.axis[a].size;
+    }
+    return is_valid;
+}
+
+static bool
 is_fold_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
     if (op->input_count != 1) {
@@ -63,8 +86,7 @@ is_fold_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
                     is_carried_axis(rule, &op->loop.axis[a], &source->array.axis[a]));
     }
     if (op->is_planes) {
-        return is_valid && op->plane_reduction == source->plane_reduction &&
-               op->dtype == source->dtype && tsi_grid_equal(&op->loop, &op->array);
+        return is_valid && has_planes_of(op, source);
     }
     const tess_arguments *arguments = &op->call.arguments;
     return is_valid && arguments->real_count == 2 && isfinite(arguments->reals[0]) &&
@@ -86,6 +108,7 @@ static const struct tsi_builtin_row rows[TSI_BUILTIN_COUNT] = {
     [TSI_BUILTIN_PICK] = {TSI_FUNCTION_PICK, is_pick_valid},
     [TSI_BUILTIN_FOLD] = {TSI_FUNCTION_FOLD, is_fold_valid},
     [TSI_BUILTIN_JOIN] = {TSI_FUNCTION_JOIN, is_join_valid},
+    [TSI_BUILTIN_PART] = {TSI_FUNCTION_PART, is_part_valid},
 };
 
 const struct tsi_builtin_row *

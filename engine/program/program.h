@@ -111,6 +111,7 @@ enum tsi_builtin {
     TSI_BUILTIN_PICK,
     TSI_BUILTIN_FOLD,
     TSI_BUILTIN_JOIN,
+    TSI_BUILTIN_PART,
     TSI_BUILTIN_COUNT
 };
 

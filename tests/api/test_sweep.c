@@ -165,3 +165,26 @@ Test(sweep, long_columns_are_added_up_in_the_memory_of_a_few)
     free(sums);
     tess_session_close(s);
 }
+
+Test(sweep, variances_and_products_whose_folds_exceed_the_memory_have_the_same_bits)
+{
+    tess_session *const sessions[] = {open_limited(2, 24 << 20), open_embedded(2)};
+    for (uint64_t kind = 0; kind < 3; kind++) {
+        tess_array *y[2];
+        for (int i = 0; i < 2; i++) {
+            tess_array *x = tess_random_normal(sessions[i], TESS_SHAPE(36, 3, 1, 30001),
+                                               TESS_CHUNKS(2, 3, 1, 30000), 0, 1);
+            tess_array *a = tess_random_normal(sessions[i], TESS_SHAPE(1, 501, 130),
+                                               TESS_CHUNKS(1, 500, 2), 0, 1);
+            a = kind == 2 ? tess_cast(a, TESS_I32) : a;
+            y[i] =
+                kind == 0 ? tess_var(x, TESS_AXIS(0), 1.0) : tess_matmul(a, tess_swapaxes(a, 1, 2));
+        }
+        cr_assert(strstr(tess_explain(y[0]), " part ") != NULL, "%s", tess_explain(y[0]));
+        void *have = compute(y[0]);
+        expect_bits(y[1], have, kind);
+        free(have);
+    }
+    tess_session_close(sessions[0]);
+    tess_session_close(sessions[1]);
+}
