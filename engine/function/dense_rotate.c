@@ -46,22 +46,29 @@ take_matrix(struct tsi_dense_job *job, int rows, int columns)
                               columns, columns};
 }
 
-// Whether no row has more of a longer one than rounding explains. Raises `*norm` to their lengths.
+// To Fortran the rows are the columns of a tall matrix. Multiplied by its right singular vectors
+// they are orthogonal; there are two ways to find these.
+struct rotation {
+    struct tsi_dense x;      // without the notes
+    struct tsi_dense square; // at first the upper triangle of the products of all rows
+    double *values;
+    void *work;
+    double norm;
+};
+
+// Whether no row has more of a longer one than rounding explains. Raises the norm to their lengths.
 static bool
-is_orthogonal(struct tsi_dense x, struct tsi_dense gram, double *norm)
+is_orthogonal(struct rotation *r)
 {
-    const int n = x.columns - TSI_DENSE_NOTES;
-    tsi_lapack_gemm(x.dtype, "CN", x.rows, x.rows, n, 1, x.data, x.step, x.data, x.step, 0,
-                    gram.data, gram.step);
-    for (int i = 0; i < x.rows; i++) {
-        *norm = fmax(*norm, sqrt(tsi_dense_magnitude(gram, i, i)));
+    for (int i = 0; i < r->x.rows; i++) {
+        r->values[i] = sqrt(tsi_dense_magnitude(r->square, i, i));
+        r->norm = fmax(r->norm, r->values[i]);
     }
-    const double tolerance = (TOLERANCE_ULPS + sqrt(x.rows)) * DBL_EPSILON * *norm;
-    for (int i = 0; i < x.rows; i++) {
-        for (int j = 0; j < i; j++) {
-            const double longer =
-                sqrt(fmax(tsi_dense_magnitude(gram, i, i), tsi_dense_magnitude(gram, j, j)));
-            if (tsi_dense_magnitude(gram, i, j) > tolerance * longer) {
+    const double tolerance = (TOLERANCE_ULPS + sqrt(r->x.rows)) * DBL_EPSILON * r->norm;
+    for (int i = 0; i < r->x.rows; i++) {
+        for (int j = i + 1; j < r->x.rows; j++) {
+            if (tsi_dense_magnitude(r->square, i, j) >
+                tolerance * fmax(r->values[i], r->values[j])) {
                 return false;
             }
         }
@@ -69,51 +76,60 @@ is_orthogonal(struct tsi_dense x, struct tsi_dense gram, double *norm)
     return true;
 }
 
-// To Fortran the rows are the columns of a tall matrix. Multiplied by its right singular vectors
-// they are orthogonal; there are two ways to find these.
-struct rotation {
-    struct tsi_dense x;
-    struct tsi_dense square; // at first the products of all rows with each other
-    struct tsi_dense turned;
-    double *values;
-    void *work;
-};
-
-// The quick way, which leaves the shortest row first. False where lengths differ so much that their
-// squares lose what the tolerance asks for.
+// The quick way, which leaves the vectors in the square, that of the shortest row first. False
+// where lengths differ so much that their squares lose what the tolerance asks for.
 static bool
-turn_by_products(const struct rotation *r, double norm)
+find_by_products(const struct rotation *r)
 {
-    const int k = r->turned.rows;
-    const int n = r->turned.columns;
-    if (!tsi_dense_is_finite(r->square) ||
-        tsi_lapack_heevd(r->x.dtype, 'V', k, r->square.data, r->values, r->work) != 0 ||
-        r->values[k - 1] > SPREAD_MAX * norm * sqrt(fmax(r->values[0], 0))) {
+    const int k = r->x.rows;
+    return tsi_lapack_heevd(r->x.dtype, 'V', k, r->square.data, r->values, r->work) == 0 &&
+           r->values[k - 1] <= SPREAD_MAX * r->norm * sqrt(fmax(r->values[0], 0));
+}
+
+// By the SVD of R, which leaves that of the longest row first.
+static bool
+find_by_triangle(const struct rotation *r, struct tsi_dense_job *job, void *spare)
+{
+    const int k = r->x.rows;
+    const struct tsi_dense factors = take_matrix(job, k, r->x.columns);
+    void *vh = tsi_dense_take(job, (int64_t)k * k);
+    tsi_dense_copy(factors, r->x);
+    tsi_lapack_geqrt(job->dtype, factors.columns, k, (int)tsi_dense_qr_rows(k), factors.data, spare,
+                     r->work);
+    tsi_dense_copy(r->square, factors);
+    tsi_dense_clear_above(r->square);
+    if (!tsi_dense_is_finite(r->square) || tsi_lapack_gesdd(job->dtype, 'S', k, k, r->square.data,
+                                                            r->values, spare, vh, r->work) != 0) {
         return false;
     }
-    tsi_lapack_gemm(r->x.dtype, "NN", n, k, k, 1, r->x.data, r->x.step, r->square.data, k, 0,
-                    r->turned.data, n);
+    tsi_dense_from_columns(r->square, vh, k);
+    for (int64_t i = 0; job->dtype == TESS_C128 && i < (int64_t)k * k; i++) {
+        ((double *)(void *)r->square.data)[2 * i + 1] *= -1;
+    }
     return true;
 }
 
-// By the SVD of R, which leaves the longest row first.
-static bool
-turn_by_triangle(const struct rotation *r, struct tsi_dense_job *job)
+static void
+copy_upside_down(struct tsi_dense to, struct tsi_dense from)
 {
-    const int k = r->turned.rows;
-    const int n = r->turned.columns;
-    void *u = tsi_dense_take(job, (int64_t)k * k);
-    void *vh = tsi_dense_take(job, (int64_t)k * k);
-    tsi_dense_copy(r->turned, r->x);
-    tsi_lapack_geqrt(job->dtype, n, k, (int)tsi_dense_qr_rows(k), r->turned.data, u, r->work);
-    tsi_dense_copy(r->square, r->turned);
-    tsi_dense_clear_above(r->square);
-    if (!tsi_dense_is_finite(r->square) ||
-        tsi_lapack_gesdd(job->dtype, 'S', k, k, r->square.data, r->values, u, vh, r->work) != 0) {
+    for (int i = 0; i < to.rows; i++) {
+        tsi_dense_copy(tsi_dense_rows(to, i, 1), tsi_dense_rows(from, to.rows - 1 - i, 1));
+    }
+}
+
+// Writes the orthogonal rows; false if LAPACK does not converge.
+static bool
+turn(const struct rotation *r, struct tsi_dense_job *job, bool shall_rise, struct tsi_dense result)
+{
+    const int k = r->x.rows;
+    const struct tsi_dense spare = take_matrix(job, k, k);
+    const bool rises = find_by_products(r);
+    if (!rises && !find_by_triangle(r, job, spare.data)) {
         return false;
     }
-    tsi_lapack_gemm(job->dtype, "NC", n, k, k, 1, r->x.data, r->x.step, vh, k, 0, r->turned.data,
-                    n);
+    (rises == shall_rise ? tsi_dense_copy : copy_upside_down)(spare, r->square);
+    tsi_lapack_gemm(job->dtype, "NN", r->x.columns, k, k, 1, r->x.data, r->x.step, spare.data, k, 0,
+                    result.data, result.step);
     return true;
 }
 
@@ -144,29 +160,30 @@ rotate(struct tsi_dense_job *job)
         return tsi_function_refuse(job->task);
     }
     struct rotation rotation = {.x = x};
+    rotation.x.columns -= TSI_DENSE_NOTES;
     rotation.square = take_matrix(job, x.rows, x.rows);
-    rotation.turned = take_matrix(job, x.rows, x.columns - TSI_DENSE_NOTES);
     rotation.values = tsi_dense_take(job, x.rows);
     rotation.work = tsi_dense_take(job, tsi_lapack_work(x.dtype, x.rows, x.rows, true));
-    double norm = fmax(*note(x, 0, NORM), *note(x, x.rows - 1, NORM));
-    const bool is_known = x.rows <= arguments[0] || has_rested(x, arguments[1]);
-    if (!is_known && !tsi_dense_is_finite(x)) {
-        return job->task->fail(job->task, TESS_EINVAL, "the matrix is not finite");
+    rotation.norm = fmax(*note(x, 0, NORM), *note(x, x.rows - 1, NORM));
+    bool rests = x.rows <= arguments[0] || has_rested(x, arguments[1]);
+    if (!rests) {
+        tsi_lapack_herk(x.dtype, x.rows, rotation.x.columns, x.data, x.step, rotation.square.data);
+        tsi_dense_clear_below(rotation.square);
+        if (!tsi_dense_is_finite(rotation.square)) {
+            return job->task->fail(job->task, TESS_EINVAL, "the matrix is not finite");
+        }
+        rests = is_orthogonal(&rotation);
     }
-    const bool rests = is_known || is_orthogonal(x, rotation.square, &norm);
-    const bool rises = !rests && turn_by_products(&rotation, norm);
-    const struct tsi_dense rows = rests ? x : rotation.turned;
-    if (!rests && !rises && !turn_by_triangle(&rotation, job)) {
+    if (rests) {
+        copy_upside_down(result, x);
+    } else if (!turn(&rotation, job, arguments[2] != 0, result)) {
         return fail_converge(job->task);
     }
-    const size_t bytes = tess_dtype_bytes(x.dtype);
     for (int i = 0; i < x.rows; i++) {
-        const int from = rests || rises != (arguments[2] != 0) ? x.rows - 1 - i : i;
-        memcpy(tsi_dense_at(result, i, 0), tsi_dense_at(rows, from, 0),
-               (size_t)rows.columns * bytes);
-        memset(note(result, i, RESTED), 0, TSI_DENSE_NOTES * bytes);
-        *note(result, i, RESTED) = rests ? *note(x, from, RESTED) + 1 : 0;
-        *note(result, i, NORM) = norm;
+        const double rested = rests ? *note(result, i, RESTED) + 1 : 0;
+        memset(note(result, i, RESTED), 0, TSI_DENSE_NOTES * tess_dtype_bytes(x.dtype));
+        *note(result, i, RESTED) = rested;
+        *note(result, i, NORM) = rotation.norm;
     }
     return TESS_OK;
 }

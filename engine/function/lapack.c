@@ -12,7 +12,7 @@
 #include "engine/base/dtype.h"
 #include "engine/kernel/blas.h"
 
-enum routine { GEMM, TRSM, POTRF, GETRF, GEQRT, GEMQRT, GESDD, HEEVD, GEEV, ROUTINE_COUNT };
+enum routine { GEMM, HERK, TRSM, POTRF, GETRF, GEQRT, GEMQRT, GESDD, HEEVD, GEEV, ROUTINE_COUNT };
 enum { TYPE_COUNT = 4 };
 
 // What a routine reads, and what it may write.
@@ -27,13 +27,14 @@ static bool has_all;
 static void
 find_all(void)
 {
-    static const char *const names[ROUTINE_COUNT] = {"gemm",   "trsm",  "potrf", "getrf", "geqrt",
-                                                     "gemqrt", "gesdd", "heevd", "geev"};
+    static const char *const names[ROUTINE_COUNT] = {"gemm",  "herk",   "trsm",  "potrf", "getrf",
+                                                     "geqrt", "gemqrt", "gesdd", "heevd", "geev"};
+    static const char *const of_reals[ROUTINE_COUNT] = {[HERK] = "syrk", [HEEVD] = "syevd"};
     for (int r = 0; r < ROUTINE_COUNT; r++) {
         for (int type = 0; type < TYPE_COUNT; type++) {
             char name[16];
             (void)snprintf(name, sizeof(name), "%c%s_", "sdcz"[type],
-                           r == HEEVD && type < 2 ? "syevd" : names[r]);
+                           type < 2 && of_reals[r] != NULL ? of_reals[r] : names[r]);
             routines[r][type] = tsi_blas_find(name);
             if (routines[r][type] == NULL) {
                 return;
@@ -85,6 +86,15 @@ tsi_lapack_gemm(tess_dtype dtype, const char how[2], int m, int n, int k, double
     const union number factors[2] = {number_of(dtype, alpha), number_of(dtype, beta)};
     ((gemm *)find(GEMM, dtype))(&how[0], &how[1], &m, &n, &k, &factors[0], a, &a_step, b, &b_step,
                                 &factors[1], c, &c_step, 1, 1);
+}
+
+void
+tsi_lapack_herk(tess_dtype dtype, int n, int k, const void *a, int a_step, void *c)
+{
+    typedef void herk(in *, in *, in *, in *, in *, in *, in *, in *, out *, in *, size_t, size_t);
+    const union number factors[2] = {number_of(dtype, 1), number_of(dtype, 0)};
+    ((herk *)find(HERK, dtype))("L", "C", &n, &k, &factors[0], a, &a_step, &factors[1], c, &n, 1,
+                                1);
 }
 
 void

@@ -24,6 +24,9 @@ void tsi_lapack_gemm(tess_dtype dtype, const char how[2], int m, int n, int k, d
 void tsi_lapack_trsm(tess_dtype dtype, const char how[4], int m, int n, const void *a, int a_step,
                      void *b, int b_step);
 
+// The lower triangle of aᴴ·a, where `a` is k × n; syrk for real types.
+void tsi_lapack_herk(tess_dtype dtype, int n, int k, const void *a, int a_step, void *c);
+
 // Of the lower triangle.
 int tsi_lapack_potrf(tess_dtype dtype, int n, void *a);
 void tsi_lapack_getrf(tess_dtype dtype, int m, int n, void *a, int *pivots);

@@ -36,7 +36,7 @@ decompose(const char *name, tess_array *x, enum kind kind, tess_array **values,
     if (kind == GENERAL) {
         in_one_task(vectors != NULL ? &tsi_dense_eig : &tsi_dense_eigvals,
                     tess_cast(a, tess_dtype_promote(a->dtype, TESS_C64)), made);
-    } else if (tsi_jacobi_is_needed(a)) {
+    } else if (tsi_jacobi_is_needed(a, vectors != NULL)) {
         tsi_jacobi_eigh(a, made);
     } else {
         in_one_task(vectors != NULL ? &tsi_dense_eigh : &tsi_dense_eigvalsh, a, made);

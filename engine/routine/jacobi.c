@@ -18,17 +18,21 @@ enum {
     // LAPACK is ten times as fast, and at this size needs 80 MB.
     WHOLE_ROWS_MAX = 1024,
     WHOLE_TILES_MAX = 4,
-    BLOCK_ROWS_MIN = 32,
+    // Every round copies the matrix, and a sweep has as many as there are blocks.
+    BLOCK_TILES = 2,
+    BLOCK_ROWS_MIN = 64,
     BLOCKS_MIN = 4,
     BLOCKS_MAX = 128,
 };
 
 bool
-tsi_jacobi_is_needed(const tess_array *x)
+tsi_jacobi_is_needed(const tess_array *x, bool wants_vectors)
 {
+    // Without vectors LAPACK takes twice the rows in less memory.
     const int64_t n = tsi_matrix_shorter(x);
-    return n > WHOLE_ROWS_MAX &&
-           (n > WHOLE_TILES_MAX * tsi_matrix_tile(x) || n > TSI_DENSE_ELEMENTS_MAX / n);
+    const int64_t rows = wants_vectors ? n : n / 2;
+    return rows > WHOLE_ROWS_MAX &&
+           (rows > WHOLE_TILES_MAX * tsi_matrix_tile(x) || n > TSI_DENSE_ELEMENTS_MAX / n);
 }
 
 // The rows of `x` made orthogonal, in any order, with some of zeros among them.
@@ -39,7 +43,8 @@ rotate_rows(tess_array *x)
         return x;
     }
     const int64_t n = tsi_matrix_rows(x);
-    const int64_t fitting = tsi_number_larger(tsi_matrix_tile_elements(x) / n, BLOCK_ROWS_MIN);
+    const int64_t fitting =
+        tsi_number_larger(BLOCK_TILES * tsi_matrix_tile_elements(x) / n, BLOCK_ROWS_MIN);
     const int64_t blocks =
         tsi_number_smaller(tsi_number_larger((n - 1) / fitting + 1, BLOCKS_MIN), BLOCKS_MAX);
     const int64_t height = (n - 1) / blocks + 1;

@@ -6,11 +6,20 @@
 // plain as a permutation. So the matrix is cut into panels of whole columns, with as many elements
 // as a few tiles. Each step factors one panel and makes those to its right anew, as LAPACK does in
 // memory.
+//
+// Beyond memory that would write the rest of the matrix to disk at every step. So panels go in
+// *slabs* that fit: each waits until the one before is done, and then takes all steps so far while
+// it stays in memory. The tasks are the same with any slabs, and so are the bits.
 
+#include "engine/graph/session.h"
 #include "engine/routine/matrix.h"
+#include "engine/runtime/backend.h"
 
 // Each step reads all that is left, so narrow panels cost passes over it.
 enum { PANEL_TILES = 4 };
+
+// A slab is there twice during a step. Each adds all steps so far to the plan.
+enum { SLAB_PART = 4, SLABS_MAX = 32 };
 
 // As LAPACK has them: both triangles in one matrix, and in one row the row that each was exchanged
 // with.
@@ -44,33 +53,65 @@ swap_rows(tess_array *x, int64_t width, tess_array *pivots, bool is_factor)
                : tsi_matrix_make(&step, NULL);
 }
 
-// Factors the first panel of `*rest`, which begins at column `first` and loses it.
+// The factors of the first panel of `rest`, which begins at column `first`.
 static struct factors
-eliminate(tess_array **rest, int64_t first, int64_t width)
+factor_panel(tess_array *rest, int64_t first, int64_t width)
 {
-    const int64_t m = tsi_matrix_rows(*rest);
-    const int64_t columns = tsi_number_smaller(width, tsi_matrix_columns(*rest));
-    const struct tsi_matrix_step panel = {
+    const int64_t m = tsi_matrix_rows(rest);
+    const int64_t columns = tsi_number_smaller(width, tsi_matrix_columns(rest));
+    const struct tsi_matrix_step step = {
         .function = &tsi_dense_lu,
-        .inputs = {{*rest, TSI_SPAN_ALL, TSI_SPAN(0, columns)}},
+        .inputs = {{rest, TSI_SPAN_ALL, TSI_SPAN(0, columns)}},
         .rows = tsi_matrix_whole(m),
         .columns = tsi_matrix_whole(columns),
         .others = {{1, tsi_number_smaller(columns, m - first)}},
         .arguments = {first},
     };
     tess_array *made[2];
-    tsi_matrix_make(&panel, made);
-    const struct tsi_matrix_step beside = {
+    tsi_matrix_make(&step, made);
+    return (struct factors){made[0], made[1]};
+}
+
+// What the panel at column `first` makes of `rest` without its `skipped` first columns.
+static tess_array *
+eliminate(tess_array *rest, int64_t skipped, struct factors panel, int64_t first, int64_t width)
+{
+    const struct tsi_matrix_step step = {
         .function = &tsi_dense_lu_beside,
-        .inputs = {{*rest, TSI_SPAN_ALL, TSI_OWN_COLUMNS(columns)},
-                   {made[0], TSI_SPAN_ALL, TSI_SPAN_ALL},
-                   {made[1], TSI_SPAN_ALL, TSI_SPAN_ALL}},
-        .rows = tsi_matrix_whole(m),
-        .columns = tsi_axis_regular(tsi_matrix_columns(*rest) - columns, width),
+        .inputs = {{rest, TSI_SPAN_ALL, TSI_OWN_COLUMNS(skipped)},
+                   {panel.triangles, TSI_SPAN_ALL, TSI_SPAN_ALL},
+                   {panel.pivots, TSI_SPAN_ALL, TSI_SPAN_ALL}},
+        .rows = tsi_matrix_whole(tsi_matrix_rows(rest)),
+        .columns = tsi_axis_regular(tsi_matrix_columns(rest) - skipped, width),
         .arguments = {first},
     };
-    *rest = tsi_matrix_make(&beside, NULL);
-    return (struct factors){made[0], made[1]};
+    return tsi_matrix_make(&step, NULL);
+}
+
+// The same pivots, but not before `later` are there.
+static tess_array *
+wait_for(tess_array *pivots, tess_array *later)
+{
+    return tess_maximum(pivots, tess_negative(tsi_array_range(later, -1, 0, 1)));
+}
+
+// The panels of a slab: as many as fill a part of the workers' memory, if that is known and does
+// not hold all.
+static int64_t
+slab_panels(const tess_array *x, int64_t width, int64_t steps)
+{
+    if (steps == 1) {
+        return 1;
+    }
+    const struct tsi_estimate_crew crew = x->session->backend->crew(x->session->backend);
+    const double fitting = (double)crew.memory_bytes * crew.workers /
+                           (double)tess_dtype_bytes(x->dtype) / (double)tsi_matrix_rows(x) /
+                           (double)width;
+    if (fitting == 0 || fitting >= (double)steps) {
+        return steps;
+    }
+    const int64_t least = tsi_number_larger(crew.threads, (steps - 1) / SLABS_MAX + 1);
+    return tsi_number_larger((int64_t)fitting / SLAB_PART, least);
 }
 
 static struct factors
@@ -80,20 +121,32 @@ factor(tess_array *x)
         return (struct factors){x, tess_cast(tsi_matrix_zeros(tess_real(x), 1, 0), TESS_I64)};
     }
     const int64_t width = panel_width(x);
-    tess_array *rest = tsi_matrix_cut(x, TESS_WHOLE_AXIS, width);
+    const int64_t steps = (tsi_matrix_shorter(x) - 1) / width + 1;
+    const int64_t slab = slab_panels(x, width, steps);
     tess_array *panels[TSI_MATRIX_STEPS_MAX + 1];
     tess_array *pivots[TSI_MATRIX_STEPS_MAX];
-    int count = 0;
-    for (; count * width < tsi_matrix_shorter(x); count++) {
-        const struct factors panel = eliminate(&rest, count * width, width);
-        panels[count] = panel.triangles;
-        pivots[count] = panel.pivots;
+    for (int64_t begin = 0; begin < steps; begin += slab) {
+        const int64_t end = tsi_number_smaller(begin + slab, steps);
+        tess_array *rest = tsi_matrix_cut(
+            tsi_array_range(x, -1, begin * width, end < steps ? end * width : TESS_OPEN),
+            TESS_WHOLE_AXIS, width);
+        for (int64_t k = 0; k < begin; k++) {
+            const struct factors panel = {panels[k], k == 0 ? wait_for(pivots[0], pivots[begin - 1])
+                                                            : pivots[k]};
+            rest = eliminate(rest, 0, panel, k * width, width);
+        }
+        for (int64_t k = begin; k < end; k++) {
+            const struct factors panel = factor_panel(rest, k * width, width);
+            rest = eliminate(rest, tsi_matrix_columns(panel.triangles), panel, k * width, width);
+            panels[k] = panel.triangles;
+            pivots[k] = panel.pivots;
+        }
+        panels[end] = rest;
     }
-    panels[count] = rest;
     struct factors all = {
-        tess_concatenate(panels, count + (count * width < tsi_matrix_columns(x)), -1),
-        tsi_matrix_cut(tess_concatenate(pivots, count, -1), 1, TESS_WHOLE_AXIS)};
-    all.triangles = count > 1 ? swap_rows(all.triangles, width, all.pivots, true) : all.triangles;
+        tess_concatenate(panels, steps + (steps * width < tsi_matrix_columns(x)), -1),
+        tsi_matrix_cut(tess_concatenate(pivots, steps, -1), 1, TESS_WHOLE_AXIS)};
+    all.triangles = steps > 1 ? swap_rows(all.triangles, width, all.pivots, true) : all.triangles;
     return all;
 }
 

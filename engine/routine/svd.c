@@ -34,7 +34,7 @@ in_one_task(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
 static void
 of_square(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
 {
-    if (tsi_jacobi_is_needed(x)) {
+    if (tsi_jacobi_is_needed(x, vectors != NO_VECTORS)) {
         tsi_jacobi_svd(x, made);
     } else {
         in_one_task(x, vectors, made);

@@ -96,6 +96,19 @@ Test(decompose, the_bits_are_the_same_for_any_number_of_threads)
     tess_session_close(one);
 }
 
+Test(decompose, elimination_has_the_same_bits_in_slabs_beyond_memory)
+{
+    tess_session *roomy = open_embedded(2);
+    tess_session *tight = open_limited(1, 16 << 20);
+    tess_array *u[2];
+    tess_array *x = normals(roomy, TESS_SHAPE(3000, 710), 64, TESS_F64);
+    cr_assert_eq(tess_lu(x, NULL, NULL, &u[0]), TESS_OK);
+    cr_assert_eq(tess_lu(tess_array_copy_to(tight, x, NULL), NULL, NULL, &u[1]), TESS_OK);
+    expect_same("u", u[0], u[1]);
+    tess_session_close(tight);
+    tess_session_close(roomy);
+}
+
 Test(decompose, a_tall_system_needs_a_fraction_of_its_size_in_memory)
 {
     tess_session *session = open_limited(2, 16 << 20);
