@@ -95,27 +95,6 @@ borrow(tess_session *session, uint64_t token)
     return array;
 }
 
-static tess_array *
-from_kept(tess_session *session, const tess_value *value)
-{
-    tess_array *stored = borrow(session, (uint64_t)value->integer);
-    const int last = stored->grid.ndim - 1;
-    const tess_dtype dtype = value->dtype;
-    if (stored->status != TESS_OK || stored->dtype == dtype) {
-        return stored;
-    }
-    if ((dtype == TESS_F16 || dtype == TESS_BF16) && stored->dtype == TESS_U16) {
-        return tsi_half_of(stored, dtype, "from_value");
-    }
-    if (((dtype == TESS_C64 && stored->dtype == TESS_F32) ||
-         (dtype == TESS_C128 && stored->dtype == TESS_F64)) &&
-        last >= 0 && tess_array_chunk_count(stored, last) == 1 &&
-        tess_array_chunk_size(stored, last, 0) == 2) {
-        return tsi_complex_of(stored, "from_value");
-    }
-    return tsi_node_fail(session, TESS_EDTYPE, "from_value", "the chunks are not of its dtype");
-}
-
 // The array that reads the value where it is checks its fields.
 static tess_array *
 from_elements(tess_session *session, const tess_value *value)
@@ -144,8 +123,10 @@ from_value(tess_session *session, const tess_value *value, const char *call)
     if (value == NULL || (value->kind != TESS_VALUE_KEPT && value->kind != TESS_VALUE_ARRAY)) {
         return tsi_node_fail(session, TESS_EINVAL, call, "the value is no array");
     }
-    return value->kind == TESS_VALUE_KEPT ? from_kept(session, value)
-                                          : from_elements(session, value);
+    return value->kind == TESS_VALUE_KEPT
+               ? tsi_detached_as(borrow(session, (uint64_t)value->integer), value->dtype,
+                                 "from_value")
+               : from_elements(session, value);
 }
 
 tess_array *

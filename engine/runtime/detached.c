@@ -4,6 +4,9 @@
 // token under which the scheduler knows the job. Whoever gives that name gets the program back, and
 // from it the array: the program's target says shape, dtype and cut, and its chunks are kept under
 // the job's number.
+//
+// Programs know no complex numbers and no halves, so the name of such an array says what it is: its
+// first digit is one of another alphabet.
 
 #include "engine/runtime/detached.h"
 
@@ -11,9 +14,16 @@
 #include <string.h>
 
 #include "engine/graph/complex.h"
+#include "engine/graph/half.h"
 #include "engine/graph/node.h"
 #include "engine/graph/owner.h"
 #include "engine/runtime/compute.h"
+
+enum alphabet { PLAIN, COMPLEX_OR_FLOAT16, BFLOAT16 };
+enum { BASE = 16 };
+static const char alphabets[] = "0123456789abcdef"
+                                "ghijklmnopqrstuv"
+                                "GHIJKLMNOPQRSTUV";
 
 static void
 format_id(uint64_t token, char id[TESS_DETACHED_ID_BYTES])
@@ -70,14 +80,6 @@ tess_status(tess_detach)(tess_array *x, char id[TESS_DETACHED_ID_BYTES])
                                 "an embedded session ends with its process; a compute that goes on "
                                 "without it needs a scheduler");
     }
-    if (tsi_dtype_is_half(x->dtype)) {
-        return tsi_compute_fail(x->session, TESS_EDTYPE, "detach",
-                                "floats of two bytes are detached as float32");
-    }
-    if (tsi_complex_is(x)) {
-        return tsi_compute_fail(x->session, TESS_EDTYPE, "detach",
-                                "a complex array is detached by its real and imaginary parts");
-    }
     const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_KEEP};
     status = tsi_compute_plan("detach", &target, 1, &future);
     if (status != TESS_OK || future == NULL) {
@@ -92,7 +94,11 @@ tess_status(tess_detach)(tess_array *x, char id[TESS_DETACHED_ID_BYTES])
     tsi_compute_start(future);
     status = tsi_future_finish(future, -1);
     if (status == TESS_OK) {
+        const enum alphabet alphabet = x->dtype == TESS_BF16     ? BFLOAT16
+                                       : tsi_half_stored(x) != x ? COMPLEX_OR_FLOAT16
+                                                                 : PLAIN;
         format_id(future->token, id);
+        id[0] = alphabets[(uint64_t)alphabet * BASE + (future->token >> 60)];
     }
     tsi_future_drop(future);
     return status;
@@ -143,17 +149,63 @@ tsi_detached_find(struct tess_session *session, uint64_t token)
     return array;
 }
 
+struct tess_array *
+tsi_detached_as(struct tess_array *stored, tess_dtype dtype, const char *name)
+{
+    const int last = stored->grid.ndim - 1;
+    if (stored->status != TESS_OK || stored->dtype == dtype) {
+        return stored;
+    }
+    if ((dtype == TESS_F16 || dtype == TESS_BF16) && stored->dtype == TESS_U16) {
+        return tsi_half_of(stored, dtype, name);
+    }
+    if (((dtype == TESS_C64 && stored->dtype == TESS_F32) ||
+         (dtype == TESS_C128 && stored->dtype == TESS_F64)) &&
+        last >= 0 && tess_array_chunk_count(stored, last) == 1 &&
+        tess_array_chunk_size(stored, last, 0) == 2) {
+        return tsi_complex_of(stored, name);
+    }
+    return tsi_node_fail(stored->session, TESS_EDTYPE, name, "the chunks are not of its dtype");
+}
+
+static bool
+parse_name(const char *name, uint64_t *token, enum alphabet *alphabet)
+{
+    char id[TESS_DETACHED_ID_BYTES];
+    const char *first = name != NULL && strnlen(name, sizeof id) == sizeof id - 1
+                            ? strchr(alphabets, name[0])
+                            : NULL;
+    if (first == NULL) {
+        return false;
+    }
+    memcpy(id, name, sizeof id);
+    id[0] = alphabets[(first - alphabets) % BASE];
+    *alphabet = (enum alphabet)((first - alphabets) / BASE);
+    return tsi_detached_parse_id(id, token);
+}
+
+static tess_dtype
+named_dtype(enum alphabet alphabet, tess_dtype stored)
+{
+    if (alphabet != COMPLEX_OR_FLOAT16) {
+        return alphabet == PLAIN ? stored : TESS_BF16;
+    }
+    return stored == TESS_U16 ? TESS_F16 : stored == TESS_F32 ? TESS_C64 : TESS_C128;
+}
+
 tess_array *(tess_attach)(tess_session *session, const char *id)
 {
     uint64_t token;
+    enum alphabet alphabet;
     struct tess_array *bad = tsi_node_bad_session(session, "attach");
     if (bad != NULL) {
         return tsi_owner_give(bad);
     }
-    if (id == NULL || !tsi_detached_parse_id(id, &token)) {
+    if (!parse_name(id, &token, &alphabet)) {
         return tsi_owner_give(tsi_node_fail(session, TESS_EINVAL, "attach",
                                             "'%.40s' is no name of a detached compute",
                                             id != NULL ? id : "NULL"));
     }
-    return tsi_owner_give(tsi_detached_find(session, token));
+    struct tess_array *stored = tsi_detached_find(session, token);
+    return tsi_owner_give(tsi_detached_as(stored, named_dtype(alphabet, stored->dtype), "attach"));
 }

@@ -14,4 +14,7 @@ bool tsi_detached_parse_id(const char *id, uint64_t *token);
 // usable.
 struct tess_array *tsi_detached_find(struct tess_session *session, uint64_t token);
 
+// The array of `dtype` that has such chunks: halves and complex numbers are stored as others.
+struct tess_array *tsi_detached_as(struct tess_array *stored, tess_dtype dtype, const char *name);
+
 #endif

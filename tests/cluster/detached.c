@@ -390,6 +390,31 @@ others_leave_nothing(void)
     test_cluster_stop(&cluster);
 }
 
+static void
+halves_and_complex_numbers_keep_their_dtype(void)
+{
+    const tess_dtype dtypes[] = {TESS_F16, TESS_BF16, TESS_C64, TESS_C128, TESS_U16};
+    struct test_cluster cluster;
+    test_cluster_start_with(&cluster, NULL, 1, NULL);
+    tess_session *first = test_session(&cluster);
+    tess_session *second = test_session(&cluster);
+    for (size_t d = 0; d < sizeof dtypes / sizeof *dtypes; d++) {
+        char id[TESS_DETACHED_ID_BYTES];
+        double sum = 0;
+        tess_array *x =
+            tess_cast(tess_arange(first, 0, 10, 1, TESS_CHUNKS(3), TESS_I64), dtypes[d]);
+        test_check(tess_detach(x, id) == TESS_OK, "%s", tess_session_error(first));
+        x = tess_attach(second, id);
+        test_check(tess_array_dtype(x) == dtypes[d] && tess_array_count(x) == 10, "%s", id);
+        tess_array *total = tess_sum(tess_cast(tess_real(x), TESS_F64), TESS_AXES_ALL);
+        test_check(tess_compute(total, &sum, sizeof sum) == TESS_OK && sum == 45, "%s: %g", id,
+                   sum);
+    }
+    tess_session_close(first);
+    tess_session_close(second);
+    test_cluster_stop(&cluster);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -402,6 +427,7 @@ main(int argc, char **argv)
     clients_go_and_others_come(digest);
     attached_is_cancelled();
     given_back_while_it_is_read();
+    halves_and_complex_numbers_keep_their_dtype();
     failures_are_told();
     results_have_a_limit();
     scheduler_dies(digest);
