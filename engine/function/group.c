@@ -14,6 +14,7 @@
 #include "engine/kernel/kernel.h"
 
 #define PLANES_MAX 3
+#define WORD INT64_C(8)
 // Elements in a row with one label from which on they are taken in side by side.
 #define ROW_MIN 32
 
@@ -46,6 +47,25 @@ fill(union tsi_group_word *words, int64_t count, union tsi_group_word value)
     for (int64_t i = 0; i < count; i++) {
         words[i].whole = value.whole;
     }
+}
+
+// The states of no elements.
+static void
+clear(const struct tsi_group_rule *rule, struct states states)
+{
+    fill(states.first, rule->planes * states.step, rule->nothing);
+    if (rule->merge == TSI_GROUP_MULTIPLY_COMPLEX) {
+        fill(states.first, states.step, (union tsi_group_word){.real = 1});
+    }
+}
+
+static inline void
+merge_factors(struct states a, struct states b)
+{
+    const double x = a.first->real;
+    const double y = a.first[a.step].real;
+    a.first->real = x * b.first->real - y * b.first[b.step].real;
+    a.first[a.step].real = x * b.first[b.step].real + y * b.first->real;
 }
 
 static inline void
@@ -99,6 +119,9 @@ merge_states(enum tsi_group_merge merge, int64_t count, struct states into, stru
         break;
     case TSI_GROUP_MULTIPLY_REAL:
         MERGE_EACH(a.first->real *= b.first->real)
+        break;
+    case TSI_GROUP_MULTIPLY_COMPLEX:
+        MERGE_EACH(merge_factors(a, b))
         break;
     case TSI_GROUP_ADD_COUNTED:
         MERGE_EACH(a.first->real += b.first->real; a.first[a.step].real += b.first[b.step].real)
@@ -158,6 +181,11 @@ lift(const struct slab *slab, int64_t at, int64_t count, struct states tile)
     const struct tsi_group_rule *rule = slab->rule;
     if (rule->merge == TSI_GROUP_LEAST) {
         lift_pairs(slab, at, count, tile);
+        return;
+    }
+    if (rule->merge == TSI_GROUP_MULTIPLY_COMPLEX) {
+        const double *pairs = (const double *)slab->x->data + 2 * (slab->start + at);
+        tsi_kernel_copy(2, count, WORD, tile.first, tile.step * WORD, WORD, pairs, WORD, 2 * WORD);
         return;
     }
     tsi_ordinal_read_as(slab->x, slab->start + at, count,
@@ -271,7 +299,7 @@ tsi_function_group_sweep(tess_task *task)
     for (int64_t outer = 0; outer < in.outer; outer++) {
         slab.start = outer * in.length * in.inner;
         slab.states = planes_at(out, made, outer, 0);
-        fill(slab.states.first, made.length * made.inner, rule.nothing);
+        clear(&rule, slab.states);
         (in.inner >= ROW_MIN ? sweep_rows
                              : sweep_elements)(&slab, (struct states){tile, TSI_ORDINAL_TILE});
     }
@@ -291,7 +319,7 @@ tsi_function_group_merge(tess_task *task)
     }
     for (int64_t outer = 0; outer < in.outer; outer++) {
         const struct states into = planes_at(&task->results[0], made, outer, 0);
-        fill(into.first, made.length * made.inner, rule.nothing);
+        clear(&rule, into);
         for (int64_t plane = 0; plane < in.length; plane += rule.planes) {
             merge_row(rule.merge, in.inner, into, planes_at(&task->inputs[0], in, outer, plane));
         }
@@ -334,7 +362,7 @@ tsi_function_group_finish(tess_task *task)
     struct tsi_function_lines in;
     if (!tsi_group_rule_read(task, &rule) || !find_planes(task, &task->inputs[0], &in) ||
         in.length != rule.planes || out->count != in.outer * in.inner ||
-        !tsi_dtype_is_real((int)out->dtype)) {
+        !(rule.dtype == TESS_C128 ? out->dtype == TESS_C128 : tsi_dtype_is_real((int)out->dtype))) {
         return tsi_function_refuse(task);
     }
     const bool is_whole = rule.merge <= TSI_GROUP_MULTIPLY_WHOLE || rule.merge == TSI_GROUP_LEAST;
@@ -346,7 +374,10 @@ tsi_function_group_finish(tess_task *task)
         for (int64_t i = 0; i < count; i++) {
             tile[i] = finish(&rule, states_at(states, i), task->arguments.reals[0]);
         }
-        if (rule.merge == TSI_GROUP_LEAST && rule.statistic < TESS_STATISTIC_ARGMIN) {
+        if (rule.merge == TSI_GROUP_MULTIPLY_COMPLEX) {
+            tsi_kernel_copy(count, 2, WORD, (double *)out->data + 2 * at, 2 * WORD, WORD,
+                            states.first, WORD, states.step * WORD);
+        } else if (rule.merge == TSI_GROUP_LEAST && rule.statistic < TESS_STATISTIC_ARGMIN) {
             tsi_ordinal_write(out, at, count, 0, (const uint64_t *)tile, 1);
         } else {
             tsi_ordinal_write_as(out, at, count, is_whole ? TESS_I64 : TESS_F64, tile);

@@ -14,7 +14,7 @@
 // The integers of all three functions; their one real is `ddof`.
 enum {
     TSI_GROUP_STATISTIC, // none of any, all, count and median
-    TSI_GROUP_DTYPE,     // of the elements
+    TSI_GROUP_DTYPE,     // of the elements: real, or complex128 for a product
     TSI_GROUP_AXIS,
     TSI_GROUP_SKIPS_NAN,
     TSI_GROUP_INTEGERS
@@ -30,6 +30,7 @@ enum tsi_group_merge {
     TSI_GROUP_MULTIPLY_WHOLE,
     TSI_GROUP_ADD_REAL,
     TSI_GROUP_MULTIPLY_REAL,
+    TSI_GROUP_MULTIPLY_COMPLEX,
     TSI_GROUP_ADD_COUNTED,
     TSI_GROUP_MOMENTS,
     TSI_GROUP_LEAST
@@ -50,6 +51,6 @@ struct tsi_group_rule {
 bool tsi_group_rule_read(const tess_task *task, struct tsi_group_rule *rule);
 
 // 0 for a statistic that has no state.
-int tsi_group_planes(int64_t statistic);
+int tsi_group_planes(int64_t statistic, tess_dtype dtype);
 
 #endif

@@ -9,13 +9,16 @@
 #include "engine/function/ordinal.h"
 
 int
-tsi_group_planes(int64_t statistic)
+tsi_group_planes(int64_t statistic, tess_dtype dtype)
 {
     static const int planes[TESS_STATISTIC_MEDIAN] = {
         [TESS_STATISTIC_SUM] = 1,    [TESS_STATISTIC_PROD] = 1,  [TESS_STATISTIC_MIN] = 2,
         [TESS_STATISTIC_MAX] = 2,    [TESS_STATISTIC_MEAN] = 2,  [TESS_STATISTIC_VAR] = 3,
         [TESS_STATISTIC_STD] = 3,    [TESS_STATISTIC_FIRST] = 2, [TESS_STATISTIC_LAST] = 2,
         [TESS_STATISTIC_ARGMIN] = 2, [TESS_STATISTIC_ARGMAX] = 2};
+    if (!tsi_dtype_is_real((int)dtype)) {
+        return statistic == TESS_STATISTIC_PROD && dtype == TESS_C128 ? 2 : 0;
+    }
     return statistic >= 0 && statistic < TESS_STATISTIC_MEDIAN ? planes[statistic] : 0;
 }
 
@@ -29,8 +32,10 @@ tsi_group_rule_read(const tess_task *task, struct tsi_group_rule *rule)
     *rule = (struct tsi_group_rule){.statistic = statistic,
                                     .dtype = dtype,
                                     .skips_nan = is_float && integers[TSI_GROUP_SKIPS_NAN] != 0,
-                                    .planes = tsi_group_planes(statistic)};
-    if (statistic == TESS_STATISTIC_SUM) {
+                                    .planes = tsi_group_planes(statistic, dtype)};
+    if (dtype == TESS_C128) {
+        rule->merge = TSI_GROUP_MULTIPLY_COMPLEX;
+    } else if (statistic == TESS_STATISTIC_SUM) {
         rule->merge = is_float ? TSI_GROUP_ADD_REAL : TSI_GROUP_ADD_WHOLE;
     } else if (statistic == TESS_STATISTIC_PROD) {
         rule->merge = is_float ? TSI_GROUP_MULTIPLY_REAL : TSI_GROUP_MULTIPLY_WHOLE;
@@ -46,5 +51,5 @@ tsi_group_rule_read(const tess_task *task, struct tsi_group_rule *rule)
         rule->key_flags = (falls ? TSI_ORDINAL_FALLING : 0) |
                           (statistic >= TESS_STATISTIC_ARGMIN ? TSI_ORDINAL_ONE_ZERO : 0);
     }
-    return rule->planes > 0 && tsi_dtype_is_real((int)dtype);
+    return rule->planes > 0;
 }

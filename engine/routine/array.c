@@ -10,6 +10,7 @@
 #include "engine/graph/complex.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
+#include "engine/routine/chunking.h"
 
 tess_array *
 tsi_array_fail_shapes(tess_array *x, tess_array *y, const char *problem)
@@ -124,6 +125,24 @@ tess_array *
 tsi_array_conj(tess_array *x)
 {
     return tsi_complex_is(x) ? tess_conj(x) : x;
+}
+
+tess_array *
+tsi_array_lines(tess_array *x, int first, int count)
+{
+    const uint32_t before = tsi_chunking_axes(0, first);
+    const uint32_t line = tsi_chunking_axes(first, count);
+    return tess_reshape(x, TESS_SHAPE(tsi_chunking_length(&x->grid, before),
+                                      tsi_chunking_length(&x->grid, line),
+                                      tsi_chunking_length(&x->grid, ~(before | line))));
+}
+
+tess_array *
+tsi_array_from_lines(tess_array *made, const tess_array *x, int first, int count)
+{
+    const struct tsi_grid grid = tsi_chunking_replace(
+        &x->grid, first, count, tsi_axis_regular(tsi_array_size(made, 1), TESS_WHOLE_AXIS));
+    return tess_reshape(made, tsi_grid_shape(&grid));
 }
 
 tess_array *

@@ -42,6 +42,15 @@ tess_array *tsi_array_range(tess_array *x, int axis, int64_t start, int64_t stop
 // As tess_conj(), but bool stays.
 tess_array *tsi_array_conj(tess_array *x);
 
+// Axes up to which a routine has room for those that it adds on its way.
+#define TSI_ARRAY_NDIM_USUAL 8
+
+// `x` with three axes: all before axis `first`, `count` from there on, and the rest.
+tess_array *tsi_array_lines(tess_array *x, int first, int count);
+
+// `made` has three such axes, of any size in the middle. Gives it those of `x` around that.
+tess_array *tsi_array_from_lines(tess_array *made, const tess_array *x, int first, int count);
+
 // Two arrays behind each other.
 tess_array *tsi_array_join(tess_array *x, tess_array *y, int axis);
 

@@ -120,8 +120,9 @@ by_states(tess_array *x, const struct grouping *by, tess_statistic statistic)
     const tess_arguments arguments = {integers, TSI_GROUP_INTEGERS, .reals = &by->ddof,
                                       .real_count = 1};
     const struct tsi_stage merge = {"tessera.group_merge", TESS_U64, .arguments = arguments};
-    tess_array *states =
-        tsi_stage_fold(merge, sweep(x, by, tsi_group_planes(statistic), arguments), by->axis, 1);
+    tess_array *states = tsi_stage_fold(
+        merge, sweep(x, by, tsi_group_planes(statistic, tsi_dtype_wide(x->dtype)), arguments),
+        by->axis, 1);
     const struct tsi_grid grid = tsi_chunking_part(&states->grid, ~tsi_chunking_axes(by->axis, 1));
     const struct tsi_stage finish = {"tessera.group_finish", result_dtype(x, statistic), arguments,
                                      .loop = &states->grid};
@@ -129,11 +130,10 @@ by_states(tess_array *x, const struct grouping *by, tess_statistic statistic)
 }
 
 static tess_array *
-of_reals(tess_array *x, const struct grouping *by, tess_statistic statistic)
+of_numbers(tess_array *x, const struct grouping *by, tess_statistic statistic)
 {
-    tess_array *bad = tsi_array_bad_complex(x, "groupby");
-    if (bad != NULL) {
-        return bad;
+    if (x->status != TESS_OK) {
+        return x;
     }
     if (tsi_node_count(x) == 0 || by->groups == 0) {
         return of_nothing(x, by, statistic);
@@ -163,33 +163,70 @@ of_parts(tess_array *x, const struct grouping *by, tess_statistic statistic)
         if (by->skips_nan) {
             parts[p] = tess_where(tess_isnan(x), tess_scalar(x->session, NAN), parts[p]);
         }
-        parts[p] = of_reals(parts[p], by, is_spread ? TESS_STATISTIC_VAR : statistic);
+        parts[p] = of_numbers(parts[p], by, is_spread ? TESS_STATISTIC_VAR : statistic);
     }
     tess_array *both = is_spread ? tess_add(parts[0], parts[1]) : tess_complex(parts[0], parts[1]);
     return statistic == TESS_STATISTIC_STD ? tess_sqrt(both) : both;
 }
 
 static tess_array *
+complex_product(tess_array *x, const struct grouping *by)
+{
+    tess_array *factors = by->skips_nan ? tess_where(tess_isnan(x), tsi_array_number(x, 1), x) : x;
+    return tess_cast(of_numbers(tsi_array_widen(factors), by, TESS_STATISTIC_PROD), x->dtype);
+}
+
+// The statistic of tsi_array_lines() of the operand.
+static tess_array *
+of_lines(tess_array *lines, const struct grouping *by, tess_statistic statistic)
+{
+    return tess_groupby(lines, tess_ravel(by->labels), 1, by->groups, statistic, by->skips_nan,
+                        by->ddof);
+}
+
+// An extreme, or its index: that of the least rank.
+static tess_array *
+complex_extreme(tess_array *x, const struct grouping *by, tess_statistic statistic)
+{
+    const bool falls = statistic == TESS_STATISTIC_MAX || statistic == TESS_STATISTIC_ARGMAX;
+    tess_array *lines = tsi_array_lines(x, by->axis, by->labels->grid.ndim);
+    tess_array *found = of_lines(tsi_ranks_of(lines, falls), by, TESS_STATISTIC_ARGMIN);
+    found = statistic >= TESS_STATISTIC_ARGMIN ? found : tsi_ranks_take(lines, found);
+    return tsi_array_from_lines(found, x, by->axis, by->labels->grid.ndim);
+}
+
+static tess_array *
 of_any_dtype(tess_array *x, const struct grouping *by, tess_statistic statistic)
 {
+    if (x->grid.ndim > TSI_ARRAY_NDIM_USUAL) {
+        const int axes = by->labels->grid.ndim;
+        return tsi_array_from_lines(of_lines(tsi_array_lines(x, by->axis, axes), by, statistic), x,
+                                    by->axis, axes);
+    }
     tess_array *counts =
         by->skips_nan ? tess_logical_not(tess_isnan(x)) : tsi_array_full(x, &x->grid, TESS_BOOL, 1);
     switch (statistic) {
     case TESS_STATISTIC_COUNT:
-        return of_reals(counts, by, TESS_STATISTIC_SUM);
+        return of_numbers(counts, by, TESS_STATISTIC_SUM);
     case TESS_STATISTIC_ANY:
-        return tess_cast(of_reals(tess_logical_and(x, counts), by, TESS_STATISTIC_SUM), TESS_BOOL);
+        return tess_cast(of_numbers(tess_logical_and(x, counts), by, TESS_STATISTIC_SUM),
+                         TESS_BOOL);
     case TESS_STATISTIC_ALL:
-        return tess_logical_not(of_reals(tess_logical_not(x), by, TESS_STATISTIC_SUM));
+        return tess_logical_not(of_numbers(tess_logical_not(x), by, TESS_STATISTIC_SUM));
     case TESS_STATISTIC_SUM:
     case TESS_STATISTIC_MEAN:
     case TESS_STATISTIC_VAR:
     case TESS_STATISTIC_STD:
     case TESS_STATISTIC_FIRST:
     case TESS_STATISTIC_LAST:
-        return tsi_complex_is(x) ? of_parts(x, by, statistic) : of_reals(x, by, statistic);
+        return tsi_complex_is(x) ? of_parts(x, by, statistic) : of_numbers(x, by, statistic);
+    case TESS_STATISTIC_PROD:
+        return tsi_complex_is(x) ? complex_product(x, by) : of_numbers(x, by, statistic);
+    case TESS_STATISTIC_MEDIAN:
+        return of_numbers(x, by, statistic);
     default:
-        return of_reals(x, by, statistic);
+        return tsi_complex_is(x) && tsi_node_count(x) > 0 ? complex_extreme(x, by, statistic)
+                                                          : of_numbers(x, by, statistic);
     }
 }
 
@@ -206,8 +243,7 @@ bad_labels(tess_array *x, tess_array *labels, int named, int *axis)
     }
     const int axes = labels->grid.ndim > 0 ? labels->grid.ndim : 1;
     const struct tsi_grid line = tsi_chunking_part(&x->grid, tsi_chunking_axes(*axis, axes));
-    bad = tsi_array_bad_shape(labels, &line, "groupby", "the labels");
-    return bad != NULL ? bad : tsi_array_bad_ndim(x, 1, "groupby");
+    return tsi_array_bad_shape(labels, &line, "groupby", "the labels");
 }
 
 static tess_array *

@@ -190,38 +190,3 @@ tess_array *(tess_histogramdd)(tess_array *const *coordinates, tess_array *const
 {
     return count_points((struct space){"histogramdd", coordinates, edges, count}, weights, density);
 }
-
-static tess_array *
-even_edges(tess_array *x, int64_t bins)
-{
-    tess_session *session = x->session;
-    const tess_dtype dtype = tsi_array_mean_dtype(x);
-    tess_array *bad = tsi_array_bad_complex(x, "histogram_bin_edges");
-    if (bad == NULL && (bins < 1 || bins == INT64_MAX)) {
-        bad = tsi_node_fail(session, TESS_EINVAL, "histogram_bin_edges",
-                            "there cannot be %" PRId64 " bins", bins);
-    }
-    if (bad != NULL) {
-        return bad;
-    }
-    if (tsi_node_count(x) == 0) {
-        return tess_linspace(session, 0, 1, bins + 1, TESS_CHUNKS_NONE, dtype);
-    }
-    tess_array *low = tess_cast(tess_min(x, TESS_AXES_ALL), dtype);
-    tess_array *high = tess_cast(tess_max(x, TESS_AXES_ALL), dtype);
-    tess_array *margin =
-        tess_multiply(tess_cast(tess_equal(low, high), dtype), tess_scalar(session, 0.5));
-    low = tess_subtract(low, margin);
-    high = tess_add(high, margin);
-    tess_array *last = tess_scalar_int(session, bins);
-    tess_array *index = tess_arange(session, 0, bins + 1, 1, TESS_CHUNKS_NONE, TESS_I64);
-    tess_array *step = tess_divide(tess_subtract(high, low), last);
-    return tess_where(tess_equal(index, last), high,
-                      tess_add(tess_multiply(tess_cast(index, dtype), step), low));
-}
-
-tess_array *(tess_histogram_bin_edges)(tess_array *x, int64_t bins)
-{
-    tess_array *bad = tsi_routine_begin(&x, 1, "histogram_bin_edges");
-    return bad != NULL ? bad : tsi_routine_end(x->session, even_edges(x, bins));
-}

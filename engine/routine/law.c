@@ -63,7 +63,8 @@ formula(const struct tsi_drawing *drawing, enum tsi_law law, tess_array *const *
     case TSI_LAW_triangular:
         return invert_triangle(u, rest, p);
     case TSI_LAW_geometric: {
-        tess_array *failures = tess_divide(exponential, tess_abs(tess_log1p(tess_negative(p[0]))));
+        tess_array *failures =
+            tess_divide(exponential, tess_negative(tess_log1p(tess_negative(p[0]))));
         return tess_cast(tess_add(tess_floor(failures), one), TESS_I64);
     }
     default:

@@ -3,8 +3,6 @@
 // Weighted means and moments, in float64. Moments are those of the distances from the mean, which
 // is found first: sums of powers would lose all digits of numbers that are far from 0.
 
-#include <math.h>
-
 #include "engine/graph/complex.h"
 #include "engine/routine/making.h"
 
@@ -38,75 +36,109 @@ raise_to(tess_array *x, int order)
     return order % 2 == 0 ? even : tess_multiply(even, x);
 }
 
-// The mean of the distances raised to `order`, and how many each mean is of.
-static tess_array *
-central(tess_array *x, tess_axes axes, int order, double *count)
-{
-    tess_array *wide = tsi_array_widen(x);
-    tess_array *apart = tess_subtract(wide, tess_mean(wide, axes | TESS_KEEPDIMS));
-    tess_array *moment = tess_mean(raise_to(apart, order), axes);
-    *count = (double)tess_array_count(x) / (double)tess_array_count(moment);
-    return moment;
-}
+struct sample {
+    tess_array *x;
+    tess_axes axes;
+    tess_array *where;
+};
 
-// y·scale + shift in the dtype of a mean of `x`.
 static tess_array *
-finish(tess_array *x, tess_array *y, double scale, double shift)
+begin(struct sample sample, const char *name)
 {
-    y = tess_add(tess_multiply(y, tess_scalar(x->session, scale)), tess_scalar(x->session, shift));
-    return tess_cast(y, tsi_array_mean_dtype(x));
+    return tsi_routine_begin((tess_array *[]){sample.x, sample.where}, sample.where != NULL ? 2 : 1,
+                             name);
 }
 
 static tess_array *
-moment(tess_array *x, tess_axes axes, int order, double ddof)
+end(struct sample sample, tess_array *made)
 {
-    double n;
+    return tsi_routine_end(sample.x->session, tess_cast(made, tsi_array_mean_dtype(sample.x)));
+}
+
+// How many elements each result is of, and `more`.
+static tess_array *
+size(struct sample sample, double more)
+{
+    return tess_add(tess_reduce_where(sample.x, sample.axes, TESS_STATISTIC_COUNT, sample.where,
+                                      NULL, false, 0),
+                    tsi_array_number(sample.x, more));
+}
+
+static tess_array *
+mean(tess_array *x, tess_axes axes, tess_array *where)
+{
+    return where == NULL ? tess_mean(x, axes)
+                         : tess_reduce_where(x, axes, TESS_STATISTIC_MEAN, where, NULL, false, 0);
+}
+
+// The mean of the distances raised to `order`.
+static tess_array *
+central(struct sample sample, int order)
+{
+    tess_array *wide = tsi_array_widen(sample.x);
+    tess_array *apart = tess_subtract(wide, mean(wide, sample.axes | TESS_KEEPDIMS, sample.where));
+    return mean(raise_to(apart, order), sample.axes, sample.where);
+}
+
+static tess_array *
+moment(struct sample sample, int order, double ddof)
+{
     if (order < 0) {
-        return tsi_node_fail(x->session, TESS_EINVAL, "moment", "the order %d is negative", order);
+        return TSI_ROUTINE_FAIL(sample.x, TESS_EINVAL, "the order %d is negative", order);
     }
-    tess_array *found = central(x, axes, order, &n);
-    return finish(x, found, order == 1 ? 0 : n / fmax(n - ddof, 0), 0);
+    tess_array *found = central(sample, order);
+    tess_array *left = tess_maximum(size(sample, -ddof), tsi_array_number(sample.x, 0));
+    return order == 1 ? tess_subtract(found, found)
+                      : tess_multiply(found, tess_divide(size(sample, 0), left));
 }
 
-tess_array *(tess_moment)(tess_array *x, tess_axes axes, int order, double ddof)
+tess_array *(tess_moment)(tess_array *x, tess_axes axes, tess_array *where, int order, double ddof)
 {
-    tess_array *bad = tsi_routine_begin(&x, 1, "moment");
-    return bad != NULL ? bad : tsi_routine_end(x->session, moment(x, axes, order, ddof));
+    const struct sample sample = {x, axes, where};
+    tess_array *bad = begin(sample, "moment");
+    return bad != NULL ? bad : end(sample, moment(sample, order, ddof));
 }
 
 static tess_array *
-skew(tess_array *x, tess_axes axes, bool bias)
+has_more(struct sample sample, double count)
 {
-    double n;
-    tess_array *second = central(x, axes, 2, &n);
-    tess_array *ratio =
-        tess_divide(central(x, axes, 3, &n), tess_multiply(second, tess_sqrt(second)));
-    return finish(x, ratio, !bias && n > 2 ? sqrt(n * (n - 1)) / (n - 2) : 1, 0);
-}
-
-tess_array *(tess_skew)(tess_array *x, tess_axes axes, bool bias)
-{
-    tess_array *bad = tsi_routine_begin(&x, 1, "skew");
-    return bad != NULL ? bad : tsi_routine_end(x->session, skew(x, axes, bias));
+    return tess_greater(size(sample, 0), tsi_array_number(sample.x, count));
 }
 
 static tess_array *
-kurtosis(tess_array *x, tess_axes axes, bool bias)
+skew(struct sample sample, bool bias)
 {
-    double n;
-    tess_array *second = central(x, axes, 2, &n);
-    tess_array *ratio = tess_divide(central(x, axes, 4, &n), tess_square(second));
-    if (bias || !(n > 3)) {
-        return finish(x, ratio, 1, -3);
-    }
-    const double factor = (n - 1) / ((n - 2) * (n - 3));
-    return finish(x, ratio, factor * (n + 1), -3 * factor * (n - 1));
+    tess_array *second = central(sample, 2);
+    tess_array *ratio = tess_divide(central(sample, 3), tess_multiply(second, tess_sqrt(second)));
+    tess_array *factor =
+        tess_divide(tess_sqrt(tess_multiply(size(sample, 0), size(sample, -1))), size(sample, -2));
+    return bias ? ratio : tess_where(has_more(sample, 2), tess_multiply(ratio, factor), ratio);
 }
 
-tess_array *(tess_kurtosis)(tess_array *x, tess_axes axes, bool bias)
+tess_array *(tess_skew)(tess_array *x, tess_axes axes, tess_array *where, bool bias)
 {
-    tess_array *bad = tsi_routine_begin(&x, 1, "kurtosis");
-    return bad != NULL ? bad : tsi_routine_end(x->session, kurtosis(x, axes, bias));
+    const struct sample sample = {x, axes, where};
+    tess_array *bad = begin(sample, "skew");
+    return bad != NULL ? bad : end(sample, skew(sample, bias));
+}
+
+static tess_array *
+kurtosis(struct sample sample, bool bias)
+{
+    tess_array *ratio = tess_divide(central(sample, 4), tess_square(central(sample, 2)));
+    tess_array *excess = tess_subtract(ratio, tsi_array_number(sample.x, 3));
+    tess_array *factor =
+        tess_divide(size(sample, -1), tess_multiply(size(sample, -2), size(sample, -3)));
+    tess_array *lifted =
+        tess_add(tess_multiply(excess, size(sample, 1)), tsi_array_number(sample.x, 6));
+    return bias ? excess : tess_where(has_more(sample, 3), tess_multiply(lifted, factor), excess);
+}
+
+tess_array *(tess_kurtosis)(tess_array *x, tess_axes axes, tess_array *where, bool bias)
+{
+    const struct sample sample = {x, axes, where};
+    tess_array *bad = begin(sample, "kurtosis");
+    return bad != NULL ? bad : end(sample, kurtosis(sample, bias));
 }
 
 static tess_array *

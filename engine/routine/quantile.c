@@ -14,6 +14,7 @@ struct wish {
     tess_quantile_method method;
     bool skips_nan;
     double all; // the share that stands for all elements
+    bool is_median;
 };
 
 // The quantiles along a first axis, before those of `x` that stay.
@@ -50,9 +51,10 @@ quantile(tess_array *x, tess_array *q, const struct wish *wish)
 {
     uint32_t folded = 0;
     tess_array *bad = tsi_axes_resolve(x, x->grid.ndim, wish->name, wish->axes, &folded);
-    bad = bad != NULL ? bad : tsi_array_bad_complex(x, wish->name);
+    bad = bad != NULL || wish->is_median ? bad : tsi_array_bad_complex(x, wish->name);
     bad = bad != NULL ? bad : tsi_array_bad_complex(q, wish->name);
-    bad = bad != NULL ? bad : tsi_array_bad_ndim(x, q->grid.ndim, wish->name);
+    const int dropped = (wish->axes & TESS_KEEPDIMS) != 0 ? 0 : __builtin_popcount(folded);
+    bad = bad != NULL ? bad : tsi_array_bad_ndim(x, q->grid.ndim - dropped, wish->name);
     if (bad != NULL) {
         return bad;
     }
@@ -88,7 +90,7 @@ grant(tess_array *x, tess_array *q, struct wish wish)
 static tess_array *
 median(tess_array *x, const char *name, tess_axes axes, bool skips_nan)
 {
-    const struct wish wish = {name, axes, TESS_QUANTILE_LINEAR, skips_nan, 1};
+    const struct wish wish = {name, axes, TESS_QUANTILE_LINEAR, skips_nan, 1, true};
     tess_array *bad = tsi_routine_begin(&x, 1, name);
     return bad != NULL
                ? bad
@@ -108,23 +110,23 @@ tess_array *(tess_nanmedian)(tess_array *x, tess_axes axes)
 tess_array *(tess_quantile)(tess_array *x, tess_array *q, tess_axes axes,
                             tess_quantile_method method)
 {
-    return grant(x, q, (struct wish){"quantile", axes, method, false, 1});
+    return grant(x, q, (struct wish){"quantile", axes, method, false, .all = 1});
 }
 
 tess_array *(tess_nanquantile)(tess_array *x, tess_array *q, tess_axes axes,
                                tess_quantile_method method)
 {
-    return grant(x, q, (struct wish){"nanquantile", axes, method, true, 1});
+    return grant(x, q, (struct wish){"nanquantile", axes, method, true, .all = 1});
 }
 
 tess_array *(tess_percentile)(tess_array *x, tess_array *q, tess_axes axes,
                               tess_quantile_method method)
 {
-    return grant(x, q, (struct wish){"percentile", axes, method, false, 100});
+    return grant(x, q, (struct wish){"percentile", axes, method, false, .all = 100});
 }
 
 tess_array *(tess_nanpercentile)(tess_array *x, tess_array *q, tess_axes axes,
                                  tess_quantile_method method)
 {
-    return grant(x, q, (struct wish){"nanpercentile", axes, method, true, 100});
+    return grant(x, q, (struct wish){"nanpercentile", axes, method, true, .all = 100});
 }

@@ -7,8 +7,11 @@
 
 #include "engine/routine/ranks.h"
 
+#include <math.h>
+
 #include "engine/base/saturate.h"
 #include "engine/function/quantile_rule.h"
+#include "engine/graph/complex.h"
 #include "engine/routine/fields.h"
 
 // Ranks whose sweeps take about as long as a sort.
@@ -110,9 +113,8 @@ next_digit(tess_array *x, tess_array *ranks, tess_array *prefixes, int shift, in
 static tess_array *
 select_by_digits(tess_array *x, tess_array *ranks, int64_t elements)
 {
-    tess_array *bad = tsi_array_bad_ndim(ranks, 1, "quantile");
-    if (bad != NULL) {
-        return bad;
+    if (ranks->status != TESS_OK) {
+        return ranks;
     }
     const int last = ranks->grid.ndim - 1;
     struct tsi_grid grid = x->grid;
@@ -194,9 +196,12 @@ of_long_lines(const struct tsi_ranks *wish, tess_array *x, int64_t elements)
     return tsi_stage_make(blend, &single, inputs, 3);
 }
 
-tess_array *
-tsi_ranks_quantiles(const struct tsi_ranks *wish)
+static tess_array *
+of_reals(const struct tsi_ranks *wish)
 {
+    if (wish->x->status != TESS_OK) {
+        return wish->x;
+    }
     const int64_t length =
         tsi_chunking_length(&wish->x->grid, tsi_chunking_axes(wish->first, wish->axes));
     const int64_t elements = tsi_chunking_elements(wish->x, length, 1);
@@ -213,4 +218,49 @@ tsi_ranks_quantiles(const struct tsi_ranks *wish)
     return x->status != TESS_OK ? x
                                 : tess_moveaxis(of_long_lines(wish, x, elements), TESS_ORDER(-1),
                                                 TESS_ORDER(wish->first));
+}
+
+tess_array *
+tsi_ranks_of(tess_array *lines, bool descending)
+{
+    return tess_where(tess_isnan(lines), tsi_array_number(lines, NAN),
+                      tess_argsort(tess_argsort(lines, 1, descending), 1, false));
+}
+
+tess_array *
+tsi_ranks_take(tess_array *lines, tess_array *places)
+{
+    tess_array *zero = tsi_array_number(places, 0);
+    tess_array *nan = tsi_array_number(places, NAN);
+    tess_array *found =
+        tess_take_along_axis(lines, tess_cast(tess_fmax(places, zero), TESS_I64), 1);
+    return tess_where(tess_greater_equal(places, zero), found, nan);
+}
+
+// The two numbers in the middle are those of the two ranks in the middle.
+static tess_array *
+complex_median(struct tsi_ranks wish)
+{
+    tess_array *sorted = tess_sort(wish.x, 1, false);
+    wish.x = tsi_ranks_of(wish.x, false);
+    wish.method = TESS_QUANTILE_LOWER;
+    tess_array *low = tsi_ranks_take(sorted, of_reals(&wish));
+    wish.method = TESS_QUANTILE_HIGHER;
+    tess_array *high = tsi_ranks_take(sorted, of_reals(&wish));
+    return tess_mean(tess_stack((tess_array *[]){low, high}, 2, 0), TESS_AXIS(0));
+}
+
+tess_array *
+tsi_ranks_quantiles(const struct tsi_ranks *wish)
+{
+    const bool is_complex = tsi_complex_is(wish->x);
+    if (!is_complex && wish->x->grid.ndim <= TSI_ARRAY_NDIM_USUAL) {
+        return of_reals(wish);
+    }
+    struct tsi_ranks lined = *wish;
+    lined.x = tsi_array_lines(wish->x, wish->first, wish->axes);
+    lined.labels = wish->labels != NULL ? tess_ravel(wish->labels) : NULL;
+    lined.first = lined.axes = 1;
+    return tsi_array_from_lines(is_complex ? complex_median(lined) : of_reals(&lined), wish->x,
+                                wish->first, wish->axes);
 }

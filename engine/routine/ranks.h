@@ -7,7 +7,7 @@
 
 #include "engine/routine/making.h"
 
-// All arrays are sound, and have elements, which are real.
+// All arrays are sound, and have elements. Of complex numbers there is the median alone.
 struct tsi_ranks {
     tess_array *x;
     int first; // a line runs through `axes` axes from this one on, at least one
@@ -23,5 +23,11 @@ tess_dtype tsi_ranks_dtype(const tess_array *x, tess_quantile_method method);
 
 // In the place of the axes of a line the result has one, of shares or of groups.
 tess_array *tsi_ranks_quantiles(const struct tsi_ranks *wish);
+
+// The place in a sort of each element of tsi_array_lines(), in float64; NaN for NaN.
+tess_array *tsi_ranks_of(tess_array *lines, bool descending);
+
+// The elements of such lines at `places`; NaN where that is NaN or negative.
+tess_array *tsi_ranks_take(tess_array *lines, tess_array *places);
 
 #endif

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An element that is left out is replaced by one that changes nothing, as it is folded; a mean and
-// a variance divide by the count of the others. The variance reads its operand twice.
+// a variance divide by the count of the others. A variance and an index read their operand twice.
 
 #include <math.h>
 
@@ -21,7 +21,7 @@ static const struct {
     tess_array *(*fold)(tess_array *, tess_axes);
     tess_array *(*join)(tess_array *, tess_array *);
     double neutral; // NaN: there is none
-} rows[TESS_STATISTIC_FIRST] = {
+} rows[TESS_STATISTIC_MEDIAN + 1] = {
     [TESS_STATISTIC_SUM] = {"sum", tess_sum, tess_add, 0},
     [TESS_STATISTIC_PROD] = {"prod", tess_prod, tess_multiply, 1},
     [TESS_STATISTIC_MIN] = {"min", tess_min, tess_minimum, NAN},
@@ -32,6 +32,9 @@ static const struct {
     [TESS_STATISTIC_MEAN] = {.name = "mean"},
     [TESS_STATISTIC_VAR] = {.name = "var"},
     [TESS_STATISTIC_STD] = {.name = "std"},
+    [TESS_STATISTIC_ARGMIN] = {.name = "argmin"},
+    [TESS_STATISTIC_ARGMAX] = {.name = "argmax"},
+    [TESS_STATISTIC_MEDIAN] = {.name = "median"},
 };
 
 static tess_array *
@@ -99,6 +102,34 @@ of_fold(const struct selection *some, tess_statistic statistic, tess_array *init
     return rows[statistic].join(tess_cast(initial, made->dtype), made);
 }
 
+// What is left out becomes the opposite extreme of the dtype, and may still tie with an element.
+static tess_array *
+of_index(const struct selection *some, bool of_largest)
+{
+    tess_array *x = some->x;
+    if (some->mask == NULL) {
+        return (of_largest ? tess_argmax : tess_argmin)(x, some->axes);
+    }
+    const double far = !of_largest ? INFINITY : x->dtype == TESS_BOOL ? 0 : -INFINITY;
+    tess_array *other = tsi_array_full(x, &(struct tsi_grid){0}, TESS_F64, far);
+    tess_array *best =
+        (of_largest ? tess_max : tess_min)(or_else(some, x, other), some->axes | TESS_KEEPDIMS);
+    tess_array *hits =
+        tess_logical_and(some->mask, tess_logical_or(tess_equal(x, best), tess_isnan(x)));
+    return tess_where(tess_any(hits, some->axes), tess_argmax(hits, some->axes),
+                      tess_scalar_int(x->session, -1));
+}
+
+static tess_array *
+of_median(const struct selection *some)
+{
+    tess_array *x = tess_cast(some->x, tsi_array_mean_dtype(some->x));
+    tess_array *nan = tsi_array_number(some->x, NAN);
+    tess_array *has_nan =
+        tess_any(or_else(some, tess_isnan(x), tsi_array_number(some->x, 0)), some->axes);
+    return tess_where(has_nan, nan, tess_nanmedian(or_else(some, x, nan), some->axes));
+}
+
 static tess_array *
 bad_initial(tess_array *x, tess_statistic statistic, const tess_array *where,
             const tess_array *initial)
@@ -144,6 +175,11 @@ reduce_where(struct selection some, tess_statistic statistic, tess_array *initia
     if (statistic == TESS_STATISTIC_COUNT) {
         return count(&some, some.axes);
     }
+    if (statistic >= TESS_STATISTIC_ARGMIN) {
+        return statistic == TESS_STATISTIC_MEDIAN
+                   ? of_median(&some)
+                   : of_index(&some, statistic == TESS_STATISTIC_ARGMAX);
+    }
     return rows[statistic].fold != NULL ? of_fold(&some, statistic, initial)
                                         : of_moments(&some, statistic, ddof);
 }
@@ -151,7 +187,8 @@ reduce_where(struct selection some, tess_statistic statistic, tess_array *initia
 tess_array *(tess_reduce_where)(tess_array *x, tess_axes axes, tess_statistic statistic,
                                 tess_array *where, tess_array *initial, bool skip_nan, double ddof)
 {
-    const bool is_known = (unsigned)statistic < TESS_STATISTIC_FIRST;
+    const bool is_known =
+        (unsigned)statistic <= TESS_STATISTIC_MEDIAN && rows[statistic].name != NULL;
     const char *name = is_known ? rows[statistic].name : "reduce_where";
     tess_array *operands[] = {x, where != NULL ? where : x, initial != NULL ? initial : x};
     tess_array *bad = tsi_routine_begin(operands, 3, name);

@@ -26,9 +26,8 @@ static tess_array *
 look_up(tess_array *sorted, const struct tsi_grid *parts, tess_array *values,
         enum tsi_search search)
 {
-    tess_array *bad = tsi_array_bad_ndim(values, 1, "searchsorted");
-    if (bad != NULL) {
-        return bad;
+    if (values->status != TESS_OK) {
+        return values;
     }
     int64_t words;
     struct tsi_grid grid = values->grid;
@@ -76,8 +75,10 @@ search_in(tess_array *sorted, tess_array *values, enum tsi_search search)
     tess_array *found;
     if (length / SORTED_MAX < LOOKUPS_MAX || tsi_node_count(values) / SORTED_MAX < LOOKUPS_MAX) {
         const struct tsi_grid parts = {1, {tsi_axis_regular(length, SORTED_MAX)}};
-        found = look_up(sorted, &parts, tess_atleast_1d(values), search);
-        found = values->grid.ndim == 0 ? tess_squeeze(found, TESS_AXIS(0)) : found;
+        const bool is_usual = values->grid.ndim > 0 && values->grid.ndim <= TSI_ARRAY_NDIM_USUAL;
+        found =
+            tess_reshape(look_up(sorted, &parts, is_usual ? values : tess_ravel(values), search),
+                         tess_array_shape(values));
     } else {
         found = sort_together(sorted, values, search != TSI_SEARCH_LESS);
         if (search == TSI_SEARCH_MATCH) {

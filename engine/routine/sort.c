@@ -26,13 +26,16 @@ struct wish {
 static tess_array *
 to_end(tess_array *x, int axis)
 {
-    return tess_moveaxis(x, TESS_ORDER(axis), TESS_ORDER(-1));
+    const bool has_many = x->grid.ndim > TSI_ARRAY_NDIM_USUAL;
+    return tess_moveaxis(has_many ? tsi_array_lines(x, axis, 1) : x,
+                         TESS_ORDER(has_many ? 1 : axis), TESS_ORDER(-1));
 }
 
 static tess_array *
 from_end(tess_array *x, int axis, const struct tsi_grid *grid)
 {
-    return tsi_routine_cut(tess_moveaxis(x, TESS_ORDER(-1), TESS_ORDER(axis)), grid);
+    x = tess_moveaxis(x, TESS_ORDER(-1), TESS_ORDER(grid->ndim > TSI_ARRAY_NDIM_USUAL ? 1 : axis));
+    return tsi_routine_cut(tess_reshape(x, tsi_grid_shape(grid)), grid);
 }
 
 static tess_array *

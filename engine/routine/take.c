@@ -12,6 +12,7 @@
 
 #include "engine/routine/points.h"
 #include "engine/routine/post.h"
+#include "engine/routine/require.h"
 #include "engine/routine/reshape.h"
 
 static bool
@@ -201,7 +202,13 @@ number_points(tess_array *whole, tess_array *const *indices, int count)
         points.places =
             tsi_routine_cut(tess_reshape(list, tsi_grid_shape(&points.grid)), &points.grid);
     }
-    return tsi_making_end(&making, points.places);
+    tess_array *least = indices[0];
+    for (int i = 1; i < count; i++) {
+        least = tess_minimum(least, indices[i]);
+    }
+    tess_array *holds = tess_greater_equal(least, tsi_array_number(whole, 0));
+    return tsi_making_end(&making,
+                          tsi_require(points.places, holds, making.name, "an index is negative"));
 }
 
 tess_array *(tess_ravel_multi_index)(tess_array *const *indices, tess_shape shape)

@@ -126,6 +126,43 @@ tess_array *(tess_moving_max)(tess_array *x, int64_t window, int axis)
     return moving("moving_max", tess_max, TSI_RUNNING_MAX, x, window, axis);
 }
 
+// Each axis becomes two, of blocks and within them.
+static tess_array *
+fold_in_place(tess_array *x, const tess_shape *window,
+              tess_array *(*reduce)(tess_array *, tess_axes))
+{
+    tess_shape blocks = {0};
+    tess_axes inside = TESS_AXES_NONE;
+    for (int a = 0; a < window->ndim; a++) {
+        blocks.size[blocks.ndim++] = tsi_array_size(x, a) / window->size[a];
+        if (window->size[a] > 1) {
+            inside |= TESS_AXIS(blocks.ndim);
+            blocks.size[blocks.ndim++] = window->size[a];
+        }
+    }
+    return reduce(tess_reshape(x, blocks), inside);
+}
+
+// Where those would be too many, what is within a block is moved to the end, one axis after the
+// other.
+static tess_array *
+fold_as_rows(tess_array *x, const tess_shape *window,
+             tess_array *(*reduce)(tess_array *, tess_axes))
+{
+    tess_shape shape = tess_array_shape(x);
+    const bool is_empty = tess_array_count(x) == 0;
+    int64_t blocks = 1;
+    for (int a = 0; a < shape.ndim; a++) {
+        shape.size[a] /= window->size[a];
+        blocks = tsi_saturate_multiply_i64(blocks, shape.size[a]);
+        if (window->size[a] > 1 && !is_empty) {
+            x = tess_swapaxes(tess_reshape(x, TESS_SHAPE(blocks, window->size[a], -1)), 1, 2);
+        }
+    }
+    return tess_reshape(
+        reduce(tess_reshape(x, TESS_SHAPE(blocks, is_empty ? 1 : -1)), TESS_AXIS(1)), shape);
+}
+
 static tess_array *
 coarsen(struct tsi_making *making, tess_array *x, const tess_shape *window,
         tess_array *(*reduce)(tess_array *, tess_axes), bool trims)
@@ -135,21 +172,18 @@ coarsen(struct tsi_making *making, tess_array *x, const tess_shape *window,
                    ? tsi_making_fail(making, x, TESS_EINVAL, "the reduction is NULL")
                    : tsi_making_fail(making, x, TESS_ESHAPE, "a window of %d axes", window->ndim);
     }
-    struct tsi_grid blocks = {.ndim = 0};
     tess_array *trimmed = x;
-    tess_axes inside = TESS_AXES_NONE;
+    int axes = window->ndim;
     for (int a = 0; a < window->ndim; a++) {
         const int64_t size = x->grid.axis[a].size;
         const int64_t step = tsi_number_larger(window->size[a], 1);
-        const struct tsi_grid pair = {step > 1 ? 2 : 1, {{.size = size / step}, {.size = step}}};
-        if (!check_window(making, x, window->size[a], a, trims || size % step == 0) ||
-            !tsi_making_splice(making, x, &blocks, blocks.ndim, 0, &pair)) {
+        if (!check_window(making, x, window->size[a], a, trims || size % step == 0)) {
             return making->failed;
         }
         trimmed = tsi_making_run(making, trimmed, a, 0, size - size % step, 1);
-        inside |= step > 1 ? TESS_AXIS(blocks.ndim - 1) : TESS_AXES_NONE;
+        axes += step > 1;
     }
-    return reduce(tess_reshape(trimmed, tsi_grid_shape(&blocks)), inside);
+    return (axes < TESS_NDIM_MAX ? fold_in_place : fold_as_rows)(trimmed, window, reduce);
 }
 
 tess_array *(tess_coarsen)(tess_array *x, tess_shape window,

@@ -16,12 +16,32 @@
 
 #include "tessera/array.h"
 
+// How wide bins are: NumPy's estimators.
+typedef enum tess_bin_rule {
+    TESS_BINS_AUTO,  // the narrower of Sturges' and the next, which counts as half of the last at
+                     // least
+    TESS_BINS_FD,    // Freedman and Diaconis: by the quartiles
+    TESS_BINS_DOANE, // by the skewness
+    TESS_BINS_SCOTT, // by the deviation
+    TESS_BINS_STONE, // by cross-validation; it sorts
+    TESS_BINS_RICE,  // this one and those after it: by the number of elements
+    TESS_BINS_STURGES,
+    TESS_BINS_SQRT,
+} tess_bin_rule;
+
 TESS_BEGIN
 
-// The edges of `bins` equal bins from the smallest to the largest element, in the dtype of
-// tess_mean(); ½ further out if the two are equal, from 0 to 1 of nothing. Fails with TESS_EINVAL
-// unless `bins` is positive.
-TESS_API tess_array *tess_histogram_bin_edges(tess_array *x, int64_t bins);
+// The edges of `bins` equal bins from `low` to `high`, in the dtype of tess_mean(); ½ further out
+// if the two are equal. These have no axes; NULL is the smallest or the largest element, 0 or 1 of
+// nothing. Fails with TESS_EINVAL unless `bins` is positive; the compute does if the range runs
+// backwards or is not finite.
+TESS_API tess_array *tess_histogram_bin_edges(tess_array *x, int64_t bins, tess_array *low,
+                                              tess_array *high);
+
+// How many bins a rule asks for in such a range: int64 without axes. If an end is given, the
+// elements in the range are counted now. Fails with TESS_EINVAL for a rule that is none.
+TESS_API tess_array *tess_histogram_bin_count(tess_array *x, tess_bin_rule rule, tess_array *low,
+                                              tess_array *high);
 
 // How many elements of `x` are in each bin. With `density` that is divided by the total and by the
 // width of the bin.
@@ -46,6 +66,7 @@ TESS_API tess_array *tess_digitize(tess_array *x, tess_array *edges, bool right)
 TESS_END
 
 #define tess_histogram_bin_edges(...) TESS_SITED_ARRAY((tess_histogram_bin_edges)(__VA_ARGS__))
+#define tess_histogram_bin_count(...) TESS_SITED_ARRAY((tess_histogram_bin_count)(__VA_ARGS__))
 #define tess_histogram(...) TESS_SITED_ARRAY((tess_histogram)(__VA_ARGS__))
 #define tess_histogram2d(...) TESS_SITED_ARRAY((tess_histogram2d)(__VA_ARGS__))
 #define tess_histogramdd(...) TESS_SITED_ARRAY((tess_histogramdd)(__VA_ARGS__))

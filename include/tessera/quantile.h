@@ -4,9 +4,10 @@
 //
 // A method that takes one element gives the dtype of `x`, the others that of tess_mean(). The
 // result is NaN where there is a NaN, or no element; the functions with "nan" leave NaN out.
-// Between a number and an infinity lies that infinity.
+// Between a number and an infinity lies that infinity. Complex numbers have a median, in the order
+// of tess_sort().
 //
-// They fail with TESS_EDTYPE for complex numbers, TESS_EINVAL for a method that is none, and
+// They fail with TESS_EDTYPE for their other quantiles, TESS_EINVAL for a method that is none, and
 // TESS_ESHAPE where an integer is to be taken of no elements.
 
 #ifndef TESSERA_QUANTILE_H

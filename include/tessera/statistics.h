@@ -23,7 +23,7 @@ typedef enum tess_statistic {
     TESS_STATISTIC_MEAN,
     TESS_STATISTIC_VAR,
     TESS_STATISTIC_STD,
-    TESS_STATISTIC_FIRST, // this one and those after it are for groups alone
+    TESS_STATISTIC_FIRST, // this one and the next are for groups alone
     TESS_STATISTIC_LAST,
     TESS_STATISTIC_ARGMIN,
     TESS_STATISTIC_ARGMAX,
@@ -44,9 +44,9 @@ typedef struct tess_reducer {
 TESS_BEGIN
 
 // A statistic of the elements at which `where`, which is repeated to the shape of `x`, is true, and
-// of `initial`, which has no axes; either may be NULL. `ddof` is that of a variance. Fails with
-// TESS_EINVAL for a minimum or maximum with `where` and without `initial`, and for a count, mean or
-// variance with `initial`.
+// of `initial`, which has no axes; either may be NULL. `ddof` is that of a variance. The index of
+// no element is −1. Fails with TESS_EINVAL for a minimum or maximum with `where` and without
+// `initial`, and for a count and what comes after it with `initial`.
 TESS_API tess_array *tess_reduce_where(tess_array *x, tess_axes axes, tess_statistic statistic,
                                        tess_array *where, tess_array *initial, bool skip_nan,
                                        double ddof);
@@ -57,7 +57,8 @@ TESS_API tess_array *tess_reduce_where(tess_array *x, tess_axes axes, tess_stati
 // `groups` stands for one more than the largest label, which is computed now.
 //
 // Indices count the labels in C order. Of an empty group an index is −1, and what would be one of
-// its elements NaN or 0. Complex numbers have no products here.
+// its elements NaN or 0. Complex numbers have the order of tess_sort(), which their extremes and
+// medians take two of.
 TESS_API tess_array *tess_groupby(tess_array *x, tess_array *labels, int axis, int64_t groups,
                                   tess_statistic statistic, bool skip_nan, double ddof);
 
@@ -70,13 +71,14 @@ TESS_API tess_array *tess_reduction(tess_array *x, tess_axes axes, const tess_re
 TESS_API tess_array *tess_average(tess_array *x, tess_axes axes, tess_array *weights);
 
 // The sum of the distances from the mean, raised to `order`, over count − `ddof`. Reads `x` twice.
-// Fails with TESS_EINVAL for a negative order.
-TESS_API tess_array *tess_moment(tess_array *x, tess_axes axes, int order, double ddof);
+// `where` is as above, here and in the next two. Fails with TESS_EINVAL for a negative order.
+TESS_API tess_array *tess_moment(tess_array *x, tess_axes axes, tess_array *where, int order,
+                                 double ddof);
 
 // Skewness and excess kurtosis: m₃ / m₂^1.5 and m₄ / m₂² − 3 of the moments. Without `bias` they
 // are corrected for the size of a sample that has more than 2 and 3 elements.
-TESS_API tess_array *tess_skew(tess_array *x, tess_axes axes, bool bias);
-TESS_API tess_array *tess_kurtosis(tess_array *x, tess_axes axes, bool bias);
+TESS_API tess_array *tess_skew(tess_array *x, tess_axes axes, tess_array *where, bool bias);
+TESS_API tess_array *tess_kurtosis(tess_array *x, tess_axes axes, tess_array *where, bool bias);
 
 // The covariance and the correlation of each two rows of a matrix, in float64 or complex128. Column
 // j was seen frequencies[j] times and counts by weights[j]; either may be NULL. Fail with

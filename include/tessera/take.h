@@ -50,7 +50,7 @@ TESS_API tess_array *tess_insert(tess_array *x, tess_array *indices, tess_array 
 TESS_API tess_array *tess_delete(tess_array *x, tess_array *indices, int axis);
 
 // The numbers in C order, as int64, of the elements of an array of `shape` that have these indices,
-// one array for each of its axes.
+// one array for each of its axes. A negative one fails the compute with TESS_EINVAL.
 TESS_API tess_array *tess_ravel_multi_index(tess_array *const *indices, tess_shape shape);
 
 TESS_END

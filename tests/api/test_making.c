@@ -5,7 +5,7 @@
 #include "engine/base/memory.h"
 #include "tests/support/rows.h"
 
-enum { ROUTINES = 16 };
+enum { ROUTINES = 21 };
 
 // `x` is 6 × 10, and `listed` has indices of both axes.
 static tess_array *
@@ -42,6 +42,16 @@ make(int routine, tess_array *x, tess_array *listed)
         return tess_cumsum(x, 1);
     case 14:
         return tess_sliding_window_view(tess_moving_mean(x, 6, 1), 2, 0);
+    case 15:
+        return tess_histogram_bin_count(x, TESS_BINS_STONE, NULL, NULL);
+    case 16:
+        return tess_median(tess_cast(x, TESS_C64), TESS_AXIS(0));
+    case 17:
+        return tess_groupby(tess_cast(listed, TESS_C64), listed, 0, 6, TESS_STATISTIC_MAX, true, 0);
+    case 18:
+        return tess_reduce_where(x, TESS_AXIS(1), TESS_STATISTIC_ARGMIN, x, NULL, false, 0);
+    case 19:
+        return tess_kurtosis(x, TESS_AXIS(1), x, false);
     default:
         return tess_max(tess_abs(tess_delete(x, listed, 1)), TESS_AXES_ALL);
     }

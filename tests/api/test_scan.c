@@ -74,6 +74,9 @@ Test(scan, blocks_are_coarsened_and_what_cannot_be_is_refused)
     tess_array *x = tess_reshape(rows_numbers(s, 14, 3), TESS_SHAPE(2, 7));
     EXPECT_NUMBERS(tess_coarsen(x, TESS_SHAPE(1, 3), tess_max, true), 2, 5, 9, 12);
     EXPECT_NUMBERS(tess_coarsen(x, TESS_SHAPE(2, 2), tess_mean, true), 4, 6, 8);
+    tess_array *most = tess_reshape(x, TESS_SHAPE(1, 1, 1, 2, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 7, 1));
+    const tess_shape window = TESS_SHAPE(1, 1, 1, 2, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 2, 1);
+    EXPECT_NUMBERS(tess_coarsen(most, window, tess_mean, true), 4, 6, 8);
     EXPECT_ERROR(tess_coarsen(x, TESS_SHAPE(2, 2), tess_sum, false), TESS_ESHAPE, "fit axis 1");
     EXPECT_ERROR(tess_coarsen(x, TESS_SHAPE(2), tess_sum, false), TESS_ESHAPE, "of 1 axes");
     EXPECT_ERROR(tess_coarsen(x, TESS_SHAPE(1, 1), NULL, false), TESS_EINVAL, "is NULL");

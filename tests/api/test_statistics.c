@@ -158,7 +158,8 @@ Test(statistics, wrong_arguments_give_failed_arrays)
                  TESS_EINVAL);
     cr_assert_eq(tess_array_status(tess_histogram(x, NULL, NULL, false)), TESS_EINVAL);
     cr_assert_eq(tess_array_status(tess_histogramdd(&x, &x, 0, NULL, false)), TESS_EINVAL);
+    cr_assert_eq(tess_array_status(tess_histogram_bin_count(x, 99, NULL, NULL)), TESS_EINVAL);
     cr_assert_eq(tess_array_status(tess_corrcoef(x)), TESS_ESHAPE);
-    cr_assert_eq(tess_array_status(tess_skew(x, TESS_AXIS(1), true)), TESS_EAXIS);
+    cr_assert_eq(tess_array_status(tess_skew(x, TESS_AXIS(1), NULL, true)), TESS_EAXIS);
     tess_session_close(session);
 }

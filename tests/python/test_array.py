@@ -117,8 +117,8 @@ def test_an_error_tells_the_line_of_the_program():
 
 def test_what_is_missing_names_the_nearest():
     x = make()
-    with pytest.raises(AttributeError, match="no ma; the nearest: NaN"):
-        da.ma.masked_invalid(x)
+    with pytest.raises(AttributeError, match="no from_tiledb; the nearest: from_array"):
+        da.from_tiledb(x)
     with pytest.raises(AttributeError, match="did you mean zeros"):
         da.zerows(3)
     with pytest.raises(AttributeError, match="explain"):

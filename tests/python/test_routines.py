@@ -27,3 +27,55 @@ def test_a_function_runs_over_axes_in_turn():
         np.testing.assert_array_equal(got.compute(), want)
     with pytest.raises(ValueError, match="lost more than one axis"):
         da.apply_over_axes(lambda part, axis: part.sum(), x, 0)
+
+
+def test_parameters_have_dasks_names_too():
+    x = da.linspace(start=0, stop=3, num=4)
+    assert da.allclose(arr1=da.tensordot(lhs=x, rhs=da.ones_like(a=x), axes=1), arr2=6)
+    assert da.random.standard_normal(6, 4).chunks == ((4, 2),)
+    assert da.eye(3, "auto").shape == (3, 3)
+    assert da.arange(2**56 + 1, 2**56 + 8, 1.5).size == np.arange(2**56 + 1, 2**56 + 8, 1.5).size
+    assert da.frompyfunc(max, 2, 1)(x, 2.0).compute().tolist() == [2, 2, 2, 3]
+
+
+def test_log1p_of_the_smallest_numbers_is_these():
+    tiny = np.array([5e-324, -5e-324, -0.0, 1e-310, -1e-30])
+    assert da.log1p(tiny).compute().tobytes() == tiny.tobytes()
+
+
+def test_pictures_are_stacked_by_their_names(tmp_path):
+    for i in (2, 0, 1):
+        np.save(tmp_path / f"{i}.npy", np.full((2, 3), i))
+    x = da.image.imread(f"{tmp_path}/*.npy", np.load, np.transpose)
+    assert (x.chunks, x[:, 0, 0].compute().tolist()) == (((1, 1, 1), (3,), (2,)), [0, 1, 2])
+    with pytest.raises(ValueError, match="no file matches"):
+        da.image.imread(f"{tmp_path}/*.png")
+
+
+def test_tensors_are_solved_and_matrices_compressed():
+    rng = np.random.default_rng(1)
+    a, b = rng.normal(size=(2, 3, 6)), rng.normal(size=6)
+    assert da.allclose(da.linalg.tensorsolve(a, b, (0, 1)), np.linalg.tensorsolve(a, b, (0, 1)))
+    assert da.allclose(da.linalg.tensorinv(a), np.linalg.tensorinv(a))
+    low = rng.normal(size=(50, 3)) @ rng.normal(size=(3, 40))
+    rows = da.linalg.compression_matrix(low, 3, seed=1)
+    assert rows.shape == (20, 50) and da.allclose(rows.T @ rows @ low, low)
+
+
+def test_tolerances_may_be_arrays_and_triangles_vectors():
+    a, b = np.array([1, 2, np.inf, 4, np.nan]), np.array([1.5, 2.5, np.inf, np.inf, np.nan])
+    atol = np.array([[1], [0.1]])
+    np.testing.assert_array_equal(
+        da.isclose(a, b, atol=atol).compute(), np.isclose(a, b, atol=atol)
+    )
+    np.testing.assert_array_equal(da.triu(a, 1).compute(), np.triu(a, 1))
+
+
+def test_numbers_out_of_range_are_refused():
+    x = da.arange(4, dtype="int8")
+    with pytest.raises(ValueError, match="an index is negative"):
+        da.compute(da.unravel_index(x - 1, (2, 2)))
+    with pytest.raises(OverflowError, match="initial=300 does not fit int8"):
+        x.max(initial=300)
+    with pytest.raises(ValueError, match="has fewer than"):
+        da.tensordot(x, x, 2**62)

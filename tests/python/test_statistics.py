@@ -4,7 +4,9 @@
 import numpy as np
 import pytest
 import tessera.array as da
+from cuts import cases, cut
 from grids import DTYPES, GRIDS, extremes, same, values
+from tessera.array._histogram import RULES
 from tessera.array._quantile import METHODS
 from tessera.array._reduce import STATISTICS
 
@@ -59,7 +61,7 @@ def test_medians_of_stacks_of_every_height(dtype):
         if dtype != "int16":
             data[:, 40:][rng.random((height, 30)) < 0.1] = np.nan
         same(da.median(data, 0), np.median(data, 0))
-        want = np.nanquantile(data.astype(float), [0.9, 0.2], 0).astype(data.mean().dtype)
+        want = np.nanquantile(data.astype(float), [0.9, 0.2], 0)
         near(da.nanquantile(data.T.copy(), [0.9, 0.2], 1), want)
         near(da.nanquantile(np.stack([data, data]), [0.9, 0.2], 1)[:, 1], want)
 
@@ -147,17 +149,18 @@ def of_group(line, places, func):
 @pytest.mark.parametrize("name", STATISTICS)
 def test_groups_run_through_all_chunks(name):
     rng = np.random.default_rng(7)
-    is_real = name in ("prod", "min", "max", "argmin", "argmax", "median")
     shapes = (
         ((0, 2), 1, 0, 1),
         ((700,), 9, 0, 1),
         ((2, 9, 8, 3), 4, 1, 2),
         ((60, 33), (50, 33), 0, 1),
     )
-    for dtype in (*DTYPES, *([] if is_real else ["complex128"])):
+    for dtype in (*DTYPES, "complex128"):
         for shape, chunks, axis, count in shapes if "64" in dtype else shapes[:3]:
             data = values(rng, shape, dtype)
-            data = data * (1 + 2j) if "complex" in dtype else data
+            data = (
+                data.real.round() + 1j * rng.integers(-2, 3, shape) if "complex" in dtype else data
+            )
             labels = rng.choice([-1, 0, 1, 3, 4], shape[axis : axis + count])
             lines = data.reshape((*shape[:axis], labels.size, *shape[axis + count :]))
             for func in (name, "nan" + name) if data.dtype.kind in "fc" else (name,):
@@ -237,9 +240,14 @@ def test_weighted_means_and_covariances(dtype):
         (lambda x: da.quantile(x, 0, method="best"), ValueError, "none of the methods"),
         (lambda x: da.quantile(x, 0, weights=x), ValueError, "inverted_cdf"),
         (lambda x: da.quantile(x[:0], 0, method="lower"), ValueError, "no element"),
-        (lambda x: da.median(x * 1j), TypeError, "median.*complex128"),
+        (lambda x: da.quantile(x * 1j, 0.5), TypeError, "quantile.*complex128"),
         (lambda x: da.histogram(x, 0), ValueError, "0 bins"),
-        (lambda x: da.histogram(x, "auto"), ValueError, "a number or edges"),
+        (lambda x: da.histogram(x, "best"), ValueError, "one of 'auto'"),
+        (lambda x: da.histogram(x, "fd", weights=x), TypeError, "no weights"),
+        (lambda x: da.histogram(x * 1j, "fd"), TypeError, "complex128"),
+        (lambda x: da.histogram(x * np.nan, "fd"), ValueError, "not finite"),
+        (lambda x: da.histogram(x, 3, (x, x)), ValueError, "has no axes"),
+        (lambda x: da.histogram(x, 3, (x.max(), -9))[0].compute(), ValueError, "backwards"),
         (lambda x: da.histogram(x, x), ValueError, "one axis"),
         (lambda x: da.histogram(x, weights=x[0]), ValueError, "weights"),
         (lambda x: da.histogram(x * np.nan)[0].compute(), ValueError, "not finite"),
@@ -250,12 +258,11 @@ def test_weighted_means_and_covariances(dtype):
         (lambda x: da.bincount(x[0] / 2), TypeError, "bincount.*integers"),
         (lambda x: da.groupby(x, x[0], "sum"), ValueError, r"\(4,\), not \(3,\)"),
         (lambda x: da.groupby(x, x, "mode"), ValueError, "none of"),
-        (lambda x: da.groupby(x * 1j, x, "min"), TypeError, "complex128"),
         (lambda x: x.min(where=x > 0), ValueError, "needs `initial`"),
         (lambda x: x.mean(initial=1), ValueError, "no `initial`"),
         (lambda x: x.sum(initial=x), ValueError, "2 axes"),
         (lambda x: x.sum(where=x.T > 0), ValueError, "sum"),
-        (lambda x: x.argmin(where=x > 0), TypeError, "argmin"),
+        (lambda x: x.argmin(initial=0), ValueError, "argmin: takes no"),
         (lambda x: x.moment(-1), ValueError, "negative"),
         (lambda x: da.average(x, weights=x[0]), TypeError, "need an axis"),
         (lambda x: da.average(x, 0, x[0]), ValueError, "weights"),
@@ -266,3 +273,64 @@ def test_weighted_means_and_covariances(dtype):
 def test_mistakes_are_named(call, error, words):
     with pytest.raises(error, match=words):
         call(da.ones((3, 4), dtype=int))
+
+
+@pytest.mark.parametrize("rule", RULES)
+def test_rules_for_bins_are_numpys(rule):
+    rng = np.random.default_rng(10)
+    skewed = rng.gamma(2, size=(30, 23))
+    for data in (
+        skewed,
+        (skewed * 2).astype("i1"),
+        skewed**9 > 9,
+        np.ones(5),
+        skewed[0, :2],
+        skewed[:0],
+    ):
+        for ends in (None, (0.4, 3.3), (90, 91)):
+            counts, edges = da.histogram(cut(rng, data), rule, ends)
+            want = np.histogram(data, rule, ends)
+            same(counts, want[0])
+            np.testing.assert_allclose(np.asarray(edges), want[1])
+
+
+def test_complex_numbers_have_medians():
+    for rng, z, _ in cases(12, (0, 3), 1, ("complex64", "complex128")):
+        data = np.where(rng.random(z.shape) < 0.1, np.nan, z.imag + 1j * z.real)
+        for axis in axes_of(data):
+            near(da.median(cut(rng, data), axis), np.median(data, axis))
+            near(da.nanmedian(cut(rng, data), axis), np.nanmedian(data, axis))
+
+
+def test_the_dtype_of_a_quantile_follows_that_of_the_shares():
+    for data in (np.float32([1, 4, 8]), np.int16([1, 4, 8])):
+        for q in (0.25, [0.25], np.float32([0.25])):
+            same(da.quantile(data, q), np.quantile(data, q))
+
+
+OF_MEMBERS = {
+    "ptp": (da.ptp, lambda x: np.ptp(x) if x.size else 0),
+    "count_nonzero": (da.count_nonzero, np.count_nonzero),
+    "average": (da.average, np.mean),
+    "moment": (lambda x, **options: da.moment(x, 2, **options), np.var),
+    "norm": (da.linalg.vector_norm, np.linalg.norm),
+}
+
+
+@pytest.mark.parametrize(
+    "name", [*OF_MEMBERS, "median", "nanmedian", "argmin", "argmax", "nanargmax"]
+)
+def test_every_reduction_takes_where(name):
+    rng = np.random.default_rng(11)
+    ours, theirs = OF_MEMBERS.get(name) or (getattr(da, name), None)
+    for dtype in DTYPES:
+        if (name, dtype) == ("ptp", "bool"):
+            continue
+        data = (extremes if "arg" in name else values)(rng, (40, 5), dtype)
+        mask = rng.random(data.shape) < 0.4
+        want = [
+            theirs(line[some]) if theirs else of_group(line, np.flatnonzero(some), name)
+            for line, some in zip(data, mask, strict=True)
+        ]
+        got = ours(cut(rng, data), axis=1, where=cut(rng, mask), keepdims=True)
+        np.testing.assert_allclose(got.compute()[:, 0], want, rtol=1e-5)

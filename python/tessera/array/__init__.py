@@ -7,6 +7,7 @@ element. Then one task a chunk runs, on the threads of this process or on a clus
 
 from __future__ import annotations
 
+import importlib
 from typing import Any
 
 import numpy as np
@@ -18,7 +19,7 @@ from numpy import newaxis as newaxis
 from numpy import pi as pi
 
 from tessera import _core
-from tessera.array import _array, _dtypes, _elementwise, _missing, _reduce
+from tessera.array import _adapt, _array, _dtypes, _elementwise, _missing, _reduce
 from tessera.array import core as core
 from tessera.array import fft as fft
 from tessera.array import lib as lib
@@ -26,7 +27,6 @@ from tessera.array import linalg as linalg
 from tessera.array import ndimage as ndimage
 from tessera.array import overlap as overlap
 from tessera.array import random as random
-from tessera.array import stats as stats
 from tessera.array._array import *
 from tessera.array._blockwise import *
 from tessera.array._composed import *
@@ -66,6 +66,7 @@ for _name in (*_core.DTYPES, "float16"):
 
 asanyarray = asarray
 identity = eye
+atop = blockwise
 amax, amin = _reduce.FUNCTIONS_OF_TABLE["max"], _reduce.FUNCTIONS_OF_TABLE["min"]
 
 # The rest is what the C library's tables have. What is written by hand goes before them.
@@ -73,9 +74,12 @@ for _name, _function in (_elementwise.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE).it
     globals().setdefault(_name, _function)
 round = around
 _array.add_methods(globals())
+_adapt.adapt(globals(), (*_elementwise.FUNCTIONS, *_reduce.FUNCTIONS_OF_TABLE))
 
 
 def __getattr__(name: str) -> Any:
+    if name in ("image", "ma", "stats"):  # which few programs need
+        return importlib.import_module(f"{__name__}.{name}")
     if name == "bfloat16":
         return _dtypes.dtype_of(name)
     raise _missing.attribute_error("tessera.array", name, globals())

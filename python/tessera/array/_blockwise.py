@@ -18,8 +18,9 @@ import numpy as np
 from tessera import _core
 from tessera._modules import offered
 from tessera._recipe import Block, Call, Recipe, run_all
+from tessera.array._adapt import Masked
 from tessera.array._apply import Kernel, Result, Task, apply, declared_dtype, sample_of, tried
-from tessera.array._convert import asarray
+from tessera.array._convert import asarray, refuse_mask
 from tessera.array._create import zeros
 from tessera.array._rechunk import rechunk
 
@@ -207,4 +208,6 @@ def blockwise(
 
 def is_array(value: Any) -> bool:
     """Whether a function gets chunks of `value`, and not itself."""
+    if isinstance(value, Masked):
+        refuse_mask(value)
     return isinstance(value, _core.Array)

@@ -25,3 +25,16 @@ def number_of(what: str, name: object, names: Sequence[object]) -> int:
     if name not in names:
         raise ValueError(f"{what} is one of {', '.join(map(repr, names))}, not {name!r}")
     return names.index(name)
+
+
+def routine(name: str) -> Callable[..., Array]:
+    """The row of that name."""
+    found: Callable[..., Array] = getattr(make, name)
+    return found
+
+
+def named(function: Callable[..., Array], name: str, doc: str) -> Callable[..., Array]:
+    """One of a family of functions that are made by another, as help() is to show it."""
+    function.__name__ = function.__qualname__ = name
+    function.__doc__ = doc
+    return function

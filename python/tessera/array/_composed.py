@@ -90,18 +90,19 @@ def nan_to_num(
     return placed("nan_to_num", make.nan_to_num(asarray(x), *values), x if in_place else None)
 
 
-def isclose(
-    a: Any, b: Any, rtol: float = 1e-5, atol: float = 1e-8, equal_nan: bool = False
-) -> Array:
+def isclose(a: Any, b: Any, rtol: Any = 1e-5, atol: Any = 1e-8, equal_nan: bool = False) -> Array:
     """Whether elements are equal within atol + rtol·|b|."""
-    return make.isclose(_weak(a), _weak(b), rtol, atol, equal_nan)
+    x, y = _weak(a), _weak(b)
+    if np.isscalar(rtol) and np.isscalar(atol):
+        return make.isclose(x, y, rtol, atol, equal_nan)
+    near = FUNCTIONS["abs"](x - y * 1.0) <= FUNCTIONS["abs"](y * 1.0) * rtol + atol
+    near = FUNCTIONS["logical_and"](near, FUNCTIONS["isfinite"](y))
+    return FUNCTIONS["logical_or"](near, make.isclose(x, y, 0, 0, equal_nan))
 
 
-def allclose(
-    a: Any, b: Any, rtol: float = 1e-5, atol: float = 1e-8, equal_nan: bool = False
-) -> Array:
+def allclose(a: Any, b: Any, rtol: Any = 1e-5, atol: Any = 1e-8, equal_nan: bool = False) -> Array:
     """Whether all elements are equal within atol + rtol·|b|."""
-    return make.allclose(_weak(a), _weak(b), rtol, atol, equal_nan)
+    return asarray(isclose(a, b, rtol, atol, equal_nan).all())
 
 
 def select(condlist: Sequence[Any], choicelist: Sequence[Any], default: Any = 0) -> Array:

@@ -12,6 +12,7 @@ from tessera import _core, _progress
 from tessera._delayed import run_side_by_side
 from tessera._recipe import Deferred, Recipe, filled, leaves, mapped
 from tessera._session import current
+from tessera.array._adapt import Masked
 
 __all__ = ["compute", "persist"]
 
@@ -34,12 +35,17 @@ def elements(arrays: tuple[Any, ...]) -> list[Any]:
     return [out if out.ndim > 0 else out[()] for out in outs]
 
 
+def _delayed_if_masked(x: Any) -> Any:
+    return x.delayed() if issubclass(type(x), Masked) else x
+
+
 def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...]:
     """Computes several arrays and delayed calls at once, so that what they share is computed once.
 
     Those in lists, tuples, sets and dicts are computed too, and all else is handed back as it is.
     """
     check_options(options)
+    args = mapped(_delayed_if_masked, args)
     recipe = Recipe()
     wanted = [
         recipe.add(value) if traverse or isinstance(value, (_core.Array, Deferred)) else value
@@ -53,6 +59,7 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
 def persist(*args: Any, **options: Any) -> tuple[Any, ...]:
     """Computes arrays and keeps their chunks where they were made: in the process or the cluster."""
     check_options(options)
-    for array in leaves(args, _core.Array):
+    parts = [(x.data, x.mask) for x in leaves(args, Masked)]
+    for array in leaves((args, parts), _core.Array):
         _core.routines.persist(array)
     return tuple(mapped(lambda x: copy.copy(x) if isinstance(x, _core.Array) else x, args))

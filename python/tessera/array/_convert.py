@@ -10,6 +10,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._session import current
+from tessera.array._adapt import Masked, MaskError
 from tessera.array._call import make
 from tessera.array._chunks import normalize
 from tessera.array._dtypes import dtype_of, kind_of
@@ -53,6 +54,12 @@ def _is_sliced_lazily(x: Any) -> bool:
     )
 
 
+def refuse_mask(x: Any) -> None:
+    """Raises if elements of `x` may be missing."""
+    if isinstance(x, Masked) or (hasattr(x, "mask") and np.ma.is_masked(x)):
+        raise MaskError("this function takes no masks; x.filled(nan) and x.compressed() have none")
+
+
 def from_array(
     x: Any,
     chunks: Chunks = "auto",
@@ -72,11 +79,10 @@ def from_array(
         raise ValueError(
             "from_array: this is an array of Tessera already; rechunk() cuts it otherwise"
         )
+    refuse_mask(x)
     if getitem is not None or hasattr(lock, "acquire") or _is_sliced_lazily(x):
         return read_lazily(x, chunks, lock, getitem)
     data = np.asanyarray(x)
-    if hasattr(data, "mask") and np.ma.is_masked(data):
-        raise NotImplementedError("from_array: there are no masks; x.filled(nan) has none")
     if not data.dtype.isnative:
         data = data.astype(data.dtype.newbyteorder("="))
     if not is_of_numbers(data.dtype):
@@ -93,7 +99,11 @@ def check_device(device: str | None) -> None:
 
 
 def _has_arrays(a: Any) -> bool:
-    return any(map(_has_arrays, a)) if isinstance(a, (list, tuple)) else isinstance(a, _core.Array)
+    return (
+        any(map(_has_arrays, a))
+        if isinstance(a, (list, tuple))
+        else isinstance(a, (_core.Array, Masked))
+    )
 
 
 def asarray(
@@ -115,6 +125,7 @@ def asarray(
         if dtype is not None and dtype_of(dtype) != made.dtype:
             return make.cast(made, dtype_name(dtype))
         return made[...] if copy else made
+    refuse_mask(a)
     if _has_arrays(a):
         from tessera.array import stack
 
@@ -123,8 +134,6 @@ def asarray(
         return asarray(a.data, dtype, copy=copy)
     if _is_sliced_lazily(a) and not copy:
         return asarray(from_array(a, chunks), dtype)
-    if hasattr(a, "mask") and np.ma.is_masked(a):
-        return from_array(a)  # which says that there are no masks
     data = np.array(a, dtype=dtype, copy=True) if copy else np.asarray(a, dtype)
     if copy is False and data is not a and not np.may_share_memory(data, a):
         raise ValueError(

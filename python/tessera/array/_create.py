@@ -179,6 +179,9 @@ def arange(
         count = max(0, -((int(first) - int(last)) // int(step)))
     else:
         count = max(0, math.ceil((last - first) / step))
+        if count != max(0, math.ceil((float(last) - float(first)) / step)):  # ends beyond 2**53
+            apart = (first + step) - float(first)
+            return (arange(count, chunks=chunks) * apart + float(first)).astype(kind)
     cut = normalize(chunks, (count,), kind.itemsize)
     made: Array = _core.arange(current(), first, last, step, cut, kind.name)
     return made
@@ -222,7 +225,7 @@ def linspace(
 
 def eye(
     N: int,
-    M: int | None = None,
+    M: int | str | None = None,
     k: int = 0,
     dtype: DTypeLike | None = None,
     chunks: Chunks = "auto",
@@ -232,6 +235,8 @@ def eye(
     """A matrix of N rows and M columns (or N) with ones on diagonal `k`."""
     check_device(device)
     kind = dtype_of(float if dtype is None else dtype)
+    if isinstance(M, str):  # Dask has the chunks here
+        return eye(N, None, k, dtype, M)
     columns = N if M is None else M
     cut = normalize(chunks, (N, columns), kind.itemsize)
     made: Array = _core.eye(current(), N, columns, max(-N, min(k, columns)), cut, kind.name)
@@ -294,11 +299,17 @@ def tri(
     return make.tri(*shape, k, normalize(chunks, shape, kind.itemsize), kind.name)
 
 
+def _matrices(m: Any) -> Array:
+    """A vector stands for the square that has it in each row."""
+    x = asarray(m)
+    return make.broadcast_to(x, x.shape * 2) if x.ndim == 1 else x
+
+
 def tril(m: Any, /, k: int = 0) -> Array:
     """`m` with zeros above diagonal `k`."""
-    return make.tril(asarray(m), k)
+    return make.tril(_matrices(m), k)
 
 
 def triu(m: Any, /, k: int = 0) -> Array:
     """`m` with zeros below diagonal `k`."""
-    return make.triu(asarray(m), k)
+    return make.triu(_matrices(m), k)

@@ -21,7 +21,7 @@ from tessera.array._shape import moveaxis
 if TYPE_CHECKING:
     from tessera.array._array import Array
 
-__all__ = ["apply_gufunc", "as_gufunc", "gufunc"]
+__all__ = ["apply_gufunc", "as_gufunc", "frompyfunc", "gufunc"]
 
 CORE = r"\((\w+(,\w+)*,?)?\)"
 CORES = rf"{CORE}(,{CORE})*"
@@ -172,3 +172,10 @@ def gufunc(pyfunc: Callable[..., Any], *, signature: str, **options: Any) -> Cal
 def as_gufunc(signature: str, **options: Any) -> Callable[..., Any]:
     """gufunc() as a decorator."""
     return partial(gufunc, signature=signature, **options)
+
+
+def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
+    """A function of numbers as one of arrays. Its results are numbers of `dtype`, or of the type
+    that it makes of ones, where NumPy's are objects."""
+    signature = "->".join(",".join(["()"] * count) for count in (nin, nout))
+    return gufunc(func, signature=signature, vectorize=True, output_dtypes=dtype)

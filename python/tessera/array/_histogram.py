@@ -9,13 +9,16 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera.array._call import make
+from tessera.array._call import make, number_of
 from tessera.array._convert import asarray
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
 
 __all__ = ["bincount", "digitize", "histogram", "histogram2d", "histogram_bin_edges", "histogramdd"]
+
+# In the order of tess_bin_rule.
+RULES = ("auto", "fd", "doane", "scott", "stone", "rice", "sturges", "sqrt")
 
 
 def _is_number(bins: Any) -> bool:
@@ -30,18 +33,21 @@ def _weights(weights: Any, least: type) -> Array | None:
 
 
 def histogram_bin_edges(a: Any, bins: Any = 10, range: Any = None, weights: Any = None) -> Any:
-    """The edges that histogram() counts between."""
+    """The edges that histogram() counts between. The number of bins by a rule is computed now."""
     x = asarray(a)
-    if bins is None or isinstance(bins, str):
-        raise ValueError(f"histogram: bins are a number or edges, not {bins!r}")
+    if bins is None:
+        raise ValueError("histogram: bins are a number, a rule or edges, not None")
     if range is not None and len(range) != 2:
         raise ValueError(f"histogram: a range has two ends, not {len(range)}")
+    ends = [None, None] if range is None else [asarray(end) for end in range]
+    if isinstance(bins, str):
+        if weights is not None:
+            raise TypeError("histogram: the rules for bins know no weights")
+        bins = make.histogram_bin_count(x, number_of("histogram: a rule", bins, RULES), *ends)
     if _is_number(bins):
         bins = operator.index(bins)
-        if range is None:
-            return make.histogram_bin_edges(x, bins)
-        if any(isinstance(end, _core.Array) for end in range):
-            return make.histogram_bin_edges(make.stack([asarray(end) for end in range], 0), bins)
+        if range is None or any(isinstance(end, _core.Array) for end in range):
+            return make.histogram_bin_edges(x, bins, *ends)
     elif isinstance(bins, _core.Array):
         return bins
     return np.histogram_bin_edges(np.empty(0, "u1" if x.dtype == bool else x.dtype), bins, range)
@@ -59,7 +65,7 @@ def histogram(
     if normed:
         raise ValueError("histogram: normed= is deprecated; density= does that")
     x = asarray(a)
-    edges = histogram_bin_edges(x, bins, range)
+    edges = histogram_bin_edges(x, bins, range, weights)
     return make.histogram(
         x, asarray(edges, copy=True), _weights(weights, bool), bool(density)
     ), edges

@@ -83,6 +83,8 @@ def tensordot(a: Any, b: Any, /, axes: Any = 2) -> Array:
     """The sum of products over some axes of `a` and as many of `b`: a number of them, its last and
     its first, or two lists."""
     if not isinstance(axes, Iterable):
+        if operator.index(axes) > asarray(a).ndim:
+            raise ValueError(f"tensordot: {asarray(a).shape} has fewer than {axes} axes")
         axes = range(-operator.index(axes), 0), range(axes)
     first, second = axes
     return make.tensordot(asarray(a), asarray(b), shape_of(first), shape_of(second))

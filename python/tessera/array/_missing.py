@@ -9,9 +9,6 @@ GRAPH = "there is no graph of tasks; x.explain() tells how an array would be com
 NEAREST = {
     "dask": GRAPH,
     "from_tiledb": "from_array() reads whatever can be sliced",
-    "frompyfunc": "apply_gufunc(f, '()->()', x, vectorize=True)",
-    "image": "from_delayed() of each picture, and stack()",
-    "ma": "NaN for what is missing, with where(), nansum() and its like",
     "name": GRAPH,
     "optimize": GRAPH,
     "register_chunk_type": "chunks are dense; map_blocks() may convert them for a while",

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera.array._call import make
-from tessera.array._convert import asarray
+from tessera.array._call import make, named, routine
+from tessera.array._convert import WEAK, asarray
 from tessera.array._elementwise import FUNCTIONS, placed, where
-from tessera.array._reduce import FUNCTIONS_OF_TABLE, Axis, Function, axes_of
+from tessera.array._reduce import FUNCTIONS_OF_TABLE, Axis, Function, axes_of, of_some
 from tessera.array._shape import moveaxis
 from tessera.array._statistics import weights_of
 
@@ -39,30 +39,26 @@ METHODS = (
 )
 
 
-def median(
-    a: Any,
-    axis: Axis = None,
-    keepdims: bool = False,
-    out: Any = None,
-    overwrite_input: bool = False,
-) -> Array:
-    """The middle element, or the mean of the two in the middle."""
-    x = asarray(a)
-    return placed("median", make.median(x, (axes_of(axis, x.ndim, "median"), keepdims)), out)
+def _median(name: str, doc: str) -> Function:
+    def function(
+        a: Any,
+        axis: Axis = None,
+        keepdims: bool = False,
+        out: Any = None,
+        overwrite_input: bool = False,
+        *,
+        where: Any = True,
+    ) -> Array:
+        x = asarray(a)
+        folded = axes_of(axis, x.ndim, name), keepdims
+        made = routine(name)(x, folded) if where is True else of_some(name, x, folded, where)
+        return placed(name, made, out)
+
+    return named(function, name, doc)
 
 
-def nanmedian(
-    a: Any,
-    axis: Axis = None,
-    keepdims: bool = False,
-    out: Any = None,
-    overwrite_input: bool = False,
-) -> Array:
-    """The median of what is no NaN."""
-    x = asarray(a)
-    return placed(
-        "nanmedian", make.nanmedian(x, (axes_of(axis, x.ndim, "nanmedian"), keepdims)), out
-    )
+median = _median("median", "The middle element, or the mean of the two in the middle.")
+nanmedian = _median("nanmedian", "The median of what is no NaN.")
 
 
 def _weighted(
@@ -95,6 +91,13 @@ def _shares(name: str, q: Any, whole: int) -> Array:
     return asarray(q)
 
 
+def _dtype_by_shares(x: Array, q: Any) -> Any:
+    """What lies between elements has the dtype in which they meet `q`, unless that is weak."""
+    if type(q) in WEAK:
+        return None
+    return (asarray(0, x.dtype) * (asarray(q) / 1)).dtype
+
+
 def _make(name: str, whole: int) -> Function:
     def function(
         a: Any,
@@ -116,7 +119,8 @@ def _make(name: str, whole: int) -> Function:
         if method not in METHODS:
             raise ValueError(f"{name}: {method!r} is none of the methods {', '.join(METHODS)}")
         axes = axes_of(axis, x.ndim, name)
-        made = getattr(make, name)(x, shares, (axes, keepdims), METHODS.index(method))
+        dtype = _dtype_by_shares(x, q) if METHODS.index(method) < METHODS.index("lower") else None
+        made = routine(name)(asarray(x, dtype), shares, (axes, keepdims), METHODS.index(method))
         if weights is not None:
             if method != "inverted_cdf":
                 raise ValueError(f"{name}: only the method 'inverted_cdf' takes weights")
@@ -128,11 +132,11 @@ def _make(name: str, whole: int) -> Function:
             made = make.reshape(found, made.shape)
         return placed(name, made, out)
 
-    function.__name__ = function.__qualname__ = name
-    function.__doc__ = (
-        f"The values below which `q` of {whole} of the elements lie, as NumPy's {name}."
+    return named(
+        function,
+        name,
+        f"The values below which `q` of {whole} of the elements lie, as NumPy's {name}.",
     )
-    return function
 
 
 quantile = _make("quantile", 1)

@@ -3,17 +3,17 @@
 
 from __future__ import annotations
 
-import operator
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
 from tessera.array._call import make
-from tessera.array._convert import asarray
+from tessera.array._chunks import axes_in
+from tessera.array._convert import asarray, optional
 from tessera.array._dtypes import kind_of
-from tessera.array._elementwise import placed
+from tessera.array._elementwise import FUNCTIONS, placed
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -48,24 +48,39 @@ NONE = {"nansum": 0, "nanprod": 1}
 
 def axes_of(axis: Any, ndim: int, what: str) -> tuple[int, ...] | None:
     """The axes that `axis` names, for the extension; each once."""
-    if axis is None:
-        return None
-    axes = tuple(operator.index(i) for i in (axis if isinstance(axis, Sequence) else (axis,)))
-    for i in axes:
-        if not -ndim <= i < ndim:
-            raise getattr(np, "exceptions", np).AxisError(i, ndim, what)
-    if len({i % ndim for i in axes}) < len(axes):
-        raise ValueError(f"{what}: an axis is named twice in {axes}")
-    return axes
+    return None if axis is None else axes_in(axis, ndim, what)
 
 
-def _of_some(name: str, x: Array, folded: Any, ddof: float, where: Any, initial: Any) -> Array:
+def mask_of(where: Any) -> Array | None:
+    """The argument where= for the extension."""
+    return None if where is True else asarray(where)
+
+
+def _range_of_some(x: Array, folded: Any, where: Any, initial: Any) -> Array:
+    """0 where there is no element."""
+    if initial is not None:
+        return of_some("max", x, folded, where, initial) - of_some("min", x, folded, where, initial)
+    spread = of_some("max", x, folded, where, -np.inf) - of_some("min", x, folded, where, np.inf)
+    return FUNCTIONS["where"](of_some("count", x, folded, where), spread, 0)
+
+
+def of_some(
+    name: str, x: Array, folded: Any, where: Any, initial: Any = None, ddof: float = 0
+) -> Array:
+    """The reduction `name` of the elements that `where` chooses, and of `initial`."""
+    if name == "count_nonzero":
+        return of_some("sum", x.astype(bool), folded, where, initial)
+    if name == "ptp":
+        return _range_of_some(x, folded, where, initial)
     plain = name.removeprefix("nan")
-    if plain not in STATISTICS[: STATISTICS.index("first")]:
-        raise TypeError(f"{name}: there is no where= and no initial=")
-    mask = None if where is True else asarray(where)
-    start = None if initial is None else asarray(initial)
-    return make.reduce_where(x, folded, STATISTICS.index(plain), mask, start, plain != name, ddof)
+    made = make.reduce_where(
+        x, folded, STATISTICS.index(plain), mask_of(where), optional(initial), plain != name, ddof
+    )
+    if type(initial) is int and made.dtype.kind in "iu":
+        limits = np.iinfo(made.dtype)
+        if not limits.min <= initial <= limits.max:
+            raise OverflowError(f"{name}: initial={initial} does not fit {made.dtype}")
+    return made
 
 
 def _reduce(
@@ -89,7 +104,7 @@ def _reduce(
     if where is True and initial is None:
         made: Array = _core.reduce(number, x, axes, keepdims, ddof)
     else:
-        made = _of_some(name, x, (axes, keepdims), ddof, where, initial)
+        made = of_some(name, x, (axes, keepdims), where, initial, ddof)
     return made if dtype is None else made.astype(dtype)
 
 

@@ -50,14 +50,14 @@ def unstack(x: Any, /, *, axis: int = 0) -> tuple[Array, ...]:
 def array(
     x: Any,
     dtype: DTypeLike | None = None,
-    ndmin: int = 0,
+    ndmin: int | None = 0,
     *,
     copy: bool | None = None,
     like: Any = None,
 ) -> Array:
     """`x` as an array of at least `ndmin` axes."""
     found = asarray(x, dtype, copy=copy)
-    return found[(None,) * (ndmin - found.ndim)] if found.ndim < ndmin else found
+    return found[(None,) * (ndmin - found.ndim)] if ndmin and found.ndim < ndmin else found
 
 
 def ndim(a: Any) -> int:

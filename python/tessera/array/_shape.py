@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera.array._call import make
-from tessera.array._chunks import normalize, shape_of
+from tessera.array._chunks import axes_in, normalize, shape_of
 from tessera.array._convert import asarray
 from tessera.array._methods import MEMBERS
 from tessera.array._reduce import axes_of
@@ -49,8 +49,7 @@ INDEX_MAX = 2**63 - 1
 
 def axis_of(axis: Any, ndim: int, what: str) -> int:
     """One of `ndim` axes, counted from the first."""
-    axes_of(operator.index(axis), ndim, what)
-    return operator.index(axis) % ndim
+    return axes_in(operator.index(axis), ndim, what)[0]
 
 
 def transpose(a: Any, axes: Sequence[int] | None = None) -> Array:

@@ -3,16 +3,16 @@
 
 from __future__ import annotations
 
-import operator
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera.array._call import make
+from tessera.array._call import make, named, routine
+from tessera.array._chunks import shape_of
 from tessera.array._convert import asarray
-from tessera.array._elementwise import FUNCTIONS
+from tessera.array._elementwise import FUNCTIONS, Function
 from tessera.array._methods import method
-from tessera.array._reduce import axes_of
+from tessera.array._shape import axis_of
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
@@ -37,35 +37,50 @@ def _along(what: str, a: Any, axis: int | None, order: Any = None) -> tuple[Arra
     x = asarray(a)
     if axis is None:
         return make.ravel(x), 0
-    axes_of(axis, x.ndim, what)
-    return x, operator.index(axis)
+    return x, axis_of(axis, x.ndim, what)
 
 
-def sort(
-    a: Any,
-    axis: int | None = -1,
-    kind: str | None = None,
-    order: None = None,
-    *,
-    descending: bool = False,
-    stable: bool | None = True,
-) -> Array:
-    """The elements in order along an axis; NaN is the largest."""
-    return make.sort(*_along("sort", a, axis, order), descending)
+def _sorting(name: str, doc: str) -> Function:
+    def function(
+        a: Any,
+        axis: int | None = -1,
+        kind: str | None = None,
+        order: None = None,
+        *,
+        descending: bool = False,
+        stable: bool | None = True,
+    ) -> Array:
+        return routine(name)(*_along(name, a, axis, order), descending)
+
+    return named(function, name, doc)
 
 
-@method
-def argsort(
-    a: Any,
-    axis: int | None = -1,
-    kind: str | None = None,
-    order: None = None,
-    *,
-    descending: bool = False,
-    stable: bool | None = True,
-) -> Array:
-    """The indices that sort along an axis."""
-    return make.argsort(*_along("argsort", a, axis, order), descending)
+def _partitioning(name: str, doc: str) -> Function:
+    def function(
+        a: Any, kth: Any, axis: int | None = -1, kind: str | None = None, order: None = None
+    ) -> Array:
+        x, along = _along(name, a, axis, order)
+        return routine(name)(x, shape_of(np.asarray(kth)), along)
+
+    return named(function, name, doc)
+
+
+def _topmost(name: str, doc: str) -> Function:
+    def function(a: Any, k: int, axis: int = -1, split_every: Any = None) -> Array:
+        x, along = _along(name, a, axis)
+        return routine(name)(x, k, along)
+
+    return named(function, name, doc)
+
+
+sort = _sorting("sort", "The elements in order along an axis; NaN is the largest.")
+argsort = method(_sorting("argsort", "The indices that sort along an axis."))
+partition = _partitioning(
+    "partition", "The elements with those at `kth` as if sorted, and the others on their sides."
+)
+argpartition = method(_partitioning("argpartition", "The indices that partition along an axis."))
+topk = method(_topmost("topk", "The `k` largest elements, or the `-k` smallest, the utmost first."))
+argtopk = method(_topmost("argtopk", "The indices of the elements of topk()."))
 
 
 def lexsort(keys: Any, axis: int = -1) -> Array:
@@ -74,41 +89,6 @@ def lexsort(keys: Any, axis: int = -1) -> Array:
     if not arrays:
         raise TypeError("lexsort: there are no keys")
     return make.lexsort(arrays, _along("lexsort", arrays[0], axis)[1])
-
-
-def _places(kth: Any) -> list[int]:
-    return [operator.index(k) for k in np.atleast_1d(np.asarray(kth))]
-
-
-def partition(
-    a: Any, kth: Any, axis: int | None = -1, kind: str | None = None, order: None = None
-) -> Array:
-    """The elements with those at `kth` as if sorted, smaller ones before and larger ones after."""
-    x, along = _along("partition", a, axis, order)
-    return make.partition(x, _places(kth), along)
-
-
-@method
-def argpartition(
-    a: Any, kth: Any, axis: int | None = -1, kind: str | None = None, order: None = None
-) -> Array:
-    """The indices that partition along an axis."""
-    x, along = _along("argpartition", a, axis, order)
-    return make.argpartition(x, _places(kth), along)
-
-
-@method
-def topk(a: Any, k: int, axis: int = -1, split_every: Any = None) -> Array:
-    """The `k` largest elements from the largest on, or the `-k` smallest from the smallest on."""
-    x, along = _along("topk", a, axis)
-    return make.topk(x, k, along)
-
-
-@method
-def argtopk(a: Any, k: int, axis: int = -1, split_every: Any = None) -> Array:
-    """The indices of the elements of topk()."""
-    x, along = _along("argtopk", a, axis)
-    return make.argtopk(x, k, along)
 
 
 @method

@@ -10,9 +10,10 @@ import numpy as np
 from tessera import _core
 from tessera.array._call import make
 from tessera.array._convert import asarray
-from tessera.array._elementwise import placed, where
+from tessera.array._elementwise import placed
+from tessera.array._elementwise import where as choose
 from tessera.array._methods import method
-from tessera.array._reduce import FUNCTIONS_OF_TABLE, STATISTICS, Axis, axes_of
+from tessera.array._reduce import FUNCTIONS_OF_TABLE, STATISTICS, Axis, axes_of, mask_of
 from tessera.array._shape import broadcast_to, moveaxis
 
 if TYPE_CHECKING:
@@ -37,12 +38,22 @@ def weights_of(what: str, x: Array, weights: Any, axes: tuple[int, ...] | None) 
 
 
 def average(
-    a: Any, axis: Axis = None, weights: Any = None, returned: bool = False, keepdims: bool = False
+    a: Any,
+    axis: Axis = None,
+    weights: Any = None,
+    returned: bool = False,
+    keepdims: bool = False,
+    *,
+    where: Any = True,
 ) -> Any:
     """The mean, each element counted by its weight; with the sum of these if it is to be `returned`."""
     x = asarray(a)
     axes = axes_of(axis, x.ndim, "average")
     each = None if weights is None else weights_of("average", x, weights, axes)
+    if where is not True:
+        mask = broadcast_to(where, x.shape)
+        each = choose(mask, True if each is None else each, False)
+        x = choose(mask, x, False)
     made = make.average(x, (axes, keepdims), each)
     if not returned:
         return made
@@ -61,10 +72,12 @@ def moment(
     ddof: float = 0,
     split_every: Any = None,
     out: Any = None,
+    *,
+    where: Any = True,
 ) -> Array:
     """The mean of the distances from the mean, each raised to `order`."""
     x = asarray(a, dtype)
-    made = make.moment(x, (axes_of(axis, x.ndim, "moment"), keepdims), order, ddof)
+    made = make.moment(x, (axes_of(axis, x.ndim, "moment"), keepdims), mask_of(where), order, ddof)
     return placed("moment", asarray(made, dtype), out)
 
 
@@ -151,4 +164,4 @@ def groupby(
     if fill_value is None:
         return made
     counts = groupby(x, by, func.replace(name, "count"), axis, groups=made.shape[axis % x.ndim])
-    return where(counts, made, fill_value)
+    return choose(counts, made, fill_value)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera.array._adapt import Masked
 from tessera.array._call import make
 from tessera.array._convert import asarray
 from tessera.array._elementwise import FUNCTIONS
@@ -25,7 +26,7 @@ __all__ = ["insert", "put", "put_along_axis", "shuffle", "take", "take_along_axi
 
 def index_array(given: Any) -> Array:
     """Indices or a mask as an array. NumPy's are copied, since their owner may change them."""
-    if isinstance(given, _core.Array):
+    if isinstance(given, (_core.Array, Masked)):
         return asarray(given)
     data = np.array(given)
     if data.dtype.kind in "iu" or (data.size == 0 and not isinstance(given, np.ndarray)):

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Any
 
 from tessera.array._call import make
@@ -24,6 +25,8 @@ __all__ = [
     "moving_sum",
     "sliding_window_view",
 ]
+
+NDIM_MAX = 16
 
 
 def sliding_window_view(
@@ -61,6 +64,13 @@ def moving_max(x: Any, window: int, axis: int = -1) -> Array:
     return make.moving_max(asarray(x), window, axis)
 
 
+def _as_rows(x: Array, blocks: tuple[int, ...], windows: Mapping[int, int]) -> Array:
+    """A row for each block, made without two axes for each that has a window."""
+    for axis, window in sorted(windows.items()) if x.size > 0 else ():
+        x = reshape(x, (math.prod(blocks[: axis + 1]), window, -1)).mT
+    return reshape(x, (math.prod(blocks), math.prod(windows.values())))
+
+
 def coarsen(
     reduction: Callable[..., Any],
     x: Any,
@@ -79,5 +89,8 @@ def coarsen(
             )
         shape[axis : axis + 1] = shape[axis] // window, window
         made = made[(*(slice(None),) * axis, slice(shape[axis] * window))]
+    if len(shape) >= NDIM_MAX:
+        blocks = tuple(size // windows.get(axis, 1) for axis, size in enumerate(made.shape))
+        return reshape(reduction(_as_rows(made, blocks, windows), axis=1, **kwargs), blocks)
     inside = tuple(axis + i + 1 for i, axis in enumerate(sorted(windows)))
     return asarray(reduction(reshape(made, tuple(shape)), axis=inside, **kwargs))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera.array._call import make, number_of
+from tessera.array._call import make, named, number_of
 from tessera.array._chunks import axes_in, normalize
 from tessera.array._convert import asarray
 from tessera.array._map_blocks import map_blocks
@@ -32,12 +32,6 @@ def _norm(name: str, norm: str | None) -> int:
     return number_of(f"{name}: norm", norm or "backward", ("backward", "ortho", "forward"))
 
 
-def _named(function: Function, name: str, doc: str) -> Function:
-    function.__name__ = function.__qualname__ = name
-    function.__doc__ = doc
-    return function
-
-
 def _along_axis(name: str, doc: str) -> Function:
     routine: Function = getattr(make, name)
 
@@ -49,7 +43,7 @@ def _along_axis(name: str, doc: str) -> Function:
         length = OWN_LENGTH if n is None else n
         return routine(asarray(a), length, -1 if axis is None else axis, _norm(name, norm))
 
-    return _named(transform, name, doc)
+    return named(transform, name, doc)
 
 
 def _along_axes(name: str, doc: str) -> Function:
@@ -69,7 +63,7 @@ def _along_axes(name: str, doc: str) -> Function:
             lengths[-1] = x.shape[chosen[-1]]
         return routine(x, tuple(lengths), chosen, _norm(name, norm))
 
-    return _named(transform, name, doc)
+    return named(transform, name, doc)
 
 
 def _frequencies(name: str, doc: str) -> Function:
@@ -84,7 +78,7 @@ def _frequencies(name: str, doc: str) -> Function:
         cut = normalize(chunks, (n if name == "fftfreq" else n // 2 + 1,), 8)
         return asarray(getattr(make, name)(n, d, cut), dtype, device=device)
 
-    return _named(frequencies, name, doc)
+    return named(frequencies, name, doc)
 
 
 fft = _along_axis("fft", "The transform of `n` elements along one axis.")
@@ -143,7 +137,7 @@ def fft_wrap(
             **({"norm": norm} if norm else {}),
         )
 
-    return _named(transform, name, own.__doc__)
+    return named(transform, name, own.__doc__)
 
 
 def __getattr__(name: str) -> Any:

@@ -75,11 +75,12 @@ def qr(a: Any, mode: str = "reduced") -> Any:
 
 
 def tsqr(data: Any, compute_svd: bool = False) -> Any:
-    """Dask's name for qr() or the reduced svd() of a tall matrix."""
-    return svd(data, full_matrices=False) if compute_svd else qr(data)
+    """Dask's name for qr() of a tall matrix, or its svd() with a square Vh."""
+    x = asarray(data)
+    return svd(x, full_matrices=x.shape[-2:-1] < x.shape[-1:]) if compute_svd else qr(x)
 
 
-def sfqr(data: Any) -> Any:
+def sfqr(data: Any, name: Any = None) -> Any:
     """Dask's name for qr() of a wide matrix."""
     return qr(data)
 
@@ -116,6 +117,35 @@ def svdvals(x: Any, /) -> Array:
     return make.svdvals(asarray(x))
 
 
+def compression_level(n: int, q: int, n_oversamples: int = 10, min_subspace_size: int = 20) -> int:
+    """How many probes look for `q` of `n` singular values."""
+    return min(n, max(q + n_oversamples, min_subspace_size))
+
+
+def _probes(x: Array, k: int, iterator: str, n_oversamples: int, seed: Any) -> Array:
+    number_of("svd_compressed: iterator", iterator, ("power", "QR"))
+    count = compression_level(min(x.shape[-2:], default=1), k, n_oversamples)
+    return random.default_rng(seed).standard_normal(
+        (math.prod(x.shape[-1:]), count), chunks=("auto", -1)
+    )
+
+
+def compression_matrix(
+    data: Any,
+    q: int,
+    iterator: str = "power",
+    n_power_iter: int = 0,
+    n_oversamples: int = 10,
+    seed: Any = None,
+    compute: bool = False,
+) -> Array:
+    """Orthonormal rows c, found as in svd_compressed(), so that c @ data keeps most of `data`."""
+    x = asarray(data)
+    probes = _probes(x, q, iterator, n_oversamples, seed)
+    u = _core.routines.svd_compressed(x, probes.shape[1], probes, n_power_iter)[0]
+    return FUNCTIONS["conj"](u).mT
+
+
 def svd_compressed(
     a: Any,
     k: int,
@@ -128,11 +158,8 @@ def svd_compressed(
 ) -> SVDResult:
     """The first `k` singular values and vectors, found by random probes. Every iteration is made
     orthonormal, whichever the `iterator`, and nothing is computed before it is asked for."""
-    number_of("svd_compressed: iterator", iterator, ("power", "QR"))
     x = asarray(a)
-    generator = seed if isinstance(seed, random.Generator) else random.default_rng(seed)
-    shape = (math.prod(x.shape[-1:]), min((max(20, k + n_oversamples), *x.shape[-2:])))
-    probes = generator.standard_normal(shape, chunks=("auto", -1))
+    probes = _probes(x, k, iterator, n_oversamples, seed)
     made = _core.routines.svd_compressed(x, k, probes, n_power_iter)
     return _with_signs(*made) if coerce_signs else SVDResult(*made)
 
@@ -216,10 +243,16 @@ def lstsq(a: Any, b: Any, rcond: float | None = None) -> tuple[Array, ...]:
     return tuple(_core.routines.lstsq(asarray(a), asarray(b), rtol))
 
 
-def vector_norm(x: Any, /, *, axis: Any = None, keepdims: bool = False, ord: float = 2) -> Array:
+def vector_norm(
+    x: Any, /, *, axis: Any = None, keepdims: bool = False, ord: float = 2, where: Any = True
+) -> Array:
     """The norm of the elements over some axes or all: (Σ|x|^ord)^(1/ord), and its limits."""
     if isinstance(ord, str):
         raise ValueError(f"norm: {ord!r} is no norm of vectors")
+    if where is not True:
+        x = FUNCTIONS["where"](
+            make.broadcast_to(asarray(where), asarray(x).shape), x, math.inf if ord < 0 else 0
+        )
     return make.vector_norm(asarray(x), (axis, keepdims), ord)
 
 
@@ -260,6 +293,22 @@ def multi_dot(arrays: Sequence[Any]) -> Array:
         if asarray(arrays[end]).ndim == 1:
             del axes[end][end]
     return einsum(*(part for pair in zip(arrays, axes, strict=True) for part in pair))
+
+
+def tensorsolve(a: Any, b: Any, axes: Sequence[int] | None = None) -> Array:
+    """x with tensordot(a, x, x.ndim) = b, after `axes` of `a` were moved to its end."""
+    left, right = moveaxis(a, tuple(axes or ()), tuple(range(-len(axes or ()), 0))), asarray(b)
+    return make.reshape(
+        solve(left.reshape(right.size, -1), right.ravel()), left.shape[right.ndim :]
+    )
+
+
+def tensorinv(a: Any, ind: int = 2) -> Array:
+    """The inverse for tensordot() over the first `ind` axes of `a`."""
+    x = asarray(a)
+    if ind < 1:
+        raise ValueError(f"tensorinv: over {ind} axes")
+    return make.reshape(inv(x.reshape(math.prod(x.shape[:ind]), -1)), x.shape[ind:] + x.shape[:ind])
 
 
 def cross(x1: Any, x2: Any, /, *, axis: int = -1) -> Array:

@@ -21,6 +21,8 @@ from tessera.array._convert import asarray
 from tessera.array._map_blocks import from_the_last, map_blocks, result_cuts
 from tessera.array._methods import method
 from tessera.array._rechunk import rechunk
+from tessera.array._scan import push as push
+from tessera.array._window import sliding_window_view as sliding_window_view
 
 if TYPE_CHECKING:
     from tessera.array._array import Array

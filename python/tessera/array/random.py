@@ -7,6 +7,7 @@ how the array is cut, nor on who computes it. So a slice has the numbers of the 
 
 from __future__ import annotations
 
+import functools
 import itertools
 import operator
 import os
@@ -17,11 +18,13 @@ import numpy as np
 from tessera import _core
 from tessera.array._call import make
 from tessera.array._convert import asarray
-from tessera.array._elementwise import where
+from tessera.array._elementwise import placed, where
 from tessera.array._laws import NUMBERS, Laws, floats
 from tessera.array._missing import attribute_error
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from numpy.typing import DTypeLike
 
     from tessera.array._array import Array
@@ -33,8 +36,8 @@ DIGITS = {"bfloat16": 8, "float16": 11, "float32": 24}  # binary ones
 class Generator(Laws):
     """A source of random arrays. The same seed gives the same arrays; without one it is chance."""
 
-    def __init__(self, seed: Any = None) -> None:
-        self.seed(seed)
+    def __init__(self, seed: Any = None, *, bit_generator: Any = None) -> None:
+        self.seed(seed if bit_generator is None else bit_generator)
 
     def seed(self, seed: Any = None) -> None:
         """Begins anew, by an integer or whatever else NumPy's default_rng() takes."""
@@ -46,9 +49,16 @@ class Generator(Laws):
         self._streams = itertools.count()
 
     def random(
-        self, size: Size | None = None, dtype: DTypeLike = float, chunks: Chunks = "auto"
+        self,
+        size: Size | None = None,
+        dtype: DTypeLike = float,
+        chunks: Chunks = "auto",
+        *,
+        out: Any = None,
     ) -> Array:
         """Uniform variates from 0 to below 1."""
+        if out is not None:
+            return placed("random", self.random(size or out.shape, dtype, chunks), out)
         kind = floats("random", dtype)
         if kind.name not in DIGITS:
             return self.uniform(0.0, 1.0, size, chunks).astype(kind)
@@ -162,10 +172,24 @@ class Generator(Laws):
         raise attribute_error("a random generator", name, dir(type(self)))
 
 
+def _with_chunks_at(place: int, method: Callable[..., Array]) -> Any:
+    @functools.wraps(method)
+    def moved(self: Generator, *args: Any, **options: Any) -> Array:
+        if len(args) == place + 1:
+            return method(self, *args[:place], chunks=args[place], **options)
+        return method(self, *args, **options)
+
+    return moved
+
+
 class RandomState(Generator):
-    """A generator as Dask's older one, whose random() has its chunks in the second place."""
+    """A generator as Dask's older one, in which the chunks follow the size, or `p`."""
 
     random = Generator.random_sample  # type: ignore[assignment]
+    choice = _with_chunks_at(4, Generator.choice)
+    standard_exponential = _with_chunks_at(1, Generator.standard_exponential)
+    standard_gamma = _with_chunks_at(2, Generator.standard_gamma)
+    standard_normal = _with_chunks_at(1, Generator.standard_normal)
 
 
 def default_rng(seed: Any = None) -> Generator:

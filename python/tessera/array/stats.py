@@ -1,25 +1,68 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The shape of a distribution, under the names of dask.array.stats and scipy.stats."""
+"""The shape of a distribution and tests of significance, as dask.array.stats and scipy.stats.
+
+A test gives a delayed pair of its statistic and its p-value. Workers compute the first; the second is
+worked out from that in this process.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from tessera.array._call import make
+import numpy as np
+
+from tessera._delayed import delayed
+from tessera.array import _tails
+from tessera.array._call import make, number_of
 from tessera.array._convert import asarray
-from tessera.array._reduce import Axis, axes_of
+from tessera.array._elementwise import FUNCTIONS, where
+from tessera.array._missing import attribute_error
+from tessera.array._reduce import Axis, axes_of, of_some
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
 
-__all__ = ["kurtosis", "moment", "skew"]
+__all__ = [
+    "chisquare",
+    "f_oneway",
+    "kurtosis",
+    "kurtosistest",
+    "moment",
+    "normaltest",
+    "power_divergence",
+    "skew",
+    "skewtest",
+    "ttest_1samp",
+    "ttest_ind",
+    "ttest_rel",
+]
+
+POWERS = {
+    "pearson": 1,
+    "log-likelihood": 0,
+    "freeman-tukey": -1 / 2,
+    "mod-log-likelihood": -1,
+    "neyman": -2,
+    "cressie-read": 2 / 3,
+}
 
 
-def _folded(what: str, a: Any, axis: Axis, nan_policy: str, keepdims: bool) -> tuple[Array, Any]:
-    if nan_policy != "propagate":
-        raise NotImplementedError(f"{what}: the one nan_policy is 'propagate', not {nan_policy!r}")
+class Significance(NamedTuple):
+    statistic: Any
+    pvalue: Any
+
+
+def _folded(
+    what: str, a: Any, axis: Axis, nan_policy: str, keepdims: bool = False
+) -> tuple[Array, Any, Array | None]:
+    """The array, its axes, and the elements that count. The policy "raise" looks at them now."""
+    number_of(f"{what}: nan_policy", nan_policy, ("propagate", "omit", "raise"))
     x = asarray(a)
-    return x, (axes_of(axis, x.ndim, what), keepdims)
+    known = FUNCTIONS["equal"](x, x)
+    if nan_policy == "raise" and not known.all():
+        raise ValueError(f"{what}: an element is NaN")
+    return x, (axes_of(axis, x.ndim, what), keepdims), known if nan_policy == "omit" else None
 
 
 def moment(
@@ -60,8 +103,123 @@ def kurtosis(
     return excess if fisher else excess + 3
 
 
+def _summary(what: str, a: Any, axis: Axis, nan_policy: str = "propagate") -> tuple[Any, Any, Any]:
+    """The sizes of samples, their means, and the sums of the squared distances from these."""
+    x, folded, known = _folded(what, asarray(a, float), axis, nan_policy)
+    n = of_some("count" if known is None else "nancount", x, folded, True).astype(float)
+    mean, var = (np.mean, np.var) if known is None else (np.nanmean, np.nanvar)
+    return n, mean(x, axis), n * var(x, axis)
+
+
+def _judge(tail: Callable[..., float], statistic: Any, *freedoms: Any) -> Significance:
+    with np.errstate(all="ignore"):
+        return Significance(statistic, np.vectorize(tail, otypes="d")(statistic, *freedoms)[()])
+
+
+_judged = delayed(_judge, nout=2)
+
+
+def ttest_1samp(a: Any, popmean: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
+    """Student's test of whether the mean is `popmean`."""
+    n, mean, squares = _summary("ttest_1samp", a, axis, nan_policy)
+    return _judged(_tails.student, (mean - popmean) / np.sqrt(squares / (n - 1) / n), n - 1)
+
+
+def ttest_rel(a: Any, b: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
+    """Student's test of whether pairs differ."""
+    return ttest_1samp(asarray(a, float) - b, 0, axis, nan_policy)
+
+
+def ttest_ind(
+    a: Any, b: Any, axis: Axis = 0, equal_var: bool = True, nan_policy: str = "propagate"
+) -> Any:
+    """Student's test of whether two samples have one mean; Welch's without `equal_var`."""
+    m, mean_a, squares_a = _summary("ttest_ind", a, axis, nan_policy)
+    n, mean_b, squares_b = _summary("ttest_ind", b, axis, nan_policy)
+    if equal_var:
+        freedom = m + n - 2
+        variance = (squares_a + squares_b) / freedom * (1 / m + 1 / n)
+    else:
+        of_a, of_b = squares_a / (m - 1) / m, squares_b / (n - 1) / n
+        variance = of_a + of_b
+        freedom = where(variance, variance**2 / (of_a**2 / (m - 1) + of_b**2 / (n - 1)), 1)
+    return _judged(_tails.student, (mean_a - mean_b) / np.sqrt(variance), freedom)
+
+
+def f_oneway(*samples: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
+    """The analysis of variance: whether all samples have one mean."""
+    if len(samples) < 2:
+        raise TypeError("f_oneway: of two samples at least")
+    groups = [_summary("f_oneway", sample, axis, nan_policy) for sample in samples]
+    total = sum(n for n, _, _ in groups)
+    middle = sum(n * mean for n, mean, _ in groups) / total
+    between = sum(n * (mean - middle) ** 2 for n, mean, _ in groups) / (len(groups) - 1)
+    within = sum(squares for _, _, squares in groups) / (total - len(groups))
+    return _judged(_tails.fisher, between / within, len(groups) - 1, total - len(groups))
+
+
+def power_divergence(
+    f_obs: Any, f_exp: Any = None, ddof: Any = 0, axis: Axis = 0, lambda_: Any = None
+) -> Any:
+    """Cressie and Read's test of whether counts are as expected, by default all equal."""
+    if isinstance(lambda_, str):
+        number_of("power_divergence: lambda_", lambda_, tuple(POWERS))
+    power = 1 if lambda_ is None else POWERS.get(lambda_, lambda_)
+    seen: Any = asarray(f_obs, float)
+    due: Any = seen.mean(axis, keepdims=True) if f_exp is None else asarray(f_exp, float)
+    if power == 1:
+        terms = (seen - due) ** 2 / due
+    elif power in (0, -1):
+        one, other = (seen, due) if power == 0 else (due, seen)
+        terms = where(one, 2 * one * np.log(one / other), 0)
+    else:
+        terms = 2 / (power * (power + 1)) * seen * ((seen / due) ** power - 1)
+    total = terms.sum(axis)
+    return _judged(_tails.chi_square, total, terms.size // max(total.size, 1) - 1 - asarray(ddof))
+
+
+def chisquare(f_obs: Any, f_exp: Any = None, ddof: Any = 0, axis: Axis = 0) -> Any:
+    """Pearson's test of whether counts are as expected."""
+    return power_divergence(f_obs, f_exp, ddof, axis)
+
+
+def _skew_score(a: Any, axis: Axis, nan_policy: str) -> Any:
+    """D'Agostino's transformation of the skewness to a normal variate; NaN below 8 elements."""
+    n = _summary("skewtest", a, axis, nan_policy)[0]
+    variance = 6 * (n - 2) / ((n + 1) * (n + 3))
+    excess = 36 * (n - 7) * (n * n + 2 * n - 5) / ((n - 2) * (n + 5) * (n + 7) * (n + 9))
+    stretch = excess / (1 + np.sqrt(1 + excess / 2))
+    scaled = np.sqrt(stretch / 2 / variance) * skew(a, axis, nan_policy=nan_policy)
+    return where(n < 8, np.nan, np.arcsinh(scaled) / np.sqrt(np.log1p(stretch) / 2))
+
+
+def _kurtosis_score(a: Any, axis: Axis, nan_policy: str) -> Any:
+    """Anscombe and Glynn's of the kurtosis; NaN below 5 elements."""
+    n = _summary("kurtosistest", a, axis, nan_policy)[0]
+    ratio = n * (n - 2) * (n - 3) / ((n + 3) * (n + 5))
+    standard = ((n + 1) * kurtosis(a, axis, nan_policy=nan_policy) + 6) / np.sqrt(24 * ratio)
+    evenness = (n + 7) * (n + 9) / (3 * (n * n - 5 * n + 2)) * np.sqrt(ratio / 6)
+    freedom = 6 + 4 * evenness * (evenness + np.hypot(1, evenness))
+    root = np.cbrt((1 - 2 / freedom) / (1 + standard * np.sqrt(2 / (freedom - 4))))
+    variance = 2 / (9 * freedom)
+    return where(n < 5, np.nan, (1 - variance - root) / np.sqrt(variance))
+
+
+def skewtest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
+    """Whether the skewness is that of a normal distribution."""
+    return _judged(_tails.normal, _skew_score(a, axis, nan_policy))
+
+
+def kurtosistest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
+    """Whether the kurtosis is that of a normal distribution."""
+    return _judged(_tails.normal, _kurtosis_score(a, axis, nan_policy))
+
+
+def normaltest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
+    """Whether both are."""
+    both = _skew_score(a, axis, nan_policy) ** 2 + _kurtosis_score(a, axis, nan_policy) ** 2
+    return _judged(_tails.chi_square, both, 2)
+
+
 def __getattr__(name: str) -> Any:
-    raise AttributeError(
-        f"tessera.array.stats has no {name}; for tests of significance the nearest: "
-        "mean(), var(), skew() and kurtosis(), and scipy.stats on what they compute"
-    )
+    raise attribute_error("tessera.array.stats", name, __all__)

@@ -6,7 +6,7 @@ import re
 
 KINDS = {
     "masked, sparse and other kinds of chunks": [
-        "there are no masks",
+        "takes no masks",
         "^binary_function_type_precedence",
     ],
     "strings, times, records, objects": ["no element type"],
@@ -49,9 +49,7 @@ KINDS = {
     "pickles, copies of NumPy's memory, more than 16 axes": [
         "can be pickled|^from_array_copies|at most 16"
     ],
-    "other results": [
-        "^(eye|tsqr|quantile_dtype|arange_very_large_args|nd_ffts_axes|reductions_1D_nans) "
-    ],
+    "other results": ["^(nd_ffts_axes|reductions_1D_nans) "],
 }
 
 

@@ -36,7 +36,7 @@ by_kind = collections.Counter()
 def elements(x):
     if isinstance(x, dask.array.Array):
         used.add("dask")
-    found = np.asarray(x)
+    found = np.asanyarray(x)
     if isinstance(x, da.Array):
         assert (found.shape, found.dtype) == (x.shape, x.dtype)
     return found
@@ -46,6 +46,8 @@ def assert_eq(a, b, check_dtype=True, equal_nan=True, rtol=1e-5, atol=1e-8, **ot
     one, other = elements(a), elements(b)
     assert not check_dtype or one.dtype == other.dtype, f"dtypes differ: {one.dtype}, {other.dtype}"
     assert one.shape == other.shape, f"shapes differ: {one.shape}, {other.shape}"
+    assert np.array_equal(np.ma.getmaskarray(one), np.ma.getmaskarray(other)), "masks differ"
+    one, other = np.ma.filled(one, 0), np.ma.filled(other, 0)
     if one.dtype.kind in "biufc":
         assert np.allclose(one, other, rtol, atol, equal_nan), "values differ"
     else:
@@ -70,14 +72,14 @@ class Swapped:
             return lambda one, other: True
         if name == "assert_eq":
             return assert_eq
-        if name.startswith("_") or path[-1] in ("chunk", "ma", "utils", "numpy_compat"):
+        if name.startswith("_") or path[-1] in ("chunk", "utils", "numpy_compat"):
             return theirs
         if path[1:2] != ["array"]:
             return getattr(tessera, name) if name in ("compute", "persist", "delayed") else theirs
         inner = getattr(da, path[-1], None)
         if isinstance(inner, types.ModuleType) and hasattr(inner, name):
             return getattr(inner, name)
-        is_apart = path[-1] in ("random", "fft", "linalg", "stats")
+        is_apart = path[-1] in ("random", "fft", "linalg", "ma", "stats")
         return theirs if is_apart else getattr(da, name, theirs)
 
 

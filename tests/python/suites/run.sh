@@ -16,8 +16,8 @@ case ${1:-} in
 dask)
     shift
     cd "$(python3 -c 'import dask; print(dask.__path__[0])')/.."
-    for name in array_core array_function atop creation fft gufunc linalg overlap percentiles random \
-        rechunk reductions reshape routines shuffle slicing stats svg ufunc wrap; do
+    for name in array_core array_function atop creation fft gufunc linalg masked overlap percentiles \
+        random rechunk reductions reshape routines shuffle slicing stats svg ufunc wrap; do
         set -- "$@" "dask/array/tests/test_$name.py"
     done
     PYTHONPATH=$here${PYTHONPATH:+:$PYTHONPATH} python3 -m pytest -q -c /dev/null --rootdir . \

@@ -1,0 +1,269 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A masked array is two arrays, of elements and of bool. So its operations are fused, and run on
+workers without Python, as all others do."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import numpy as np
+
+import tessera.array
+from tessera import _core
+from tessera._delayed import Delayed
+from tessera.array import _protocol
+from tessera.array._adapt import JOINING, MOVING, Masked
+from tessera.array._array import COMPARISONS, METHODS, OPERATORS, SIGNS
+from tessera.array._convert import WEAK, is_operand
+from tessera.array._missing import attribute_error
+
+da: Any = tessera.array
+
+# Results of these are masked where they are not defined.
+DIVIDING = ("divide", "floor_divide", "fmod", "remainder")
+PARTIAL = (*DIVIDING, "acos", "acosh", "asin", "atanh", "log", "log10", "log2", "power", "sqrt")
+
+OF_DATA = (
+    *("shape", "ndim", "size", "dtype", "itemsize", "nbytes"),
+    *("chunks", "chunksize", "numblocks", "npartitions"),
+)
+
+
+def _computed(data: Any, mask: Any, fill_value: Any) -> Any:
+    made: Any = np.ma.masked_array(data, mask, fill_value=fill_value)
+    return made if made.ndim > 0 else made[()]
+
+
+class MaskedArray(Masked):
+    """Elements `data`, of which those are missing where `mask` is true. It computes to NumPy's."""
+
+    __slots__ = ("_fill", "data", "mask")
+    __array_priority__ = 16  # above that of NumPy's masked arrays
+    __hash__ = None  # type: ignore[assignment]
+
+    def __init__(self, data: Any, mask: Any = False, fill_value: Any = None) -> None:
+        self.data = da.asarray(data).copy()
+        self.mask = da.broadcast_to(da.asarray(mask, bool), self.shape).rechunk(self.chunks)
+        self.fill_value = fill_value
+
+    @property
+    def fill_value(self) -> Any:
+        """What filled() puts in by default."""
+        return (
+            np.ma.masked_array(0, dtype=self.dtype).fill_value if self._fill is None else self._fill
+        )
+
+    @fill_value.setter
+    def fill_value(self, value: Any) -> None:
+        if isinstance(value, _core.Array) or np.ndim(value) > 0:
+            raise ValueError("a fill value is one number")
+        try:
+            self._fill = None if value is None else np.array(value, self.dtype)[()]
+        except (OverflowError, ValueError) as error:
+            raise TypeError(f"{value!r} is no fill value for {self.dtype}") from error
+
+    def like(self, data: Any, mask: Any) -> MaskedArray:
+        """Another one, with this fill value if it has this dtype."""
+        return MaskedArray(data, mask, self._fill if data.dtype == self.dtype else None)
+
+    def filled(self, fill_value: Any = None) -> Any:
+        """An array without a mask, with a value in the place of what is missing."""
+        return da.where(
+            self.mask,
+            da.asarray(self.fill_value if fill_value is None else fill_value).astype(self.dtype),
+            self.data,
+        )
+
+    def compressed(self) -> Any:
+        """The elements that are there, along one axis."""
+        return self.data[~self.mask]
+
+    def count(self, axis: Any = None, keepdims: bool = False) -> Any:
+        """How many are there."""
+        return da.sum(~self.mask, axis, keepdims=keepdims)
+
+    def astype(self, dtype: Any, **options: Any) -> MaskedArray:
+        """The elements in another dtype."""
+        return self.like(self.data.astype(dtype, **options), self.mask)
+
+    def delayed(self) -> Delayed:
+        """What compute() gives, as a delayed value."""
+        return Delayed(_computed, self.data, self.mask, self._fill)
+
+    def compute(self, **options: Any) -> Any:
+        """A masked array of NumPy's; without axes a scalar or numpy.ma.masked."""
+        return self.delayed().compute(**options)
+
+    def __getattr__(self, name: str) -> Any:
+        if name in OF_DATA:
+            return getattr(self.data, name)
+        if name in ("T", "mT"):
+            return self.like(getattr(self.data, name), getattr(self.mask, name))
+        if name in ("real", "imag"):
+            return self.like(getattr(self.data, name), self.mask)
+        if name in (*MOVING, "copy", "flatten", "persist") and hasattr(self.data, name):
+            return lambda *args, **options: self.like(
+                *(getattr(x, name)(*args, **options) for x in (self.data, self.mask))
+            )
+        if name in METHODS:
+            return lambda *args, **options: getattr(da, name)(self, *args, **options)
+        raise attribute_error("a masked array", name, (*dir(type(self)), *OF_DATA, *METHODS))
+
+    def __getitem__(self, key: Any) -> MaskedArray:
+        return self.like(self.data[_index(key)], self.mask[_index(key)])
+
+    def __setitem__(self, key: Any, value: Any) -> None:
+        key, data, mask = _index(key), self.data.copy(), self.mask.copy()
+        if value is not np.ma.masked:
+            data[key] = data_of(value)
+        mask[key] = masked(value).mask
+        self.data, self.mask = data, mask
+
+    def __len__(self) -> int:
+        return len(self.data)
+
+    def __iter__(self) -> Iterator[MaskedArray]:
+        return (self[i] for i in range(len(self)))
+
+    def __bool__(self) -> bool:
+        return bool(self.filled(0))
+
+    def __int__(self) -> int:
+        return int(self.reshape(()).compute())
+
+    def __float__(self) -> float:
+        return float(self.astype(float).filled(np.nan))
+
+    def __repr__(self) -> str:
+        return f"masked {self.data!r}"
+
+    def __array__(self, dtype: Any = None, copy: bool | None = None) -> Any:
+        return np.asanyarray(self.compute(), dtype)
+
+    def __array_ufunc__(self, ufunc: np.ufunc, method: str, *inputs: Any, **options: Any) -> Any:
+        found = getattr(getattr(da, ufunc.__name__, None), method, None)
+        return NotImplemented if found is None else found(*inputs, **options)
+
+    def __array_function__(self, function: Any, types: Any, args: Any, options: Any) -> Any:
+        return _protocol.apply_function(function, set(types) - {MaskedArray}, args, options)
+
+
+def has_mask(x: Any) -> bool:
+    """Whether `x` is a masked array, ours or NumPy's."""
+    return isinstance(x, (MaskedArray, np.ma.MaskedArray))
+
+
+def masked(x: Any) -> MaskedArray:
+    """Anything as a masked array."""
+    if isinstance(x, np.ma.MaskedArray):
+        made = MaskedArray(np.asarray(x), np.ma.getmask(x))
+        if x is not np.ma.masked and x.fill_value != made.fill_value:
+            made.fill_value = x.fill_value
+        return made
+    found = x if isinstance(x, MaskedArray) else da.asarray(x)
+    return found if isinstance(found, MaskedArray) else MaskedArray(found)
+
+
+def data_of(x: Any) -> Any:
+    """An operand without its mask."""
+    return False if x is np.ma.masked else masked(x).data if has_mask(x) else x
+
+
+def _index(key: Any) -> Any:
+    """A condition that is missing does not hold."""
+    if isinstance(key, tuple):
+        return tuple(map(_index, key))
+    return masked(key).filled(False) if has_mask(key) and key.dtype == bool else key
+
+
+def _of_elements(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
+    made = function(
+        *map(data_of, args),
+        **{key: x if key == "out" else data_of(x) for key, x in options.items()},
+    )
+    first, *others = (masked(x) for x in (*args, *options.values()) if has_mask(x))
+    mask = first.mask
+    for other in others:
+        mask = mask | other.mask
+    if name in PARTIAL:
+        mask = mask | ~da.isfinite(made)
+    if name in DIVIDING:
+        mask = mask | da.equal(data_of(args[1]), 0)
+    return (
+        tuple(first.like(x, mask) for x in made)
+        if isinstance(made, tuple)
+        else first.like(made, mask)
+    )
+
+
+def _reduced(name: str, function: Any, x: MaskedArray, args: Any, options: dict[str, Any]) -> Any:
+    options = dict(zip(function.__code__.co_varnames[1:], args, strict=False)) | options
+    options["where"] = there = ~x.mask & options.get("where", True)
+    plain = name.removeprefix("nan")
+    if plain in ("min", "max"):
+        options.setdefault(
+            "initial", np.inf if plain == "min" else 0 if x.dtype == bool else -np.inf
+        )
+        there = there if plain == name else there & ~da.isnan(x.data)
+    made = function(x.data, **options)
+    if plain in ("argmin", "argmax", "count_nonzero"):
+        return da.maximum(made, 0)
+    count = da.sum(there, options.get("axis"), keepdims=options.get("keepdims", False))
+    return x.like(made, count <= max(options.get("correction") or options.get("ddof", 0), 0))
+
+
+def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
+    holds = masked(condition)
+    if x is None or y is None:
+        return da.where(holds.filled(0), x, y)
+    masks = (False if type(one) in WEAK else masked(one).mask for one in (x, y))
+    return MaskedArray(
+        da.where(holds.data, data_of(x), data_of(y)), da.where(holds.data, *masks) | holds.mask
+    )
+
+
+def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
+    """`function`, which knows no masks, of arguments that have some."""
+    first, *rest = args
+    if options.get("out") is not None:
+        raise TypeError(f"{name}: masked arrays take no out=")
+    if name == "where":
+        return _chosen(*args, **options)
+    if name in JOINING:
+        parts = [masked(part) for part in first]
+        return parts[0].like(
+            function([x.data for x in parts], *rest, **options),
+            function([x.mask for x in parts], *rest, **options),
+        )
+    if name in MOVING:
+        x = masked(da.stack(first) if isinstance(first, (list, tuple)) else first)
+        pair = (
+            (np.asarray(first), np.ma.getmaskarray(first))
+            if isinstance(first, np.ndarray)
+            else (x.data, x.mask)
+        )
+        return x.like(*(function(part, *rest, **options) for part in pair))
+    if name in (*_core.REDUCTIONS, "median"):
+        return _reduced(name, function, masked(first), rest, options)
+    if name in ("cumsum", "cumprod"):
+        x = masked(first)
+        made = function(x.filled(name == "cumprod"), *rest, **options)
+        return x.like(made, x.mask.reshape(made.shape))
+    if name in ("ndim", "shape", "size"):
+        return function(data_of(first), *rest, **options)
+    return _of_elements(name, function, args, options)
+
+
+def _operator(name: str, order: int) -> Callable[..., Any]:
+    def operate(*operands: Any) -> Any:
+        takes = all(is_operand(x) or has_mask(x) for x in operands)
+        return getattr(da, name)(*operands[::order]) if takes else NotImplemented
+
+    return operate
+
+
+for _sign, _name in (OPERATORS | COMPARISONS | SIGNS).items():
+    setattr(MaskedArray, f"__{_sign}__", _operator(_name, 1))
+for _sign, _name in OPERATORS.items():
+    setattr(MaskedArray, f"__r{_sign}__", _operator(_name, -1))

@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Masked arrays against numpy.ma."""
+
+import numpy as np
+import pytest
+import tessera.array as da
+from cuts import cases, cut
+
+pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
+
+
+def pairs(ndim=(1, 3)):
+    for rng, data, x in cases(8, ndim, 1, ("float64", "int32", "float32", "uint64")):
+        mask = rng.random(data.shape) < rng.choice([0.2, 0.8])
+        yield da.ma.masked_array(x, cut(rng, mask)), np.ma.masked_array(data, mask)
+
+
+def alike(got, want):
+    found = got.compute()
+    assert got.shape == np.shape(want)
+    np.testing.assert_array_equal(np.ma.getmaskarray(found), np.ma.getmaskarray(want))
+    np.testing.assert_allclose(np.ma.filled(found, 0), np.ma.filled(want, 0), rtol=1e-5)
+
+
+EXPRESSIONS = [
+    lambda ma, x: ma.masked_greater(x, 50) + ma.masked_less_equal(x[0:1], 20),
+    lambda ma, x: ma.masked_equal(x % 3, 1).filled(),
+    lambda ma, x: ma.masked_not_equal(x % 3, 1),
+    lambda ma, x: ma.masked_values(ma.getdata(x) % 3 + 1e-9, 1),
+    lambda ma, x: ma.masked_inside(x, 60, 30),
+    lambda ma, x: ma.masked_outside(x, 30, 60),
+    lambda ma, x: ma.masked_where(x > 40, ma.getdata(x)),
+    lambda ma, x: ma.masked_invalid(1 / (ma.getdata(x) % 2)),
+    lambda ma, x: ma.getdata(ma.fix_invalid(1 / (ma.getdata(x) % 2), fill_value=7)),
+    lambda ma, x: ma.filled(x),
+    lambda ma, x: ma.count(x, -1),
+    lambda ma, x: ma.average(x, 0, np.arange(1, len(x) + 1)),
+    lambda ma, x: ma.nonzero(x % 2)[0],
+    lambda ma, x: ma.where(x[::-1] > 50, x, 3),
+    lambda ma, x: ma.where(x > 50, ma.masked, x),
+    lambda ma, x: ma.ones_like(x) - ma.zeros_like(x),
+    lambda ma, x: 100 // (x % 3) + np.ones(x.shape) * x,
+    lambda ma, x: np.sqrt(x - 50.0) * ma.getdata(x),
+    lambda ma, x: x.T.reshape(-1)[[0, -1]].astype(float).round(1),
+    lambda ma, x: np.roll(x, 1, 0).clip(20, 70),
+    lambda ma, x: x.compressed(),
+    lambda ma, x: x.cumsum(),
+]
+
+
+@pytest.mark.parametrize("expression", EXPRESSIONS)
+def test_expressions_are_numpys(expression):
+    for x, data in pairs():
+        alike(expression(da.ma, x), expression(np.ma, data))
+
+
+@pytest.mark.parametrize(
+    "name", ["sum", "mean", "std", "min", "max", "any", "all", "argmin", "ptp", "median"]
+)
+def test_reductions_leave_out_what_is_missing(name):
+    for x, data in pairs():
+        for axis in (None, -1):
+            alike(getattr(da, name)(x, axis), getattr(np.ma, name)(data, axis))
+        alike(x.var(0, ddof=1, keepdims=True), data.var(0, ddof=1, keepdims=True))
+
+
+def test_numpys_masks_come_in_and_go_out():
+    data = np.ma.masked_array([1, 2, 3, 4], [0, 1, 0, 0], fill_value=-1)
+    x = da.from_array(data, 3)
+    assert x.chunks == x.mask.chunks == ((3, 1),)
+    alike(da.concatenate([x, x.data]), np.ma.concatenate([data, data.data]))
+    for each in (x, data := data.copy()):
+        each[0], each[1] = np.ma.masked, 9
+    (found,) = da.compute({"x": da.persist(x)[0], "first": x[0], "none": x[:0].max()})
+    assert found["x"].filled().tolist() == data.filled().tolist() == [-1, 9, 3, 4]
+    assert found["first"] is found["none"] is np.ma.masked
+    assert (float(x.mean()), int(x.sum()), bool(x[0])) == (16 / 3, 16, False)
+
+
+def test_no_mask_is_lost_in_silence():
+    x = da.ma.masked_less(da.arange(4), 1)
+    for function in (
+        da.sort,
+        da.fft.fft,
+        da.unique,
+        lambda x: x @ x,
+        lambda x: da.take(x.data, x),
+        lambda x: da.map_blocks(np.add, x.data, x),
+    ):
+        with pytest.raises(NotImplementedError, match="no masks"):
+            function(x)
+    with pytest.raises(np.ma.MaskError, match=r"a mask of \(3,\)"):
+        da.ma.masked_array(x, [1, 0, 0])
+    with pytest.raises(IndexError, match="masked_where"):
+        da.ma.masked_where([1, 0], x)
+    with pytest.raises(TypeError, match="no fill value"):
+        da.ma.set_fill_value(x, 1e30)
+    with pytest.raises(TypeError, match="no out="):
+        da.add(x, 1, out=x.data)
