@@ -37,6 +37,7 @@
 
 #define PRIVATE_KEPT_BYTES_MAX ((uint64_t)256 << 20)
 #define SHARED_KEPT_BYTES_MAX ((uint64_t)1 << 30)
+#define HELD_BYTES_MAX ((uint64_t)1 << 30)
 // Of what is expected, the part that may be mapped pages of others.
 #define MAPPED_PART 8
 
@@ -66,6 +67,7 @@ static uint64_t expected;          // 0: no bound
 
 static bool has_taken;         // a block, since tsi_pages_look()
 static uint64_t busy_until_ns; // 0: the process is not busy
+static int holders;            // tsi_pages_hold()
 
 static bool has_tried; // to have a file
 
@@ -227,11 +229,27 @@ drop_something(void)
 // An eighth of a few hundred MB is less than a task frees at once. Where still less is expected,
 // the distance from the limit is worth more. The mutex is held.
 static uint64_t
-kept_bytes_allowed(void)
+kept_bytes_usual(void)
 {
     const bool keeps_more = busy_until_ns != 0 && kept_bytes_max < PRIVATE_KEPT_BYTES_MAX &&
                             expected > PRIVATE_KEPT_BYTES_MAX;
     return keeps_more ? PRIVATE_KEPT_BYTES_MAX : kept_bytes_max;
+}
+
+static uint64_t
+kept_bytes_allowed(void)
+{
+    return holders > 0 ? HELD_BYTES_MAX : kept_bytes_usual();
+}
+
+// What is kept beyond the usual makes way for `fresh_bytes`. The mutex is held, but not all the
+// time.
+static void
+drop_held(uint64_t fresh_bytes)
+{
+    const uint64_t before = kept.bytes;
+    while (kept.bytes > kept_bytes_usual() && kept.bytes + fresh_bytes > before && drop_oldest()) {
+    }
 }
 
 // Drops what is kept and may not be. The mutex is held, but not all the time.
@@ -303,6 +321,7 @@ tsi_pages_take(size_t bytes)
     pthread_mutex_lock(&mutex);
     void *pages = tsi_kept_take(&kept, block);
     if (pages == NULL) {
+        drop_held(block);
         while (is_beyond(whole) && drop_something()) {
         }
         wait_for_room(whole);
@@ -451,6 +470,15 @@ tsi_pages_look(uint64_t now_ns)
 }
 
 void
+tsi_pages_hold(int change)
+{
+    pthread_mutex_lock(&mutex);
+    holders += change;
+    drop_surplus();
+    pthread_mutex_unlock(&mutex);
+}
+
+void
 tsi_pages_trim(void)
 {
     pthread_mutex_lock(&mutex);
@@ -550,6 +578,7 @@ tsi_pages_fork(enum tsi_fork side)
         kept_bytes_max = PRIVATE_KEPT_BYTES_MAX;
         pthread_cond_init(&returned, NULL);
         waiting = 0;
+        holders = 0;
         watch_fd = -1;
     }
     pthread_mutex_unlock(&mutex);

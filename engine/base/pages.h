@@ -64,6 +64,10 @@ void tsi_pages_use_mapped(const void *pages, size_t bytes);
 uint64_t tsi_pages_bytes(void);
 uint64_t tsi_pages_kept_bytes(void);
 
+// 1 when a compute begins, −1 when it ends. In between more is kept, since one that works in rounds
+// takes again what it has freed. That goes as fresh pages come, so it raises no peak.
+void tsi_pages_hold(int change);
+
 // Gives all back that is kept.
 void tsi_pages_trim(void);
 

@@ -76,6 +76,7 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     }
     job->token = local->next_token++;
     job->future = future;
+    tsi_pages_hold(1);
     job->plan = future->plan;
     future->plan_taken = true;
     job->used_by_sched = true;
@@ -149,6 +150,7 @@ free_jobs(struct tsi_local *local)
     while (tsi_map_next(&local->jobs_by_token, &cursor, &key, &value)) {
         struct tsi_local_job *job = (struct tsi_local_job *)(uintptr_t)value;
         if (job->future != NULL) {
+            tsi_pages_hold(-1);
             tsi_future_end(job->future, TESS_ECLOSED, "compute: the session was closed");
             tsi_future_unref(job->future);
         }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/pages.h"
 #include "engine/exec/files.h"
 #include "engine/runtime/local.h"
 #include "engine/runtime/scatter.h"
@@ -59,6 +60,7 @@ tsi_local_settle_job(struct tsi_local *local, struct tsi_local_job *job)
     if (job->ends && job->future != NULL) {
         struct tess_future *future = job->future;
         job->future = NULL;
+        tsi_pages_hold(-1);
         future->backend_data = NULL;
         tsi_future_end(future, job->ending.status, job->ending.text);
         tsi_future_unref(future);

@@ -53,6 +53,26 @@ Test(pages, what_is_kept_and_what_is_taken_stay_below_what_is_expected)
     tsi_pages_expect(-(int64_t)(4 * MIB));
 }
 
+Test(pages, more_is_kept_during_a_compute_but_raises_no_peak)
+{
+    void *blocks[4];
+    tsi_pages_trim();
+    tsi_pages_hold(1);
+    for (int i = 0; i < 4; i++) {
+        blocks[i] = tsi_pages_take(100 * MIB);
+        cr_assert(blocks[i] != NULL);
+    }
+    for (int i = 0; i < 4; i++) {
+        tsi_pages_give(blocks[i], 100 * MIB);
+    }
+    cr_assert_eq(tsi_pages_kept_bytes(), 400 * MIB);
+    tsi_pages_give(tsi_pages_take(50 * MIB), 50 * MIB);
+    cr_assert_eq(tsi_pages_kept_bytes(), 350 * MIB);
+    tsi_pages_hold(-1);
+    cr_assert_eq(tsi_pages_kept_bytes(), 250 * MIB);
+    tsi_pages_trim();
+}
+
 Test(pages, there_is_room_for_what_is_kept_but_not_for_more_than_is_expected)
 {
     cr_assert(tsi_pages_has_room(1000 * MIB), "nothing is expected, and so nothing bounded");
