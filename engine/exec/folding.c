@@ -12,6 +12,7 @@
 
 #include "engine/exec/pieces.h"
 #include "engine/exec/tile_drawn.h"
+#include "engine/exec/tile_rows.h"
 #include "engine/program/mirror.h"
 
 enum { BANDED_RESULTS_MIN = 1 << 16, BAND_MIN = 64 };
@@ -74,6 +75,9 @@ begin_tiles(struct tsi_folding *folding, void *memory)
     if (status == TESS_OK) {
         status = folding->is_banded ? place_band(folding)
                                     : tsi_tile_drawn_fold(run, &folding->fold, &folding->is_over);
+    }
+    if (status == TESS_OK && !folding->is_over && !folding->is_banded) {
+        status = tsi_tile_rows_fold(run, &folding->fold, views, &folding->is_over);
     }
     if (status == TESS_OK && !folding->is_over) {
         status = tsi_pipeline_make(run, &folding->tiling, views, false, &folding->pipeline);
