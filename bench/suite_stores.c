@@ -193,6 +193,7 @@ static const struct bench benches[] = {
         .open = open_maps,
         .run = run_rechunk,
         .rivals = {{BENCH_LIMIT, "codec", "codec", "blosc-recode", 0},
+                   {BENCH_LIMIT, "written", "codec", "blosc-recode-write", 0},
                    PEER("dask", "rechunk"),
                    PEER("tensorstore", "rechunk")},
         .targets = {{BENCH_RATIO, "codec", 0.8, 0},

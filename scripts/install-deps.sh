@@ -26,7 +26,7 @@ packages_of()
         ;;
     test)
         packages_of python
-        echo g++ gfortran make dpkg-dev file libcriterion-dev python3-numpy hdf5-filter-plugin
+        echo g++ gfortran make dpkg-dev file libcriterion-dev python3-numpy hdf5-filter-plugin openssl
         ;;
     check)
         packages_of test

@@ -2,7 +2,7 @@
 //
 // How fast the chunks of a row of the suite `stores` are read and decoded by their library alone,
 // each thread into one buffer. "-disk" takes them out of the page cache first; "-recode" encodes
-// them again, to nowhere.
+// them again, to nowhere, and "-recode-write" to new files.
 
 #include <blosc.h>
 #include <fcntl.h>
@@ -18,10 +18,11 @@
 
 #include "bench/limit/limit.h"
 
+#define PATH_BYTES 128
 #define ROOM_BYTES ((size_t)5 << 20)
 
-static const char *const jobs[] = {"blosc", "blosc-disk", "blosc-recode", "zstd", "zstd-disk",
-                                   "zlib",  NULL};
+static const char *const jobs[] = {"blosc", "blosc-disk", "blosc-recode", "blosc-recode-write",
+                                   "zstd",  "zstd-disk",  "zlib",         NULL};
 
 struct work {
     const char *job;
@@ -31,13 +32,20 @@ struct work {
     atomic_int_fast64_t next;
 };
 
+// A map is the file "0" of its directory, and its copy lies beside it.
+static const char *
+path_of(char path[PATH_BYTES], const struct work *work, int64_t map, const char *name)
+{
+    snprintf(path, PATH_BYTES, "/tmp/tessera-bench-store-%d/maps/c/%" PRId64 "/0/%s", work->parent,
+             map, name);
+    return path;
+}
+
 static int
 open_map(const struct work *work, int64_t map)
 {
-    char path[128];
-    snprintf(path, sizeof path, "/tmp/tessera-bench-store-%d/maps/c/%" PRId64 "/0/0", work->parent,
-             map);
-    const int file = open(path, O_RDONLY | O_CLOEXEC);
+    char path[PATH_BYTES];
+    const int file = open(path_of(path, work, map, "0"), O_RDONLY | O_CLOEXEC);
     if (file < 0) {
         exit(limit_fail("a chunk is not there"));
     }
@@ -45,12 +53,23 @@ open_map(const struct work *work, int64_t map)
 }
 
 static bool
-run_blosc(const struct work *work, char *in, char *out)
+write_copy(const struct work *work, int64_t map, const char *data, int bytes)
 {
-    const int bytes = blosc_decompress_ctx(in, out, ROOM_BYTES, 1);
-    return bytes > 0 && (strstr(work->job, "recode") == NULL ||
-                         blosc_compress_ctx(5, BLOSC_SHUFFLE, sizeof(float), (size_t)bytes, out, in,
-                                            ROOM_BYTES, "lz4", 0, 1) > 0);
+    char path[PATH_BYTES];
+    const int file =
+        open(path_of(path, work, map, "copy"), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return file >= 0 && write(file, data, (size_t)bytes) == bytes && close(file) == 0;
+}
+
+static bool
+run_blosc(const struct work *work, int64_t map, char *in, char *out)
+{
+    int bytes = blosc_decompress_ctx(in, out, ROOM_BYTES, 1);
+    if (bytes > 0 && strstr(work->job, "recode") != NULL) {
+        bytes = blosc_compress_ctx(5, BLOSC_SHUFFLE, sizeof(float), (size_t)bytes, out, in,
+                                   ROOM_BYTES, "lz4", 0, 1);
+    }
+    return bytes > 0 && (strstr(work->job, "write") == NULL || write_copy(work, map, in, bytes));
 }
 
 static void
@@ -71,7 +90,7 @@ run_part(void *state, int thread, int threads)
         if (bytes >= ROOM_BYTES) {
             is_good = false;
         } else if (strstr(work->job, "blosc") != NULL) {
-            is_good = run_blosc(work, in, out);
+            is_good = run_blosc(work, map, in, out);
         } else if (strstr(work->job, "zstd") != NULL) {
             is_good = ZSTD_isError(ZSTD_decompressDCtx(zstd, out, ROOM_BYTES, in, bytes)) == 0;
         } else {
@@ -101,7 +120,12 @@ run(void *state)
     const double start = limit_now();
     // More threads than cores keep both the disk and the cores busy.
     limit_parallel(is_cold ? 2 * work->threads : work->threads, run_part, work);
-    return limit_now() - start;
+    const double seconds = limit_now() - start;
+    for (int64_t map = 0; map < work->size && strstr(work->job, "write") != NULL; map++) {
+        char path[PATH_BYTES];
+        unlink(path_of(path, work, map, "copy"));
+    }
+    return seconds;
 }
 
 int

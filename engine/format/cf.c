@@ -10,10 +10,11 @@
 
 #include "engine/base/dtype.h"
 
+static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
 static bool
 read_base64(const char *text, double *real)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     if (text == NULL || strspn(text, digits) != 11 || strcmp(text + 11, "=") != 0) {
         return false;
     }
@@ -122,4 +123,79 @@ tsi_cf_read(const struct tsi_entry *entry, struct tsi_cf *cf, struct tsi_error *
                  : status;
     cf->decoded = decoded_dtype(cf, entry->single_count);
     return status;
+}
+
+// The element that _FillValue stands for; false if there is none.
+static bool
+find_mask(const struct tsi_entry *entry, bool fill_is_mask, uint64_t mask[2])
+{
+    const json_t *value = json_object_get(entry->attributes, "_FillValue");
+    double real = 0;
+    if (fill_is_mask && entry->told.fill_value != NULL) {
+        memcpy(mask, entry->layout.fill, sizeof entry->layout.fill);
+        return true;
+    }
+    if (read_base64(json_string_value(value), &real)) {
+        mask[0] = tsi_scalar_from_f64(entry->told.dtype, real).bits;
+        return true;
+    }
+    return value != NULL && tsi_json_element(value, entry->told.dtype, mask);
+}
+
+static json_t *
+mask_of_format_3(const uint64_t mask[2], tess_dtype dtype)
+{
+    if (tsi_dtype_kind(dtype) != TSI_KIND_FLOAT) {
+        return tsi_json_of_element(mask, dtype, true);
+    }
+    const double real = tsi_scalar_to_f64(dtype, (struct tsi_scalar){mask[0]});
+    uint64_t bits = __builtin_bswap64(tsi_scalar_from_f64(TESS_F64, real).bits);
+    char text[] = "...........=";
+    for (int i = 0; text[i] != '='; i++, bits <<= 6) {
+        text[i] = digits[bits >> 58];
+    }
+    return json_string(text);
+}
+
+// False when memory is out.
+static bool
+move_mask(const struct tsi_entry *entry, struct tsi_cf_copy *copy, json_t *attributes)
+{
+    const bool is_of_2 = strcmp(entry->told.format, "zarr2") == 0;
+    uint64_t mask[2] = {0};
+    if (!find_mask(entry, is_of_2 && copy->has_dimensions, mask)) {
+        copy->has_fill &= copy->format == 3 || !copy->has_dimensions;
+        return true;
+    }
+    copy->has_fill = true;
+    memcpy(copy->fill, mask, sizeof mask);
+    json_object_del(attributes, "_FillValue");
+    return copy->format == 2 || json_object_set_new(attributes, "_FillValue",
+                                                    mask_of_format_3(mask, entry->told.dtype)) == 0;
+}
+
+tess_status
+tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy, struct tsi_error *error)
+{
+    static const char *const applied[] = {"_FillValue", "missing_value", "scale_factor",
+                                          "add_offset", "_Unsigned"};
+    const bool is_real = tsi_dtype_part(entry->told.dtype) == entry->told.dtype;
+    json_t *attributes = json_copy(entry->attributes);
+    copy->has_dimensions = entry->told.shape.ndim == 0;
+    for (int a = 0; a < entry->told.shape.ndim; a++) {
+        copy->has_dimensions |= entry->told.dimensions[a] != NULL;
+    }
+    copy->has_fill = entry->told.fill_value != NULL && !copy->is_decoded;
+    if (copy->has_fill) {
+        memcpy(copy->fill, entry->told.fill_value, tess_dtype_bytes(entry->told.dtype));
+    }
+    for (size_t i = 0; i < sizeof applied / sizeof *applied && is_real && copy->is_decoded; i++) {
+        json_object_del(attributes, applied[i]);
+    }
+    if (attributes != NULL &&
+        (copy->is_decoded || !is_real || move_mask(entry, copy, attributes))) {
+        copy->attributes = tsi_json_print(&copy->arena, attributes);
+    }
+    json_decref(attributes);
+    return copy->attributes != NULL ? TESS_OK : tsi_entry_no_memory(error);
 }

@@ -24,4 +24,19 @@ struct tsi_cf {
 // Fails with TESS_EFORMAT for an attribute that is no number.
 tess_status tsi_cf_read(const struct tsi_entry *entry, struct tsi_cf *cf, struct tsi_error *error);
 
+// A copy of an array in Zarr. Begin with the first two fields and zeros.
+struct tsi_cf_copy {
+    int format;
+    bool is_decoded; // it gets the elements with the conventions applied
+    struct tsi_arena arena;
+    const char *attributes;
+    bool has_dimensions;
+    bool has_fill;
+    uint64_t fill[2];
+};
+
+// Describes the copy so that xarray masks in it what it masks in `entry`, and nothing else.
+tess_status tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy,
+                        struct tsi_error *error);
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "engine/format/dataset.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -96,8 +97,8 @@ has_at(const struct tsi_disk_file *file, int64_t offset, const char *magic)
 static bool
 is_hdf5(const struct tsi_disk_file *file)
 {
-    for (uint64_t offset = 0;
-         offset<(uint64_t)file->info.st_size; offset = offset> 0 ? 2 * offset : 512) {
+    for (uint64_t next = 512, offset = 0; offset < (uint64_t)file->info.st_size;
+         offset = next, next *= 2) {
         if (has_at(file, (int64_t)offset, "\x89HDF\r\n\x1a\n")) {
             return true;
         }
@@ -115,8 +116,51 @@ recognize_zip(struct tess_dataset *dataset, const struct tsi_disk_file *file,
         zip != NULL && zip->members.count > 0 ? strrchr(zip->members.items[0].name, '.') : ".npy";
     dataset->location.medium = TSI_MEDIUM_ZIP;
     dataset->describe = dot != NULL && strcmp(dot, ".npy") == 0 ? tsi_entry_of_npz : NULL;
+    if (zip != NULL && dataset->describe == NULL) {
+        tsi_zip_folder(zip, dataset->folder);
+    }
     tsi_zip_release(zip);
     return status;
+}
+
+// What people often have in place of a store.
+static const char *
+guess_other(const struct tsi_disk_file *file)
+{
+    static const char *const others[][2] = {
+        {"\x1f\x8b", ": it is compressed by gzip, and has to be unpacked"},
+        {"BZh", ": it is compressed by bzip2, and has to be unpacked"},
+        {"\x0e\x03\x13\x01", ": it is one of HDF4"},
+        {"\x89HDF", ": it was one of HDF5 before it was copied as text"},
+        {"GRIB", ": it is one of GRIB"},
+        {"version ", ": it looks like a pointer of Git LFS"},
+        {"<", ": it looks like a web page, as a download that fails leaves one"},
+        {"{", ": it looks like JSON; Zarr is opened by its directory"},
+    };
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (has_at(file, 0, others[i][0])) {
+            return others[i][1];
+        }
+    }
+    return file->info.st_size == 0 ? ": it is empty" : "";
+}
+
+// A path may go on inside of a file, as in "climate.nc/temperature".
+static void
+split_at_file(struct tess_dataset *dataset)
+{
+    char head[TSI_PATH_MAX];
+    struct stat info;
+    memcpy(head, dataset->path, sizeof head);
+    for (char *slash;
+         stat(head, &info) != 0 && errno == ENOTDIR && (slash = strrchr(head, '/')) != NULL;) {
+        *slash = '\0';
+    }
+    char *end = dataset->path + strlen(head);
+    if (*end != '\0') {
+        memcpy(dataset->inner, end + 1, strlen(end));
+        *end = '\0';
+    }
 }
 
 static tess_status
@@ -134,8 +178,8 @@ recognize_file(struct tess_dataset *dataset, const struct tsi_disk_file *file,
                                                      : NULL;
     return dataset->describe != NULL
                ? TESS_OK
-               : tsi_error_set(error, TESS_EFORMAT, "%s is no file of HDF5, NetCDF, NPY or zip",
-                               file->name);
+               : tsi_error_set(error, TESS_EFORMAT, "%s is no file of HDF5, NetCDF, NPY or zip%s",
+                               file->name, guess_other(file));
 }
 
 tess_status
@@ -147,6 +191,9 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
     dataset->missing_is_error = options->missing_is_error;
     tess_status status =
         tsi_dataset_locate(&dataset->location, dataset->path, location, &options->server, error);
+    if (status == TESS_OK && dataset->location.medium != TSI_MEDIUM_HTTP) {
+        split_at_file(dataset);
+    }
     status = status == TESS_OK ? tsi_objects_open(&objects, error) : status;
     if (status == TESS_OK && dataset->location.medium == TSI_MEDIUM_HTTP) {
         status = tsi_zarr_fetch(&objects, "", &dataset->root, error);
@@ -169,6 +216,20 @@ tess_dataset_close(tess_dataset *dataset)
     }
 }
 
+// The folder of a zip file may be left out of a name.
+static tess_status
+describe_zarr(const struct tess_dataset *dataset, const struct tsi_objects *objects,
+              const char *name, struct tsi_entry *entry, struct tsi_error *error)
+{
+    char inside[TSI_PATH_MAX];
+    tess_status status = tsi_disk_join(inside, dataset->folder, name, error);
+    status = status == TESS_OK ? tsi_zarr_describe(objects, &dataset->root, inside, entry, error)
+                               : status;
+    return status == TESS_EINVAL && dataset->folder[0] != '\0'
+               ? tsi_zarr_describe(objects, &dataset->root, name, entry, error)
+               : status;
+}
+
 tess_status
 tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struct tsi_entry **entry,
                      struct tsi_error *error)
@@ -179,12 +240,13 @@ tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struc
     if (*entry == NULL) {
         return tsi_entry_no_memory(error);
     }
-    tess_status status = tsi_dataset_name(plain, name, error);
+    char whole[TSI_PATH_MAX];
+    tess_status status = tsi_disk_join(whole, dataset->inner, name != NULL ? name : "", error);
+    status = status == TESS_OK ? tsi_dataset_name(plain, whole, error) : status;
     status = status == TESS_OK ? tsi_objects_open(&objects, error) : status;
     if (status == TESS_OK) {
-        status = dataset->describe != NULL
-                     ? dataset->describe(&objects, plain, *entry, error)
-                     : tsi_zarr_describe(&objects, &dataset->root, plain, *entry, error);
+        status = dataset->describe != NULL ? dataset->describe(&objects, plain, *entry, error)
+                                           : describe_zarr(dataset, &objects, plain, *entry, error);
         if (status != TESS_OK) {
             tsi_error_prefix(error, "%s", dataset->path);
         }

@@ -9,6 +9,8 @@
 
 struct tess_dataset {
     char path[TSI_PATH_MAX];
+    char inner[TSI_PATH_MAX];  // the name that followed a file in the location
+    char folder[TSI_PATH_MAX]; // of a zip file that has the store in one
     struct tsi_location location;
     tsi_entry_describe *describe; // NULL: Zarr
     struct tsi_zarr_node root;    // of Zarr on a server

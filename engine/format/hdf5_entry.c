@@ -42,7 +42,8 @@ list_members(hid_t group, struct tsi_entry *entry, struct tsi_error *error)
         }
         const hid_t member = tsi_hdf5.H5Oopen(group, name, H5P_DEFAULT);
         const H5I_type_t kind = tsi_hdf5.H5Iget_type(member);
-        if (kind == H5I_GROUP || (kind == H5I_DATASET && !tsi_hdf5_is_bare_dimension(member))) {
+        if (member < 0 || kind == H5I_GROUP ||
+            (kind == H5I_DATASET && !tsi_hdf5_is_bare_dimension(member))) {
             const char *shown =
                 strstr(name, TSI_HDF5_NO_SCALE) == name ? name + strlen(TSI_HDF5_NO_SCALE) : name;
             status = tsi_names_add(&entry->members, shown, strlen(shown), error);
@@ -223,6 +224,11 @@ describe(hid_t file, const char *name, struct tsi_entry *entry, struct tsi_error
     if (object < 0) {
         struct tsi_error cause;
         tsi_hdf5_fail(&cause);
+        // What is damaged, or is a link to nothing, must not pass for something that never was.
+        if (name[0] != '\0' && tsi_hdf5.H5Lexists(file, name, H5P_DEFAULT) > 0) {
+            entry->refusal = cause;
+            return TESS_OK;
+        }
         return tsi_error_set(error, TESS_EINVAL, "there is no array or group '%s' (%s)", name,
                              cause.text);
     }

@@ -17,6 +17,8 @@
 
 // U+FDD0, which Unicode keeps for a program's own use.
 #define MARK "\xEF\xB7\x90"
+// U+FEFF, with which editors of Windows begin a file.
+#define ORDER_MARK "\xEF\xBB\xBF"
 #define MARK_BYTES 3
 // Every integer with fewer digits fits int64.
 #define LONG_DIGITS 19
@@ -62,13 +64,20 @@ needs_mark(const unsigned char *word, size_t count)
 tess_status
 tsi_json_parse(struct tsi_span text, const char *name, json_t **value, struct tsi_error *error)
 {
+    if (text.bytes > 1 && (text.data[0] >= 0xFE || (text.data[0] == 0) != (text.data[1] == 0))) {
+        *value = NULL;
+        return tsi_error_set(error, TESS_EFORMAT, "%s is no JSON in UTF-8, but perhaps in UTF-16",
+                             name);
+    }
     // At worst three bytes become eight.
     char *strict = tsi_alloc(3 * text.bytes + 1);
     if (strict == NULL) {
         return tsi_error_set(error, TESS_ENOMEM, "no memory to read %s", name);
     }
     char *end = strict;
-    for (size_t at = 0; at < text.bytes;) {
+    const bool has_order_mark =
+        text.bytes >= MARK_BYTES && memcmp(text.data, ORDER_MARK, MARK_BYTES) == 0;
+    for (size_t at = has_order_mark ? MARK_BYTES : 0; at < text.bytes;) {
         const size_t count = token_bytes(text.data + at, text.bytes - at);
         const bool is_marked = count >= 3 && needs_mark(text.data + at, count);
         end = is_marked ? stpcpy(end, "\"" MARK) : end;

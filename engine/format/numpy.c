@@ -69,7 +69,7 @@ describe_member(const struct tsi_objects *objects, const struct tsi_zip_member *
                 struct tsi_entry *entry, struct tsi_error *error)
 {
     struct tsi_get get = {.key = member->name,
-                          .is_range = true,
+                          .is_range = member->bytes > HEADER_BYTES_MAX,
                           .bytes =
                               member->bytes < HEADER_BYTES_MAX ? member->bytes : HEADER_BYTES_MAX};
     struct tsi_npy_header header;

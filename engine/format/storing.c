@@ -2,10 +2,10 @@
 //
 // Every way of writing has one step at which readers begin to see the new array:
 //
-//     new          its document is written, after all chunks
-//     replaced     its directory, which was filled under another name, is exchanged with the old
-//     one appended     its document gets the new shape; chunks at the old end kept what they had in
-//     a zip     the file is renamed, after it was unpacked, changed and packed beside itself
+// - new: its document is written, after all chunks;
+// - replaced: its directory, which was filled under another name, is exchanged with the old one;
+// - appended: its document gets the new shape; chunks at the old end kept what they had;
+// - in a zip: the file is renamed, after it was unpacked, changed and packed beside itself.
 //
 // A region has no such step: each of its objects is the old or the new one.
 

@@ -198,6 +198,23 @@ tsi_zarr_place(const struct tsi_objects *objects, const char *name, struct tsi_e
                                                                 : tsi_entry_no_memory(error);
 }
 
+// Before version 2.8 zarr-python wrote nested directories without saying so. All chunks of such an
+// array would seem to be missing.
+static void
+check_separator(struct tsi_entry *entry)
+{
+    const struct tsi_layout *layout = &entry->layout;
+    char path[TSI_PATH_MAX];
+    struct stat info;
+    if (entry->refusal.status == TESS_OK && layout->location.medium == TSI_MEDIUM_DIRECTORY &&
+        layout->keys == TSI_KEYS_PLAIN && !layout->has_slashes && layout->shape.ndim > 1 &&
+        tsi_disk_join(path, layout->location.path, "0", NULL) == TESS_OK &&
+        stat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
+        tsi_error_set(&entry->refusal, TESS_EFORMAT,
+                      "its chunks are in directories, but its 'dimension_separator' is not \"/\"");
+    }
+}
+
 tess_status
 tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node *root,
                   const char *name, struct tsi_entry *entry, struct tsi_error *error)
@@ -207,12 +224,19 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
                                     : (struct tsi_zarr_node){0};
     tess_status status = node.format == 0 ? tsi_zarr_fetch(objects, name, &node, error) : TESS_OK;
     if (status == TESS_OK && node.format == 0) {
-        return tsi_entry_not_found(name, error);
+        return name[0] != '\0'
+                   ? tsi_entry_not_found(name, error)
+                   : tsi_error_set(
+                         error, TESS_EINVAL,
+                         "there is no array or group '/': no zarr.json, .zarray or .zgroup");
     }
     if (status == TESS_OK) {
         tsi_zarr_parse(&node, entry);
         status = node.is_array ? tsi_zarr_place(objects, name, entry, error)
                                : list_members(objects, root, &node, name, entry, error);
+    }
+    if (status == TESS_OK && node.is_array) {
+        check_separator(entry);
     }
     tsi_zarr_node_fini(&node);
     return status;

@@ -163,36 +163,78 @@ next_step(const struct tsi_layout *layout, int axis, int64_t step)
     return next;
 }
 
-// Gives the axes that are left open whole stored chunks, in turn from the last.
+// Lets `axes` grow in turn from the last, as long as a chunk has no more than `bytes_max`.
+static void
+grow(const struct tsi_layout *layout, uint32_t axes, int64_t bytes_max, tess_chunks *chunks)
+{
+    double bytes = (double)layout->item_bytes;
+    for (int a = 0; a < layout->shape.ndim; a++) {
+        bytes *=
+            (double)(chunks->list[a] == NULL && chunks->step[a] > 0 ? chunks->step[a]
+                                                                    : layout->shape.size[a] + 1);
+    }
+    while (axes != 0) {
+        for (int a = layout->shape.ndim - 1; a >= 0; a--) {
+            const int64_t step = chunks->step[a];
+            const int64_t next = (axes >> a & 1) != 0 ? next_step(layout, a, step) : step;
+            if (next == step || bytes / (double)step * (double)next > (double)bytes_max) {
+                axes &= ~(UINT32_C(1) << a);
+                continue;
+            }
+            bytes = bytes / (double)step * (double)next;
+            chunks->step[a] = next;
+        }
+    }
+}
+
+// The least steps of a cut that decodes nothing twice.
+static void
+find_units(const struct tsi_layout *layout, int64_t *unit)
+{
+    if (!tsi_layout_grain(layout, unit)) {
+        memcpy(unit, layout->chunk, sizeof layout->chunk);
+    }
+}
+
+// Maps that can be read in bands are: a band of many maps has fewer accumulators than a few whole
+// ones, and is nearer to series.
+static void
+take_bands(const struct tsi_layout *layout, uint32_t open_axes, tess_chunks *chunks)
+{
+    int64_t unit[TESS_NDIM_MAX];
+    uint32_t thin_axes = 0;
+    find_units(layout, unit);
+    for (int a = 0; a < layout->shape.ndim; a++) {
+        thin_axes |=
+            (uint32_t)(layout->chunk[a] == 1 && layout->shape.size[a] > 1) << a & open_axes;
+    }
+    for (int a = 0; a < layout->shape.ndim && thin_axes != 0; a++) {
+        if (unit[a] < layout->chunk[a] && (open_axes >> a & 1) != 0) {
+            chunks->step[a] = unit[a];
+            grow(layout, thin_axes, AUTO_TASK_BYTES, chunks);
+        }
+    }
+}
+
+// Gives the axes that are left open whole stored chunks, or bands of them.
 static void
 follow_store(const struct tsi_layout *layout, bool is_auto, tess_chunks *chunks)
 {
     const enum tsi_medium medium = layout->location.medium;
-    const double most = (double)(is_auto || medium == TSI_MEDIUM_HTTP              ? AUTO_TASK_BYTES
-                                 : medium == TSI_MEDIUM_FILE || layout->is_sharded ? DISK_TASK_BYTES
-                                                                                   : 0);
-    double bytes = (double)layout->item_bytes;
     uint32_t open_axes = 0;
     for (int a = 0; a < layout->shape.ndim; a++) {
         if (chunks->list[a] == NULL && chunks->step[a] == TESS_AUTO_CHUNK) {
             chunks->step[a] = layout->chunk[a];
             open_axes |= UINT32_C(1) << a;
         }
-        bytes *=
-            (double)(chunks->list[a] == NULL && chunks->step[a] > 0 ? chunks->step[a]
-                                                                    : layout->shape.size[a] + 1);
     }
-    while (open_axes != 0) {
-        for (int a = layout->shape.ndim - 1; a >= 0; a--) {
-            const int64_t step = chunks->step[a];
-            const int64_t next = (open_axes >> a & 1) != 0 ? next_step(layout, a, step) : step;
-            if (next == step || bytes / (double)step * (double)next > most) {
-                open_axes &= ~(UINT32_C(1) << a);
-                continue;
-            }
-            bytes = bytes / (double)step * (double)next;
-            chunks->step[a] = next;
-        }
+    if (is_auto) {
+        take_bands(layout, open_axes, chunks);
+    }
+    if (is_auto || medium == TSI_MEDIUM_HTTP) {
+        grow(layout, open_axes, AUTO_TASK_BYTES, chunks);
+    } else if (medium == TSI_MEDIUM_FILE || layout->is_sharded) {
+        grow(layout, open_axes, DISK_TASK_BYTES, chunks);
     }
 }
 
@@ -202,11 +244,12 @@ static bool
 coarsen(const struct tsi_layout *layout, tess_chunks *chunks)
 {
     bool were_finer = false;
+    int64_t unit[TESS_NDIM_MAX];
+    find_units(layout, unit);
     for (int a = 0; a < layout->shape.ndim; a++) {
-        const int64_t stored_count =
-            (layout->shape.size[a] + layout->chunk[a] - 1) / layout->chunk[a];
+        const int64_t stored_count = (layout->shape.size[a] + unit[a] - 1) / unit[a];
         if (chunks->list[a] != NULL ? chunks->list_count[a] > stored_count
-                                    : chunks->step[a] > 0 && chunks->step[a] < layout->chunk[a]) {
+                                    : chunks->step[a] > 0 && chunks->step[a] < unit[a]) {
             were_finer = true;
         }
     }
@@ -226,7 +269,9 @@ tsi_store_read_chunks(tess_session *session, struct tsi_layout *layout, tess_chu
                               .shape = &layout->shape,
                               .workspace_bytes = memory.own_bytes + memory.library_bytes,
                               .layout = layout};
-    tsi_store_put_excerpt(&reading.recipe, layout->shape.ndim, NULL, layout->chunk);
+    int64_t grain[TESS_NDIM_MAX];
+    tsi_layout_grain(layout, grain);
+    tsi_store_put_excerpt(&reading.recipe, layout->shape.ndim, NULL, grain);
     tsi_layout_pass(&reading.recipe, layout);
     const bool is_auto = chunks.ndim != 0;
     chunks = spell_out(chunks, layout->shape.ndim);

@@ -12,12 +12,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "engine/io/npy_file.h"
 
 // A pipe in the place of a chunk must not hold a thread up.
 #define READING (O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)
+// Of one hint the system heeds no more than the disk's largest request.
+#define HINT_BYTES ((off_t)512 << 10)
 
 static tess_status
 admit(struct tsi_access access, struct tsi_disk_file *file, struct tsi_error *error)
@@ -151,6 +154,22 @@ tsi_disk_read(const struct tsi_disk_file *file, int64_t offset, size_t bytes, vo
                              size, bytes, offset);
     }
     return tsi_npy_file_read(file->descriptor, file->name, offset, out, bytes, error);
+}
+
+void
+tsi_disk_expect(const struct tsi_disk_file *file)
+{
+    for (off_t at = 0; at < file->info.st_size; at += HINT_BYTES) {
+        (void)posix_fadvise(file->descriptor, at, HINT_BYTES, POSIX_FADV_WILLNEED);
+    }
+}
+
+// Not every file system counts blocks, but a thread that waits for one gives up its processor.
+long
+tsi_disk_waits(void)
+{
+    struct rusage usage;
+    return getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_inblock + usage.ru_nvcsw : 0;
 }
 
 tess_status

@@ -47,6 +47,12 @@ tess_status tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_fi
 tess_status tsi_disk_read(const struct tsi_disk_file *file, int64_t offset, size_t bytes, void *out,
                           struct tsi_error *error);
 
+// Has the system fetch the file in the background.
+void tsi_disk_expect(const struct tsi_disk_file *file);
+
+// A count that grows when this thread reads what is not in the page cache.
+long tsi_disk_waits(void);
+
 // Makes `content` the file `key` below `directory`, all at once, with the directories on its way.
 // Without data it removes the file. `is_durable` waits for the disk.
 tess_status tsi_disk_put(struct tsi_access access, int directory, const char *key,

@@ -9,8 +9,12 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
+#include "engine/base/saturate.h"
 #include "engine/kernel/kernel.h"
 #include "engine/store/hdf5_library.h"
+
+// To count chunks the library goes through all of their index.
+#define COUNTED_CHUNKS_MAX 10000
 
 // Links to other files were followed when the array was opened, so a task is told the last file,
 // and that is checked like any other.
@@ -147,6 +151,31 @@ read_stored(const struct tsi_hdf5_array *array, const struct slab *slab, unsigne
     return is_read ? bytes : 0;
 }
 
+// The older kind of index has no checksum, and the library takes a chunk whose key is damaged for
+// one that was never written. That shows where the index has as many chunks as there can be.
+static bool
+is_lost(struct tsi_hdf5_array *array, const struct slab *slab)
+{
+    hsize_t bytes = 0;
+    if (array->may_have_holes ||
+        (tsi_hdf5.H5Dget_chunk_storage_size(array->dataset, slab->start, &bytes) >= 0 &&
+         bytes > 0)) {
+        return false;
+    }
+    uint64_t all = 1;
+    hsize_t count = 0;
+    for (int a = 0; a < array->layout->shape.ndim; a++) {
+        all = tsi_saturate_multiply(all,
+                                    (uint64_t)((array->size[a] - 1) / array->layout->chunk[a] + 1));
+    }
+    const hid_t space = tsi_hdf5.H5Dget_space(array->dataset);
+    array->may_have_holes = all > COUNTED_CHUNKS_MAX ||
+                            tsi_hdf5.H5Dget_num_chunks(array->dataset, space, &count) < 0 ||
+                            count != all;
+    tsi_hdf5_drop(space);
+    return !array->may_have_holes;
+}
+
 // Fails if the rest would need more room than all, which no filters of HDF5 do.
 static tess_status
 keep_applied(const struct tsi_codecs *all, uint32_t skipped, struct tsi_codecs *codecs,
@@ -166,8 +195,8 @@ keep_applied(const struct tsi_codecs *all, uint32_t skipped, struct tsi_codecs *
 }
 
 tess_status
-tsi_hdf5_read(const struct tsi_hdf5_array *array, const int64_t *place, unsigned char *out,
-              size_t *bytes, struct tsi_codecs *codecs, struct tsi_error *error)
+tsi_hdf5_read(struct tsi_hdf5_array *array, const int64_t *place, unsigned char *out, size_t *bytes,
+              struct tsi_codecs *codecs, struct tsi_error *error)
 {
     const struct tsi_layout *layout = array->layout;
     struct slab slab = {{0}, {0}, {0}};
@@ -189,11 +218,15 @@ tsi_hdf5_read(const struct tsi_hdf5_array *array, const int64_t *place, unsigned
     const size_t stored_bytes = is_for_library ? 0 : read_stored(array, &slab, out, &skipped);
     *bytes = stored_bytes > 0 ? stored_bytes : layout->codecs.bytes[0];
     *codecs = (struct tsi_codecs){.bytes = {*bytes}};
-    status =
-        stored_bytes > 0
-            ? keep_applied(&layout->codecs,
-                           is_edge && array->has_plain_edges ? UINT32_MAX : skipped, codecs, error)
-            : read_elements(array, &slab, out, error);
+    if (stored_bytes > 0) {
+        status =
+            keep_applied(&layout->codecs, is_edge && array->has_plain_edges ? UINT32_MAX : skipped,
+                         codecs, error);
+    } else if (!is_for_library && is_lost(array, &slab)) {
+        status = tsi_error_set(error, TESS_EFORMAT, "damaged: the index has it at a wrong place");
+    } else {
+        status = read_elements(array, &slab, out, error);
+    }
     tsi_hdf5_leave();
     return status;
 }

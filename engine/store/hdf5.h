@@ -15,6 +15,7 @@ struct tsi_hdf5_array {
     int64_t file; // the library's handles; not above 0: none
     int64_t dataset;
     int64_t size[TESS_NDIM_MAX]; // NetCDF may take it for longer
+    bool may_have_holes;         // its index was found to lack chunks, or is too long to be counted
     bool has_plain_edges;        // chunks that reach beyond the end are not filtered
 };
 
@@ -27,8 +28,7 @@ void tsi_hdf5_close(struct tsi_hdf5_array *array);
 
 // Reads `*bytes` of the chunk at `place` to `out`, which has the room of the layout's codecs.
 // `*codecs` become those of them that are still to be undone.
-tess_status tsi_hdf5_read(const struct tsi_hdf5_array *array, const int64_t *place,
-                          unsigned char *out, size_t *bytes, struct tsi_codecs *codecs,
-                          struct tsi_error *error);
+tess_status tsi_hdf5_read(struct tsi_hdf5_array *array, const int64_t *place, unsigned char *out,
+                          size_t *bytes, struct tsi_codecs *codecs, struct tsi_error *error);
 
 #endif

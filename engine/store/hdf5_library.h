@@ -31,7 +31,8 @@
     ROW(H5Tget_member_type) ROW(H5Tget_member_name) ROW(H5Tget_member_offset) \
     ROW(H5Tis_variable_str) ROW(H5Aiterate2) ROW(H5Aexists) ROW(H5Aopen) ROW(H5Aget_type) \
     ROW(H5Aget_space) ROW(H5Aread) ROW(H5P_CLS_FILE_ACCESS_ID_g) ROW(H5P_CLS_DATASET_ACCESS_ID_g) \
-    ROW(H5T_STD_REF_OBJ_g) ROW(H5T_NATIVE_INT_g) ROW(H5Rcreate) ROW(H5Rget_name) ROW(H5PLprepend)
+    ROW(H5T_STD_REF_OBJ_g) ROW(H5T_NATIVE_INT_g) ROW(H5Rcreate) ROW(H5Rget_name) \
+    ROW(H5PLprepend) ROW(H5Lexists) ROW(H5Dget_num_chunks)
 // clang-format on
 
 extern struct tsi_hdf5 {

@@ -5,67 +5,26 @@
 
 #include "engine/store/http.h"
 
-// The checks of types are macros with the names of functions.
-#define CURL_DISABLE_TYPECHECK
-#include <curl/curl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "engine/base/clock.h"
 #include "engine/store/answer.h"
-#include "engine/store/library.h"
+#include "engine/store/curl.h"
 #include "engine/store/url.h"
 #include "tessera/version.h"
-
-#define CURL_SYMBOLS(ROW)                                                                          \
-    ROW(curl_global_init)                                                                          \
-    ROW(curl_easy_init)                                                                            \
-    ROW(curl_easy_cleanup)                                                                         \
-    ROW(curl_easy_setopt)                                                                          \
-    ROW(curl_easy_getinfo)                                                                         \
-    ROW(curl_easy_header)                                                                          \
-    ROW(curl_easy_strerror)                                                                        \
-    ROW(curl_multi_init)                                                                           \
-    ROW(curl_multi_cleanup)                                                                        \
-    ROW(curl_multi_setopt)                                                                         \
-    ROW(curl_multi_add_handle)                                                                     \
-    ROW(curl_multi_remove_handle)                                                                  \
-    ROW(curl_multi_perform)                                                                        \
-    ROW(curl_multi_poll)                                                                           \
-    ROW(curl_multi_info_read)
 
 #define ATTEMPTS 5
 #define TIMEOUT_MS 30000
 #define FIRST_PAUSE_MS 50
 #define PAUSE_DOUBLINGS_MAX 7
-#define RUNNING_MAX 32
 #define REDIRECTS_MAX 5L
 // How often pauses, silences and the task's cancellation are looked at.
 #define TURN_MS 20
 // A request that moves less than this within its timeout has stalled.
 #define PROGRESS_BYTES 4096
-
-static struct {
-    CURL_SYMBOLS(TSI_LIBRARY_FIELD)
-} curl;
-
-static void
-start_library(void)
-{
-    curl.curl_global_init(CURL_GLOBAL_DEFAULT);
-}
-
-static struct tsi_library curl_library = {"libcurl.so.4\0", CURL_SYMBOLS(TSI_LIBRARY_NAME), &curl,
-                                          start_library, false};
-
-// The connections of one process; its children must not speak on them.
-struct pool {
-    CURLM *multi;
-    pid_t owner;
-};
-
-static struct tsi_library_spares pools;
 
 struct request {
     const char *key;
@@ -76,6 +35,7 @@ struct request {
     bool is_done;
     uint64_t since_ns; // of its last progress; while it waits, the end of its pause
     curl_off_t moved_bytes;
+    char trouble[CURL_ERROR_SIZE];
 };
 
 struct batch {
@@ -83,7 +43,7 @@ struct batch {
     struct tsi_arena arena;
     struct tsi_url_server server;
     struct curl_slist *headers;
-    struct pool *pool;
+    struct tsi_curl_pool *pool;
     int running_count;
     int open_count;
     struct tsi_error *error;
@@ -93,7 +53,7 @@ static const char *
 header_of(const struct request *request, const char *name)
 {
     struct curl_header *header = NULL;
-    return curl.curl_easy_header(request->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
+    return tsi_curl.curl_easy_header(request->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
                ? header->value
                : NULL;
 }
@@ -104,8 +64,8 @@ read_head(struct request *request)
     long code = 0;
     curl_off_t length = -1;
     if (request->answer.code == 0) {
-        curl.curl_easy_getinfo(request->easy, CURLINFO_RESPONSE_CODE, &code);
-        curl.curl_easy_getinfo(request->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+        tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_RESPONSE_CODE, &code);
+        tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
         tsi_answer_begin(&request->answer, (int)code, length, header_of(request, "Content-Range"),
                          header_of(request, "ETag"));
     }
@@ -123,7 +83,7 @@ take_body(char *data, size_t size, size_t count, void *user)
 static bool
 set_text(CURL *easy, CURLoption option, const char *text)
 {
-    return text != NULL && curl.curl_easy_setopt(easy, option, text) == CURLE_OK;
+    return text != NULL && tsi_curl.curl_easy_setopt(easy, option, text) == CURLE_OK;
 }
 
 static bool
@@ -132,9 +92,9 @@ set_method(const struct request *request)
     const struct tsi_get *get = request->answer.get;
     char range[48];
     if (get == NULL && request->content.data != NULL) {
-        curl.curl_easy_setopt(request->easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                              (curl_off_t)request->content.bytes);
-        curl.curl_easy_setopt(request->easy, CURLOPT_POSTFIELDS, request->content.data);
+        tsi_curl.curl_easy_setopt(request->easy, CURLOPT_POSTFIELDSIZE_LARGE,
+                                  (curl_off_t)request->content.bytes);
+        tsi_curl.curl_easy_setopt(request->easy, CURLOPT_POSTFIELDS, request->content.data);
     }
     if (get == NULL) {
         return set_text(request->easy, CURLOPT_CUSTOMREQUEST,
@@ -149,19 +109,35 @@ set_method(const struct request *request)
     return !get->is_range || set_text(request->easy, CURLOPT_RANGE, range);
 }
 
+// libcurl itself heeds none of the variables by which other programs are told whom to trust.
+static bool
+set_trust(const struct batch *batch, CURL *easy)
+{
+    static const char *const variables[] = {"AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE"};
+    const bool is_s3 = batch->server.region != NULL;
+    for (size_t i = is_s3 ? 0 : 1; i < sizeof variables / sizeof variables[0]; i++) {
+        const char *file = getenv(variables[i]);
+        if (file != NULL && file[0] != '\0') {
+            return set_text(easy, CURLOPT_CAINFO, file);
+        }
+    }
+    return true;
+}
+
 static bool
 set_options(struct batch *batch, struct request *request)
 {
     const struct tsi_url_server *server = &batch->server;
     CURL *easy = request->easy;
-    curl.curl_easy_setopt(easy, CURLOPT_PRIVATE, request);
-    curl.curl_easy_setopt(easy, CURLOPT_WRITEDATA, request);
-    curl.curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
-    curl.curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    curl.curl_easy_setopt(easy, CURLOPT_HTTPHEADER, batch->headers);
-    curl.curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION,
-                          (long)(server->may_redirect && request->answer.get != NULL));
-    curl.curl_easy_setopt(easy, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_PRIVATE, request);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, request->trouble);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEDATA, request);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_HTTPHEADER, batch->headers);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION,
+                              (long)(server->may_redirect && request->answer.get != NULL));
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
     if (server->key != NULL &&
         !(set_text(easy, CURLOPT_AWS_SIGV4,
                    tsi_arena_printf(&batch->arena, "aws:amz:%s:s3", server->region)) &&
@@ -169,7 +145,10 @@ set_options(struct batch *batch, struct request *request)
           set_text(easy, CURLOPT_PASSWORD, server->secret))) {
         return false;
     }
-    return set_text(easy, CURLOPT_PROTOCOLS_STR, "http,https") &&
+    // No redirection leads out of TLS.
+    const bool is_secure = server->base != NULL && strstr(server->base, "https:") == server->base;
+    return set_text(easy, CURLOPT_PROTOCOLS_STR, is_secure ? "https" : "http,https") &&
+           set_trust(batch, easy) &&
            set_text(easy, CURLOPT_USERAGENT, "tessera/" TESS_VERSION_TEXT) &&
            set_text(easy, CURLOPT_URL, tsi_url_join(&batch->arena, server->base, request->key)) &&
            set_method(request);
@@ -185,10 +164,10 @@ start(struct batch *batch, struct request *request)
     request->attempts++;
     request->moved_bytes = 0;
     request->since_ns = tsi_clock_ns();
-    request->easy = curl.curl_easy_init();
+    request->easy = tsi_curl.curl_easy_init();
     batch->running_count++;
     if (request->easy == NULL || !set_options(batch, request) ||
-        curl.curl_multi_add_handle(batch->pool->multi, request->easy) != CURLM_OK) {
+        tsi_curl.curl_multi_add_handle(batch->pool->multi, request->easy) != CURLM_OK) {
         return tsi_error_set(batch->error, TESS_ENOMEM, "libcurl cannot ask for %s", request->key);
     }
     return TESS_OK;
@@ -198,8 +177,8 @@ static void
 stop(struct batch *batch, struct request *request)
 {
     if (request->easy != NULL) {
-        curl.curl_multi_remove_handle(batch->pool->multi, request->easy);
-        curl.curl_easy_cleanup(request->easy);
+        tsi_curl.curl_multi_remove_handle(batch->pool->multi, request->easy);
+        tsi_curl.curl_easy_cleanup(request->easy);
         request->easy = NULL;
         batch->running_count--;
     }
@@ -239,12 +218,12 @@ attend(struct batch *batch, struct request *request)
 {
     const uint64_t now = tsi_clock_ns();
     if (request->easy == NULL) {
-        const bool is_due =
-            !request->is_done && now >= request->since_ns && batch->running_count < RUNNING_MAX;
+        const bool is_due = !request->is_done && now >= request->since_ns &&
+                            batch->running_count < TSI_CURL_RUNNING_MAX;
         return is_due ? start(batch, request) : TESS_OK;
     }
     curl_off_t moved_bytes = 0;
-    curl.curl_easy_getinfo(request->easy, CURLINFO_SIZE_UPLOAD_T, &moved_bytes);
+    tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_SIZE_UPLOAD_T, &moved_bytes);
     moved_bytes += (curl_off_t)request->answer.seen_bytes;
     if (moved_bytes >= request->moved_bytes + PROGRESS_BYTES) {
         request->moved_bytes = moved_bytes;
@@ -256,6 +235,20 @@ attend(struct batch *batch, struct request *request)
     return has_stalled ? finish(batch, request, "the server has stalled") : TESS_OK;
 }
 
+// What another attempt would not change is told at once.
+static tess_status
+take_result(struct batch *batch, struct request *request, CURLcode result)
+{
+    if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
+        return tsi_error_set(batch->error, TESS_EACCESS,
+                             "%s: %s (CURL_CA_BUNDLE names the certificates to trust)",
+                             request->key, request->trouble);
+    }
+    const char *trouble =
+        request->trouble[0] != '\0' ? request->trouble : tsi_curl.curl_easy_strerror(result);
+    return finish(batch, request, result == CURLE_OK ? NULL : trouble);
+}
+
 static tess_status
 turn(struct batch *batch)
 {
@@ -265,18 +258,17 @@ turn(struct batch *batch)
     if (task != NULL && task->is_cancelled(task)) {
         return tsi_error_set(batch->error, TESS_ECANCELLED, "cancelled");
     }
-    if (curl.curl_multi_poll(multi, NULL, 0, TURN_MS, NULL) != CURLM_OK ||
-        curl.curl_multi_perform(multi, &count) != CURLM_OK) {
+    if (tsi_curl.curl_multi_poll(multi, NULL, 0, TURN_MS, NULL) != CURLM_OK ||
+        tsi_curl.curl_multi_perform(multi, &count) != CURLM_OK) {
         return tsi_error_set(batch->error, TESS_EIO, "libcurl cannot go on");
     }
     tess_status status = TESS_OK;
     for (const CURLMsg *message;
-         status == TESS_OK && (message = curl.curl_multi_info_read(multi, &count)) != NULL;) {
+         status == TESS_OK && (message = tsi_curl.curl_multi_info_read(multi, &count)) != NULL;) {
         const CURLcode result = message->data.result;
         void *request = NULL;
-        curl.curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &request);
-        status =
-            finish(batch, request, result == CURLE_OK ? NULL : curl.curl_easy_strerror(result));
+        tsi_curl.curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &request);
+        status = take_result(batch, request, result);
     }
     return status;
 }
@@ -304,33 +296,15 @@ prepare(struct batch *batch, bool has_content)
            (server->token == NULL || add_header(batch, "x-amz-security-token", server->token));
 }
 
-// NULL when memory is out. The connections of a parent are left alone: to close them would speak.
-static struct pool *
-take_pool(void)
-{
-    struct pool *pool = tsi_library_take(&pools);
-    pool = pool != NULL ? pool : tsi_calloc(1, sizeof *pool);
-    if (pool == NULL || pool->owner == getpid()) {
-        return pool;
-    }
-    *pool = (struct pool){curl.curl_multi_init(), getpid()};
-    if (pool->multi == NULL) {
-        tsi_free(pool);
-        return NULL;
-    }
-    curl.curl_multi_setopt(pool->multi, CURLMOPT_MAXCONNECTS, (long)RUNNING_MAX);
-    return pool;
-}
-
 static tess_status
 run(const struct tsi_objects *objects, struct request *requests, int count, struct tsi_error *error)
 {
-    tess_status status = tsi_library_load(&curl_library, error);
+    tess_status status = tsi_curl_load(error);
     if (status != TESS_OK || count <= 0) {
         return status;
     }
     struct batch batch = {.objects = objects, .open_count = count, .error = error};
-    batch.pool = prepare(&batch, requests[0].content.data != NULL) ? take_pool() : NULL;
+    batch.pool = prepare(&batch, requests[0].content.data != NULL) ? tsi_curl_take() : NULL;
     if (batch.pool == NULL) {
         tsi_arena_fini(&batch.arena);
         return tsi_error_set(error, TESS_ENOMEM, "no memory to ask for %s", requests[0].key);
@@ -344,10 +318,7 @@ run(const struct tsi_objects *objects, struct request *requests, int count, stru
     for (int i = 0; i < count; i++) {
         stop(&batch, &requests[i]);
     }
-    if (!tsi_library_give(&pools, batch.pool)) {
-        curl.curl_multi_cleanup(batch.pool->multi);
-        tsi_free(batch.pool);
-    }
+    tsi_curl_give(batch.pool);
     tsi_arena_fini(&batch.arena);
     return status;
 }

@@ -146,6 +146,43 @@ tsi_layout_is_chunk(const struct tsi_layout *layout, const struct tsi_part *part
            tsi_part_lies_as(part, layout->stride);
 }
 
+struct tsi_blocks_wish
+tsi_layout_wish(const struct tsi_layout *layout, const struct tsi_part *part)
+{
+    const size_t first = (size_t)tsi_part_offset(part, layout->stride);
+    size_t bytes = layout->item_bytes;
+    for (int a = 0; a < part->ndim; a++) {
+        bytes += (size_t)((part->size[a] - 1) * part->step[a] * layout->stride[a]);
+    }
+    if (layout->is_sharded || tsi_blocks_usual_bytes(&layout->codecs) == 0 ||
+        bytes == layout->codecs.bytes[0]) {
+        return (struct tsi_blocks_wish){0};
+    }
+    return (struct tsi_blocks_wish){{first, first + bytes}, layout->codecs.bytes[0]};
+}
+
+bool
+tsi_layout_grain(const struct tsi_layout *layout, int64_t *grain)
+{
+    const bool has_files = layout->location.medium == TSI_MEDIUM_DIRECTORY && !layout->is_sharded;
+    const int64_t block_bytes = has_files ? (int64_t)tsi_blocks_usual_bytes(&layout->codecs) : 0;
+    bool is_even = true;
+    memcpy(grain, layout->chunk, sizeof layout->chunk);
+    for (int i = 0; i < layout->shape.ndim && block_bytes > 0; i++) {
+        const int a = layout->order[i];
+        const int64_t count = (block_bytes + layout->stride[a] - 1) / layout->stride[a];
+        // A part is one range of its chunk, so only the slowest axis of several indices is cut.
+        if (layout->chunk[a] > count) {
+            grain[a] = count;
+            is_even = count * layout->stride[a] % block_bytes == 0 && layout->chunk[a] % count == 0;
+        }
+        if (layout->chunk[a] > 1) {
+            break;
+        }
+    }
+    return is_even;
+}
+
 tess_status
 tsi_layout_look_up(const struct tsi_layout *layout, const unsigned char *index, int64_t inner,
                    uint64_t end, struct tsi_layout_extent *extent, struct tsi_error *error)

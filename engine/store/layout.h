@@ -70,6 +70,14 @@ int64_t tsi_layout_inner(const struct tsi_layout *layout, const int64_t *place);
 // Whether `part` is all of a chunk, and lies in memory as that does.
 bool tsi_layout_is_chunk(const struct tsi_layout *layout, const struct tsi_part *part);
 
+// Which of a chunk's bytes are to be decoded for `part` of it.
+struct tsi_blocks_wish tsi_layout_wish(const struct tsi_layout *layout,
+                                       const struct tsi_part *part);
+
+// The sizes of the least part that costs less than its chunk; else the chunk's. Returns whether
+// such parts make up chunks with no byte decoded twice.
+bool tsi_layout_grain(const struct tsi_layout *layout, int64_t *grain);
+
 // Looks chunk `inner` up in a decoded index; `*extent` has no bytes if it is not there. Fails with
 // TESS_EFORMAT if it cannot be one, or ends beyond `end`.
 tess_status tsi_layout_look_up(const struct tsi_layout *layout, const unsigned char *index,

@@ -2,7 +2,8 @@
 //
 // Chunks are wanted until their stored bytes may fill the pool; then all are fetched at once,
 // neighbours in a shard as one range, and decoded one by one. A chunk that lies in the result as it
-// does in the store is decoded to its place.
+// does in the store is decoded to its place. A task that has had to wait for a file has the system
+// fetch its next ones while it decodes.
 
 #include <stdlib.h>
 #include <string.h>
@@ -11,12 +12,16 @@
 #include "engine/store/hdf5.h"
 #include "engine/store/http.h"
 #include "engine/store/layout.h"
+#include "engine/store/zip.h"
 
 // Stored bytes that are asked for at once: of a server, and of a shard on a disk.
 #define SERVER_POOL_BYTES ((size_t)24 << 20)
 #define DISK_POOL_BYTES ((size_t)512 << 10)
 // Ranges of a server with no more than this between them are one request.
 #define SERVER_GAP_BYTES ((size_t)16 << 10)
+// Files that are fetched ahead at once, and their decoded bytes.
+#define AHEAD_COUNT_MAX 256
+#define AHEAD_BYTES_MAX ((size_t)64 << 20)
 
 struct wanted {
     struct tsi_part part;
@@ -37,6 +42,8 @@ struct reader {
     unsigned char *index; // as it is stored, and its spare bytes
     uint64_t version;     // of the shard, when its index was read
     bool has_missed;
+    struct tsi_part_walk walk; // through the objects
+    int ahead_count;           // of those that follow, so many are on their way
     struct tsi_error *error;
 };
 
@@ -116,6 +123,28 @@ decode(const struct reader *reader, const struct tsi_codecs *codecs, struct tsi_
     return status;
 }
 
+static tess_status
+decode_blocks(const struct reader *reader, const struct tsi_blocks *blocks,
+              const struct wanted *wanted)
+{
+    const struct tsi_layout *layout = reader->layout;
+    const struct tsi_part *part = &wanted->part;
+    const struct tsi_get *get = wanted->get;
+    size_t part_bytes = layout->item_bytes;
+    for (int a = 0; a < part->ndim; a++) {
+        part_bytes *= (size_t)part->size[a];
+    }
+    const bool is_in_place = part_bytes == blocks->plain.end - blocks->plain.first &&
+                             tsi_part_lies_as(part, layout->stride);
+    const tess_status status = tsi_blocks_decode(
+        blocks, get->into, is_in_place ? part->data : reader->spare, reader->error);
+    if (status == TESS_OK && !is_in_place) {
+        tsi_part_load(part, reader->spare + (get->wish.plain.first - blocks->plain.first),
+                      layout->stride);
+    }
+    return status;
+}
+
 // These two fill `gets` for what is wanted, and return how many they are.
 static int
 ask_for_objects(const struct reader *reader, struct tsi_get *gets)
@@ -128,6 +157,7 @@ ask_for_objects(const struct reader *reader, struct tsi_get *gets)
         gets[i] = (struct tsi_get){
             .key = wanted->key,
             .bytes = codecs->bytes[codecs->count],
+            .wish = tsi_layout_wish(reader->layout, &wanted->part),
             .into = is_plain ? wanted->part.data : reader->pool + (size_t)i * codecs->room_bytes};
         wanted->get = &gets[i];
     }
@@ -182,8 +212,42 @@ deliver(struct reader *reader, const struct wanted *wanted)
         chunk = (struct tsi_span){get->into + (wanted->extent.offset - (uint64_t)get->offset),
                                   wanted->extent.bytes};
     }
+    struct tsi_blocks blocks;
     return in_object(reader, wanted->key,
-                     decode(reader, &reader->layout->codecs, chunk, &wanted->part));
+                     tsi_blocks_find(chunk, get->wish, &blocks)
+                         ? decode_blocks(reader, &blocks, wanted)
+                         : decode(reader, &reader->layout->codecs, chunk, &wanted->part));
+}
+
+static void
+expect_files(struct reader *reader)
+{
+    const struct tsi_layout *layout = reader->layout;
+    struct tsi_part_walk walk = reader->walk;
+    while (reader->ahead_count < AHEAD_COUNT_MAX &&
+           (size_t)reader->ahead_count * layout->codecs.bytes[0] < AHEAD_BYTES_MAX &&
+           tsi_part_next(&walk)) {
+        char key[TSI_LAYOUT_KEY_MAX];
+        tsi_layout_key(layout, walk.place, key);
+        tsi_objects_expect(reader->objects, key, layout->codecs.room_bytes);
+        reader->ahead_count++;
+    }
+}
+
+// Behind a part of a file the system reads ahead by itself, and better than by hints.
+static tess_status
+get_and_look_ahead(struct reader *reader, struct tsi_get *gets, int count)
+{
+    const bool looks = reader->layout->location.medium == TSI_MEDIUM_DIRECTORY && count == 1 &&
+                       !gets->is_range && gets->wish.whole_bytes == 0 && !reader->walk.is_over &&
+                       reader->ahead_count == 0;
+    const long waits = looks ? tsi_disk_waits() : 0;
+    const tess_status status = tsi_objects_get(reader->objects, gets, count, reader->error);
+    reader->ahead_count -= reader->ahead_count > 0;
+    if (status == TESS_OK && looks && tsi_disk_waits() != waits) {
+        expect_files(reader);
+    }
+    return status;
 }
 
 static tess_status
@@ -192,7 +256,7 @@ fetch_wanted(struct reader *reader)
     struct tsi_get gets[TSI_OBJECTS_GETS_MAX];
     const int count =
         reader->layout->is_sharded ? ask_for_ranges(reader, gets) : ask_for_objects(reader, gets);
-    tess_status status = tsi_objects_get(reader->objects, gets, count, reader->error);
+    tess_status status = get_and_look_ahead(reader, gets, count);
     for (int i = 0; i < reader->count && status == TESS_OK; i++) {
         status = deliver(reader, &reader->wanted[i]);
     }
@@ -263,15 +327,19 @@ static tess_status
 read_objects(struct reader *reader, const struct tsi_part *part)
 {
     const struct tsi_layout *layout = reader->layout;
-    struct tsi_part_walk walk = {.whole = part, .cell = layout->object};
+    struct tsi_part_walk *walk = &reader->walk;
+    *walk = (struct tsi_part_walk){.whole = part, .cell = layout->object};
     tess_status status = TESS_OK;
-    while (status == TESS_OK && tsi_part_next(&walk)) {
+    while (status == TESS_OK && tsi_part_next(walk)) {
         char key[TSI_LAYOUT_KEY_MAX];
-        tsi_layout_key(layout, walk.place, key);
-        status = layout->is_sharded ? read_shard(reader, key, &walk.part)
-                                    : want(reader, key, &walk.part, (struct tsi_layout_extent){0});
+        tsi_layout_key(layout, walk->place, key);
+        status = layout->is_sharded ? read_shard(reader, key, &walk->part)
+                                    : want(reader, key, &walk->part, (struct tsi_layout_extent){0});
     }
     status = status == TESS_OK ? fetch_wanted(reader) : status;
+    if (status == TESS_OK && reader->has_missed && reader->objects->zip != NULL) {
+        return tsi_zip_check_names(reader->objects->zip, &reader->objects->root, reader->error);
+    }
     return status == TESS_OK && reader->has_missed && layout->location.medium == TSI_MEDIUM_HTTP
                ? ask_witness(reader)
                : status;

@@ -71,20 +71,48 @@ tsi_objects_fit(struct tsi_get *get, uint64_t size, int64_t *offset, struct tsi_
                              : tsi_error_set(error, TESS_ENOMEM, "no memory for %s", get->key);
 }
 
+// Reads the head of a chunk, and finds what `wish` needs behind it.
+static tess_status
+read_head(const struct tsi_disk_file *file, struct tsi_blocks_wish wish, unsigned char *head,
+          struct tsi_blocks_range *rest, struct tsi_error *error)
+{
+    const size_t bytes = (size_t)file->info.st_size;
+    const size_t head_bytes = bytes < TSI_BLOCKS_HEAD_BYTES ? bytes : TSI_BLOCKS_HEAD_BYTES;
+    struct tsi_blocks blocks;
+    const tess_status status = tsi_disk_read(file, 0, head_bytes, head, error);
+    *rest = (struct tsi_blocks_range){head_bytes, bytes};
+    if (status == TESS_OK && tsi_blocks_find((struct tsi_span){head, bytes}, wish, &blocks)) {
+        rest->first = blocks.stored.first > head_bytes ? blocks.stored.first : head_bytes;
+        rest->end = blocks.stored.end > head_bytes ? blocks.stored.end : head_bytes;
+    }
+    return status;
+}
+
+static tess_status
+read_file(const struct tsi_disk_file *file, struct tsi_get *get, struct tsi_error *error)
+{
+    int64_t offset = 0;
+    tess_status status = tsi_objects_fit(get, (uint64_t)file->info.st_size, &offset, error);
+    struct tsi_blocks_range rest = {0, get->bytes};
+    if (status == TESS_OK && get->wish.whole_bytes > 0) {
+        status = read_head(file, get->wish, get->into, &rest, error);
+    }
+    return status != TESS_OK ? status
+                             : tsi_disk_read(file, offset + (int64_t)rest.first,
+                                             rest.end - rest.first, get->into + rest.first, error);
+}
+
 static tess_status
 get_file(const struct tsi_objects *objects, const char *key, struct tsi_get *get,
          struct tsi_error *error)
 {
     struct tsi_disk_file file;
-    int64_t offset = 0;
     tess_status status =
         tsi_disk_find(objects->access, objects->root.descriptor, key, &file, error);
     get->is_missing = !file.is_open;
     if (file.is_open) {
         get->version = tsi_disk_state(&file).mark;
-        status = tsi_objects_fit(get, (uint64_t)file.info.st_size, &offset, error);
-        status =
-            status == TESS_OK ? tsi_disk_read(&file, offset, get->bytes, get->into, error) : status;
+        status = read_file(&file, get, error);
     }
     tsi_disk_close(&file);
     return status;
@@ -108,6 +136,20 @@ tsi_objects_get(const struct tsi_objects *objects, struct tsi_get *gets, int cou
         }
     }
     return status;
+}
+
+// What fails here fails again when the object is read, and is told then.
+void
+tsi_objects_expect(const struct tsi_objects *objects, const char *key, size_t bytes_max)
+{
+    char path[TSI_PATH_MAX];
+    struct tsi_disk_file file = {0};
+    if (tsi_disk_join(path, objects->prefix, key, NULL) == TESS_OK &&
+        tsi_disk_find(objects->access, objects->root.descriptor, path, &file, NULL) == TESS_OK &&
+        file.is_open && (size_t)file.info.st_size <= bytes_max) {
+        tsi_disk_expect(&file);
+    }
+    tsi_disk_close(&file);
 }
 
 tess_status

@@ -5,6 +5,7 @@
 #ifndef TSI_STORE_OBJECTS_H
 #define TSI_STORE_OBJECTS_H
 
+#include "engine/store/blocks.h"
 #include "engine/store/disk.h"
 #include "engine/store/recipe.h"
 
@@ -41,6 +42,7 @@ struct tsi_get {
     size_t bytes;   // of a range; what a whole object has at most, and afterwards what it has
     // If it is NULL, memory is allocated, which the caller frees, after a failure too.
     unsigned char *into;
+    struct tsi_blocks_wish wish; // of a whole object: what it does not need may be left unread
     bool is_missing;
     uint64_t version; // differs where the object does; 0: it is not known
 };
@@ -68,6 +70,9 @@ tess_status tsi_objects_check(const struct tsi_objects *objects, struct tsi_erro
 #define TSI_OBJECTS_GETS_MAX 64
 tess_status tsi_objects_get(const struct tsi_objects *objects, struct tsi_get *gets, int count,
                             struct tsi_error *error);
+
+// Has the system fetch a file of a directory in the background, unless it is too large.
+void tsi_objects_expect(const struct tsi_objects *objects, const char *key, size_t bytes_max);
 
 // Makes `content` the object, all at once; without data it removes it. Not for zip files.
 tess_status tsi_objects_put(const struct tsi_objects *objects, const char *key,

@@ -5,10 +5,14 @@
 
 #include "engine/store/zip.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/store/lock.h"
+
+// What macOS adds to a folder that it compresses.
+#define MAC_FOLDER "__MACOSX/"
 
 enum {
     END_BYTES = 22,
@@ -19,6 +23,7 @@ enum {
     TAIL_BYTES = LOCATOR_BYTES + END_BYTES + UINT16_MAX, // with the longest comment
     TABLE_BYTES_MAX = 1 << 30,
     TABLES_KEPT = 8,
+    NAMES_CHECKED_MAX = 10000,
 };
 
 // Under TSI_LOCK_ZIPS. Being here counts as a user.
@@ -36,7 +41,8 @@ number_at(const unsigned char *bytes, size_t width)
 static tess_status
 fail_damaged(const struct tsi_disk_file *file, struct tsi_error *error)
 {
-    return tsi_error_set(error, TESS_EFORMAT, "%s is a damaged zip file", file->name);
+    return tsi_error_set(error, TESS_EFORMAT, "%s is a damaged zip file, or is cut short",
+                         file->name);
 }
 
 // The caller frees `*out`.
@@ -100,6 +106,16 @@ widen(struct tsi_zip_member *member, const unsigned char *extra, size_t bytes)
     }
 }
 
+// Some programs of Windows write backslashes, and some of Unix "./" before every name.
+static void
+copy_name(char *name, const unsigned char *stored, size_t bytes)
+{
+    const size_t skipped = bytes >= 2 && memcmp(stored, "./", 2) == 0 ? 2 : 0;
+    for (size_t i = skipped; i < bytes; i++) {
+        name[i - skipped] = (char)(stored[i] == '\\' ? '/' : stored[i]);
+    }
+}
+
 static tess_status
 read_members(struct tsi_zip *zip, const struct tsi_disk_file *file, struct tsi_span table,
              struct tsi_error *error)
@@ -129,7 +145,7 @@ read_members(struct tsi_zip *zip, const struct tsi_disk_file *file, struct tsi_s
         if (name == NULL || !tsi_vec_push(&zip->members, member)) {
             return tsi_error_set(error, TESS_ENOMEM, "no memory to open %s", file->name);
         }
-        memcpy(name, record + CENTRAL_BYTES, name_bytes);
+        copy_name(name, record + CENTRAL_BYTES, name_bytes);
     }
     return TESS_OK;
 }
@@ -247,6 +263,28 @@ tsi_zip_find(const struct tsi_zip *zip, const char *name)
     return low > 0 && strcmp(members[low - 1].name, name) == 0 ? &members[low - 1] : NULL;
 }
 
+void
+tsi_zip_folder(const struct tsi_zip *zip, char folder[TSI_PATH_MAX])
+{
+    const char *first = "";
+    size_t length = 0;
+    for (size_t i = 0; i < zip->members.count; i++) {
+        const char *name = zip->members.items[i].name;
+        if (name[0] == '\0' || strstr(name, MAC_FOLDER) == name) {
+            continue;
+        }
+        if (first[0] == '\0') {
+            first = name;
+            length = strcspn(name, "/");
+        }
+        if (first[length] != '/' || strncmp(name, first, length + 1) != 0) {
+            length = 0;
+            break;
+        }
+    }
+    snprintf(folder, TSI_PATH_MAX, "%.*s", (int)length, first);
+}
+
 tess_status
 tsi_zip_locate(const struct tsi_disk_file *file, const struct tsi_zip_member *member,
                int64_t *offset, struct tsi_error *error)
@@ -274,6 +312,37 @@ tsi_zip_locate(const struct tsi_disk_file *file, const struct tsi_zip_member *me
         (member->method == TSI_ZIP_STORED ? member->bytes == member->stored_bytes
                                           : member->bytes / (4 * 258) <= member->stored_bytes);
     return is_sound ? TESS_OK : fail_damaged(file, error);
+}
+
+static bool
+has_its_name(const struct tsi_disk_file *file, const struct tsi_zip_member *member)
+{
+    unsigned char header[LOCAL_BYTES + TSI_PATH_MAX];
+    char name[TSI_PATH_MAX] = "";
+    const int64_t offset = (int64_t)member->header_offset;
+    if (tsi_disk_read(file, offset, LOCAL_BYTES, header, NULL) != TESS_OK) {
+        return false;
+    }
+    const size_t bytes = number_at(header + 26, 2);
+    if (bytes >= sizeof name ||
+        tsi_disk_read(file, offset, LOCAL_BYTES + bytes, header, NULL) != TESS_OK) {
+        return false;
+    }
+    copy_name(name, header + LOCAL_BYTES, bytes);
+    return strcmp(name, member->name) == 0;
+}
+
+tess_status
+tsi_zip_check_names(struct tsi_zip *zip, const struct tsi_disk_file *file, struct tsi_error *error)
+{
+    const size_t count = zip->members.count <= NAMES_CHECKED_MAX ? zip->members.count : 0;
+    for (size_t i = 0; i < count && !zip->has_sound_names; i++) {
+        if (!has_its_name(file, &zip->members.items[i])) {
+            return fail_damaged(file, error);
+        }
+    }
+    zip->has_sound_names = true;
+    return TESS_OK;
 }
 
 tess_status

@@ -33,6 +33,7 @@ struct tsi_zip {
     TSI_VEC(struct tsi_zip_member) members; // by name; of equal ones the last counts
     uint64_t mark;                          // of the file's state
     int users;
+    _Atomic bool has_sound_names;
 };
 
 // Reads the table of `file`, which may hold anything, into one that is all zero.
@@ -48,9 +49,17 @@ void tsi_zip_release(struct tsi_zip *zip);
 // NULL if there is none.
 const struct tsi_zip_member *tsi_zip_find(const struct tsi_zip *zip, const char *name);
 
+// The one folder that all members are in, as after `zip -r`; else "".
+void tsi_zip_folder(const struct tsi_zip *zip, char folder[TSI_PATH_MAX]);
+
 // Where the member's bytes begin. Refuses other methods than the two.
 tess_status tsi_zip_locate(const struct tsi_disk_file *file, const struct tsi_zip_member *member,
                            int64_t *offset, struct tsi_error *error);
+
+// A member whose name is damaged in the table seems to be missing. This holds the table against
+// the members' own headers, once, unless they are so many that it would take long.
+tess_status tsi_zip_check_names(struct tsi_zip *zip, const struct tsi_disk_file *file,
+                                struct tsi_error *error);
 
 // As tsi_objects_get() and tsi_objects_list().
 tess_status tsi_zip_get(const struct tsi_zip *zip, const struct tsi_disk_file *file,
@@ -58,7 +67,8 @@ tess_status tsi_zip_get(const struct tsi_zip *zip, const struct tsi_disk_file *f
 tess_status tsi_zip_list(const struct tsi_zip *zip, const char *folder, struct tsi_names *names,
                          struct tsi_error *error);
 
-// Writes the members of the zip file `path` into `directory`.
+// Writes the members of the zip file `path` into `directory`. Fails with TESS_EINVAL if all are in
+// one folder.
 tess_status tsi_zip_unpack(const char *path, const char *directory, struct tsi_error *error);
 
 // Makes the files below `directory` the zip file `path`, all at once, uncompressed.

@@ -227,6 +227,15 @@ tsi_zip_unpack(const char *path, const char *directory, struct tsi_error *error)
     const struct tsi_location location = {.medium = TSI_MEDIUM_ZIP, .path = path};
     struct tsi_objects from = {.location = &location, .prefix = ""};
     tess_status status = tsi_objects_open(&from, error);
+    char folder[TSI_PATH_MAX] = "";
+    if (status == TESS_OK) {
+        tsi_zip_folder(from.zip, folder);
+    }
+    if (folder[0] != '\0') {
+        status = tsi_error_set(
+            error, TESS_EINVAL,
+            "it holds the folder '%.200s', which has to be unpacked to be written", folder);
+    }
     for (size_t i = 0; status == TESS_OK && i < from.zip->members.count; i++) {
         status = unpack_member(&from, from.zip->members.items[i].name, directory, error);
     }

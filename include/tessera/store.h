@@ -8,7 +8,8 @@
 //
 // A *location* is a path, or an address of http, https or s3; it must mean the same to every
 // worker. A *name* is that of an array or a group in it, such as "ocean/salt"; NULL and "" are its
-// root. Metadata is read at once, elements by the tasks that need them.
+// root. To be read, a name may also follow the location: "climate.nc/temperature". Metadata is read
+// at once, elements by the tasks that need them.
 //
 // All fail with TESS_EIO if something is not there or cannot be read or written, TESS_EFORMAT if it
 // is damaged or has a codec or field that is not known, TESS_EDTYPE if elements have no dtype here,

@@ -19,6 +19,9 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
         struct tsi_entry *entry = tsi_entry_new();
         struct tsi_get get = {.key = tsi_vec_last(&zip.members).name, .bytes = 4096};
         require(entry != NULL, "no memory");
+        char folder[TSI_PATH_MAX];
+        tsi_zip_folder(&zip, folder);
+        tsi_zip_check_names(&zip, &objects.root, NULL);
         tsi_objects_get(&objects, &get, 1, NULL);
         require(!get.is_missing, "a member is not found by its name");
         tsi_objects_list(&objects, "c", &entry->members, NULL);

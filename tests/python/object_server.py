@@ -5,6 +5,7 @@ import contextlib
 import hashlib
 import hmac
 import re
+import ssl
 import threading
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -21,7 +22,7 @@ class Handler(BaseHTTPRequestHandler):
         pass
 
     def handle(self):
-        with contextlib.suppress(ConnectionError):
+        with contextlib.suppress(ConnectionError, ssl.SSLError):
             super().handle()
 
     def answer(self, code, body=b"", headers=None):
@@ -100,7 +101,7 @@ class Handler(BaseHTTPRequestHandler):
         if server.keys and not self.is_signed(*server.keys):
             self.answer(403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
         elif isinstance(fault, int):
-            self.answer(fault, headers={"Location": f"{server.url}/moved"})
+            self.answer(fault, headers={"Location": f"{server.moved_to}/moved"})
         elif fault == "silent":
             self.close_connection = True
         elif self.command == "PUT":
@@ -121,10 +122,15 @@ class Handler(BaseHTTPRequestHandler):
 class Server(ThreadingHTTPServer):
     request_queue_size = 256
 
-    def __init__(self, root):
+    def __init__(self, root, tls=None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.root = root
-        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+        if tls:
+            self.socket = tls.wrap_socket(
+                self.socket, server_side=True, do_handshake_on_connect=False
+            )
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_address[1]}"
+        self.moved_to = self.url
         self.log = []
         self.faults = {}  # for a key, an iterator of what happens to its next requests
         self.keys = None

@@ -4,6 +4,8 @@
 import itertools
 import os
 import shutil
+import ssl
+import subprocess
 import threading
 
 import h5py
@@ -28,7 +30,7 @@ KEYS = {
 @pytest.fixture
 def server(tmp_path, monkeypatch):
     for name in list(os.environ):
-        if name.startswith("AWS_") or name.lower().endswith("_proxy"):
+        if name.startswith(("AWS_", "CURL_", "SSL_")) or name.lower().endswith("_proxy"):
             monkeypatch.delenv(name)
     with Server(tmp_path / "served") as server:
         monkeypatch.setenv("AWS_ENDPOINT_URL", server.url)
@@ -139,6 +141,51 @@ def test_signed_reading_and_writing(server):
     for wrong in ({"anon": True}, {"secret": "wrong", "forbidden_is_missing": True}):
         with pytest.raises(PermissionError, match="403 SignatureDoesNotMatch"):
             da.from_zarr(url, "a", options | wrong)
+
+
+def secure_server(root, name):
+    """A server with a certificate for `name` that it has signed itself, and that file."""
+    key, certificate = root / "key.pem", root / "certificate.pem"
+    words = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=test"
+    files = ["-keyout", key, "-out", certificate]
+    subprocess.run([*words.split(), "-addext", f"subjectAltName={name}", *files], check=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(certificate, key)
+    return Server(root, tls), str(certificate)
+
+
+@pytest.mark.parametrize("variable", ["AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE"])
+def test_tls_with_a_certificate_that_is_trusted(server, monkeypatch, variable):
+    secure, certificate = secure_server(server.root, "IP:127.0.0.1")
+    with secure:
+        monkeypatch.setenv("AWS_ENDPOINT_URL", secure.url)
+        with pytest.raises(PermissionError, match=r"certificate.*CURL_CA_BUNDLE"):
+            da.from_zarr("s3://plain")
+        assert secure.asked() == []
+        monkeypatch.setenv(variable, certificate)
+        da.from_zarr("s3://shards")[3:].to_zarr("s3://written")
+    equal(zarr.open(server.root / "written")[...], A[3:])
+
+
+def test_tls_refuses_the_certificate_of_another_host(server, monkeypatch):
+    secure, certificate = secure_server(server.root, "DNS:other.invalid")
+    monkeypatch.setenv("CURL_CA_BUNDLE", certificate)
+    with secure, pytest.raises(PermissionError, match="subject name"):
+        da.from_zarr(secure.url, "plain")
+
+
+def test_no_redirection_leads_out_of_tls(server, monkeypatch):
+    secure, certificate = secure_server(server.root, "IP:127.0.0.1")
+    monkeypatch.setenv("CURL_CA_BUNDLE", certificate)
+    shutil.copy(server.root / "plain/c/0/0", server.root / "moved")
+    with secure:
+        secure.faults["plain/c/0/0"] = itertools.repeat(302)
+        x = da.from_zarr(secure.url, "plain", {"attempts": 1})
+        same(x, A)
+        secure.moved_to = server.url
+        with pytest.raises(OSError, match="c/0/0"):
+            x.compute()
+    assert server.asked() == []
 
 
 def test_workers_ask_allowed_addresses_alone_with_keys_of_their_own(server, tmp_path):

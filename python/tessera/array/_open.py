@@ -106,7 +106,7 @@ def open_store(
     of Zarr that is not there is an error instead of the fill value.
     """
     server = server_of(location, storage_options)
-    path = os.fsencode(location)
+    path = os.fsencode(os.path.expanduser(location))
     return Entry(
         _core.dataset_open(current(), path, decode_cf, missing_is_error, server), name or ""
     )

@@ -67,7 +67,7 @@ def _location_of(url: Any) -> str | None:
         return f"{url.store.root}/{url.path}"
     if not hasattr(url, "shape") and not isinstance(url, (str, os.PathLike)):
         raise TypeError(f"a {type(url).__name__} is no path, address or array of Zarr")
-    return None if hasattr(url, "shape") else os.fspath(url)
+    return None if hasattr(url, "shape") else os.path.expanduser(url)
 
 
 def from_zarr(
@@ -192,9 +192,10 @@ def to_zarr_group(
     """Makes a group if it is not there, and gives it `attributes` in place of those that it had."""
     server = server_of(url, storage_options)
     options = _Options(server=server, format=zarr_format or 0, attributes=_json(attributes))
-    _core.store(current(), os.fsencode(url), os.fsencode(component or ""), options)
+    path = os.fsencode(os.path.expanduser(url))
+    _core.store(current(), path, os.fsencode(component or ""), options)
 
 
 def consolidate_zarr(url: Location) -> None:
     """Gathers the metadata of all that is below a group in that group. Later writes keep it true."""
-    _core.routines.consolidate(url)
+    _core.routines.consolidate(os.path.expanduser(url))
