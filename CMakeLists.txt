@@ -77,6 +77,7 @@ tess_program(tessera-worker worker/daemon
              DEPENDS base worker_loop task daemon)
 tess_program(tessera-cli scheduler/cli DEPENDS base net LIBRARIES PkgConfig::jansson)
 set_target_properties(tessera-cli PROPERTIES OUTPUT_NAME tessera)
+tess_program(tessera-store engine/shell DEPENDS routine)
 
 if(TESSERA_BENCH)
     add_subdirectory(bench)

@@ -2,7 +2,7 @@
 //
 // The mean over an axis of a stored array that is larger than the memory that chunks may take.
 //
-//     out_of_core_mean FILE.npy|ARRAY.zarr|URL [SCHEDULER]
+//     out_of_core_mean FILE.npy|STORE/NAME [SCHEDULER]
 //     out_of_core_mean --make FILE.npy ROWS COLUMNS [SCHEDULER]
 //
 // The first form prints the first means over axis 0. The second writes a file of uniform numbers to
@@ -42,11 +42,11 @@ print_means(tess_session *session, const char *path)
 {
     tess_array *x = strstr(path, ".npy") != NULL ? tess_load_npy(session, path, TESS_CHUNKS_AUTO)
                                                  : tess_open(session, path, NULL, NULL);
-    tess_array *mean = tess_mean(x, TESS_AXIS(0) | TESS_KEEPDIMS);
+    tess_array *mean = tess_cast(tess_mean(x, TESS_AXIS(0) | TESS_KEEPDIMS), TESS_F64);
     const size_t bytes = tess_array_bytes(mean);
     double *out = malloc(bytes + sizeof *out);
 
-    if (out == NULL || tess_compute(tess_cast(mean, TESS_F64), out, bytes) != TESS_OK) {
+    if (out == NULL || tess_compute(mean, out, bytes) != TESS_OK) {
         free(out);
         return report(session);
     }
@@ -66,7 +66,7 @@ main(int argc, char **argv)
     const int makes = argc > 1 && strcmp(argv[1], "--make") == 0;
     if (argc < (makes ? 5 : 2)) {
         fprintf(stderr,
-                "usage: %s FILE.npy [SCHEDULER]\n"
+                "usage: %s FILE.npy|STORE/NAME [SCHEDULER]\n"
                 "       %s --make FILE.npy ROWS COLUMNS [SCHEDULER]\n",
                 argv[0], argv[0]);
         return 2;

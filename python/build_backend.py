@@ -31,6 +31,7 @@ PACKAGE = ROOT / "python" / "tessera"
 PROGRAMS = {
     "tessera": "tessera-cli",
     "tessera-scheduler": "tessera-scheduler",
+    "tessera-store": "tessera-store",
     "tessera-worker": "tessera-worker",
 }
 TOOLS = ("cmake", "pkg-config")

@@ -27,5 +27,9 @@ def scheduler() -> NoReturn:
     _become("tessera-scheduler")
 
 
+def store() -> NoReturn:
+    _become("tessera-store")
+
+
 def worker() -> NoReturn:
     _become("tessera-worker")

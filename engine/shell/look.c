@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands that change nothing.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/text.h"
+#include "engine/shell/shell.h"
+
+static void
+print_sizes(const char *title, const tess_shape *shape)
+{
+    char text[TSI_SHAPE_TEXT_MAX];
+    if (shape->ndim > 0) {
+        printf("  %s %s", title, tsi_text_shape(text, shape->ndim, shape->size));
+    }
+}
+
+static void
+print_array(const tess_entry *entry)
+{
+    printf("%s (", entry->time_type != NULL ? entry->time_type : tess_dtype_name(entry->dtype));
+    for (int a = 0; a < entry->shape.ndim; a++) {
+        const char *dimension = entry->dimensions[a];
+        printf("%s%s%s%" PRId64, a > 0 ? ", " : "", dimension != NULL ? dimension : "",
+               dimension != NULL ? "=" : "", entry->shape.size[a]);
+    }
+    printf(")");
+    print_sizes("chunks", &entry->chunks);
+    print_sizes("shards", &entry->shards);
+}
+
+tess_status
+tsi_shell_list(struct tsi_shell *shell, const char *name, const tess_entry *entry)
+{
+    printf("/%s  ", name);
+    if (entry->refusal != NULL) {
+        printf("cannot be read: %s", entry->refusal);
+    } else if (entry->is_group) {
+        printf("group of %s", entry->format);
+    } else {
+        print_array(entry);
+    }
+    printf("\n");
+    if (shell->shows_attributes && strcmp(entry->attributes, "{}") != 0) {
+        printf("%s\n", entry->attributes);
+    }
+    return TESS_OK;
+}
+
+tess_status
+tsi_shell_check(struct tsi_shell *shell, const char *name, const tess_entry *entry)
+{
+    if (entry->is_group) {
+        return TESS_OK;
+    }
+    int64_t count = 0;
+    tess_array *x = (tess_dataset_array)(shell->session, shell->source, name, (tess_chunks){0});
+    const tess_status status =
+        (tess_compute)((tess_count_nonzero)(x, TESS_AXES_ALL), &count, sizeof count);
+    if (status == TESS_OK) {
+        printf("/%s  %" PRId64 " elements read, %" PRId64 " not zero\n", name, tess_array_count(x),
+               count);
+    }
+    return status;
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The program `tessera-store`: shell_main.c reads the command line and goes through a store; a
+// command is what is done with each of its groups and arrays. The library is called past its
+// macros, so that messages name no line of this program.
+
+#ifndef TSI_SHELL_SHELL_H
+#define TSI_SHELL_SHELL_H
+
+#include "engine/base/error.h"
+#include "tessera.h"
+
+struct tsi_shell {
+    tess_session *session;
+    tess_dataset *source;
+    const char *target;
+    const char *chunks; // as the flags have them, or NULL
+    const char *shards;
+    bool has_used_chunks;
+    bool has_used_shards;
+    bool shows_attributes;
+    tess_open_options reading;
+    tess_store_options writing;
+    struct tsi_error error; // of a failure that is not the session's
+};
+
+typedef tess_status tsi_shell_command(struct tsi_shell *shell, const char *name,
+                                      const tess_entry *entry);
+
+// Of look.c, and of copy.c.
+tsi_shell_command tsi_shell_list, tsi_shell_check, tsi_shell_copy;
+
+// Changes `*chunks`, which has a step for each axis of `entry`, by sizes such as "-1,32,32" or
+// "time=-1,x=32". Returns the number of sizes that were for it, or −1 if the text is malformed.
+int tsi_shell_sizes(const char *text, const tess_entry *entry, tess_chunks *chunks);
+
+#endif

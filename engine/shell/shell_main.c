@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// tessera-store: the program. A failure is told with its place, and the other arrays still have
+// their turn. A signal cancels the compute, so that an array that is half written is removed.
+
+#include <getopt.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/base/text.h"
+#include "engine/shell/shell.h"
+#include "engine/store/disk.h"
+#include "engine/store/url.h"
+
+#define EXIT_USAGE 2
+// Links may make a ring of groups.
+#define DEPTH_MAX 32
+// After a signal the program ends by then, also if it has not tidied up.
+#define STOPPING_SECONDS 10
+
+static const char help[] =
+    "Usage: tessera-store list|check [OPTION]... STORE\n"
+    "       tessera-store copy [OPTION]... STORE TARGET\n"
+    "Look at arrays in Zarr, HDF5, NetCDF, NPZ and NPY, or copy them.\n"
+    "\n"
+    "  list    groups and arrays, with dtype, dimensions and chunks\n"
+    "  check   read and decode every chunk\n"
+    "  copy    to Zarr (a directory, NAME.zip, an address), or one array to NAME.npy\n"
+    "\n"
+    "STORE is a path or an address of http, https or s3. STORE/NAME is a part of it.\n"
+    "\n"
+    "  --attributes          list: print them too\n"
+    "  --chunks SIZES        copy: by dimension (time=-1,x=32; -1 is all of it), or by place\n"
+    "                        (-1,32) for arrays of so many axes (default: as they are)\n"
+    "  --shards SIZES        copy: likewise, in multiples of the chunks\n"
+    "  --codec NAME          copy: zstd (default), blosc, gzip, zlib, lz4, bz2, lzma or none\n"
+    "  --level NUMBER        copy: of the codec\n"
+    "  --format 2|3          copy: of Zarr (default 3)\n"
+    "  --overwrite           copy: replace arrays that are there\n"
+    "  --decode-cf           apply masks, scale and offset\n"
+    "  --missing-is-error    a chunk of Zarr that is not there is no fill value\n"
+    "  --anonymous           do not sign requests for STORE\n"
+    "  --scheduler WHERE     compute on a cluster: its address or connection file\n"
+    "  --nthreads NUMBER     without a cluster (default: all processors)\n"
+    "  --memory-limit BYTES  without a cluster, such as 1GB (default: what there is)\n"
+    "  --version             print the version and exit\n"
+    "  --help                print this help and exit\n"
+    "\n"
+    "Exit status: 0, 1 if anything failed or was left out, 2 for a wrong command line.\n";
+
+static const struct option flags[] = {
+    {"attributes", no_argument, NULL, 'a'},
+    {"chunks", required_argument, NULL, 'c'},
+    {"shards", required_argument, NULL, 's'},
+    {"codec", required_argument, NULL, 'C'},
+    {"level", required_argument, NULL, 'l'},
+    {"format", required_argument, NULL, 'f'},
+    {"overwrite", no_argument, NULL, 'o'},
+    {"decode-cf", no_argument, NULL, 'd'},
+    {"missing-is-error", no_argument, NULL, 'e'},
+    {"anonymous", no_argument, NULL, 'A'},
+    {"scheduler", required_argument, NULL, 'S'},
+    {"nthreads", required_argument, NULL, 'n'},
+    {"memory-limit", required_argument, NULL, 'm'},
+    {"version", no_argument, NULL, 'v'},
+    {"help", no_argument, NULL, 'h'},
+    {NULL, 0, NULL, 0},
+};
+
+struct program {
+    struct tsi_shell shell;
+    tsi_shell_command *command;
+    const char *scheduler;
+    tess_session_options session;
+    bool has_group; // the command was done to one
+    bool has_failed;
+};
+
+static _Atomic int stopped_by;
+
+static void
+note_signal(int number)
+{
+    if (stopped_by == 0) {
+        alarm(STOPPING_SECONDS);
+    }
+    stopped_by = number;
+}
+
+static int
+goes_on(void *user, const tess_progress *progress)
+{
+    (void)user;
+    (void)progress;
+    return stopped_by == 0;
+}
+
+static bool
+parse_int(const char *text, int low, int high, int *number)
+{
+    char *end = NULL;
+    const long value = strtol(text, &end, 10);
+    *number = (int)value;
+    return end != text && *end == '\0' && value >= low && value <= high;
+}
+
+static bool
+set_option(struct program *program, int id, const char *value)
+{
+    struct tsi_shell *shell = &program->shell;
+    switch (id) {
+    case 'c':
+    case 's':
+        *(id == 'c' ? &shell->chunks : &shell->shards) = value;
+        return tsi_shell_sizes(value, &(tess_entry){0}, &(tess_chunks){0}) >= 0;
+    case 'C':
+        shell->writing.codecs = value;
+        return *value != '\0';
+    case 'l':
+        return parse_int(value, INT_MIN, INT_MAX, &shell->writing.level);
+    case 'f':
+        return parse_int(value, 2, 3, &shell->writing.format);
+    case 'S':
+        program->scheduler = value;
+        return *value != '\0';
+    case 'n':
+        return parse_int(value, 1, INT_MAX, &program->session.threads);
+    case 'm':
+        return tsi_text_parse_bytes(value, 0, &program->session.memory_limit_bytes) &&
+               program->session.memory_limit_bytes > 0;
+    case 'o':
+        shell->writing.mode = TESS_STORE_REPLACE;
+        return true;
+    default:
+        shell->shows_attributes |= id == 'a';
+        shell->reading.decode_cf |= id == 'd';
+        shell->reading.missing_is_error |= id == 'e';
+        shell->reading.server.anonymous |= id == 'A';
+        return true;
+    }
+}
+
+// Tells of a failure at `name`, and returns whether there was none.
+static bool
+is_good(struct program *program, const char *name, tess_status status)
+{
+    struct tsi_shell *shell = &program->shell;
+    if (status != TESS_OK) {
+        fflush(stdout);
+        fprintf(stderr, "tessera-store: %s%s%s\n", name, name[0] != '\0' ? ": " : "",
+                shell->error.status != TESS_OK ? shell->error.text
+                                               : tess_session_error(shell->session));
+        shell->error.status = TESS_OK;
+        program->has_failed = true;
+    }
+    return status == TESS_OK;
+}
+
+static tess_status
+run_command(struct program *program, const char *name, const tess_entry *entry)
+{
+    if (entry->refusal != NULL && program->command != tsi_shell_list) {
+        return tsi_error_set(&program->shell.error, TESS_EFORMAT, "left out: %s", entry->refusal);
+    }
+    return program->command(&program->shell, name, entry);
+}
+
+// Returns whether the others are to be visited.
+static bool
+visit(struct program *program, const char *name, int depth)
+{
+    struct tsi_shell *shell = &program->shell;
+    tess_entry *entry = NULL;
+    if (depth > DEPTH_MAX) {
+        return is_good(program, name,
+                       tsi_error_set(&shell->error, TESS_ELIMIT, "groups are nested deeper than %d",
+                                     DEPTH_MAX));
+    }
+    const bool is_done =
+        is_good(program, name,
+                (tess_dataset_describe)(shell->session, shell->source, name, &entry)) &&
+        is_good(program, name, run_command(program, name, entry));
+    bool continues = stopped_by == 0;
+    program->has_group |= is_done && entry->is_group;
+    for (int64_t i = 0; is_done && continues && i < entry->member_count; i++) {
+        char member[TSI_PATH_MAX];
+        continues =
+            is_good(program, name, tsi_disk_join(member, name, entry->members[i], &shell->error)) &&
+            visit(program, member, depth + 1);
+    }
+    tess_entry_free(entry);
+    return continues;
+}
+
+// A store on a server is consolidated as it is written.
+static void
+finish_copy(struct program *program)
+{
+    struct tsi_shell *shell = &program->shell;
+    const char *unused = shell->chunks != NULL && !shell->has_used_chunks ? shell->chunks
+                         : !shell->has_used_shards                        ? shell->shards
+                                                                          : NULL;
+    if (program->has_group && !tsi_url_is(shell->target)) {
+        is_good(program, "", (tess_consolidate)(shell->session, shell->target));
+    }
+    if (unused != NULL && !program->has_failed) {
+        is_good(program, "",
+                tsi_error_set(&shell->error, TESS_ECHUNKS,
+                              "copied, but the sizes '%s' fit no array", unused));
+    }
+}
+
+static int
+run(struct program *program, const char *source)
+{
+    struct tsi_shell *shell = &program->shell;
+    const struct sigaction noting = {.sa_handler = note_signal, .sa_flags = SA_RESTART};
+    shell->session = tess_session_open_with(program->scheduler, &program->session);
+    if (is_good(program, "", tess_session_status(shell->session)) &&
+        is_good(program, "",
+                (tess_dataset_open)(shell->session, source, &shell->reading, &shell->source))) {
+        if (shell->target != NULL) {
+            sigaction(SIGINT, &noting, NULL);
+            sigaction(SIGTERM, &noting, NULL);
+            tess_session_watch(shell->session, goes_on, NULL);
+        }
+        if (visit(program, "", 0) && shell->target != NULL) {
+            finish_copy(program);
+        }
+    }
+    tess_dataset_close(shell->source);
+    tess_session_close(shell->session);
+    if (stopped_by != 0) {
+        signal(stopped_by, SIG_DFL);
+        raise(stopped_by);
+    }
+    return program->has_failed || fflush(stdout) != 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+static int
+refuse(void)
+{
+    fputs("Try 'tessera-store --help'.\n", stderr);
+    return EXIT_USAGE;
+}
+
+int
+main(int argc, char **argv)
+{
+    struct program program = {
+        .shell = {.reading = {.struct_bytes = sizeof(tess_open_options)},
+                  .writing = {.struct_bytes = sizeof(tess_store_options), .format = 3}},
+        .scheduler = "embedded",
+        .session = TESS_SESSION_OPTIONS_INIT};
+    int index = 0;
+    for (int id; (id = getopt_long(argc, argv, "", flags, &index)) != -1;) {
+        if (id == 'h' || id == 'v') {
+            fputs(id == 'h' ? help : "tessera-store " TESS_VERSION_TEXT "\n", stdout);
+            return EXIT_SUCCESS;
+        }
+        if (id == '?') {
+            return refuse();
+        }
+        if (!set_option(&program, id, optarg)) {
+            fprintf(stderr, "tessera-store: --%s: cannot use '%s'\n", flags[index].name, optarg);
+            return refuse();
+        }
+    }
+    const char *word = optind < argc ? argv[optind] : "";
+    program.command = strcmp(word, "list") == 0    ? tsi_shell_list
+                      : strcmp(word, "check") == 0 ? tsi_shell_check
+                      : strcmp(word, "copy") == 0  ? tsi_shell_copy
+                                                   : NULL;
+    if (program.command == NULL || argc - optind != (program.command == tsi_shell_copy ? 3 : 2)) {
+        fputs("tessera-store: the commands are list STORE, check STORE and copy STORE TARGET\n",
+              stderr);
+        return refuse();
+    }
+    program.shell.target = argv[optind + 2];
+    return run(&program, argv[optind + 1]);
+}
