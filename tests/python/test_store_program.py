@@ -8,6 +8,7 @@ import subprocess
 import zipfile
 
 import h5py
+import numcodecs
 import numpy as np
 import pytest
 import tessera.array as da
@@ -160,6 +161,24 @@ def test_a_damaged_key_of_hdf5_is_no_missing_chunk(tmp_path):
     key, wrong = (np.array([5, column, 0], "<u8").tobytes() for column in (5, 21))
     (tmp_path / "b.h5").write_bytes((tmp_path / "a.h5").read_bytes().replace(key, wrong))
     assert "chunk 1.1" in run("check b.h5", 1)
+
+
+def test_modes_filters_and_compressors_as_dask_takes_them():
+    with pytest.raises(OSError, match="No such file"):
+        da.to_zarr(A, "s", mode="r+")
+    with pytest.raises(ValueError, match="mode 'r'"):
+        da.to_zarr(A, "s", mode="r")
+    for version, settings in (
+        (3, {"compressors": zarr.codecs.GzipCodec(level=2)}),
+        (3, {"compressors": zarr.codecs.BloscCodec(typesize=4, shuffle="shuffle")}),
+        (3, {"compressors": None}),
+        (2, {"filters": [numcodecs.Delta("i4")]}),
+        (2, {"compressors": numcodecs.Blosc("zstd")}),
+    ):
+        da.to_zarr(A, "s", mode="w", **settings)
+        got, want = zarr.open("s"), zarr.create_array({}, data=A, zarr_format=version, **settings)
+        assert (got.filters, got.compressors) == (want.filters, want.compressors)
+        equal(got[...], A)
 
 
 def test_documents_that_an_editor_or_an_old_writer_has_saved(tmp_path, monkeypatch):

@@ -99,6 +99,29 @@ def _start_of(region: Any, shape: tuple[int, ...], stored: tuple[int, ...]) -> t
     raise ValueError(f"to_zarr: {region} of {stored} is no region of {shape} in steps of 1")
 
 
+def _listed(codecs: Any) -> list[Any]:
+    return [] if codecs is None else list(codecs) if isinstance(codecs, (list, tuple)) else [codecs]
+
+
+def _with_codecs(**settings: Any) -> dict[str, Any]:
+    """Makes `codecs` of zarr-python's filters and compressors. Those of numcodecs mean format 2."""
+    if not settings.keys() & {"filters", "compressor", "compressors"}:
+        return settings
+    if "codecs" in settings:
+        raise TypeError("to_zarr: codecs stand in place of filters and compressors")
+    filters = [one for one in _listed(settings.pop("filters", None)) if one != "auto"]
+    compressors = _listed(settings.pop("compressors", settings.pop("compressor", "auto")))
+    is_old = any(hasattr(one, "get_config") for one in filters + compressors)
+    settings["zarr_format"] = settings.get("zarr_format") or (2 if is_old else 3)
+    if settings["zarr_format"] == 2:
+        usual: Any = {"id": "zstd", "level": 0}
+        compressors = compressors or [None]
+    else:
+        usual = {"name": "zstd", "configuration": {"level": 0, "checksum": False}}
+        filters.append({"name": "bytes", "configuration": {"endian": "little"}})
+    return settings | {"codecs": filters + ([usual] if compressors == ["auto"] else compressors)}
+
+
 def _write(
     x: Array,
     location: str,
@@ -142,22 +165,27 @@ def to_zarr(
     url: Any,
     component: str | None = None,
     storage_options: Mapping[str, Any] | None = None,
-    overwrite: bool = False,
     region: Any = None,
     compute: bool = True,
     return_stored: bool = False,
+    mode: str = "a",
     *,
+    overwrite: bool = False,
     append_axis: int | None = None,
     **settings: Any,
 ) -> Any:
     """Writes a new array, or into the `region` of one, or behind it along `append_axis`.
 
     One task writes each chunk or shard of the store, however the array is cut. Settings of a new
-    array are zarr_format, chunks, shards, codecs, level, fill_value, attributes and dimension_names;
-    those of any write are write_empty_chunks and durable. Without `compute` it returns a delayed
-    call; with `return_stored`, the array as the store has it.
+    array are zarr_format, chunks, shards, codecs (or filters and compressors), level, fill_value,
+    attributes and dimension_names; those of any write are write_empty_chunks and durable. Without
+    `compute` it returns a delayed call; with `return_stored`, the array as the store has it. The
+    `mode` "w" is `overwrite`; with "r+" the store must be there.
     """
     x, location = asarray(arr), _location_of(url)
+    if mode not in ("a", "w", "w-", "r+"):
+        raise ValueError(f"to_zarr: cannot write with the mode {mode!r}")
+    overwrite = overwrite or (mode == "w" and not hasattr(url, "shape"))
     if (region is not None) + (append_axis is not None) + overwrite > 1:
         raise ValueError("to_zarr: overwrite, region and append_axis exclude each other")
     if location is None:
@@ -170,12 +198,14 @@ def to_zarr(
             REPLACE if overwrite else CREATE, server=server_of(location, storage_options)
         )
         stored = partial(open_store, location, component, storage_options=storage_options)
+        if mode == "r+":
+            open_store(location, storage_options=storage_options)
         if append_axis is not None:
             options = options._replace(mode=APPEND, axis=append_axis)
         elif region is not None or hasattr(url, "shape"):
             start = _start_of(() if region is None else region, x.shape, stored().shape)
             options = options._replace(mode=REGION, start=start)
-        _write(x, location, component or "", options, **settings)
+        _write(x, location, component or "", options, **_with_codecs(**settings))
         return stored().array()[region or ()] if return_stored else None
 
     return write() if compute else Delayed(write)
