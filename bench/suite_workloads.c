@@ -241,7 +241,6 @@ image_median(struct data data)
     W(filtered_means, "filtered-means", 2.8, "x[x > t].mean() for four thresholds at once")        \
     W(residuals, "residuals", 0, "(x - x.mean(0)).sum()")                                          \
     W(tiles_to_rows, "tiles-to-rows", 0.5, "16 x 16 tiles cut into 256 rows")                      \
-    W(columns_to_rows, "columns-to-rows", 0.5, "256 columns cut into 256 rows")                    \
     W(adjacent_groups, "adjacent-groups", 0.5, "each four upright chunks cut into four flat")      \
     W(healing, "healing", 0.5, "4,096 small chunks joined to 256")                                 \
     W(quadratic_means, "quadratic-means", 11.0 / 12, "means over time of u*u, v*v and u*v")        \
@@ -249,13 +248,13 @@ image_median(struct data data)
     W(image_median, "image-median", 0.5, "median of a stack of 64 images in 4 chunks")
 
 #define NUMBER(function, ...) WORK_##function,
-enum { WORKLOADS(NUMBER) WORK_GRAM };
+enum { WORKLOADS(NUMBER) WORK_TURN, WORK_GRAM };
 
 #define ENTRY(function, name, mean, what) {function, mean},
 static const struct {
     tess_array *(*build)(struct data data);
     double mean;
-} workloads[] = {WORKLOADS(ENTRY){gram, 0.25}};
+} workloads[] = {WORKLOADS(ENTRY){columns_to_rows, 0.5}, {gram, 0.25}};
 
 static void *
 open_workload(const struct bench_setup *setup)
@@ -324,6 +323,18 @@ run_workload(void *state)
 
 static const struct bench benches[] = {
     WORKLOADS(ROW){
+        .name = "columns-to-rows",
+        .work = "256 columns cut into 256 rows",
+        .unit = "s",
+        .size = SIDE,
+        .quick_size = SIDE_QUICK,
+        .variant = WORK_TURN,
+        COMMON,
+        .rivals = {{BENCH_LIMIT, "files", "spill", "exchange", 0},
+                   {BENCH_PEER, "dask", "dask_workloads.py", "columns_to_rows", 0}},
+        .targets = {{BENCH_RATIO, "dask", 5, 0}, {BENCH_NOTED, "memory", WORKER_BYTES(SIDE), 0}},
+    },
+    {
         .name = "gram",
         .work = "(a @ a.T).sum() of n/4 x 64 n in 2 x 128 chunks",
         .unit = "FLOP/s",
