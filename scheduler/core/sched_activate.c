@@ -422,6 +422,22 @@ visit_mirror(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
     }
 }
 
+// The next block of a product at the same place of its inner axis comes right after the inputs of
+// this one, so that these can go.
+static void
+demand_next_block(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
+                  const struct tsi_sched_visit *item)
+{
+    const struct tsi_grid *loop = &job->program->ops[op].loop;
+    const struct tsi_axis *inner = &loop->axis[loop->ndim - 1];
+    const int64_t block = (item->task - job->ops[op].base) / inner->count;
+    const uint32_t next = item->task + (uint32_t)inner->count;
+    if ((block + 1) % (inner[-2].count * inner[-1].count) != 0 &&
+        !tsi_sched_job_is_retired(job, next) && tsi_sched_want(job, op, next)) {
+        tsi_sched_activate_demand(sched, job, next, item->rank, item->is_ranked);
+    }
+}
+
 static void
 visit(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_sched_visit *item,
       bool is_loose)
@@ -443,6 +459,9 @@ visit(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_sched
     if (job->ops[op].work == TSI_WORK_KEPT) {
         visit_kept(sched, job, op, task);
         return;
+    }
+    if (job->ops[op].by_inner && !is_loose) {
+        demand_next_block(sched, job, op, item);
     }
     const uint64_t missing =
         tsi_sched_walk_has_deps(job, op) ? visit_inputs(sched, job, op, item, record->where) : 0;

@@ -162,6 +162,23 @@ describe_size(struct tsi_sched_job *job, uint32_t op)
     info->shrinks = info->cuts || (frees && !tsi_sched_walk_next_dep(&walk, &dep));
 }
 
+// Whether all blocks of a product together are much less than its factors, as those of X.T @ X are
+// for a tall X. Then it is the blocks that should wait.
+static bool
+goes_by_inner(const struct tsi_sched_job *job, int op)
+{
+    const struct tsi_chunk_op *product = &job->program->ops[op];
+    if (product->work != TSI_WORK_MATMUL || product->matmul.finish || !job->ops[op].shrinks) {
+        return false;
+    }
+    double factors = 0;
+    for (int i = 0; i < product->input_count; i++) {
+        const struct tsi_sched_op *factor = &job->ops[product->inputs[i].op];
+        factors += (double)factor->count * (double)factor->bytes_max;
+    }
+    return SHRINK_BY * (double)job->ops[op].count * (double)job->ops[op].bytes_max <= factors;
+}
+
 static void
 describe_targets(struct tsi_sched_job *job)
 {
@@ -235,6 +252,7 @@ tsi_sched_job_new(const struct tsi_program *program)
     describe_edges(job);
     for (int i = 0; i < program->op_count; i++) {
         describe_size(job, (uint32_t)i);
+        job->ops[i].by_inner = goes_by_inner(job, i);
         job->ops[i].mirror =
             job->ops[i].shrinks ? tsi_mirror_find(&program->ops[i]) : (struct tsi_mirror){-1, -1};
     }

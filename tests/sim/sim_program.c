@@ -259,7 +259,9 @@ add_product(struct builder *b)
 {
     const struct tsi_axis i = cut_axis(b, sim_between(b->random, 1, 12));
     const struct tsi_axis j = cut_axis(b, sim_between(b->random, 1, 12));
-    const struct tsi_axis k = cut_axis(b, sim_between(b->random, 1, 12));
+    const struct tsi_axis drawn = cut_axis(b, sim_between(b->random, 1, 12));
+    // Blocks of long factors are opened in another order.
+    const struct tsi_axis k = drawn.size % 2 == 0 ? tsi_axis_regular(drawn.count * 32, 32) : drawn;
     const int left = b->program->op_count;
     add_op(b, TSI_WORK_TILE, &(struct tsi_grid){.ndim = 2, .axis = {i, k}}, 0);
     const int right = b->program->op_count;

@@ -19,6 +19,7 @@ struct seen {
     int given[OPS_MAX];   // tasks, to the first worker
     int fetched[OPS_MAX]; // inputs
     int at_once[OPS_MAX]; // the most tasks that a worker had
+    size_t held;          // the most chunks, of all operations
 };
 
 static void
@@ -47,6 +48,7 @@ look(const struct tsi_program *program, struct seen *seen)
     }
     for (int w = 0; w < 2; w++) {
         int now[OPS_MAX] = {0};
+        seen->held = c.workers[w].store.count > seen->held ? c.workers[w].store.count : seen->held;
         for (size_t k = 0; k < c.workers[w].tasks.count; k++) {
             const int op = tsi_program_op_of(program, c.workers[w].tasks.items[k].task);
             seen->at_once[op] += ++now[op] > seen->at_once[op];
@@ -100,5 +102,18 @@ Test(sched_exchange, kept_chunks_stay_where_they_are_when_memory_is_nearly_full)
     cr_assert_leq(seen.fetched[1], 2, "%d chunks went elsewhere", seen.fetched[1]);
     x->kept = false;
     sched_case_fini(&c, 1);
+    tsi_session_fini(&session);
+}
+
+Test(sched_exchange, a_tall_factor_does_not_wait_for_the_later_blocks_of_its_product)
+{
+    begin(0);
+    tess_array *x = tess_random_normal(&session, TESS_SHAPE(1024 * SIDE, 2 * WIDTH),
+                                       TESS_CHUNKS(SIDE, WIDTH), 0, 1);
+    const struct seen seen =
+        play(tess_sum(tess_matmul(tess_transpose(x, TESS_REVERSED), x), TESS_AXES_ALL),
+             TSI_TARGET_DELIVER);
+    cr_assert_leq(seen.held, 256, "%zu chunks at once, where x has 2,048", seen.held);
+    sched_case_fini(&c, 0);
     tsi_session_fini(&session);
 }
