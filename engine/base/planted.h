@@ -31,6 +31,7 @@
     X(greedy_results, "more results are given up than has to be")                                  \
     X(unrestored_results, "a scheduler that was started again keeps results for ever")             \
     X(stolen_result, "who claims a job takes what it reads from who has come for that")            \
+    X(private_commons, "a published array stays with its client, and goes with it")                \
     X(worker_swapped_inputs, "a task gets its inputs in the wrong order")                          \
     X(worker_kept_input, "what was fetched for a task that did not run is kept")                   \
     X(worker_leaked_memory, "the memory of a run that ended stays reserved")                       \

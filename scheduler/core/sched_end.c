@@ -164,7 +164,8 @@ settle_one(struct tsi_sched *sched, struct tsi_sched_job *job)
         drop(sched, job);
         return true;
     }
-    if (job->detached && job->released && !job->ended && job->refs == 0) {
+    const bool is_awaited = !job->detached && job->client != TSI_SCHED_COMMONS;
+    if (!is_awaited && job->released && !job->ended && job->refs == 0) {
         tsi_sched_job_doom(sched, job, TESS_ECANCELLED, "released before it was computed");
         return true;
     }

@@ -6,6 +6,7 @@
 // sched_result.c.
 
 #include "engine/base/saturate.h"
+#include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_state.h"
 
 void
@@ -52,6 +53,13 @@ take_targets(struct tsi_sched *sched, struct tsi_sched_job *job)
     }
 }
 
+// Such a job would take them along, those of others too.
+static bool
+has_users(const struct tsi_sched_job *job)
+{
+    return job->ended && job->refs > 0;
+}
+
 // Ends a job for want of its client, unless it goes on without one.
 static void
 leave_job(struct tsi_sched *sched, struct tsi_sched_job *job, bool lease_over)
@@ -63,8 +71,10 @@ leave_job(struct tsi_sched *sched, struct tsi_sched_job *job, bool lease_over)
         tsi_sched_result_wait(sched, job);
     } else if (job->ended && lease_over) {
         job->released = true;
+        job->away = false; // a published array may be made of it
+        sched->policy_due = true;
         sched->settle_due = true;
-    } else if (lease_over || reads_foreign(job)) {
+    } else if (lease_over || (reads_foreign(job) && !has_users(job))) {
         tsi_sched_job_doom(sched, job, TESS_ECANCELLED, "the client of the job left");
     } else {
         job->away = true;
@@ -102,5 +112,6 @@ void
 tsi_sched_on_lease_over(struct tsi_sched *sched, uint32_t peer)
 {
     leave_jobs(sched, peer, true);
+    tsi_sched_lineage_rest(sched, peer);
     tsi_sched_peer_remove_client(sched, peer);
 }

@@ -116,13 +116,17 @@ is_there(const struct tsi_sched *sched, uint32_t peer)
 
 // Gives a job, and those whose kept chunks it uses, to a client. Those are older, so this ends. One
 // that somebody else has come for meanwhile, as may be with a detached one, stays with that one:
-// the job goes on with it all the same.
+// the job goes on with it all the same. The commons get the job alone, since they would never give
+// the others back.
 static void
 give(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t peer)
 {
-    job->client = peer;
+    job->client = peer == TSI_SCHED_COMMONS && TSI_PLANTED(private_commons) ? job->client : peer;
     job->away = false;
     job->expires_ns = TSI_PLANTED(lost_result) ? job->expires_ns : 0;
+    if (peer == TSI_SCHED_COMMONS) {
+        return;
+    }
     for (int i = 0; i < job->program->op_count; i++) {
         const uint32_t slot = job->ops[i].kept_slot;
         if (slot != TSI_SLOT_NONE && sched->jobs.items[slot]->client != peer &&

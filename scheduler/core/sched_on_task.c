@@ -364,6 +364,16 @@ on_cut(struct tsi_sched *sched, const struct tsi_sched_worker *worker, struct ts
     tsi_sched_activate_again(sched, job, task, rank);
 }
 
+// Whether the input was asked of a client that has given its job to the commons, or is gone for
+// good.
+static bool
+is_of_nobody(const struct tsi_sched *sched, const struct tsi_sched_job *job,
+             const struct tsi_attempt *end)
+{
+    return end->peer == job->client &&
+           (job->client == TSI_SCHED_COMMONS || tsi_sched_peer_client(sched, job->client) == NULL);
+}
+
 // That is counted against the task, but for an input that somebody has told to be lost.
 static void
 on_fetch_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t rank,
@@ -374,6 +384,15 @@ on_fetch_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32
     struct tsi_sched_trouble trouble = tsi_sched_trouble_get(job, task);
     if (end->status == TESS_ETIMEOUT) {
         on_cut(sched, worker, job, rank, end, trouble);
+        return;
+    }
+    if (is_of_nobody(sched, job, end)) {
+        char place[TSI_ERROR_TEXT_MAX / 2];
+        tsi_sched_job_place(job, task, place, sizeof place);
+        tsi_sched_job_doom(sched, job, TESS_ELOST,
+                           "%s: a chunk was lost with its worker, and came from the memory of a "
+                           "program that serves it no more",
+                           place);
         return;
     }
     if (!is_lost(sched, end->input)) {

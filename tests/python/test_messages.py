@@ -51,6 +51,23 @@ def test_a_published_array_outlives_its_program_and_is_read_where_it_is(cluster)
         until(lambda: worker_of(cluster)["memory_bytes"] == 0)
 
 
+def test_a_published_array_outlives_the_memory_that_its_input_came_from(cluster):
+    publisher = (
+        "import os, sys, numpy, tessera.array as da, tessera.distributed, tessera.messages\n"
+        f"client = tessera.distributed.Client(sys.argv[1], timeout={PATIENCE})\n"
+        "x = da.from_array(numpy.arange(1000), chunks=300).persist()\n"
+        "tessera.messages.publish(x + 1, 'derived')\n"
+        "os._exit(0)"
+    )
+    subprocess.run(
+        [sys.executable, "-c", publisher, cluster.file], env=cluster.environment, check=True
+    )
+    until(lambda: cluster.status()["clients"] == 0)
+    with program(cluster):
+        assert lookup("derived").sum().compute() == 500_500
+        unpublish("derived")
+
+
 def test_arrays_of_every_kind_arrive_in_order(cluster):
     shapes = [(), (0,), (5, 0), (5, 3)]
     arrays = [np.arange(np.prod(s)).astype(t).reshape(s) for t in "?bHlefdFD" for s in shapes]

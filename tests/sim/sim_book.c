@@ -20,7 +20,8 @@
 //
 // The other numbers are in scheduler/core/sched_verify.c (I1 to I5, I7, I8: the scheduler's own
 // books), worker/core/worker_verify.c (W1 to W7), sim_worker.c (I6: a worker that has tasks does
-// something; I11), sim_client.c (I11: results are the oracle's) and sim_run.c (I8: all ends).
+// something; I11), sim_client.c (I11: results are the oracle's) and sim_run.c (I8: all ends);
+// sim_detached.c and sim_commons.c have I15 and I16.
 
 #include <stdlib.h>
 
@@ -56,7 +57,7 @@ count_mishaps(const struct sim_world *world)
 static void
 check_peer(struct sim_world *world, uint32_t peer)
 {
-    if (peer != TSI_PEER_NONE && world->links.items[peer].closed) {
+    if (peer != TSI_PEER_NONE && peer != TSI_SCHED_COMMONS && world->links.items[peer].closed) {
         sim_fail(world, "I9: an action names peer %u, which has left", peer);
     }
 }

@@ -40,14 +40,15 @@ join(struct sim_client *client)
     sim_mail_send(client->world, mail);
     for (size_t i = 0; i < client->world->jobs.count; i++) {
         struct sim_job *job = client->world->jobs.items[i];
-        const bool is_kept = job->keeps && job->status == TESS_OK && !job->released;
+        const bool is_kept =
+            job->keeps && job->status == TESS_OK && !job->released && !job->is_published;
         if (job->client == client && !job->lost && (!job->ended || is_kept)) {
             sim_restart_claim(client, job);
         }
     }
 }
 
-// The arrays that earlier jobs of this client keep.
+// The arrays that earlier jobs of this client keep, and those that are published.
 static int
 find_kept(struct sim_client *client, struct sim_kept *kept)
 {
@@ -57,7 +58,8 @@ find_kept(struct sim_client *client, struct sim_kept *kept)
         const struct sim_job *job = world->jobs.items[i];
         // To cancel a job that has just ended well is to release it.
         const bool is_gone = job->released || job->cancelled || job->lost;
-        if (job->client != client || !job->ended || job->status != TESS_OK || is_gone) {
+        if ((job->client != client && !job->is_published) || !job->ended ||
+            job->status != TESS_OK || is_gone) {
             continue;
         }
         for (int k = 0; k < job->program->target_count && count < KEPT_MAX; k++) {
@@ -98,9 +100,10 @@ submit(struct sim_client *client)
     struct sim_program_shape shape = {
         .kept = kept,
         .kept_count = find_kept(client, kept),
-        .keeps = sim_chance(&world->random, 300),
+        .keeps = sim_chance(&world->random, world->publishes ? 700 : 300),
     };
-    shape.uses_kept = sim_detached_has_any(world, kept, shape.kept_count);
+    shape.uses_kept = (world->publishes && shape.kept_count > 0) ||
+                      sim_detached_has_any(world, kept, shape.kept_count);
     const bool is_detached = !shape.uses_kept && sim_detached_wants(world);
     shape.keeps = shape.keeps || is_detached;
     shape.kept_count = is_detached ? 0 : shape.kept_count;
@@ -157,7 +160,7 @@ release_some(struct sim_client *client)
     for (size_t i = 0; i < world->jobs.count; i++) {
         struct sim_job *job = world->jobs.items[i];
         if (job->client != client || !job->keeps || !job->ended || job->status != TESS_OK ||
-            job->released || job->lost) {
+            job->released || job->lost || job->is_published) {
             continue;
         }
         if (is_done && job->detached && sim_chance(&world->detach_random, 500)) {
@@ -462,7 +465,8 @@ sim_client_explains(const struct sim_world *world, const struct sim_job *job, te
         return job->is_poisoned;
     case TESS_ELOST:
         // One that was given back, as a way to cancel it, may have ended well just before.
-        return world->losses >= (uint64_t)world->sched_config.kills_max ||
+        return sim_commons_lacks_source(world, job) ||
+               world->losses >= (uint64_t)world->sched_config.kills_max ||
                (job->detached && job->cancelled && world->rebirths > 0);
     case TESS_ENOMEM:
         return world->faults.kernel_memory;

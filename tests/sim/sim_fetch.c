@@ -46,6 +46,10 @@ sim_fetch_start(struct sim_worker *worker, tsi_key key, uint32_t peer)
     const struct sim_fetch fetch = {worker, worker->epoch, key, peer, false, false};
     sim_trace(world, "worker %d: fetch %u:%u from %u", worker->id, tsi_key_job(key),
               tsi_key_task(key), peer);
+    if (peer == TSI_SCHED_COMMONS) {
+        answer_later(world, &fetch, false, 0);
+        return;
+    }
     if (peer == TSI_PEER_NONE || peer >= world->links.count) {
         sim_fail(world, "a fetch from peer %u, which never was", peer);
     }

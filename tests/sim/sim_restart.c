@@ -238,6 +238,7 @@ sim_restart_crash(struct sim_world *world)
     if (world->journal.count > 0) {
         replay(world);
     }
+    sim_commons_restart(world);
     const uint64_t window = sim_delay(world, TSI_SECOND / 10);
     sim_at(world, world->now + window, SIM_SCHED_RESTORED)->epoch = (uint32_t)world->rebirths;
 }

@@ -104,7 +104,8 @@ is_frozen(struct sim_world *world, struct sim_event *event)
 static bool
 is_stalled(struct sim_world *world, struct sim_event *event)
 {
-    const bool is_for_sched = event->kind == SIM_TICK || event->kind == SIM_SCHED_RESTORED ||
+    const bool is_for_sched = event->kind == SIM_TICK || event->kind == SIM_COMMONS ||
+                              event->kind == SIM_SCHED_RESTORED ||
                               (event->kind == SIM_MAIL && event->mail->kind == SIM_MAIL_TO_SCHED);
     if (!is_for_sched || world->stalled_until <= world->now) {
         return false;
@@ -166,6 +167,9 @@ sim_handle(struct sim_world *world, struct sim_event *event)
     case SIM_SCHED_RESTORED:
         sim_restart_restored(world, event);
         break;
+    case SIM_COMMONS:
+        sim_commons_turn(world);
+        break;
     case SIM_PARTED:
         sim_restart_parted(event);
         break;
@@ -223,8 +227,8 @@ sim_is_finished(const struct sim_world *world)
         return false;
     }
     const struct tsi_sched_stats stats = tsi_sched_stats(world->sched);
-    return stats.jobs == 0 && stats.clients == 0 && stats.tasks_assigned == 0 &&
-           stats.bytes_held == 0;
+    return stats.jobs == 0 && stats.clients == (world->has_commons ? 1 : 0) &&
+           stats.tasks_assigned == 0 && stats.bytes_held == 0;
 }
 
 static void
@@ -355,6 +359,7 @@ sim_open(const struct sim_config *config)
     sim_fault_draw(world);
     sim_restart_draw(world);
     populate(world);
+    sim_commons_draw(world);
     return world;
 }
 

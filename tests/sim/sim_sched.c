@@ -195,6 +195,7 @@ job_dropped(struct sim_world *world, const struct tsi_sched_action *action)
     }
     job->dropped = true;
     job->last_status = action->program.status;
+    sim_commons_dropped(world, job);
     sim_job_unref(world, job);
 }
 
@@ -231,7 +232,8 @@ act(struct sim_world *world, const struct tsi_sched_action *action)
     case TSI_SCHED_TARGETS_READY:
     case TSI_SCHED_JOB_PROGRESS:
     case TSI_SCHED_JOB_ENDED:
-        if (action->peer != TSI_PEER_NONE && !world->links.items[action->peer].closed) {
+        if (action->peer != TSI_PEER_NONE && action->peer != TSI_SCHED_COMMONS &&
+            !world->links.items[action->peer].closed) {
             to_client(world, action);
         }
         break;
@@ -286,7 +288,7 @@ sim_sched_feed(struct sim_world *world, const struct tsi_sched_event *event)
     }
     world->is_jump_unseen = false;
     world->steps_sched++;
-    if (world->config.big_workers == 0) {
+    if (world->config.big_workers == 0 && event->peer != TSI_SCHED_COMMONS) {
         sim_book_event(world, event);
         sim_detached_event(world, &stamped);
     }

@@ -103,6 +103,7 @@ struct sim_job {
     bool dropped;
     bool keeps;
     tess_status status;
+    bool is_published; // `client` has it no more, and `released` is the word of the commons
     bool detached;
     bool named; // it is detached, and accepted, so others may have heard of it
     // Of the observer in sim_detached.c.
@@ -185,6 +186,7 @@ enum sim_event_kind {
     SIM_PARTED,
     SIM_DISK_END,
     SIM_SQUEEZE_END,
+    SIM_COMMONS,
 };
 
 struct sim_fetch {
@@ -317,6 +319,9 @@ struct sim_world {
     TSI_VEC(struct sim_block) blocks;
     struct sim_random restart_random;
     struct sim_random detach_random;
+    struct sim_random commons_random;
+    bool publishes;
+    bool has_commons; // among the clients of this scheduler
     bool detaches;
     uint32_t detach_asks; // how often of 1,000 times a client asks for a job that is free
     bool is_restoring;    // the scheduler, which has not gone on yet
@@ -491,6 +496,15 @@ void sim_detached_event(struct sim_world *world, const struct tsi_sched_event *e
 void sim_detached_action(struct sim_world *world, const struct tsi_sched_action *action);
 void sim_detached_check(struct sim_world *world);
 void sim_detached_restart(struct sim_world *world);
+
+// sim_commons.c
+
+void sim_commons_draw(struct sim_world *world);
+void sim_commons_turn(struct sim_world *world);
+void sim_commons_restart(struct sim_world *world);
+void sim_commons_dropped(struct sim_world *world, const struct sim_job *job);
+// Whether the job comes from memory of a client that serves it no more.
+bool sim_commons_lacks_source(const struct sim_world *world, const struct sim_job *job);
 
 // sim_corrupt.c
 

@@ -204,3 +204,46 @@ Test(sched_lineage, after_a_restart_the_array_before_may_be_forgotten)
     cr_assert_eq(tsi_sched_stats(c.sched).jobs, 0);
     sched_case_fini(&c, 0);
 }
+
+// Publishes an array that is made from another. With `is_late` its client has vanished before, as
+// after a restart.
+static uint32_t
+publish_and_vanish(bool is_late)
+{
+    const uint32_t job = sched_case_submit(
+        &c, client, sched_program_kept(CHUNKS, first_step(), CHUNKS, TSI_TARGET_KEEP));
+    sched_case_play(&c);
+    sched_case_about(&c, TSI_SCHED_CLIENT_JOINED, TSI_SCHED_COMMONS, TSI_JOB_NONE);
+    if (is_late) {
+        sched_case_client_leave(&c, client);
+    }
+    sched_case_about(&c, TSI_SCHED_JOB_CLAIMED, TSI_SCHED_COMMONS, job);
+    if (!is_late) {
+        sched_case_client_leave(&c, client);
+    }
+    sched_case_play(&c);
+    sched_case_wait(&c, 2 * tsi_sched_config_default().client_lease_ns);
+    sched_case_play(&c);
+    return job;
+}
+
+Test(sched_lineage, a_published_array_is_made_again_without_its_client)
+{
+    const uint32_t worker = sched_case_worker(&c, 1, 0);
+    const uint32_t job = publish_and_vanish(false);
+    cr_assert_eq(tsi_sched_stats(c.sched).bytes_held, CHUNKS * SCHED_CHUNK_BYTES);
+    sched_case_worker(&c, 1, 0);
+    sched_case_leave(&c, worker, false, "gone");
+    c.client = client = sched_case_client(&c);
+    cr_assert_eq(read_all(job), TESS_OK, "%s", c.ended_text);
+    sched_case_fini(&c, 2);
+}
+
+Test(sched_lineage, the_commons_keep_nothing_that_an_array_was_made_of)
+{
+    sched_case_worker(&c, 1, 0);
+    sched_case_release(&c, TSI_SCHED_COMMONS, publish_and_vanish(true));
+    sched_case_play(&c);
+    cr_assert_eq(tsi_sched_stats(c.sched).jobs, 0);
+    sched_case_fini(&c, 0);
+}
