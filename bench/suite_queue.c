@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <tessera.h>
 #include <unistd.h>
 
@@ -111,6 +112,13 @@ run_latency(void *context)
     return state->times[state->size / 2];
 }
 
+static tess_array *
+many_tasks(const struct state *state)
+{
+    return tess_random_normal(state->session, TESS_SHAPE(state->size * TASKS_A_WORKER),
+                              TESS_CHUNKS(1), 0, 1);
+}
+
 // At 200 workers there is a look a second. Signs of life that come during a look count as its cost.
 static double
 run_look(void *context)
@@ -118,8 +126,7 @@ run_look(void *context)
     enum { COUNT = 8, PAUSE_US_A_WORKER = 5000 };
     const struct state *state = context;
     tess_session *session = state->session;
-    tess_array *x =
-        tess_random_normal(session, TESS_SHAPE(state->size * TASKS_A_WORKER), TESS_CHUNKS(1), 0, 1);
+    tess_array *x = many_tasks(state);
     const char *json;
     double sum;
     double seconds = 0;
@@ -131,6 +138,42 @@ run_look(void *context)
         seconds += bench_cluster_scheduler_seconds(state->cluster);
     }
     return status == TESS_OK ? seconds / COUNT : bench_fail("%s", tess_session_error(session));
+}
+
+// Looks, and returns what the scheduler has spent on all looks before; negative after a failure.
+static double
+look(tess_session *session)
+{
+    static const char key[] = "\"watch_seconds\":";
+    const char *json;
+    const char *field = tess_session_cluster(session, &json) == TESS_OK ? strstr(json, key) : NULL;
+    return field != NULL ? strtod(field + strlen(key), NULL) : -1;
+}
+
+// Two runs of a job differ by more than watching costs, so the scheduler's own count is taken.
+static double
+run_look_meanwhile(void *context)
+{
+    enum { JOBS = 3, PAUSE_MS = 1000 };
+    const struct state *state = context;
+    tess_session *session = state->session;
+    tess_status status = TESS_OK;
+    const double start = bench_now();
+    const double before = look(session);
+    for (int i = 0; i < JOBS && status == TESS_OK; i++) {
+        double sum;
+        tess_array *x = tess_sum(many_tasks(state), TESS_AXES_ALL);
+        tess_future *future = tess_submit(&x, &(void *){&sum}, &(size_t){sizeof sum}, 1);
+        do {
+            (void)look(session);
+        } while ((status = tess_future_wait(future, PAUSE_MS)) == TESS_RUNNING);
+        tess_future_free(future);
+    }
+    const double seconds = bench_now() - start;
+    const double after = look(session);
+    return status == TESS_OK && before >= 0 && after >= 0
+               ? (after - before) / seconds
+               : bench_fail("%s", tess_session_error(session));
 }
 
 static const struct bench benches[] = {
@@ -171,6 +214,19 @@ static const struct bench benches[] = {
         .variant = LOOKS,
         .open = open_state,
         .run = run_look,
+        .close = close_state,
+        .targets = {{BENCH_AT_MOST, NULL, 10e-3, 0}},
+    },
+    {
+        .name = "watch-busy",
+        .work = "its loop's time in a second for a status a second, while 5000 n tasks run",
+        .unit = "s",
+        .once = true,
+        .size = 200,
+        .quick_size = 2,
+        .variant = LOOKS,
+        .open = open_state,
+        .run = run_look_meanwhile,
         .close = close_state,
         .targets = {{BENCH_AT_MOST, NULL, 10e-3, 0}},
     },

@@ -300,6 +300,8 @@ tsi_page_turn(struct tsi_page *page, bool is_readable, uint64_t now)
     }
     page->has_visitor = !tsi_watch_refresh(page->loop, now);
     if (!page->has_visitor) {
+        const uint64_t begun = tsi_watch_begin_work();
         page->due_ns = tsi_http_turn(page->http);
+        tsi_watch_end_work(&page->loop->watch, begun);
     }
 }

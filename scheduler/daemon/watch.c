@@ -2,6 +2,8 @@
 //
 // Jobs are followed by the actions of the core, and remembered for a while after their end.
 
+#include <time.h>
+
 #include "engine/base/clock.h"
 #include "scheduler/daemon/loop.h"
 
@@ -124,6 +126,20 @@ tsi_watch_stalls(struct tsi_loop *loop, uint64_t now)
         }
     }
     watch->stalls_ns = now;
+}
+
+uint64_t
+tsi_watch_begin_work(void)
+{
+    struct timespec spent = {0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &spent);
+    return (uint64_t)spent.tv_sec * TSI_SECOND + (uint64_t)spent.tv_nsec;
+}
+
+void
+tsi_watch_end_work(struct tsi_watch *watch, uint64_t begun)
+{
+    watch->spent_ns += tsi_watch_begin_work() - begun;
 }
 
 void

@@ -75,6 +75,7 @@ struct tsi_watch {
     uint64_t surveyed_ns;     // when the last one ended
     uint32_t unanswered;      // workers that it waits for
     bool is_survey_wanted;
+    uint64_t spent_ns; // of the processor, on those who look
 };
 
 // watch.c
@@ -85,6 +86,9 @@ void tsi_watch_action(struct tsi_watch *watch, const struct tsi_sched_action *ac
 struct tsi_watch_job *tsi_watch_job(const struct tsi_watch *watch, uint32_t number);
 // Counts the threads for whose tasks the core finds no room.
 void tsi_watch_stalls(struct tsi_loop *loop, uint64_t now);
+// Around work for somebody who looks, which then counts in `spent_ns`.
+uint64_t tsi_watch_begin_work(void);
+void tsi_watch_end_work(struct tsi_watch *watch, uint64_t begun);
 void tsi_watch_fini(struct tsi_watch *watch);
 
 // watch_stream.c

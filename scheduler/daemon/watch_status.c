@@ -266,6 +266,7 @@ tsi_watch_write_status(const struct tsi_loop *loop, struct tsi_text *out)
     tsi_json_text(out, "page", tsi_page_link(loop->page));
     tsi_json_number(out, "epoch", loop->connection.epoch);
     tsi_json_seconds(out, "seconds", tsi_clock_ns() - loop->watch.start_ns);
+    tsi_json_seconds(out, "watch_seconds", loop->watch.spent_ns);
     tsi_json_number(out, "clients", (uint64_t)stats.clients - loop->tasks.has_commons);
     tsi_json_number(out, "threads", (uint64_t)stats.threads);
     tsi_json_number(out, "tasks_done", stats.tasks_done);

@@ -95,6 +95,7 @@ tsi_watch_write(const struct tsi_loop *loop, struct tsi_question question, struc
 static void
 answer(struct tsi_loop *loop, struct tsi_member *guest)
 {
+    const uint64_t begun = tsi_watch_begin_work();
     const struct tsi_question question = guest->watched.question;
     const struct tsi_watch_job *job = job_in_question(loop, question);
     struct tsi_message message = {.type = TSI_MESSAGE_ANSWER};
@@ -115,6 +116,7 @@ answer(struct tsi_loop *loop, struct tsi_member *guest)
     tsi_loop_send(loop, guest, &message);
     tsi_text_fini(&text);
     tsi_free(put.bytes);
+    tsi_watch_end_work(&loop->watch, begun);
 }
 
 void
@@ -176,7 +178,9 @@ tsi_watch_turn(struct tsi_loop *loop, uint64_t now)
     const struct tsi_watch *watch = &loop->watch;
     tsi_watch_stalls(loop, now);
     if (watch->survey_until_ns == 0 && now >= next_survey_ns(loop)) {
+        const uint64_t begun = tsi_watch_begin_work();
         begin_survey(loop, now);
+        tsi_watch_end_work(&loop->watch, begun);
     }
     if (watch->survey_until_ns != 0 && (watch->unanswered == 0 || now >= watch->survey_until_ns)) {
         end_survey(loop, now);
