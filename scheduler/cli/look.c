@@ -97,6 +97,24 @@ tsi_cli_metrics(const struct tsi_cli_options *options)
     return print_once(options, TSI_ASK_METRICS);
 }
 
+// A title is a bar across the screen. A line that is too long ends with a mark.
+static void
+draw_line(const char *line, int bytes, int columns, bool is_title)
+{
+    int width = 0;
+    int before_last = 0; // bytes of the characters before the last column
+    for (int i = 0; i < bytes; i++) {
+        width += (line[i] & 0xC0) != 0x80 ? 1 : 0;
+        before_last = width < columns ? i + 1 : before_last;
+    }
+    fputs(is_title ? "\033[7m" : "", stdout);
+    if (width > columns) {
+        printf("%.*s>\033[m\n", before_last, line);
+    } else {
+        printf("%.*s%*s\033[m\n", bytes, line, columns - width, "");
+    }
+}
+
 // A scheduler that is gone is shown as such, and waited for.
 static void
 draw(struct tsi_guest *guest, const struct tsi_cli_options *options)
@@ -113,7 +131,7 @@ draw(struct tsi_guest *guest, const struct tsi_cli_options *options)
     fputs("\033[H", stdout);
     for (const char *at = tsi_text_chars(&text); *at != '\0' && lines > 0; lines--) {
         const int length = (int)strcspn(at, "\n");
-        printf("%s%.*s\033[m\033[K\n", is_title ? "\033[1m" : "", length, at);
+        draw_line(at, length, size.ws_col > 0 ? size.ws_col : 80, is_title);
         is_title = length == 0;
         at += length + (at[length] != '\0' ? 1 : 0);
     }

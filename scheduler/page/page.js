@@ -36,6 +36,8 @@ function time(seconds) {
   return seconds < 7200 ? `${(seconds / 60).toFixed(0)} min` : `${(seconds / 3600).toFixed(1)} h`;
 }
 
+const ago = seconds => seconds < 0.001 ? "now" : `${time(seconds)} ago`;
+
 function bar(part, whole, text, warnsFrom = Infinity) {
   const share = whole > 0 ? Math.min(1, part / whole) : 0;
   return [text, svg("svg", {class: share >= warnsFrom ? "bar warning" : "bar", "aria-hidden": true},
@@ -112,10 +114,20 @@ function showTable(id, rows) {
   section.classList.toggle("filled", rows.length > 0);
 }
 
+const isUsed = f => f.waiting + f.running + f.done + f.failed > 0;
+
+function showUnused(functions) {
+  const names = functions.filter(f => !isUsed(f)).map(f => f.name).join(", ");
+  const line = document.getElementById("unused");
+  const text = names && `Offered, and not called yet: ${names}`;
+  if (line.textContent !== text) line.textContent = text;
+}
+
 function largestFlows(workers, names) {
   return workers
     .flatMap(worker => worker.fetched_from.map(source => (
-      {from: names.get(source.id) ?? `client ${source.id}`, to: worker.name, bytes: source.bytes})))
+      {from: names.get(source.id) ?? "a client, or a worker that is gone", to: worker.name,
+       bytes: source.bytes})))
     .sort((a, b) => b.bytes - a.bytes)
     .slice(0, FLOWS_MAX);
 }
@@ -166,7 +178,7 @@ function showStream(all, names, nowUs) {
     ...["start", "middle", "end"].flatMap((anchor, i) => [
       svg("line", {x1: width * i / 2, x2: width * i / 2, y1: 0, y2: height + 4}),
       svg("text", {x: width * i / 2, y: height + 16, "text-anchor": anchor},
-          `${time(Math.max(0, nowUs - start - (end - start) * i / 2) / 1e6)} ago`)]),
+          ago((nowUs - start - (end - start) * i / 2) / 1e6))]),
     ...[...hasNames ? tops : []].map(([worker, top]) =>
       svg("text", {x: 3, y: top - 4}, names.get(worker) ?? `worker ${worker} (gone)`)),
     ...[...operations].map(([name, {path}]) =>
@@ -179,12 +191,15 @@ function showStream(all, names, nowUs) {
 
 function show(status, spans) {
   const names = new Map(status.workers.map(worker => [worker.id, worker.name]));
-  const tables = {...status, flows: largestFlows(status.workers, names)};
+  const tables = {...status, functions: status.functions.filter(isUsed),
+                  flows: largestFlows(status.workers, names)};
   const focused = document.activeElement.href;
-  document.getElementById("summary").textContent =
-    `${status.address} · up ${time(status.seconds)} · workers ${status.workers.length} · ` +
-    `threads ${status.threads} · clients ${status.clients} · tasks ${count(status.tasks_done)}`;
+  document.getElementById("summary").textContent = [
+    status.address, `up ${time(status.seconds)}`, `workers ${status.workers.length}`,
+    `threads ${status.threads}`, `clients ${status.clients}`, `tasks ${count(status.tasks_done)}`,
+  ].map(fact => fact.replaceAll(" ", "\u00a0")).join(" · ");
   Object.keys(TABLES).forEach(id => showTable(id, tables[id] ?? []));
+  showUnused(status.functions);
   showStream(spans, names, status.seconds * 1e6);
   [...document.links].find(link => link.href === focused)?.focus({preventScroll: true});
 }
@@ -203,9 +218,11 @@ async function refresh() {
   const kept = next - stream.next > spans.length ? [] : stream.spans;
   const fresh = spans.map(([start, us, worker, lane, operation]) =>
     ({start, us, worker, lane, operation}));
-  stream = {epoch: status.epoch, next, spans: [...kept, ...fresh].slice(-SPANS_MAX)};
+  stream = {status, epoch: status.epoch, next, spans: [...kept, ...fresh].slice(-SPANS_MAX)};
   show(status, stream.spans);
 }
+
+addEventListener("resize", () => stream.status && show(stream.status, stream.spans));
 
 const pause = document.getElementById("pause");
 const isPaused = () => pause.getAttribute("aria-pressed") === "true";
