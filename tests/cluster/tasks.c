@@ -2,6 +2,7 @@
 //
 // The task queue and messages in C, on real daemons with keys.
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -48,6 +49,33 @@ map_and_sum(tess_session *session)
         test_check(expect(tickets[i], TESS_OK, "") == 4 * i + 1, "row %d", i);
     }
     test_check(expect(sum, TESS_OK, "") == ROWS * (2 * ROWS - 1), "the sum");
+}
+
+static void *
+await_closing(void *ticket)
+{
+    (void)tess_ticket_ask(ticket);
+    expect(ticket, TESS_ECLOSED, "");
+    return NULL;
+}
+
+// The last of these threads may be the one that frees what the session had of the queue.
+static void
+close_under_waiting_threads(const struct test_cluster *cluster)
+{
+    enum { THREADS = 4 };
+    pthread_t threads[THREADS];
+    tess_session *session = open_session(cluster, -1);
+    const tess_value one = tess_value_int(1);
+    for (int i = 0; i < THREADS; i++) {
+        tess_ticket *ticket = tess_receive_value(session, "never");
+        test_check(pthread_create(&threads[i], NULL, await_closing, ticket) == 0, "no thread");
+        expect(tess_call(session, "add", &one, 1), TESS_OK, "");
+    }
+    tess_session_close(session);
+    for (int i = 0; i < THREADS; i++) {
+        pthread_join(threads[i], NULL);
+    }
 }
 
 static void
@@ -161,6 +189,7 @@ main(void)
     fail_in_all_ways(session);
     pass_a_long_task(session);
     map_and_sum(session);
+    close_under_waiting_threads(&cluster);
     outlive_a_session(&cluster, session);
     exchange_arrays(&cluster, session);
     look(session);

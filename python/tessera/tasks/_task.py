@@ -36,8 +36,12 @@ def options_of(
     time_limit: float | None = None,
     countdown: float | None = None,
     eta: datetime.datetime | None = None,
+    **unknown: object,
 ) -> _tickets.Options:
     """Celery's options as the library takes them."""
+    if unknown:
+        known = ", ".join(options_of.__kwdefaults__ or ())
+        raise TypeError(f"a call has no option {', '.join(unknown)}; there are {known}")
     retries = UINT32_MAX if max_retries is None else min(max_retries, UINT32_MAX)
     if retries < 0:
         raise ValueError(f"there cannot be {retries} retries")
