@@ -17,6 +17,9 @@ def main():
         start_mpi()
     from mpi4py import MPI
     comm = MPI.COMM_WORLD
+    # Ranks spin while they wait: two on one processor lose a time slice at each step.
+    processors = sorted(os.sched_getaffinity(0))
+    os.sched_setaffinity(0, {processors[comm.rank % len(processors)]})
     row, out, rows = np.ones(SIZE), np.ones(SIZE), np.ones((2, SIZE))
     collective = {
         "broadcast": lambda: comm.Bcast(row),
