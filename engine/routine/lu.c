@@ -123,8 +123,8 @@ factor(tess_array *x)
     const int64_t width = panel_width(x);
     const int64_t steps = (tsi_matrix_shorter(x) - 1) / width + 1;
     const int64_t slab = slab_panels(x, width, steps);
-    tess_array *panels[TSI_MATRIX_STEPS_MAX + 1];
-    tess_array *pivots[TSI_MATRIX_STEPS_MAX];
+    tess_array *panels[TSI_MATRIX_STEPS_MAX + 1] = {NULL};
+    tess_array *pivots[TSI_MATRIX_STEPS_MAX] = {NULL};
     for (int64_t begin = 0; begin < steps; begin += slab) {
         const int64_t end = tsi_number_smaller(begin + slab, steps);
         tess_array *rest = tsi_matrix_cut(

@@ -45,6 +45,8 @@ EXPRESSIONS = [
     lambda ma, x: np.roll(x, 1, 0).clip(20, 70),
     lambda ma, x: x.compressed(),
     lambda ma, x: x.cumsum(),
+    lambda ma, x: x.reshape(len(x), -1).dot(x.reshape(-1, len(x))),
+    lambda ma, x: ma.getdata(x) + ma.masked,
 ]
 
 
@@ -83,7 +85,6 @@ def test_no_mask_is_lost_in_silence():
         da.sort,
         da.fft.fft,
         da.unique,
-        lambda x: x @ x,
         lambda x: da.take(x.data, x),
         lambda x: da.map_blocks(np.add, x.data, x),
     ):

@@ -31,6 +31,7 @@ MOVING = (
     *("ravel", "rechunk", "repeat", "reshape", "roll", "take", "tile"),
 )
 JOINING = ("concatenate", "dstack", "hstack", "stack", "vstack")
+PRODUCTS = ("dot", "matmul", "outer", "tensordot")
 OTHERS = ("around", "cumprod", "cumsum", "median", "ndim", "shape", "size")
 
 
@@ -63,9 +64,14 @@ def _adapted(name: str, function: Callable[..., Any], takes_masks: bool) -> Call
     return call
 
 
+def operated(function: Callable[..., Any], x: Any, y: Any) -> Any:
+    """An operator's function where an operand may be masked."""
+    return _adapted(function.__name__, function, takes_masks=True)(x, y)
+
+
 def adapt(functions: dict[str, Any], of_tables: Iterable[str]) -> None:
     """Replaces functions of the module. Two names of one function stay so."""
-    masking = dict.fromkeys((*of_tables, *MOVING, *JOINING, *OTHERS))
+    masking = dict.fromkeys((*of_tables, *MOVING, *JOINING, *PRODUCTS, *OTHERS))
     made: dict[int, Callable[..., Any]] = {}
     for name in (*masking, *DASK_NAMES):
         if id(functions[name]) not in made:

@@ -13,6 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera._session import current
 from tessera.array import _compute, _convert, _display, _index, _linalg, _protocol, _reduce, _shape
+from tessera.array._adapt import MaskError, operated
 from tessera.array._apply import reinterpreted
 from tessera.array._blocks import Blocks
 from tessera.array._call import make
@@ -325,13 +326,16 @@ METHODS = (
 
 
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
-    def forward(self: Array, other: Any) -> Array:
-        return function(self, other) if _convert.is_operand(other) else NotImplemented
+    def operate(self: Array, other: Any) -> Any:
+        if not _convert.is_operand(other):
+            return NotImplemented
+        x, y = (other, self) if swapped else (self, other)
+        try:
+            return function(x, y)
+        except MaskError:
+            return operated(function, x, y)
 
-    def backward(self: Array, other: Any) -> Array:
-        return function(other, self) if _convert.is_operand(other) else NotImplemented
-
-    return backward if swapped else forward
+    return operate
 
 
 def _add_operators(functions: dict[str, Callable[..., Array]]) -> None:

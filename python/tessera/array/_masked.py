@@ -13,7 +13,7 @@ import tessera.array
 from tessera import _core
 from tessera._delayed import Delayed
 from tessera.array import _protocol
-from tessera.array._adapt import JOINING, MOVING, Masked
+from tessera.array._adapt import JOINING, MOVING, PRODUCTS, Masked
 from tessera.array._array import COMPARISONS, METHODS, OPERATORS, SIGNS
 from tessera.array._convert import WEAK, is_operand
 from tessera.array._missing import attribute_error
@@ -213,6 +213,13 @@ def _reduced(name: str, function: Any, x: MaskedArray, args: Any, options: dict[
     return x.like(made, count <= max(options.get("correction") or options.get("ddof", 0), 0))
 
 
+def _multiplied(function: Any, args: Any, options: dict[str, Any]) -> MaskedArray:
+    """Sums of the products whose factors are both there; missing where there is none."""
+    x, y = masked(args[0]), masked(args[1])
+    pairs = function(*((~one.mask).astype("float32") for one in (x, y)), *args[2:], **options)
+    return x.like(function(x.filled(0), y.filled(0), *args[2:], **options), pairs == 0)
+
+
 def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
     holds = masked(condition)
     if x is None or y is None:
@@ -246,6 +253,8 @@ def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
         return x.like(*(function(part, *rest, **options) for part in pair))
     if name in (*_core.REDUCTIONS, "median"):
         return _reduced(name, function, masked(first), rest, options)
+    if name in PRODUCTS:
+        return _multiplied(function, args, options)
     if name in ("cumsum", "cumprod"):
         x = masked(first)
         made = function(x.filled(name == "cumprod"), *rest, **options)

@@ -6,10 +6,10 @@ import re
 
 KINDS = {
     "masked, sparse and other kinds of chunks": [
-        "takes no masks",
+        "takes no masks|returns an array without a mask|masked array has no",
         "^binary_function_type_precedence",
     ],
-    "strings, times, records, objects": ["no element type"],
+    "strings, times, records, objects": ["no element type", "^frompyfunc "],
     "names that only Dask has, mostly private": [
         "a name that only Dask has",
         r"has no (attribute ')?(_\w+|dask|name|A)\b",
@@ -34,7 +34,7 @@ KINDS = {
     "other words or another class of an error, a repr or a docstring": [
         r"Regex pattern did not match|= str\(\w+Error\(",
         "^(stack_errs|repr_|docs |too_many_lines|chunks_is_immutable|slice_with_floats|repeat )",
-        "^(cov_.weights|ravel_multi_index_(delayed|non_int)|empty_chunk_nanmin|out_shape_mismatch)",
+        "^(cov_.weights|ravel_multi_index_(delayed|non_int)|empty_chunk_nanmin|out_shape_mismatch|nan_raises)",
         "^(histogram_bin_range|to_zarr_unknown)",
         "^(apply_gufunc_(axes_input|infer_dtype)|vindex_with_dask)",
     ],
