@@ -71,13 +71,15 @@ begin_tiles(struct tsi_folding *folding, void *memory)
     if (status != TESS_OK) {
         return status;
     }
+    if (!folding->is_banded && tsi_tile_rows_are(run, &folding->tiling, views)) {
+        folding->is_over = true;
+        status = tsi_tile_fold_make(run, &folding->tiling, NULL, &folding->fold);
+        return status == TESS_OK ? tsi_tile_rows_fold(run, &folding->fold, views, memory) : status;
+    }
     status = tsi_tile_fold_make(run, &folding->tiling, memory, &folding->fold);
     if (status == TESS_OK) {
         status = folding->is_banded ? place_band(folding)
                                     : tsi_tile_drawn_fold(run, &folding->fold, &folding->is_over);
-    }
-    if (status == TESS_OK && !folding->is_over && !folding->is_banded) {
-        status = tsi_tile_rows_fold(run, &folding->fold, views, &folding->is_over);
     }
     if (status == TESS_OK && !folding->is_over) {
         status = tsi_pipeline_make(run, &folding->tiling, views, false, &folding->pipeline);

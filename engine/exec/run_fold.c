@@ -3,26 +3,32 @@
 // Merges the accumulators of a window of chunks, in chunk order, into accumulators that start from
 // nothing; so a node of a reduction tree gives the same bits whatever made its inputs.
 
+#include "engine/base/number.h"
 #include "engine/exec/run.h"
 
-static tess_status
-merge_chunks(struct tsi_run *run, const struct tsi_kernel_reduction *kernel,
-             const struct tsi_acc_layout *layout, void *const *planes)
+// Accumulators that take all chunks before the next do, so that they stay in the second cache.
+#define STRIP_COUNT 16384
+
+static void
+merge_strip(const struct tsi_run *run, const struct tsi_kernel_reduction *kernel,
+            const struct tsi_acc_layout *layout, int64_t first, unsigned char *memory)
 {
-    const struct tsi_exec_task *const task = run->task;
-    for (size_t i = 0; i < task->chunk_count; i++) {
-        const tess_status status = tsi_run_check(run);
-        if (status != TESS_OK) {
-            return status;
-        }
-        const unsigned char *const data = task->chunks[i].data;
-        const void *other[TSI_ACC_PLANES_MAX];
-        for (int k = 0; k < TSI_ACC_PLANES_MAX; k++) {
-            other[k] = k < layout->planes ? data + tsi_acc_offset(layout, k, run->elements) : NULL;
-        }
-        kernel->merge(run->elements, planes, other);
+    const int64_t count = tsi_number_smaller(run->elements - first, STRIP_COUNT);
+    size_t offset[TSI_ACC_PLANES_MAX] = {0};
+    void *planes[TSI_ACC_PLANES_MAX] = {NULL};
+    const void *other[TSI_ACC_PLANES_MAX] = {NULL};
+    for (int k = 0; k < layout->planes; k++) {
+        offset[k] = tsi_acc_offset(layout, k, run->elements) +
+                    (size_t)first * tess_dtype_bytes(layout->dtype[k]);
+        planes[k] = memory + offset[k];
     }
-    return TESS_OK;
+    kernel->start(count, planes);
+    for (size_t i = 0; i < run->task->chunk_count; i++) {
+        for (int k = 0; k < layout->planes; k++) {
+            other[k] = (const unsigned char *)run->task->chunks[i].data + offset[k];
+        }
+        kernel->merge(count, planes, other);
+    }
 }
 
 tess_status
@@ -48,8 +54,11 @@ tsi_run_fold(struct tsi_run *run)
         }
     }
     tsi_run_planes(&layout, count, memory, planes);
-    kernel->start(count, planes);
-    const tess_status status = merge_chunks(run, kernel, &layout, planes);
+    tess_status status = tsi_run_check(run);
+    for (int64_t first = 0; first < count && status == TESS_OK; first += STRIP_COUNT) {
+        merge_strip(run, kernel, &layout, first, memory);
+        status = tsi_run_check(run);
+    }
     if (status != TESS_OK || run->op->is_planes) {
         return status;
     }

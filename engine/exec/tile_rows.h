@@ -8,8 +8,12 @@
 #include "engine/exec/operand.h"
 #include "engine/exec/tile_fold.h"
 
-// Folds all of the run's chunk if it is such a sum of `views`, and then sets `*is_done`.
-tess_status tsi_tile_rows_fold(struct tsi_run *run, const struct tsi_tile_fold *fold,
-                               const struct tsi_operand *views, bool *is_done);
+// Whether the run is such a sum of `views`.
+bool tsi_tile_rows_are(const struct tsi_run *run, const struct tsi_tiling *tiling,
+                       const struct tsi_operand *views);
+
+// Folds all of its chunk into `memory`; `fold` was made without any.
+tess_status tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold,
+                               const struct tsi_operand *views, void *memory);
 
 #endif

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "engine/io/npy_file.h"
+#include "engine/io/uncached.h"
 
 // A pipe in the place of a chunk must not hold a thread up.
 #define READING (O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)
@@ -159,6 +160,10 @@ tsi_disk_read(const struct tsi_disk_file *file, int64_t offset, size_t bytes, vo
 void
 tsi_disk_expect(const struct tsi_disk_file *file)
 {
+    // Where pages of files count against a tight limit, a reader drops only those that it fetched.
+    if (tsi_uncached_is_wanted()) {
+        return;
+    }
     for (off_t at = 0; at < file->info.st_size; at += HINT_BYTES) {
         (void)posix_fadvise(file->descriptor, at, HINT_BYTES, POSIX_FADV_WILLNEED);
     }

@@ -121,3 +121,10 @@ def test_maps_are_added_one_after_the_other(dtype):
     for key in (..., np.s_[::-2], np.s_[:, 3:], np.s_[:, :, 1:]):
         total = da.from_array(a, chunks=-1)[key].sum(axis=0)
         equal(total, sum(a[key].astype("f8")).astype(dtype))
+
+
+@pytest.mark.parametrize("name", ["sum", "var", "max", "argmin"])
+def test_large_maps_are_merged_to_their_last_element(name):
+    a = np.random.default_rng(4).normal(size=(5, 190, 191))
+    got = getattr(da.from_array(a, chunks=(2, -1, -1)), name)(axis=0)
+    np.testing.assert_allclose(got.compute(), getattr(a, name)(axis=0), atol=1e-12)
