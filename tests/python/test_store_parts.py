@@ -84,6 +84,9 @@ def test_automatic_chunks_are_bands_where_nothing_is_decoded_twice(tmp_path):
             tmp_path, shape=(99, *shape), chunks=(1, *shape), overwrite=True, **settings
         )
         assert da.from_zarr(z, chunks="auto").chunksize == chunks
+        # A rechunk takes bands of any map, even if some blocks are decoded twice.
+        band = (32, 128, 1024) if shape == EVEN else (31, 169, 777)
+        assert f"chunks of {band}" in da.from_zarr(z).rechunk((-1, 8, 8)).explain()
 
 
 @pytest.mark.parametrize(("shape", "dtype"), [(EVEN, "f4"), (ODD, "i2"), (ODD, "c8")])
