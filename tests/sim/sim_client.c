@@ -477,7 +477,7 @@ sim_client_explains(const struct sim_world *world, const struct sim_job *job, te
     case TESS_EMEMLIMIT:
         return world->faults.tight || world->faults.squeeze || world->faults.kernel_memory;
     case TESS_EINVAL:
-        return reads_lost_job(world, job);
+        return job->lacked_input || reads_lost_job(world, job);
     case TESS_ETIMEOUT:
     case TESS_ELIMIT:
         return job->detached && world->rebirths > 0; // before its client came back

@@ -195,6 +195,8 @@ job_dropped(struct sim_world *world, const struct tsi_sched_action *action)
     }
     job->dropped = true;
     job->last_status = action->program.status;
+    job->lacked_input =
+        job->last_status == TESS_EINVAL && sim_client_explains(world, job, TESS_EINVAL);
     sim_commons_dropped(world, job);
     sim_job_unref(world, job);
 }

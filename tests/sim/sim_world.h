@@ -101,6 +101,7 @@ struct sim_job {
     bool released;
     bool lost; // its kept chunks were gone when its client came back
     bool dropped;
+    bool lacked_input; // when it was dropped; its client may have that again when it hears of it
     bool keeps;
     tess_status status;
     bool is_published; // `client` has it no more, and `released` is the word of the commons
