@@ -9,7 +9,7 @@
 // Accumulators that take all chunks before the next do, so that they stay in the second cache.
 #define STRIP_COUNT 16384
 
-static void
+static tess_status
 merge_strip(const struct tsi_run *run, const struct tsi_kernel_reduction *kernel,
             const struct tsi_acc_layout *layout, int64_t first, unsigned char *memory)
 {
@@ -24,11 +24,16 @@ merge_strip(const struct tsi_run *run, const struct tsi_kernel_reduction *kernel
     }
     kernel->start(count, planes);
     for (size_t i = 0; i < run->task->chunk_count; i++) {
+        const tess_status status = tsi_run_check(run);
+        if (status != TESS_OK) {
+            return status;
+        }
         for (int k = 0; k < layout->planes; k++) {
             other[k] = (const unsigned char *)run->task->chunks[i].data + offset[k];
         }
         kernel->merge(count, planes, other);
     }
+    return TESS_OK;
 }
 
 tess_status
@@ -56,8 +61,7 @@ tsi_run_fold(struct tsi_run *run)
     tsi_run_planes(&layout, count, memory, planes);
     tess_status status = tsi_run_check(run);
     for (int64_t first = 0; first < count && status == TESS_OK; first += STRIP_COUNT) {
-        merge_strip(run, kernel, &layout, first, memory);
-        status = tsi_run_check(run);
+        status = merge_strip(run, kernel, &layout, first, memory);
     }
     if (status != TESS_OK || run->op->is_planes) {
         return status;
