@@ -127,7 +127,7 @@ tsi_folding_begin(struct tsi_folding *folding, struct tsi_run *run)
     }
 }
 
-static void
+static inline __attribute__((always_inline)) void
 fold_tile(struct tsi_folding *folding)
 {
     struct tsi_pipeline *const pipeline = &folding->pipeline;

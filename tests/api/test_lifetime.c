@@ -4,6 +4,7 @@
 // the moment when they were kept, and a program may go on for ever.
 
 #include "tests/support/api.h"
+#include "tests/support/sanitizer.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -201,6 +202,16 @@ Test(api_lifetime, a_loop_that_keeps_each_step)
     tess_session_close(s);
 }
 
+#if TEST_WITH_ASAN || TEST_WITH_TSAN
+// A sanitizer holds on to what is freed, and knows what is not.
+size_t __sanitizer_get_current_allocated_bytes(void);
+
+static long
+resident_kb(void)
+{
+    return (long)(__sanitizer_get_current_allocated_bytes() / 1024);
+}
+#else
 static long
 resident_kb(void)
 {
@@ -210,6 +221,7 @@ resident_kb(void)
     fclose(file);
     return pages * (sysconf(_SC_PAGESIZE) / 1024);
 }
+#endif
 
 // Each turn makes new arrays, and some fail with a new message.
 Test(api_lifetime, a_loop_that_frees_takes_no_more_memory)
