@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Room is given in blocks of 4 KiB, from a list of what is free between 0 and the limit. The last
-// free part is what lies behind the end of the file, so what is given back before it makes the file
-// shorter. The first part that is large enough is taken, which keeps the file short.
+// free part is what lies behind the end of the file, so what is given back before it lets the file
+// be shorter. The first part that is large enough is taken, which keeps the file short.
 //
 // Past the page cache, what does not start or end with a block in memory goes through a block of
 // its own. Extents are whole blocks in the file, but the last one ends with its bytes if it went
@@ -141,17 +141,19 @@ void
 tsi_slab_give(struct tsi_slab *slab, const struct tsi_extent *extent)
 {
     const uint64_t bytes = blocks_of(extent->bytes);
-    const uint64_t end = tsi_slab_file_bytes(slab);
     tsi_extents_give(&slab->free, extent->offset, bytes);
     slab->taken -= bytes;
-    if (tsi_slab_file_bytes(slab) < end) {
-        // If it fails the file is longer than it need be, or shorter: what could not be written did
-        // not make it grow.
-        struct tsi_file_limit limit;
-        tsi_file_limit_begin(&limit);
-        (void)!ftruncate(slab->fd, (off_t)tsi_slab_file_bytes(slab));
-        tsi_file_limit_end(&limit);
-    }
+}
+
+// If it fails the file is longer than it need be, or shorter: what could not be written did not
+// make it grow.
+void
+tsi_slab_shorten(struct tsi_slab *slab, uint64_t bytes)
+{
+    struct tsi_file_limit limit;
+    tsi_file_limit_begin(&limit);
+    (void)!ftruncate(slab->fd, (off_t)bytes);
+    tsi_file_limit_end(&limit);
 }
 
 static tess_status

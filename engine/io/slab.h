@@ -51,8 +51,11 @@ tess_status tsi_slab_write(struct tsi_slab *slab, struct tsi_extent *extent, con
 tess_status tsi_slab_read(struct tsi_slab *slab, const struct tsi_extent *extent, void *data,
                           struct tsi_error *error);
 
-// Bytes that are taken, whole blocks, and bytes of the file.
+// Bytes that are taken, whole blocks, and bytes that the file needs for them.
 uint64_t tsi_slab_taken_bytes(const struct tsi_slab *slab);
 uint64_t tsi_slab_file_bytes(const struct tsi_slab *slab);
+
+// Gives the disk back from `bytes` on, where nothing may be written meanwhile. Any thread may.
+void tsi_slab_shorten(struct tsi_slab *slab, uint64_t bytes);
 
 #endif

@@ -4,12 +4,15 @@
 // ended. Room in the slab is taken and given back by the caller's thread alone. Control groups get
 // other limits while a process runs, so now and then a thread looks whether there is room for pages
 // of the file.
+//
+// To shorten a file can take seconds. A thread does it, once the disk has rested for a moment.
 
 #include "engine/io/spill.h"
 
 #include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <time.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
@@ -17,6 +20,7 @@
 #include "engine/io/uncached.h"
 
 #define LOOK_NS (1 * TSI_SECOND)
+#define REST_NS (200 * TSI_MILLISECOND)
 
 struct queue {
     struct tsi_spill_request *first;
@@ -36,6 +40,10 @@ struct tsi_spill {
     uint64_t next_look_ns;
     struct queue waiting;
     struct queue ended;
+    uint64_t end_bytes; // of all room that is taken
+    uint64_t used_ns;   // when that was last noted
+    bool is_long;       // the file goes on behind it
+    bool shortens;      // a thread does, and requests wait
     bool closing;
 };
 
@@ -107,6 +115,41 @@ do_request(struct tsi_spill *spill, struct tsi_spill_request *request)
     }
 }
 
+// What a thread does without a request. The lock is held, but not all the time.
+static void
+rest(struct tsi_spill *spill)
+{
+    const uint64_t due_ns = spill->used_ns + REST_NS;
+    const uint64_t end_bytes = spill->end_bytes;
+    if (!spill->is_long || spill->shortens) {
+        pthread_cond_wait(&spill->work, &spill->lock);
+    } else if (tsi_clock_ns() < due_ns) {
+        const struct timespec due = {(time_t)(due_ns / TSI_SECOND), (long)(due_ns % TSI_SECOND)};
+        (void)pthread_cond_clockwait(&spill->work, &spill->lock, CLOCK_MONOTONIC, &due);
+    } else {
+        spill->is_long = false;
+        spill->shortens = true;
+        pthread_mutex_unlock(&spill->lock);
+        tsi_slab_shorten(spill->slab, end_bytes);
+        pthread_mutex_lock(&spill->lock);
+        spill->shortens = false;
+        pthread_cond_broadcast(&spill->work);
+    }
+}
+
+// The caller's thread has used the slab. The lock is held.
+static void
+note_use(struct tsi_spill *spill)
+{
+    const uint64_t end_bytes = tsi_slab_file_bytes(spill->slab);
+    if (end_bytes < spill->end_bytes && !spill->is_long) {
+        spill->is_long = true;
+        pthread_cond_signal(&spill->work);
+    }
+    spill->end_bytes = end_bytes;
+    spill->used_ns = tsi_clock_ns();
+}
+
 static void *
 serve_all(void *argument)
 {
@@ -114,9 +157,9 @@ serve_all(void *argument)
     tsi_pages_may_wait();
     pthread_mutex_lock(&spill->lock);
     while (!spill->closing) {
-        struct tsi_spill_request *request = take(&spill->waiting);
+        struct tsi_spill_request *request = spill->shortens ? NULL : take(&spill->waiting);
         if (request == NULL) {
-            pthread_cond_wait(&spill->work, &spill->lock);
+            rest(spill);
             continue;
         }
         const bool looks = is_time_to_look(spill);
@@ -203,6 +246,7 @@ start(struct tsi_spill *spill, struct tsi_spill_request *request,
         return;
     }
     pthread_mutex_lock(&spill->lock);
+    note_use(spill);
     put(&spill->waiting, request);
     pthread_cond_signal(&spill->work);
     pthread_mutex_unlock(&spill->lock);
@@ -282,6 +326,9 @@ tsi_spill_release(struct tsi_spill *spill, struct tsi_extent *extent)
     if (extent != NULL) {
         tsi_slab_give(spill->slab, extent);
         tsi_free(extent);
+        pthread_mutex_lock(&spill->lock);
+        note_use(spill);
+        pthread_mutex_unlock(&spill->lock);
     }
 }
 

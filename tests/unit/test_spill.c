@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "tests/support/random.h"
@@ -122,4 +123,40 @@ Test(spill, a_chunk_that_could_not_be_written_is_told_and_has_no_place)
     tsi_buf_unref(chunk);
     tsi_spill_free(spill);
     cr_assert_eq(tsi_buf_bytes_now(), before);
+}
+
+// Whether this process has a file without a name of that size.
+static bool
+has_file_of(off_t bytes)
+{
+    struct stat info;
+    for (int fd = 0; fd < 256; fd++) {
+        if (fstat(fd, &info) == 0 && info.st_nlink == 0 && info.st_size == bytes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+Test(spill, the_disk_behind_the_last_chunk_is_given_back, .timeout = 60)
+{
+    struct tsi_spill *spill = tsi_spill_new("/tmp", UINT64_MAX, &calls, ends);
+    struct tsi_buf *chunk = make_chunk(1);
+    tsi_spill_write(spill, 0, chunk);
+    tsi_spill_write(spill, 1, chunk);
+    await_ends(spill, 2);
+    cr_assert(has_file_of((off_t)2 * BYTES));
+
+    tsi_spill_release(spill, ends[1].extent);
+    while (!has_file_of(BYTES)) {
+        nanosleep(&(struct timespec){0, 10000000}, NULL);
+    }
+
+    tsi_spill_read(spill, 2, ends[0].extent);
+    await_ends(spill, 1);
+    cr_assert(ends[2].buf != NULL && memcmp(ends[2].buf->data, chunk->data, BYTES) == 0);
+    tsi_buf_unref(ends[2].buf);
+    tsi_buf_unref(chunk);
+    tsi_spill_release(spill, ends[0].extent);
+    tsi_spill_free(spill);
 }
