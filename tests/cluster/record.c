@@ -134,7 +134,7 @@ static void
 a_worker_is_replayed(void)
 {
     struct test_cluster cluster;
-    start_one_that_records(&cluster, "worker.rec", test_is_sanitized() ? "64MB" : "34MB");
+    start_one_that_records(&cluster, "worker.rec", test_is_sanitized() ? "74MB" : "34MB");
     tess_session *session = test_session(&cluster);
     tess_array *kept = persist_much(session);
     struct test_run run = test_run_start(&cluster);
