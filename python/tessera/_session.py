@@ -3,14 +3,18 @@
 
 from __future__ import annotations
 
+import contextlib
+import contextvars
 import os
 import threading
+from collections.abc import Iterator
 
 from tessera import _core
 
 _embedded: list[_core.Session] = []
 _clients: list[_core.Session] = []
 _inner: dict[int, _core.Session] = {}  # by the threads that run functions on chunks
+_chosen = contextvars.ContextVar[_core.Session | None]("session", default=None)
 
 
 def embedded() -> _core.Session:
@@ -32,7 +36,17 @@ def current() -> _core.Session:
     """The session of the client that was opened last and is open, else that of this process."""
     if _core.is_called_back():
         return _inner_session()
-    return _clients[-1] if _clients else embedded()
+    return _chosen.get() or (_clients[-1] if _clients else embedded())
+
+
+@contextlib.contextmanager
+def using(session: _core.Session) -> Iterator[None]:
+    """Make `session` the current one for this thread, within a with-statement."""
+    token = _chosen.set(session)
+    try:
+        yield
+    finally:
+        _chosen.reset(token)
 
 
 def is_embedded() -> bool:
@@ -62,6 +76,7 @@ def _forget() -> None:
     _embedded.clear()
     _inner.clear()
     _clients.clear()
+    _chosen.set(None)
 
 
 os.register_at_fork(after_in_child=_forget)
