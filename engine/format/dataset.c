@@ -56,7 +56,8 @@ make_absolute(char path[TSI_PATH_MAX], const char *text, struct tsi_error *error
 
 tess_status
 tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX], const char *text,
-                   const tess_server_options *server, struct tsi_error *error)
+                   const tess_server_options *server, const tess_s3_options *s3,
+                   struct tsi_error *error)
 {
     *location = (struct tsi_location){.path = path,
                                       .is_anonymous = server->anonymous,
@@ -72,10 +73,16 @@ tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX], const
                              server->attempts, server->timeout_ms);
     }
     text += strstr(text, FILE_SCHEME "/") == text ? strlen(FILE_SCHEME) : 0;
-    if (!tsi_url_is(text)) {
+    tess_status status = tsi_url_choose(text, s3, &location->choice, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    // A chain such as "simplecache::s3://bucket" is an address that is refused, not a local path.
+    const char *slash = strchr(text, '/');
+    if (slash == NULL || slash == text || strncmp(slash - 1, "://", 3) != 0) {
         return make_absolute(path, text, error);
     }
-    tess_status status = tsi_url_check_form(text, error);
+    status = tsi_url_check_form(text, error);
     status = status == TESS_OK ? tsi_disk_join(path, text, "", error) : status;
     while (status == TESS_OK && path[strlen(path) - 1] == '/') {
         path[strlen(path) - 1] = '\0';
@@ -189,8 +196,8 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
     struct tsi_objects objects = {.location = &dataset->location, .prefix = ""};
     dataset->decodes_cf = options->decode_cf;
     dataset->missing_is_error = options->missing_is_error;
-    tess_status status =
-        tsi_dataset_locate(&dataset->location, dataset->path, location, &options->server, error);
+    tess_status status = tsi_dataset_locate(&dataset->location, dataset->path, location,
+                                            &options->server, options->s3, error);
     if (status == TESS_OK && dataset->location.medium != TSI_MEDIUM_HTTP) {
         split_at_file(dataset);
     }

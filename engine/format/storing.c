@@ -109,7 +109,7 @@ tsi_storing_open(struct tess_storing *storing, const char *location, const char 
     storing->objects = (struct tsi_objects){.location = &storing->location, .prefix = ""};
     tess_status status = tsi_dataset_name(storing->name, name, error);
     status = status == TESS_OK ? tsi_dataset_locate(&storing->location, storing->root, location,
-                                                    &options->server, error)
+                                                    &options->server, options->s3, error)
                                : status;
     storing->location.is_durable = options->durable;
     if (status == TESS_OK && storing->location.medium != TSI_MEDIUM_HTTP) {

@@ -179,7 +179,7 @@ choose_fill(const tess_store_options *options, int format, tess_dtype dtype)
 
 static json_t *
 array_of_format_2(const struct tsi_zarr_draft *draft, const tess_shape *chunks, json_t *codecs,
-                  json_t *fill)
+                  json_t *fill, const char *separator)
 {
     const size_t last = json_array_size(codecs) - 1;
     json_t *compressor = json_incref(json_array_get(codecs, last));
@@ -188,7 +188,7 @@ array_of_format_2(const struct tsi_zarr_draft *draft, const tess_shape *chunks, 
                      list_of(&draft->shape), "chunks", list_of(chunks), "dtype",
                      tsi_zarr_code(draft->dtype), "fill_value", fill, "order", "C", "filters",
                      json_array_size(codecs) > 0 ? codecs : NULL, "compressor", compressor,
-                     "dimension_separator", ".");
+                     "dimension_separator", separator);
 }
 
 // `shards` may be NULL.
@@ -231,7 +231,7 @@ make_array(struct tsi_zarr_node *node, const struct tsi_zarr_draft *draft,
         json_t *fill = choose_fill(options, node->format, draft->dtype);
         node->document =
             node->format == 2
-                ? array_of_format_2(draft, &chunks, codecs, fill)
+                ? array_of_format_2(draft, &chunks, codecs, fill, options->nested_keys ? "/" : ".")
                 : array_of_format_3(draft, &chunks, is_sharded ? &shards : NULL, codecs, fill);
     }
     json_decref(codecs);

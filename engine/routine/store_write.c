@@ -22,6 +22,7 @@ reads_from(const tess_array *x, const char *path)
         reads = node->kind == TSI_NODE_CALL &&
                 memmem(node->call.words, node->call.word_count * sizeof(int64_t), path,
                        strlen(path) + 1) != NULL;
+        reads |= node->kind == TSI_NODE_FILE && strcmp(node->file.path, path) == 0;
         for (int i = 0; i < node->operand_count && !reads; i++) {
             const uint64_t key = (uintptr_t)node->operand[i];
             reads = tsi_map_get(&seen, key) == NULL &&
@@ -33,13 +34,25 @@ reads_from(const tess_array *x, const char *path)
     return reads;
 }
 
+bool
+tess_store_is_source(tess_array *x, const char *location)
+{
+    struct tsi_location found;
+    char path[TSI_PATH_MAX];
+    return x != NULL && x->status == TESS_OK &&
+           tsi_dataset_locate(&found, path, location, &(tess_server_options){0}, NULL, NULL) ==
+               TESS_OK &&
+           reads_from(x, path);
+}
+
 // `x`, or its elements from a store of their own where writing would change them.
 static tess_array *
 make_independent(tess_array *x, tess_storing *storing)
 {
     const struct tsi_location *target = &storing->entry->layout.location;
     const bool is_harmless =
-        storing->mode == TESS_STORE_APPEND && !storing->entry->layout.is_sharded;
+        storing->mode == TESS_STORE_CREATE ||
+        (storing->mode == TESS_STORE_APPEND && !storing->entry->layout.is_sharded);
     if (is_harmless || !reads_from(x, target->path)) {
         return x;
     }

@@ -285,11 +285,7 @@ add_header(struct batch *batch, const char *name, const char *value)
 static bool
 prepare(struct batch *batch, bool has_content)
 {
-    const struct tsi_location *location = batch->objects->location;
     struct tsi_url_server *server = &batch->server;
-    if (!tsi_url_resolve(&batch->arena, location->path, location->is_anonymous, server)) {
-        return false;
-    }
     server->base = tsi_url_join(&batch->arena, server->base, batch->objects->prefix);
     return (!has_content || add_header(batch, "content-type", "application/octet-stream")) &&
            (server->key == NULL || add_header(batch, "x-amz-content-sha256", "UNSIGNED-PAYLOAD")) &&
@@ -304,10 +300,16 @@ run(const struct tsi_objects *objects, struct request *requests, int count, stru
         return status;
     }
     struct batch batch = {.objects = objects, .open_count = count, .error = error};
-    batch.pool = prepare(&batch, requests[0].content.data != NULL) ? tsi_curl_take() : NULL;
+    status = tsi_url_resolve(&batch.arena, objects->location->path, objects->location->choice,
+                             objects->location->is_anonymous, &batch.server, error);
+    batch.pool = status == TESS_OK && prepare(&batch, requests[0].content.data != NULL)
+                     ? tsi_curl_take()
+                     : NULL;
     if (batch.pool == NULL) {
         tsi_arena_fini(&batch.arena);
-        return tsi_error_set(error, TESS_ENOMEM, "no memory to ask for %s", requests[0].key);
+        return status != TESS_OK
+                   ? status
+                   : tsi_error_set(error, TESS_ENOMEM, "no memory to ask for %s", requests[0].key);
     }
     while (status == TESS_OK && batch.open_count > 0) {
         for (int i = 0; i < count && status == TESS_OK; i++) {

@@ -18,7 +18,12 @@ tsi_objects_pass_location(struct tsi_recipe *recipe, struct tsi_location *locati
     location->medium =
         (enum tsi_medium)tsi_recipe_int(recipe, (int)location->medium, 0, TSI_MEDIUM_COUNT - 1);
     location->path = tsi_recipe_text(recipe, location->path);
-    tsi_recipe_state(recipe, &location->state);
+    if (location->medium == TSI_MEDIUM_HTTP) {
+        tsi_recipe_word(recipe, &location->choice.id);
+        tsi_recipe_word(recipe, &location->choice.endpoint);
+    } else {
+        tsi_recipe_state(recipe, &location->state);
+    }
     location->is_durable = tsi_recipe_flag(recipe, location->is_durable);
     location->is_anonymous = tsi_recipe_flag(recipe, location->is_anonymous);
     location->forbidden_is_missing = tsi_recipe_flag(recipe, location->forbidden_is_missing);

@@ -8,6 +8,7 @@
 #include "engine/store/blocks.h"
 #include "engine/store/disk.h"
 #include "engine/store/recipe.h"
+#include "engine/store/url.h"
 
 // The numbers travel in programs: rows are appended, never moved.
 enum tsi_medium {
@@ -23,8 +24,9 @@ enum tsi_medium {
 // Where objects are, and how they are asked for. It holds no secret.
 struct tsi_location {
     enum tsi_medium medium;
-    const char *path; // absolute, or a URL without a slash at its end
-    struct tsi_file_state state;
+    const char *path;             // absolute, or a URL without a slash at its end
+    struct tsi_file_state state;  // not of a server
+    struct tsi_url_choice choice; // of a server
     bool is_durable;
     bool is_anonymous;
     bool forbidden_is_missing;

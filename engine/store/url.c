@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Settings of S3 come from tess_s3_configure() or the environment, and from nowhere else: no file
-// is read and no service is asked for them.
+// Settings of S3 come from the options of a call, from tess_s3_configure() or from the environment:
+// no file is read and no service is asked for them.
 
 #include "engine/store/url.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
+#include "engine/base/checksum.h"
 #include "engine/base/vec.h"
 #include "engine/store/disk.h"
 #include "engine/store/lock.h"
-#include "tessera/store.h"
 
 #define S3 "s3://"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 struct setting {
     struct tsi_arena arena;
-    const char *prefix;
+    const char *prefix; // NULL for the options of a call
+    uint64_t id;        // of those
     tess_s3_options options;
 };
 
@@ -29,6 +31,7 @@ static bool is_trusted;
 static const char *const *allowed;
 static int allowed_count;
 static TSI_VEC(struct setting) settings;
+static TSI_VEC(struct setting) choices;
 
 static bool
 begins_with(const char *text, const char *start)
@@ -182,9 +185,62 @@ either(const char *first, const char *second)
     return first != NULL && *first != '\0' ? first : second;
 }
 
-// Those of the longest prefix, and the environment's where they leave something open.
+static uint64_t
+mark_of_endpoint(const char *endpoint)
+{
+    const size_t length = endpoint != NULL ? length_without_slashes(endpoint) : 0;
+    return length > 0 ? tsi_checksum(endpoint, length) : 0;
+}
+
+static bool
+are_same(const tess_s3_options *a, const tess_s3_options *b)
+{
+    return strcmp(either(a->endpoint, ""), either(b->endpoint, "")) == 0 &&
+           strcmp(either(a->region, ""), either(b->region, "")) == 0 &&
+           strcmp(either(a->access_key, ""), either(b->access_key, "")) == 0 &&
+           strcmp(either(a->secret_key, ""), either(b->secret_key, "")) == 0 &&
+           strcmp(either(a->session_token, ""), either(b->session_token, "")) == 0;
+}
+
+// Returns the id of these options, or 0 after a failure.
+static uint64_t
+remember(const tess_s3_options *options)
+{
+    for (size_t i = 0; i < choices.count; i++) {
+        if (are_same(&choices.items[i].options, options)) {
+            return choices.items[i].id;
+        }
+    }
+    struct setting setting = {.options = *options};
+    if (getrandom(&setting.id, sizeof setting.id, 0) != sizeof setting.id ||
+        !copy_options(&setting.arena, &setting.options) || !tsi_vec_push(&choices, setting)) {
+        tsi_arena_fini(&setting.arena);
+        return 0;
+    }
+    return setting.id;
+}
+
+tess_status
+tsi_url_choose(const char *url, const tess_s3_options *options, struct tsi_url_choice *choice,
+               struct tsi_error *error)
+{
+    if (options == NULL || are_same(options, &(tess_s3_options){0})) {
+        return TESS_OK;
+    }
+    if (!begins_with(url, S3) || (options->access_key == NULL) != (options->secret_key == NULL)) {
+        return tsi_error_set(error, TESS_EINVAL,
+                             "options of S3 need an s3:// address, and a secret with a key");
+    }
+    tsi_lock_take(TSI_LOCK_URLS);
+    *choice = (struct tsi_url_choice){remember(options), mark_of_endpoint(options->endpoint)};
+    tsi_lock_give(TSI_LOCK_URLS);
+    return choice->id != 0 ? TESS_OK
+                           : tsi_error_set(error, TESS_ENOMEM, "no memory for the options of S3");
+}
+
+// Those of the call or else of the longest prefix, and the environment's for what they leave open.
 static tess_s3_options
-options_of(const char *url)
+options_of(const char *url, uint64_t id)
 {
     tess_s3_options options = {0};
     size_t longest = 0;
@@ -193,6 +249,9 @@ options_of(const char *url)
             longest = strlen(settings.items[i].prefix);
             options = settings.items[i].options;
         }
+    }
+    for (size_t i = 0; i < choices.count; i++) {
+        options = choices.items[i].id == id ? choices.items[i].options : options;
     }
     options.endpoint =
         either(options.endpoint, either(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL")));
@@ -207,18 +266,23 @@ options_of(const char *url)
     return options;
 }
 
-bool
-tsi_url_resolve(struct tsi_arena *arena, const char *url, bool is_anonymous,
-                struct tsi_url_server *server)
+tess_status
+tsi_url_resolve(struct tsi_arena *arena, const char *url, struct tsi_url_choice choice,
+                bool is_anonymous, struct tsi_url_server *server, struct tsi_error *error)
 {
     const bool is_s3 = begins_with(url, S3);
     tsi_lock_take(TSI_LOCK_URLS);
-    tess_s3_options options = is_s3 ? options_of(url) : (tess_s3_options){0};
+    tess_s3_options options = is_s3 ? options_of(url, choice.id) : (tess_s3_options){0};
     const bool is_copied = copy_options(arena, &options);
     *server = (struct tsi_url_server){.base = url, .may_redirect = is_trusted && !is_s3};
     tsi_lock_give(TSI_LOCK_URLS);
     if (!is_s3 || !is_copied) {
-        return is_copied;
+        return is_copied ? TESS_OK : tsi_error_set(error, TESS_ENOMEM, "out of memory");
+    }
+    if (choice.endpoint != 0 && choice.endpoint != mark_of_endpoint(options.endpoint)) {
+        return tsi_error_set(error, TESS_EACCESS,
+                             "the endpoint in the options of the call (storage_options) is not "
+                             "this worker's: start the workers with the same AWS_ENDPOINT_URL");
     }
     const char *endpoint =
         options.endpoint != NULL
@@ -231,7 +295,7 @@ tsi_url_resolve(struct tsi_arena *arena, const char *url, bool is_anonymous,
         server->secret = options.secret_key;
         server->token = options.session_token;
     }
-    return server->base != NULL;
+    return server->base != NULL ? TESS_OK : tsi_error_set(error, TESS_ENOMEM, "out of memory");
 }
 
 tess_status

@@ -12,6 +12,7 @@
 
 #include "engine/base/arena.h"
 #include "engine/base/error.h"
+#include "tessera/store.h"
 
 // Whether it begins with a scheme and "://".
 bool tsi_url_is(const char *location);
@@ -33,6 +34,17 @@ void tsi_url_trust(void);
 // allowed.
 tess_status tsi_url_check(const char *url, const char *name, struct tsi_error *error);
 
+// Stands for the tess_s3_options of one call, and holds no secret. All zero: there are none.
+struct tsi_url_choice {
+    uint64_t id;       // random; only the process that was given the options knows it
+    uint64_t endpoint; // a checksum of their endpoint, or 0
+};
+
+// Keeps a copy of `options`, which may be NULL, for the life of the process. Fails with TESS_EINVAL
+// unless `url` is of s3, and for one key without the other.
+tess_status tsi_url_choose(const char *url, const tess_s3_options *options,
+                           struct tsi_url_choice *choice, struct tsi_error *error);
+
 // How the objects at an address are asked for.
 struct tsi_url_server {
     const char *base;   // of http or https
@@ -43,9 +55,11 @@ struct tsi_url_server {
     bool may_redirect;
 };
 
-// Texts are in `arena`. False when memory is out.
-bool tsi_url_resolve(struct tsi_arena *arena, const char *url, bool is_anonymous,
-                     struct tsi_url_server *server);
+// Texts are in `arena`. Fails with TESS_ENOMEM, and with TESS_EACCESS if another process has chosen
+// an endpoint that is not the one of this process.
+tess_status tsi_url_resolve(struct tsi_arena *arena, const char *url, struct tsi_url_choice choice,
+                            bool is_anonymous, struct tsi_url_server *server,
+                            struct tsi_error *error);
 
 // `base`, a slash and `key` with its characters escaped as S3 signs them; NULL when memory is out.
 const char *tsi_url_join(struct tsi_arena *arena, const char *base, const char *key);

@@ -34,6 +34,16 @@ typedef struct tess_server_options {
     int timeout_ms;            // without progress; 0: 30 s
 } tess_server_options;
 
+// What is NULL comes from the environment: AWS_ENDPOINT_URL, AWS_REGION, and, without `access_key`,
+// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
+typedef struct tess_s3_options {
+    const char *endpoint;
+    const char *region;
+    const char *access_key;
+    const char *secret_key;
+    const char *session_token;
+} tess_s3_options;
+
 // How a store is read.
 typedef struct tess_open_options {
     size_t struct_bytes;
@@ -44,6 +54,9 @@ typedef struct tess_open_options {
     // A chunk of Zarr that is not there is TESS_EFORMAT instead of the fill value.
     bool missing_is_error;
     tess_server_options server;
+    // For this store and its arrays only, in place of tess_s3_configure(). Workers of a cluster use
+    // their own keys, and fail with TESS_EACCESS if their endpoint is not the one given here.
+    const tess_s3_options *s3;
 } tess_open_options;
 
 // The array `name` at `location`, whose format is told by what is there.
@@ -110,7 +123,7 @@ typedef enum tess_store_mode {
     TESS_STORE_APPEND,  // it grows along `axis`
 } tess_store_mode;
 
-// How an array is written. The fields from `format` on are of a new one.
+// How an array is written. The fields from `format` to `nested_keys` describe a new one.
 typedef struct tess_store_options {
     size_t struct_bytes;
     tess_store_mode mode;
@@ -130,6 +143,9 @@ typedef struct tess_store_options {
     const void *fill_value;        // one element; NULL: 0, or with `dimensions` what xarray takes
     const char *attributes;        // an object of JSON
     const char *const *dimensions; // a name for each axis
+    bool nested_keys;              // format 2: chunks are named "0/1" instead of "0.1"
+
+    const tess_s3_options *s3; // as in tess_open_options
 } tess_store_options;
 
 // Computes `x` and writes it as Zarr; a path that ends in ".zip" is a zip file. Groups on the way
@@ -156,6 +172,10 @@ TESS_NODISCARD TESS_API tess_status tess_store_commit(tess_session *session, tes
 // Frees `storing`, and removes a new array that was not committed. Accepts NULL.
 TESS_API void tess_storing_free(tess_storing *storing);
 
+// Whether `x` is computed from the file, or from the array of Zarr, at `location`. What a function
+// of yours reads is not known.
+TESS_API bool tess_store_is_source(tess_array *x, const char *location);
+
 // Makes a group of Zarr if it is not there, and gives it the options' `attributes` if there are
 // any.
 TESS_NODISCARD TESS_API tess_status tess_store_group(tess_session *session, const char *location,
@@ -165,16 +185,6 @@ TESS_NODISCARD TESS_API tess_status tess_store_group(tess_session *session, cons
 // Gathers the metadata of all that is below a group of Zarr in that group. Not for servers, where
 // a store that tess_store() began is consolidated anyway.
 TESS_NODISCARD TESS_API tess_status tess_consolidate(tess_session *session, const char *location);
-
-// What is NULL comes from the environment: AWS_ENDPOINT_URL, AWS_REGION, and, without `access_key`,
-// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
-typedef struct tess_s3_options {
-    const char *endpoint;
-    const char *region;
-    const char *access_key;
-    const char *secret_key;
-    const char *session_token;
-} tess_s3_options;
 
 // Says how this process reaches what is below `prefix`, such as "s3://bucket"; NULL takes that
 // back. Nothing of it is sent to a cluster: workers go by their own environment. Fails with

@@ -1,20 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Stores. A dataset is a capsule. Every call may wait for a disk or a
-// server, so the GIL is free meanwhile.
+// Stores. A dataset is a capsule, and so is a write that has begun. Every call may wait for a disk
+// or a server, so the GIL is free meanwhile.
 
 #include "python/core/py.h"
 
 #define DATASET "tessera.dataset"
+#define STORING "tessera.storing"
+
+struct server {
+    tess_server_options options;
+    tess_s3_options s3;
+};
 
 // Converters for "O&". What they point to belongs to the object.
 static int
 convert_server(PyObject *object, void *out)
 {
-    tess_server_options *server = out;
+    tess_server_options *server = &((struct server *)out)->options;
+    tess_s3_options *s3 = &((struct server *)out)->s3;
     int flags[2] = {0};
-    const int is_good = PyArg_ParseTuple(object, "ppii", &flags[0], &flags[1], &server->attempts,
-                                         &server->timeout_ms);
+    const int is_good = PyArg_ParseTuple(
+        object, "ppiizzzzz", &flags[0], &flags[1], &server->attempts, &server->timeout_ms,
+        &s3->endpoint, &s3->region, &s3->access_key, &s3->secret_key, &s3->session_token);
     server->anonymous = flags[0] != 0;
     server->forbidden_is_missing = flags[1] != 0;
     return is_good;
@@ -59,15 +67,17 @@ dataset_open(PyObject *module, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     const char *location = NULL;
-    tess_open_options options = {.struct_bytes = sizeof options};
+    struct server server = {0};
+    tess_open_options options = {.struct_bytes = sizeof options, .s3 = &server.s3};
     tess_dataset *dataset = NULL;
     (void)module;
     if (!PyArg_ParseTuple(args, "O&yO&O&O&:dataset_open", tsi_py_home, &home, &location,
                           convert_flag, &options.decode_cf, convert_flag, &options.missing_is_error,
-                          convert_server, &options.server) ||
+                          convert_server, &server) ||
         !tsi_py_enter(home)) {
         return NULL;
     }
+    options.server = server.options;
     PyThreadState *state = PyEval_SaveThread();
     const tess_status status = (tess_dataset_open)(home->session, location, &options, &dataset);
     PyEval_RestoreThread(state);
@@ -209,6 +219,7 @@ open_stack(PyObject *module, PyObject *args)
 // The options of a write, from a tuple in the order of their fields, but for the dimensions.
 struct writing {
     tess_store_options options;
+    struct server server;
     uint64_t fill[2];
 };
 
@@ -222,14 +233,16 @@ convert_writing(PyObject *object, void *out)
     const char *fill = NULL;
     Py_ssize_t fill_bytes = 0;
     *writing = (struct writing){.options = {.struct_bytes = sizeof *options}};
-    if (!PyArg_ParseTuple(object, "iO&iO&O&O&iO&O&ziy#z:store", &mode, tsi_py_shape, &start,
+    if (!PyArg_ParseTuple(object, "iO&iO&O&O&iO&O&ziy#zO&:store", &mode, tsi_py_shape, &start,
                           &options->axis, convert_flag, &options->durable, convert_flag,
-                          &options->keep_fill, convert_server, &options->server, &options->format,
+                          &options->keep_fill, convert_server, &writing->server, &options->format,
                           tsi_py_chunks, &options->chunks, tsi_py_chunks, &options->shards,
                           &options->codecs, &options->level, &fill, &fill_bytes,
-                          &options->attributes)) {
+                          &options->attributes, convert_flag, &options->nested_keys)) {
         return 0;
     }
+    options->server = writing->server.options;
+    options->s3 = &writing->server.s3;
     options->mode = (tess_store_mode)mode;
     memcpy(options->start, start.size, (size_t)start.ndim * sizeof start.size[0]);
     if (fill_bytes > 0 && (size_t)fill_bytes <= sizeof writing->fill) {
@@ -239,7 +252,35 @@ convert_writing(PyObject *object, void *out)
 }
 
 static PyObject *
-store(PyObject *module, PyObject *args)
+store_group(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    const char *location = NULL;
+    const char *name = NULL;
+    struct writing writing;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&yyO&:store_group", tsi_py_home, &home, &location, &name,
+                          convert_writing, &writing) ||
+        !tsi_py_enter(home)) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    const tess_status status = (tess_store_group)(home->session, location, name, &writing.options);
+    PyEval_RestoreThread(state);
+    return leave(home, status) ? Py_NewRef(Py_None) : NULL;
+}
+
+static void
+free_storing(PyObject *capsule)
+{
+    tess_storing *storing = PyCapsule_GetPointer(capsule, STORING);
+    PyThreadState *state = PyEval_SaveThread();
+    tess_storing_free(storing);
+    PyEval_RestoreThread(state);
+}
+
+static PyObject *
+store_begin(PyObject *module, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
     struct tsi_py_array *x = NULL;
@@ -248,42 +289,66 @@ store(PyObject *module, PyObject *args)
     struct writing writing;
     PyObject *tuple = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&yyO&|O&O!:store", tsi_py_home, &home, &location, &name,
+    if (!PyArg_ParseTuple(args, "O&yyO&O&|O!:store_begin", tsi_py_home, &home, &location, &name,
                           convert_writing, &writing, tsi_py_handle, &x, &PyTuple_Type, &tuple)) {
         return NULL;
     }
     const char **dimensions = tuple != NULL ? texts_of(tuple) : NULL;
-    bool is_done = (tuple == NULL || dimensions != NULL) &&
-                   (x != NULL ? tsi_py_join_in(home, &x, 1) : tsi_py_enter(home));
-    if (is_done) {
+    tess_storing *storing = NULL;
+    PyObject *made = NULL;
+    if ((tuple == NULL || dimensions != NULL) && tsi_py_join_in(home, &x, 1)) {
         writing.options.dimensions = dimensions;
         PyThreadState *state = PyEval_SaveThread();
-        const tess_status status =
-            x != NULL ? (tess_store)(x->array, location, name, &writing.options)
-                      : (tess_store_group)(home->session, location, name, &writing.options);
+        tess_array *bytes =
+            (tess_store_begin)(x->array, location, name, &writing.options, &storing);
         PyEval_RestoreThread(state);
-        is_done = leave(home, status);
+        made = tsi_py_made(home, bytes);
     }
     PyMem_Free(dimensions);
-    return is_done ? Py_NewRef(Py_None) : NULL;
+    PyObject *capsule = made != NULL ? PyCapsule_New(storing, STORING, free_storing) : NULL;
+    if (capsule == NULL) {
+        tess_storing_free(storing);
+        Py_XDECREF(made);
+        return NULL;
+    }
+    return Py_BuildValue("NN", capsule, made);
 }
 
 static PyObject *
-s3_configure(PyObject *module, PyObject *args)
+store_commit(PyObject *module, PyObject *args)
 {
-    const char *prefix = NULL;
-    tess_s3_options options = {0};
+    struct tsi_py_session *home = NULL;
+    PyObject *capsule = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "szzzzz:s3_configure", &prefix, &options.endpoint, &options.region,
-                          &options.access_key, &options.secret_key, &options.session_token)) {
+    if (!PyArg_ParseTuple(args, "O&O:store_commit", tsi_py_home, &home, &capsule)) {
         return NULL;
     }
-    const tess_status status = tess_s3_configure(prefix, &options);
-    return status == TESS_OK
-               ? Py_NewRef(Py_None)
-               : tsi_py_raise(
-                     status,
-                     "storage_options: those of S3 need an s3:// address, and a secret with a key");
+    tess_storing *storing = PyCapsule_GetPointer(capsule, STORING);
+    if (storing == NULL || !tsi_py_enter(home)) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    const tess_status status = (tess_store_commit)(home->session, storing);
+    PyEval_RestoreThread(state);
+    return leave(home, status) ? Py_NewRef(Py_None) : NULL;
+}
+
+static PyObject *
+store_is_source(PyObject *module, PyObject *args)
+{
+    struct tsi_py_array *x = NULL;
+    const char *location = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&y:store_is_source", tsi_py_handle, &x, &location)) {
+        return NULL;
+    }
+    struct tsi_py_session *home = tsi_py_join(&x, 1);
+    if (home == NULL) {
+        return NULL;
+    }
+    const bool is_source = tess_store_is_source(x->array, location);
+    tsi_py_leave(home);
+    return PyBool_FromLong(is_source);
 }
 
 PyMethodDef tsi_py_store_methods[] = {
@@ -295,10 +360,12 @@ PyMethodDef tsi_py_store_methods[] = {
      "dataset_array(session, dataset, name, chunks, /)\n--\n\n"},
     {"open_stack", open_stack, METH_VARARGS,
      "open_stack(session, paths, axis, new_axis, chunks, /)\n--\n\n"},
-    {"store", store, METH_VARARGS,
-     "store(session, location, name, options, x=..., dimensions=..., /)\n--\n\nWrites an array, or "
-     "without one a group."},
-    {"s3_configure", s3_configure, METH_VARARGS,
-     "s3_configure(prefix, endpoint, region, key, secret, token, /)\n--\n\n"},
+    {"store_group", store_group, METH_VARARGS,
+     "store_group(session, location, name, options, /)\n--\n\n"},
+    {"store_begin", store_begin, METH_VARARGS,
+     "store_begin(session, location, name, options, x, dimensions=..., /)\n--\n\n"
+     "Returns the write, which is freed with its last reference, and the array to compute."},
+    {"store_commit", store_commit, METH_VARARGS, "store_commit(session, storing, /)\n--\n\n"},
+    {"store_is_source", store_is_source, METH_VARARGS, "store_is_source(x, location, /)\n--\n\n"},
     {NULL, NULL, 0, NULL},
 };

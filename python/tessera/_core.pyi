@@ -92,16 +92,20 @@ def dataset_array(session: Session, dataset: object, name: bytes, chunks: _Chunk
 def open_stack(
     session: Session, paths: tuple[bytes, ...], axis: int, new_axis: bool, chunks: _Chunks, /
 ) -> Any: ...
-def store(
+def store_group(
+    session: Session, location: bytes, name: bytes, options: tuple[Any, ...], /
+) -> None: ...
+def store_begin(
     session: Session,
     location: bytes,
     name: bytes,
     options: tuple[Any, ...],
-    x: Array = ...,
+    x: Array,
     dimensions: tuple[bytes | None, ...] = ...,
     /,
-) -> None: ...
-def s3_configure(prefix: str, /, *settings: str | None) -> None: ...
+) -> tuple[object, Any]: ...
+def store_commit(session: Session, storing: object, /) -> None: ...
+def store_is_source(x: Array, location: bytes, /) -> bool: ...
 def apply(
     function: str | None,
     token: int,

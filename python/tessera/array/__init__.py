@@ -37,6 +37,7 @@ from tessera.array._einsum import *
 from tessera.array._elementwise import *
 from tessera.array._filter import *
 from tessera.array._gufunc import *
+from tessera.array._hdf5 import *
 from tessera.array._histogram import *
 from tessera.array._join import *
 from tessera.array._linalg import *
@@ -54,7 +55,8 @@ from tessera.array._select import *
 from tessera.array._shape import *
 from tessera.array._sort import *
 from tessera.array._statistics import *
-from tessera.array._store import *
+from tessera.array._store import from_delayed as from_delayed
+from tessera.array._store import store as store
 from tessera.array._take import *
 from tessera.array._unique import *
 from tessera.array._window import *

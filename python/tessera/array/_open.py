@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._session import current
+from tessera._keywords import warn
+from tessera._session import current, is_embedded
 from tessera.array._call import make
 from tessera.array._chunks import Chunks, Size, normalize, shape_of
 from tessera.array._convert import asarray, dtype_name
@@ -24,20 +25,29 @@ __all__ = ["from_hdf5", "from_npy_stack", "from_raw", "open_store", "to_npy_stac
 
 Location = str | os.PathLike[str]
 S3_OPTIONS = ("endpoint_url", "region_name", "key", "secret", "token")
+BOTO_NAMES = {
+    "aws_access_key_id": "key",
+    "aws_secret_access_key": "secret",
+    "aws_session_token": "token",
+}
 
 
-def server_of(location: Location, storage_options: Mapping[str, Any] | None) -> tuple[Any, ...]:
-    """tess_server_options from options with the names of s3fs. Keys stay in this process."""
+def server_of(storage_options: Mapping[str, Any] | None) -> tuple[Any, ...]:
+    """tess_server_options and tess_s3_options, from options with the names of s3fs."""
     options = dict(storage_options or {})
     options |= options.pop("client_kwargs", {})
+    options = {BOTO_NAMES.get(name, name): value for name, value in options.items()}
     settings = [options.pop(name, None) for name in S3_OPTIONS]
     flags = options.pop("anon", False), options.pop("forbidden_is_missing", False)
     limits = options.pop("attempts", 0), round(1000 * options.pop("timeout", 0))
     if options:
         raise TypeError(f"storage_options: there is no option {next(iter(options))!r}")
-    if any(settings):
-        _core.s3_configure(os.fspath(location), *settings)
-    return (*flags, *limits)
+    if any(settings[1:]) and not is_embedded():
+        warn(
+            "storage_options: keys and the region are not sent to a cluster. They are used for "
+            "metadata only; workers use the AWS_ variables of their own environment"
+        )
+    return (*flags, *limits, *settings)
 
 
 class Entry:
@@ -105,7 +115,7 @@ def open_store(
     With `decode_cf` arrays are masked and scaled as xarray does it. With `missing_is_error` a chunk
     of Zarr that is not there is an error instead of the fill value.
     """
-    server = server_of(location, storage_options)
+    server = server_of(storage_options)
     path = os.fsencode(os.path.expanduser(location))
     return Entry(
         _core.dataset_open(current(), path, decode_cf, missing_is_error, server), name or ""

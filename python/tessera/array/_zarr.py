@@ -3,18 +3,22 @@
 
 from __future__ import annotations
 
+import copy
 import os
-from collections.abc import Mapping, Sequence
+import threading
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from urllib.parse import quote
 
 import numpy as np
 
 from tessera import _core
-from tessera._delayed import Delayed
 from tessera._session import current
+from tessera._writes import Write, deferred, perform
 from tessera.array._chunks import Chunks, Cut, normalize
 from tessera.array._convert import asarray, from_array
+from tessera.array._create import zeros_like
 from tessera.array._methods import method
 from tessera.array._open import Location, open_store, server_of
 from tessera.array._store import store
@@ -43,6 +47,7 @@ class _Options(NamedTuple):
     level: int = 0
     fill_value: bytes = b""
     attributes: str | None = None
+    nested_keys: bool = False
 
 
 def _plain(value: Any) -> Any:
@@ -68,6 +73,12 @@ def _location_of(url: Any) -> str | None:
     if not hasattr(url, "shape") and not isinstance(url, (str, os.PathLike)):
         raise TypeError(f"a {type(url).__name__} is no path, address or array of Zarr")
     return None if hasattr(url, "shape") else os.path.expanduser(url)
+
+
+def _absolute(location: str) -> str:
+    """A location that does not depend on the working directory."""
+    path = location.removeprefix("file://") if location.startswith("file:///") else location
+    return path if "://" in path or not path else os.path.realpath(path)
 
 
 def from_zarr(
@@ -122,10 +133,8 @@ def _with_codecs(**settings: Any) -> dict[str, Any]:
     return settings | {"codecs": filters + ([usual] if compressors == ["auto"] else compressors)}
 
 
-def _write(
+def _with_settings(
     x: Array,
-    location: str,
-    name: str,
     options: _Options,
     *,
     zarr_format: int | None = None,
@@ -135,11 +144,10 @@ def _write(
     level: int = 0,
     fill_value: Any = None,
     attributes: Mapping[str, Any] | None = None,
-    dimension_names: Sequence[str | None] | None = None,
     write_empty_chunks: bool = False,
     durable: bool = False,
-) -> None:
-    options = options._replace(
+) -> _Options:
+    return options._replace(
         durable=durable,
         keep_fill=write_empty_chunks,
         format=zarr_format or 0,
@@ -150,13 +158,81 @@ def _write(
         fill_value=b"" if fill_value is None else np.full((), fill_value, x.dtype).tobytes(),
         attributes=_json(attributes),
     )
-    write = partial(_core.store, current(), os.fsencode(location), os.fsencode(name), options, x)
-    if dimension_names is None:
-        write()
-    elif len(dimension_names) == x.ndim:
-        write(tuple(None if one is None else one.encode() for one in dimension_names))
-    else:
-        raise ValueError(f"to_zarr: {dimension_names} are not the names of {x.ndim} axes")
+
+
+def _dimensions(names: Sequence[str | None] | None, ndim: int) -> tuple[Any, ...]:
+    """The last argument of _core.store_begin(), if there is one."""
+    if names is not None and len(names) != ndim:
+        raise ValueError(f"to_zarr: {names} are not the names of {ndim} axes")
+    return () if names is None else (tuple(None if one is None else one.encode() for one in names),)
+
+
+class _ZarrWrite(Write):
+    """A write to a directory, a zip file or a server."""
+
+    # A zip file, and the end of an array, take one writer at a time. If a request has several
+    # writes to such a place, each but the first runs on its own when its turn to commit comes.
+    _taken: ClassVar[dict[tuple[int, str], _ZarrWrite]] = {}
+
+    def __init__(
+        self,
+        x: Array,
+        location: str,
+        name: str,
+        dimensions: tuple[Any, ...],
+        options: _Options,
+        result: Callable[[], Any],
+    ) -> None:
+        self.x, self.options, self.dimensions, self.result = x.copy(), options, dimensions, result
+        self.location, self.name = location, name
+        self.is_zip = (
+            os.path.isabs(location) and location.endswith(".zip") and not os.path.isdir(location)
+        )
+        self.place = self.location
+        if name.strip("/") and not self.is_zip:
+            key = "/".join(filter(None, name.split("/")))
+            self.place = (
+                f"{location.rstrip('/')}/{quote(key) if location.startswith('http') else key}"
+            )
+        self._storings: dict[int, object] = {}  # by thread
+
+    def _start(self, x: Array, options: _Options) -> Any:
+        where = os.fsencode(self.location), os.fsencode(self.name)
+        self._storings[threading.get_ident()], written = _core.store_begin(
+            current(), *where, options, x, *self.dimensions
+        )
+        return written
+
+    def prepare(self) -> None:
+        """Validate a write that is deferred, and create its array if it is a new one."""
+        is_new = self.options.mode in (CREATE, REPLACE)
+        try:
+            # A region that is computed from its own array would be computed by this step.
+            self._start(self.x if is_new else zeros_like(self.x), self.options)
+            if is_new and not _core.store_is_source(self.x, os.fsencode(self.place)):
+                _core.store_commit(current(), self._storings[threading.get_ident()])
+                self.options = self.options._replace(mode=REGION, attributes=None)
+                self.dimensions = ()
+        finally:
+            self.close()
+
+    def begin(self) -> Sequence[Any]:
+        key = threading.get_ident(), self.place
+        is_exclusive = self.is_zip or self.options.mode == APPEND
+        if is_exclusive and self._taken.setdefault(key, self) is not self:
+            return []
+        return [self._start(self.x, self.options)]
+
+    def commit(self) -> Any:
+        if threading.get_ident() not in self._storings:
+            self._start(self.x, self.options).compute()
+        _core.store_commit(current(), self._storings[threading.get_ident()])
+        return self.result()
+
+    def close(self) -> None:
+        self._storings.pop(threading.get_ident(), None)
+        if self._taken.get((threading.get_ident(), self.place)) is self:
+            del self._taken[threading.get_ident(), self.place]
 
 
 @method
@@ -178,9 +254,12 @@ def to_zarr(
 
     One task writes each chunk or shard of the store, however the array is cut. Settings of a new
     array are zarr_format, chunks, shards, codecs (or filters and compressors), level, fill_value,
-    attributes and dimension_names; those of any write are write_empty_chunks and durable. Without
-    `compute` it returns a delayed call; with `return_stored`, the array as the store has it. The
-    `mode` "w" is `overwrite`; with "r+" the store must be there.
+    attributes and dimension_names; those of any write are write_empty_chunks and durable. The `mode`
+    "w" is `overwrite`; with "r+" the store must be there. With `return_stored` it returns the array
+    as the store has it.
+
+    With `compute=False` it returns a delayed write. As in Dask, a new array is created at once and
+    is empty until then. An array that `arr` is computed from is replaced only by the delayed write.
     """
     x, location = asarray(arr), _location_of(url)
     if mode not in ("a", "w", "w-", "r+"):
@@ -192,23 +271,30 @@ def to_zarr(
         if append_axis is not None or settings:
             raise TypeError("to_zarr: an array that is in no directory takes a region alone")
         return store(x, url, regions=region, compute=compute, return_stored=return_stored)
-
-    def write() -> Array | None:
-        options = _Options(
-            REPLACE if overwrite else CREATE, server=server_of(location, storage_options)
-        )
-        stored = partial(open_store, location, component, storage_options=storage_options)
-        if mode == "r+":
-            open_store(location, storage_options=storage_options)
-        if append_axis is not None:
-            options = options._replace(mode=APPEND, axis=append_axis)
-        elif region is not None or hasattr(url, "shape"):
-            start = _start_of(() if region is None else region, x.shape, stored().shape)
-            options = options._replace(mode=REGION, start=start)
-        _write(x, location, component or "", options, **_with_codecs(**settings))
-        return stored().array()[region or ()] if return_stored else None
-
-    return write() if compute else Delayed(write)
+    if getattr(url, "read_only", False):
+        raise ValueError("to_zarr: the store was opened in read-only mode")
+    options = _Options(REPLACE if overwrite else CREATE, server=server_of(storage_options))
+    storage_options = copy.deepcopy(storage_options)
+    stored = partial(open_store, _absolute(location), component, storage_options=storage_options)
+    if mode == "r+":
+        open_store(location, storage_options=storage_options)
+    if append_axis is not None:
+        options = options._replace(mode=APPEND, axis=append_axis)
+    elif region is not None or hasattr(url, "shape"):
+        start = _start_of(() if region is None else region, x.shape, stored().shape)
+        options = options._replace(mode=REGION, start=start)
+    write = _ZarrWrite(
+        x,
+        _absolute(location),
+        component or "",
+        _dimensions(settings.pop("dimension_names", None), x.ndim),
+        _with_settings(x, options, **_with_codecs(**settings)),
+        lambda: stored().array()[region or ()] if return_stored else None,
+    )
+    if compute:
+        return perform(write)
+    write.prepare()
+    return deferred(write)
 
 
 def to_zarr_group(
@@ -220,10 +306,10 @@ def to_zarr_group(
     zarr_format: int | None = None,
 ) -> None:
     """Makes a group if it is not there, and gives it `attributes` in place of those that it had."""
-    server = server_of(url, storage_options)
+    server = server_of(storage_options)
     options = _Options(server=server, format=zarr_format or 0, attributes=_json(attributes))
     path = os.fsencode(os.path.expanduser(url))
-    _core.store(current(), path, os.fsencode(component or ""), options)
+    _core.store_group(current(), path, os.fsencode(component or ""), options)
 
 
 def consolidate_zarr(url: Location) -> None:
