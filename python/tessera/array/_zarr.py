@@ -8,7 +8,7 @@ import os
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import quote
 
 import numpy as np
@@ -167,12 +167,40 @@ def _dimensions(names: Sequence[str | None] | None, ndim: int) -> tuple[Any, ...
     return () if names is None else (tuple(None if one is None else one.encode() for one in names),)
 
 
+class _Turns:
+    """Makes the writers of a zip file, or of the end of an array, take turns in this process.
+
+    The library refuses a second writer there, so this is a convenience and not the protection.
+    """
+
+    def __init__(self) -> None:
+        self.reset()
+        os.register_at_fork(after_in_child=self.reset)
+
+    def reset(self) -> None:
+        self._changed = threading.Condition()
+        self._threads: dict[str, int] = {}
+
+    def take(self, place: str, waits: bool) -> bool:
+        with self._changed:
+            # A thread that has a turn must not wait for another, or two could wait for each other.
+            if waits and threading.get_ident() not in self._threads.values():
+                self._changed.wait_for(lambda: place not in self._threads)
+            is_free = place not in self._threads
+            self._threads.setdefault(place, threading.get_ident())
+            return is_free
+
+    def give(self, place: str) -> None:
+        with self._changed:
+            del self._threads[place]
+            self._changed.notify_all()
+
+
+_turns = _Turns()
+
+
 class _ZarrWrite(Write):
     """A write to a directory, a zip file or a server."""
-
-    # A zip file, and the end of an array, take one writer at a time. If a request has several
-    # writes to such a place, each but the first runs on its own when its turn to commit comes.
-    _taken: ClassVar[dict[tuple[int, str], _ZarrWrite]] = {}
 
     def __init__(
         self,
@@ -194,11 +222,11 @@ class _ZarrWrite(Write):
             self.place = (
                 f"{location.rstrip('/')}/{quote(key) if location.startswith('http') else key}"
             )
-        self._storings: dict[int, object] = {}  # by thread
+        self._run = threading.local()  # `storing` and `has_turn`, from begin() to close()
 
     def _start(self, x: Array, options: _Options) -> Any:
         where = os.fsencode(self.location), os.fsencode(self.name)
-        self._storings[threading.get_ident()], written = _core.store_begin(
+        self._run.storing, written = _core.store_begin(
             current(), *where, options, x, *self.dimensions
         )
         return written
@@ -210,29 +238,31 @@ class _ZarrWrite(Write):
             # A region that is computed from its own array would be computed by this step.
             self._start(self.x if is_new else zeros_like(self.x), self.options)
             if is_new and not _core.store_is_source(self.x, os.fsencode(self.place)):
-                _core.store_commit(current(), self._storings[threading.get_ident()])
+                _core.store_commit(current(), self._run.storing)
                 self.options = self.options._replace(mode=REGION, attributes=None)
                 self.dimensions = ()
         finally:
             self.close()
 
     def begin(self) -> Sequence[Any]:
-        key = threading.get_ident(), self.place
-        is_exclusive = self.is_zip or self.options.mode == APPEND
-        if is_exclusive and self._taken.setdefault(key, self) is not self:
-            return []
+        if self.is_zip or self.options.mode == APPEND:
+            self._run.has_turn = _turns.take(self.place, waits=False)
+            if not self._run.has_turn:
+                return []  # commit() computes it
         return [self._start(self.x, self.options)]
 
     def commit(self) -> Any:
-        if threading.get_ident() not in self._storings:
+        if not hasattr(self._run, "storing"):
+            self._run.has_turn = _turns.take(self.place, waits=True)
             self._start(self.x, self.options).compute()
-        _core.store_commit(current(), self._storings[threading.get_ident()])
+        _core.store_commit(current(), self._run.storing)
+        self.close()
         return self.result()
 
     def close(self) -> None:
-        self._storings.pop(threading.get_ident(), None)
-        if self._taken.get((threading.get_ident(), self.place)) is self:
-            del self._taken[threading.get_ident(), self.place]
+        vars(self._run).pop("storing", None)
+        if vars(self._run).pop("has_turn", False):
+            _turns.give(self.place)
 
 
 @method
