@@ -256,14 +256,23 @@ winds(const struct tess_array *node)
     return any;
 }
 
-static uint32_t
-steps_below(const struct tess_array *node)
+// Takes over what holds of a node because it holds of an operand.
+static void
+inherit(struct tess_array *node)
 {
-    uint32_t steps = 0;
+    node->steps = 0;
+    node->burden = (struct tsi_node_burden){0};
+    node->may_change =
+        node->kind == TSI_NODE_MEMORY || node->kind == TSI_NODE_FILE || node->kind == TSI_NODE_CALL;
     for (int i = 0; i < node->operand_count; i++) {
-        steps = node->operand[i]->steps > steps ? node->operand[i]->steps : steps;
+        const struct tess_array *operand = node->operand[i];
+        node->steps = operand->steps > node->steps ? operand->steps : node->steps;
+        node->may_change = node->may_change || operand->may_change;
+        if (operand->burden.bytes > node->burden.bytes) {
+            node->burden.bytes = operand->burden.bytes;
+            node->burden.steps = operand->burden.steps;
+        }
     }
-    return steps;
 }
 
 // A node as `*draft` says, that is in no list yet; NULL when memory is out.
@@ -306,7 +315,7 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     node->takes = false;
     node->is_listed = false;
     node->winds = winds(node);
-    node->steps = steps_below(node);
+    inherit(node);
     return node;
 }
 
@@ -355,6 +364,27 @@ tsi_node_make_for(const struct tess_array *origin, const struct tess_array *draf
     return make(origin->session, draft, origin->site);
 }
 
+struct tess_array *
+tsi_node_alias(struct tess_array *x)
+{
+    struct tess_session *session = x->session;
+    const struct tess_array draft = {.name = "persist",
+                                     .kind = TSI_NODE_VIEW,
+                                     .dtype = x->dtype,
+                                     .grid = x->grid,
+                                     .operand_count = 1,
+                                     .operand = &x,
+                                     .view = tsi_view_identity(x->grid.ndim)};
+    struct tess_array *node = new_node(session, &draft, tsi_site_now());
+    if (node == NULL) {
+        return tsi_node_fail(session, TESS_ENOMEM, draft.name, "out of memory");
+    }
+    enlist(node);
+    tsi_owner_link(node);
+    session->next_id++;
+    return node;
+}
+
 void
 tsi_node_become(struct tess_array *node, struct tess_array *same)
 {
@@ -363,6 +393,7 @@ tsi_node_become(struct tess_array *node, struct tess_array *same)
     node->view = stored != same ? same->view : tsi_view_identity(same->grid.ndim);
     node->winds = true;
     node->steps = same->steps;
+    node->may_change = same->may_change;
     memcpy(node->grid.axis, same->grid.axis, sizeof node->grid.axis);
     (void)keep_bounds(node); // which are shared, so it takes no memory
     __atomic_store_n(&node->kind, TSI_NODE_VIEW, __ATOMIC_RELEASE);

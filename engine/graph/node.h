@@ -99,6 +99,20 @@ struct tsi_node_call {
     int input_count;
 };
 
+// What a kept node would be made again from (engine/runtime/checkpoint.c).
+struct tsi_node_lineage {
+    uint64_t generation; // jobs on the longest way down, its own among them
+    uint32_t depth;      // of those, how many lie above the last checkpoint
+    uint64_t since;      // the session's `stashed_bytes` at that checkpoint
+};
+
+// Memory with a lease that a node keeps from being given back, on the heaviest way down.
+struct tsi_node_burden {
+    uint64_t bytes;
+    uint32_t steps;  // persists that added to it
+    bool is_counted; // MEMORY: by one of these
+};
+
 #define TSI_NODE_OPERANDS_MAX (TSI_OP_INPUTS_MAX + 1)
 
 struct tess_array {
@@ -113,6 +127,8 @@ struct tess_array {
     bool weak; // a scalar that takes the type of what it meets
     // A VIEW of a VIEW, or made of one: the planner settles it first.
     bool winds;
+    // It is made of memory, a file or a function, which may give other elements the next time.
+    bool may_change;
     // MEMORY, FILE and a CALL without inputs: the session's when it was made. What is known by its
     // address or its path alone is another array once something was persisted, for the contents may
     // be others.
@@ -142,18 +158,21 @@ struct tess_array {
     bool kept;
     uint64_t kept_job;
     uint32_t kept_base;
-    uint64_t kept_token; // by which other sessions know that job
-    bool is_borrowed;    // it came as a value, and is given back when nobody has it
+    uint64_t kept_token;          // by which other sessions know that job
+    bool is_borrowed;             // it came as a value, and is given back when nobody has it
+    struct tess_array *kept_next; // in the ring of the nodes whose chunks that job keeps
+    struct tsi_node_lineage lineage;
 
     // Of owner.c and intern.c.
-    uint64_t owners;                 // calls that returned it and were not made up for
-    uint64_t users;                  // nodes that it is an operand of, and computes that read it
-    size_t scope_entry;              // of scope.c, the last of its; 0: there is none
-    uint64_t takers;                 // of these nodes, those that would be computed from it
-    bool takes;                      // it is one of the takers of its operands
-    bool is_fresh;                   // made by the call that is under way
-    bool is_listed;                  // among those that changed
-    uint32_t steps;                  // kept nodes on the longest way down, itself among them
+    uint64_t owners;    // calls that returned it and were not made up for
+    uint64_t users;     // nodes that it is an operand of, and computes that read it
+    size_t scope_entry; // of scope.c, the last of its; 0: there is none
+    uint64_t takers;    // of these nodes, those that would be computed from it
+    bool takes;         // it is one of the takers of its operands
+    bool is_fresh;      // made by the call that is under way
+    bool is_listed;     // among those that changed
+    uint32_t steps;     // kept nodes on the longest way down, itself among them
+    struct tsi_node_burden burden;
     struct tess_array *next;         // in the session's list, the one made before
     struct tess_array *previous;     // the one made after
     struct tess_array *next_changed; // of those that changed
@@ -197,6 +216,10 @@ struct tess_array *tsi_node_make(struct tess_session *session, const struct tess
 // The same for a node that stands for `origin`, whose place it has.
 struct tess_array *tsi_node_make_for(const struct tess_array *origin,
                                      const struct tess_array *draft);
+
+// A view of all of `x`, which has a real dtype, that equals no other node: it can be kept while `x`
+// is not.
+struct tess_array *tsi_node_alias(struct tess_array *x);
 
 // Makes a SELECTION a view of all of `same`, which the planner puts in its place. Its kind changes
 // after its grid: a thread that finds it settled may ask for its shape without a lock.

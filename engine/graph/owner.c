@@ -33,13 +33,27 @@ has_chunks(const struct tess_array *node)
     return node->kept && tsi_dtype_is_real((int)node->dtype);
 }
 
+// A job goes with the last node in its ring, and an operation with the last one that reads it.
 static void
 forget_chunks(struct tess_array *node)
 {
+    struct tess_session *session = node->session;
     const bool had_chunks = has_chunks(node);
     node->kept = false;
-    if (had_chunks && node->session->forget != NULL) {
-        node->session->forget(node->session, node->kept_job);
+    if (!had_chunks) {
+        return;
+    }
+    bool is_shared = false;
+    struct tess_array *before = node;
+    while (before->kept_next != node) {
+        before = before->kept_next;
+        is_shared = is_shared || before->kept_base == node->kept_base;
+    }
+    before->kept_next = node->kept_next;
+    if (before == node && session->forget != NULL) {
+        session->forget(session, node->kept_job);
+    } else if (before != node && !is_shared && session->forget_part != NULL) {
+        session->forget_part(session, node->kept_job, node->kept_base);
     }
 }
 
@@ -280,22 +294,56 @@ forget_origin(struct tess_array *x)
     drop_operands(x, &gone);
     x->kind = TSI_NODE_FORGOTTEN;
     x->steps = 1;
+    x->burden = (struct tsi_node_burden){0};
     x->winds = false;
     free_listed(x->session, gone);
     tell_lenders(x->session);
 }
 
 void
-tsi_owner_keep(struct tess_array *x, uint64_t job, uint32_t base)
+tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base, struct tess_array *sibling)
 {
-    x->kept = true;
+    struct tess_array *named = x;
     x = tsi_half_stored(x);
+    if (x->kept_job != job) {
+        forget_chunks(x);
+    } else if (x->kept) {
+        return; // it was attached to once more
+    }
     x->steps += x->kept_job == 0 ? 1 : 0;
     x->kept_job = job;
     x->kept_base = base;
     x->kept = true;
+    named->kept = true;
+    x->kept_next = x;
+    if (sibling != NULL) {
+        x->kept_next = tsi_half_stored(sibling)->kept_next;
+        tsi_half_stored(sibling)->kept_next = x;
+    }
+    if (x->may_change) {
+        tsi_intern_remove(x->session, x);
+    }
     update(x);
     if (x->steps > TSI_OWNER_STEPS_MAX && x->session->frees_kept) {
+        forget_origin(x);
+    }
+}
+
+void
+tsi_owner_keep(struct tess_array *x, uint64_t job, uint32_t base)
+{
+    tsi_owner_keep_beside(x, job, base, NULL);
+}
+
+void
+tsi_owner_burden(struct tess_array *x, uint64_t bytes)
+{
+    if (bytes == 0 || x->kind == TSI_NODE_FORGOTTEN) {
+        return;
+    }
+    x->burden.bytes += bytes;
+    x->burden.steps++;
+    if (x->burden.steps > TSI_OWNER_BURDEN_STEPS && x->burden.bytes > TSI_OWNER_BURDEN_BYTES) {
         forget_origin(x);
     }
 }

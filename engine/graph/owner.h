@@ -49,10 +49,23 @@ void tsi_owner_leave(struct tess_array *x);
 // is made of the last one would remember all of them for that. So after TSI_OWNER_STEPS_MAX kept
 // arrays, each made of the one before, it is forgotten what the last one was made of; but not in a
 // program that frees no arrays that it had kept.
+//
+// If its sources may change, an equal expression that is made later is another node.
 void tsi_owner_keep(struct tess_array *x, uint64_t job, uint32_t base);
 void tsi_owner_release(struct tess_array *x);
 
+// The same where the job keeps the chunks of `sibling` too, unless that is NULL.
+void tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base,
+                           struct tess_array *sibling);
+
+// The kept `x` was made of `bytes` of leased memory that nothing kept before was made of. What it
+// was made of is forgotten once more than TSI_OWNER_BURDEN_STEPS such arrays, each made of the one
+// before, hold more than TSI_OWNER_BURDEN_BYTES.
+void tsi_owner_burden(struct tess_array *x, uint64_t bytes);
+
 #define TSI_OWNER_STEPS_MAX 256
+#define TSI_OWNER_BURDEN_STEPS 4
+#define TSI_OWNER_BURDEN_BYTES ((uint64_t)4 << 20)
 
 // Frees all nodes of a session that is about to close, after telling all who lent memory.
 void tsi_owner_end(struct tess_session *session);

@@ -34,8 +34,11 @@ struct tess_session {
     int routine_depth;
     // Memory that nobody reads any more, and of which nobody was told yet.
     struct tsi_node_lease *leases;
-    // Gives the chunks of a kept node back to the backend.
+    // Gives the chunks of a kept node back to the backend: all of its job, or those of the one
+    // operation that begins with task `base`.
     void (*forget)(struct tess_session *session, uint64_t job);
+    void (*forget_part)(struct tess_session *session, uint64_t job, uint32_t base);
+    uint64_t stashed_bytes; // of the caller's memory that were ever copied for persisted arrays
     struct tess_session_options options;
     int (*watch)(void *user, const tess_progress *progress); // of tess_session_watch()
     void *watch_user;

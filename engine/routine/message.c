@@ -23,7 +23,7 @@ tess_value_keep(tess_array *x, tess_value *value)
                                 "no other program reaches the chunks of an embedded session");
     }
     if (status == TESS_OK && !tsi_half_stored(x)->is_borrowed) {
-        status = tess_persist(x);
+        status = tsi_compute_persist_alone(x);
     }
     if (status == TESS_OK) {
         *value = (tess_value){.kind = TESS_VALUE_KEPT,

@@ -72,8 +72,8 @@ tsi_compute_check(const char *call, struct tess_array *x)
     return (tess_settle)(x);
 }
 
-static tess_status
-check_arrays(const char *call, struct tess_array *const *arrays, int count)
+tess_status
+tsi_compute_check_all(const char *call, struct tess_array *const *arrays, int count)
 {
     if (arrays == NULL || count <= 0) {
         return TESS_EINVAL;
@@ -150,7 +150,6 @@ tsi_compute_plan(const char *call, const struct tsi_plan_target *targets, int co
         return tsi_compute_fail(session, status, call, error.text);
     }
     fresh->progress.tasks_total = fresh->plan.program->task_count;
-    fresh->kept_base = fresh->plan.program->ops[fresh->plan.target_ops[0]].task_base;
     *future = fresh;
     return TESS_OK;
 }
@@ -192,7 +191,7 @@ static tess_status
 start_compute(const char *call, struct tess_array *const *arrays, void *const *outs,
               const size_t *bytes, int count, bool is_awaited, struct tess_future **future)
 {
-    tess_status status = check_arrays(call, arrays, count);
+    tess_status status = tsi_compute_check_all(call, arrays, count);
     if (status != TESS_OK) {
         return status;
     }
@@ -257,49 +256,6 @@ tess_future *(tess_submit)(tess_array *const *arrays, void *const *outs, const s
     tsi_future_end(future, status, session != NULL ? session->error : "submit: no arrays");
     future->reported = true;
     return future;
-}
-
-// Whether an array that was kept still is.
-static tess_status
-check_kept(struct tess_array *x)
-{
-    struct tsi_backend *backend = x->session->backend;
-    if (backend->has_lost == NULL || !backend->has_lost(backend, tsi_half_stored(x)->kept_job)) {
-        return TESS_OK;
-    }
-    return tsi_compute_fail(x->session, TESS_ELOST, "persist",
-                            "the scheduler that kept the array is gone, and its chunks are lost; "
-                            "give it back by tess_release() first");
-}
-
-tess_status(tess_persist)(tess_array *x)
-{
-    struct tess_future *future = NULL;
-    tess_status status = tsi_compute_check("persist", x);
-    if (status != TESS_OK || x->kept) {
-        return status == TESS_OK ? check_kept(x) : status;
-    }
-    const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_KEEP};
-    status = start("persist", &target, 1, NULL, true, &future);
-    if (status != TESS_OK) {
-        return status;
-    }
-    status = tsi_future_finish(future, -1);
-    if (status == TESS_OK) {
-        x->session->epoch++;
-        tsi_half_stored(x)->kept_token = future->token;
-        tsi_owner_keep(x, future->job, future->kept_base);
-    }
-    tsi_future_drop(future);
-    return status;
-}
-
-void
-tess_release(tess_array *x)
-{
-    if (x != NULL && x->kept && x->session->status == TESS_OK) {
-        tsi_owner_release(x);
-    }
 }
 
 // The absolute form of `path`, whose directory must exist; in `out` of PATH_MAX characters.

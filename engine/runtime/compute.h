@@ -16,6 +16,13 @@ tess_status tsi_compute_fail(struct tess_session *session, tess_status status, c
 // session's.
 tess_status tsi_compute_check(const char *call, struct tess_array *x);
 
+// The same of `count` arrays, which must be of one session.
+tess_status tsi_compute_check_all(const char *call, struct tess_array *const *arrays, int count);
+
+// persist.c: tess_persist() on a cluster, after which `x` has a job of its own, so that its token
+// names it. One that was persisted together with others is copied.
+tess_status tsi_compute_persist_alone(struct tess_array *x);
+
 // buffer.c: warns, once a session, of a buffer that has just the size of wider elements than those
 // of its array. The arrays are sound.
 void tsi_compute_doubt_buffers(struct tess_array *const *arrays, const size_t *bytes, int count);

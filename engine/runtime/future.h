@@ -46,7 +46,6 @@ struct tess_future {
     struct tsi_future_output *outputs; // by target
     struct tsi_future_care *cares;     // likewise; NULL: none needs any
     uint64_t aside_bytes;              // of outputs that are put aside
-    uint32_t kept_base;                // of the first target: its task of chunk 0
     void *backend_data;                // the backend's own, while it runs
     bool detached;                     // it ends when the scheduler has it
     uint64_t token;                    // of the job, on a cluster

@@ -82,8 +82,24 @@ TESS_API void tess_session_watch(tess_session *session,
                                  void *user);
 
 // Computes `x` and keeps its chunks in the session's process or in the cluster. Later computes that
-// use `x` start from them. Waits until all are there.
+// use `x` start from them. Waits until all are there. If `x` is made of memory, a file or a
+// function, an equal expression that you build afterwards is another array, and reads them again.
 TESS_NODISCARD TESS_API tess_status tess_persist(tess_array *x);
+
+// Persists `count` arrays of one session in one compute, so that what they share is computed once.
+// An array may be listed twice, be persisted already, or be an input of another. Each can be
+// released by itself. If the call fails, it persists none.
+TESS_NODISCARD TESS_API tess_status tess_persist_many(tess_array *const *arrays, int count);
+
+// Like tess_persist_many(), but `arrays` stay lazy: results[i] becomes a new, persisted array with
+// the elements of arrays[i], or arrays[i] itself if that is persisted already. Free each with
+// tess_array_free(). If the call fails, all results are NULL.
+//
+// In a loop, the results let go of the memory of tess_from_memory_with() that earlier steps read,
+// once more than 4 steps hold more than 4 MiB. Such a result cannot be computed again after
+// tess_release(), nor be copied to another session.
+TESS_NODISCARD TESS_API tess_status tess_persisted(tess_array *const *arrays, tess_array **results,
+                                                   int count);
 
 // Gives the chunks that tess_persist() keeps of `x` back; later computes compute it again. An array
 // of which none are kept is left as it is.
@@ -215,6 +231,8 @@ TESS_END
 #define tess_compute_many(...) TESS_SITED_STATUS((tess_compute_many)(__VA_ARGS__))
 #define tess_submit(...) TESS_SITED(tess_future, (tess_submit)(__VA_ARGS__))
 #define tess_persist(...) TESS_SITED_STATUS((tess_persist)(__VA_ARGS__))
+#define tess_persist_many(...) TESS_SITED_STATUS((tess_persist_many)(__VA_ARGS__))
+#define tess_persisted(...) TESS_SITED_STATUS((tess_persisted)(__VA_ARGS__))
 #define tess_detach(...) TESS_SITED_STATUS((tess_detach)(__VA_ARGS__))
 #define tess_attach(...) TESS_SITED_ARRAY((tess_attach)(__VA_ARGS__))
 #define tess_save_npy(...) TESS_SITED_STATUS((tess_save_npy)(__VA_ARGS__))

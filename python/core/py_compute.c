@@ -163,9 +163,88 @@ compute(PyObject *module, PyObject *args)
     return result;
 }
 
+// A tuple of handles that take the arrays over.
+static PyObject *
+wrap_all(struct tsi_py_session *home, tess_array *const *arrays, int count)
+{
+    PyObject *tuple = PyTuple_New(count);
+    for (int i = 0; i < count; i++) {
+        if (tuple == NULL) {
+            tsi_py_free_array(home, arrays[i]);
+            continue;
+        }
+        PyObject *handle = tsi_py_wrap(home, arrays[i]);
+        if (handle == NULL || PyTuple_SetItem(tuple, i, handle) < 0) {
+            Py_CLEAR(tuple);
+        }
+    }
+    return tuple;
+}
+
+// `arrays` has room for twice `count`. The session's watch tells the progress, and sees Ctrl-C.
+static PyObject *
+persist_handles(struct tsi_py_session *home, struct tsi_py_array *const *handles,
+                tess_array **arrays, int count, PyObject *progress)
+{
+    char text[TSI_PY_TEXT_MAX];
+    if (!tsi_py_join_in(home, handles, count)) {
+        return NULL;
+    }
+    for (int i = 0; i < count; i++) {
+        arrays[i] = handles[i]->array;
+    }
+    PyThreadState *thread = PyEval_SaveThread();
+    const tess_status status = (tess_persisted)(arrays, arrays + count, count);
+    PyEval_RestoreThread(thread);
+    const tess_report report = tess_session_report(home->session);
+    snprintf(text, sizeof text, "%s", status != TESS_OK ? tess_session_error(home->session) : "");
+    tsi_py_leave(home);
+    if (status != TESS_OK) {
+        return tsi_py_raise(status, text);
+    }
+    const tess_progress last = {report.tasks, report.tasks, report.elapsed_ns, report.workers};
+    if (PyErr_Occurred() == NULL && tell_progress(progress, last)) {
+        return wrap_all(home, arrays + count, count);
+    }
+    for (int i = 0; i < count; i++) {
+        tsi_py_free_array(home, arrays[count + i]);
+    }
+    return NULL;
+}
+
+static PyObject *
+persist(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    PyObject *tuple = NULL;
+    PyObject *progress = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O!O:persist", tsi_py_home, &home, &PyTuple_Type, &tuple,
+                          &progress)) {
+        return NULL;
+    }
+    const int count = (int)PyTuple_Size(tuple);
+    if (count == 0) {
+        return PyTuple_New(0);
+    }
+    struct tsi_py_array **handles = PyMem_Calloc((size_t)count, sizeof(struct tsi_py_array *));
+    tess_array **arrays = PyMem_Calloc(2 * (size_t)count, sizeof(tess_array *));
+    bool is_ready = (handles != NULL && arrays != NULL) || PyErr_NoMemory() != NULL;
+    for (int i = 0; i < count && is_ready; i++) {
+        is_ready = tsi_py_handle(PyTuple_GetItem(tuple, i), &handles[i]) != 0;
+    }
+    PyObject *result = is_ready ? persist_handles(home, handles, arrays, count, progress) : NULL;
+    PyMem_Free(handles);
+    PyMem_Free(arrays);
+    return result;
+}
+
 PyMethodDef tsi_py_compute_methods[] = {
     {"compute", compute, METH_VARARGS,
      "compute(session, arrays, outs, progress, /)\n--\n\n"
      "Computes the arrays at once, each into the memory of its output."},
+    {"persist", persist, METH_VARARGS,
+     "persist(session, arrays, progress, /)\n--\n\n"
+     "Computes the arrays at once, and returns a tuple of new arrays that keep their chunks."},
     {NULL, NULL, 0, NULL},
 };

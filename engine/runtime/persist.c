@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Persisting arrays. All arrays of one call are targets of one job, and each is an operation of it
+// that can be released by itself. The chunks belong to a *keeper*: the array that was named, or an
+// alias of it if that is to stay lazy.
+
+#include "engine/base/memory.h"
+#include "engine/graph/cast.h"
+#include "engine/graph/half.h"
+#include "engine/graph/owner.h"
+#include "engine/runtime/compute.h"
+#include "engine/runtime/detached.h"
+
+static bool
+is_kept(struct tess_array *x)
+{
+    return tsi_half_stored(x)->kept;
+}
+
+// Whether the arrays are sound, and those that were kept still are.
+static tess_status
+check(struct tess_array *const *arrays, int count)
+{
+    const tess_status status = tsi_compute_check_all("persist", arrays, count);
+    for (int i = 0; i < count && status == TESS_OK; i++) {
+        struct tsi_backend *backend = arrays[i]->session->backend;
+        if (is_kept(arrays[i]) && backend->has_lost != NULL &&
+            backend->has_lost(backend, tsi_half_stored(arrays[i])->kept_job)) {
+            return tsi_compute_fail(arrays[i]->session, TESS_ELOST, "persist",
+                                    "the scheduler that kept the array is gone, and its chunks are "
+                                    "lost; give it back by tess_release() first");
+        }
+    }
+    return status;
+}
+
+// Bytes of leased memory that the compute read and no earlier persist did.
+static uint64_t
+count_burden(struct tess_array *const *foreign, int count)
+{
+    uint64_t bytes = 0;
+    for (int i = 0; i < count; i++) {
+        if (foreign[i]->memory.lease != NULL && !foreign[i]->burden.is_counted) {
+            foreign[i]->burden.is_counted = true;
+            bytes += tess_array_bytes(foreign[i]);
+        }
+    }
+    return bytes;
+}
+
+// The array that gets the chunks of a target, and the task that makes the first of them.
+struct keeper {
+    struct tess_array *array;
+    uint32_t base;
+};
+
+// Gives the targets of a job that has ended well to their keepers. Other sessions know an array by
+// the token of its job, so one of several has none.
+static void
+keep(const struct tess_future *future, const struct keeper *keepers, bool is_alone, uint64_t burden)
+{
+    future->session->epoch++;
+    for (int i = 0; i < future->target_count; i++) {
+        struct tess_array *stored = tsi_half_stored(keepers[i].array);
+        if (!stored->kept || stored->kept_job != future->job) {
+            stored->kept_token = is_alone ? future->token : 0;
+            tsi_owner_keep_beside(keepers[i].array, future->job, keepers[i].base,
+                                  i > 0 ? keepers[0].array : NULL);
+            tsi_owner_burden(stored, burden);
+        }
+        keepers[i].array->kept = true;
+    }
+}
+
+static tess_status
+run(const struct tsi_plan_target *targets, struct keeper *keepers, int count)
+{
+    struct tess_future *future = NULL;
+    tess_status status = tsi_compute_plan("persist", targets, count, &future);
+    if (status != TESS_OK) {
+        return status;
+    }
+    const struct tsi_plan *plan = &future->plan; // may be gone once the job has started
+    for (int i = 0; i < count; i++) {
+        keepers[i].base = plan->program->ops[plan->target_ops[i]].task_base;
+    }
+    const bool is_alone = plan->program->target_count == 1;
+    const bool are_aliases = keepers[0].array != targets[0].array;
+    const uint64_t burden = are_aliases ? count_burden(plan->foreign, plan->foreign_count) : 0;
+    future->is_awaited = future->session->options.on_progress == NULL;
+    tsi_compute_start(future);
+    status = tsi_future_finish(future, -1);
+    if (status == TESS_OK) {
+        keep(future, keepers, is_alone, burden);
+    }
+    tsi_future_drop(future);
+    return status;
+}
+
+// Computes those of `arrays` that are not kept, for their keepers.
+static tess_status
+persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int count)
+{
+    struct tsi_plan_target *targets = tsi_calloc((size_t)count, sizeof *targets);
+    struct keeper *waiting = tsi_calloc((size_t)count, sizeof *waiting);
+    if (targets == NULL || waiting == NULL) {
+        tsi_free(targets);
+        tsi_free(waiting);
+        return tsi_compute_fail(arrays[0]->session, TESS_ENOMEM, "persist", "out of memory");
+    }
+    int found = 0;
+    for (int i = 0; i < count; i++) {
+        if (is_kept(arrays[i])) {
+            arrays[i]->kept = true;
+        } else {
+            targets[found] = (struct tsi_plan_target){.array = arrays[i], .mode = TSI_TARGET_KEEP};
+            waiting[found++].array = keepers[i];
+        }
+    }
+    const tess_status status = found > 0 ? run(targets, waiting, found) : TESS_OK;
+    tsi_free(targets);
+    tsi_free(waiting);
+    return status;
+}
+
+tess_status(tess_persist_many)(tess_array *const *arrays, int count)
+{
+    const tess_status status = check(arrays, count);
+    return status != TESS_OK ? status : persist(arrays, arrays, count);
+}
+
+tess_status(tess_persist)(tess_array *x)
+{
+    return (tess_persist_many)(&x, 1);
+}
+
+tess_status
+tsi_compute_persist_alone(struct tess_array *x)
+{
+    const tess_status status = (tess_persist)(x);
+    if (status != TESS_OK || tsi_half_stored(x)->kept_token != 0) {
+        return status;
+    }
+    const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_KEEP};
+    return run(&target, &(struct keeper){.array = x}, 1);
+}
+
+static struct tess_array *
+make_keeper(struct tess_array *x)
+{
+    if (is_kept(x)) {
+        return x;
+    }
+    struct tess_array *stored = tsi_cast_strong(tsi_half_stored(x));
+    return stored->status != TESS_OK ? stored
+                                     : tsi_detached_as(tsi_node_alias(stored), x->dtype, "persist");
+}
+
+tess_status(tess_persisted)(tess_array *const *arrays, tess_array **results, int count)
+{
+    tess_status status = results != NULL ? check(arrays, count) : TESS_EINVAL;
+    struct tess_array **keepers =
+        status == TESS_OK ? tsi_calloc((size_t)count, sizeof(struct tess_array *)) : NULL;
+    if (status == TESS_OK && keepers == NULL) {
+        status = tsi_compute_fail(arrays[0]->session, TESS_ENOMEM, "persist", "out of memory");
+    }
+    if (keepers != NULL) {
+        tsi_owner_begin(arrays[0]->session);
+        for (int i = 0; i < count; i++) {
+            keepers[i] = make_keeper(arrays[i]);
+        }
+        status = tsi_owner_give_all(keepers, count);
+        status = status == TESS_OK ? persist(arrays, keepers, count) : status;
+    }
+    for (int i = 0; i < count && results != NULL; i++) {
+        results[i] = status == TESS_OK ? keepers[i] : NULL;
+        if (status != TESS_OK && keepers != NULL) {
+            tess_array_free(keepers[i]);
+        }
+    }
+    tsi_free(keepers);
+    return status;
+}
+
+void
+tess_release(tess_array *x)
+{
+    if (x != NULL && x->kept && x->session->status == TESS_OK) {
+        tsi_owner_release(x);
+    }
+}
