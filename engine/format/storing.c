@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Every way of writing has one step at which readers begin to see the new array:
-//
-// - new: its document is written, after all chunks;
-// - replaced: its directory, which was filled under another name, is exchanged with the old one;
-// - appended: its document gets the new shape; chunks at the old end kept what they had;
-// - in a zip: the file is renamed, after it was unpacked, changed and packed beside itself.
-//
-// A region has no such step: each of its objects is the old or the new one.
+// The beginning of a write. All is validated before anything that was there is changed, and the
+// chunks of a new array go to a temporary name, so that a failure has only its own files to remove.
 
 #include "engine/format/storing.h"
 
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "engine/base/text.h"
+#include "engine/io/npy_file.h"
 #include "engine/store/zip.h"
 
 static uint64_t
@@ -29,6 +24,9 @@ static tess_status
 stand_in_for_zip(struct tess_storing *storing, struct tsi_error *error)
 {
     char directory[TSI_PATH_MAX];
+    if (mark_of(storing->root) != 0 && access(storing->root, W_OK) != 0) {
+        return tsi_npy_file_failed(error, "write", storing->root);
+    }
     tess_status status = tsi_disk_temporary(directory, storing->root, error);
     if (status != TESS_OK) {
         return status;
@@ -43,10 +41,9 @@ stand_in_for_zip(struct tess_storing *storing, struct tsi_error *error)
 }
 
 static bool
-is_group(const char *path)
+is_group(const struct tsi_location *location)
 {
-    const struct tsi_location location = {.path = path};
-    struct tsi_objects objects = {.location = &location, .prefix = ""};
+    struct tsi_objects objects = {.location = location, .prefix = ""};
     struct tsi_zarr_node node = {0};
     const bool is = tsi_objects_open(&objects, NULL) == TESS_OK &&
                     tsi_zarr_fetch(&objects, "", &node, NULL) == TESS_OK && node.format != 0 &&
@@ -63,10 +60,16 @@ climb_to_root(struct tess_storing *storing, struct tsi_error *error)
     char name[TSI_PATH_MAX];
     tess_status status = TESS_OK;
     for (char *slash; status == TESS_OK && (slash = strrchr(storing->root, '/')) != NULL;) {
+        if (slash == storing->root || slash[-1] == '/' || tsi_url_is_configured(storing->root)) {
+            break;
+        }
         *slash = '\0';
-        if (!is_group(storing->root)) {
+        if (!is_group(&storing->location)) {
             *slash = '/';
             break;
+        }
+        if (strncmp(storing->root, "http", strlen("http")) == 0) {
+            tsi_url_unescape(slash + 1);
         }
         status = tsi_disk_join(name, slash + 1, storing->name, error);
         memcpy(storing->name, name, sizeof name);
@@ -87,9 +90,7 @@ open_on_disk(struct tess_storing *storing, bool makes, struct tsi_error *error)
         return tsi_error_set(error, TESS_EIO, "%s is no directory", storing->root);
     }
     const tess_status status = climb_to_root(storing, error);
-    if (makes && !is_there && storing->name[0] == '\0') {
-        memcpy(storing->scratch, storing->root, sizeof storing->scratch);
-    }
+    storing->has_made_root = makes && stat(storing->root, &info) != 0;
     return status == TESS_OK && makes
                ? tsi_disk_make(storing->root, storing->location.is_durable, error)
                : status;
@@ -106,14 +107,16 @@ tsi_storing_open(struct tess_storing *storing, const char *location, const char 
         return tsi_error_set(error, TESS_EINVAL, "%d is no format of Zarr", options->format);
     }
     storing->mode = options->mode;
+    storing->pid = getpid();
     storing->objects = (struct tsi_objects){.location = &storing->location, .prefix = ""};
     tess_status status = tsi_dataset_name(storing->name, name, error);
     status = status == TESS_OK ? tsi_dataset_locate(&storing->location, storing->root, location,
                                                     &options->server, options->s3, error)
                                : status;
     storing->location.is_durable = options->durable;
-    if (status == TESS_OK && storing->location.medium != TSI_MEDIUM_HTTP) {
-        status = open_on_disk(storing, makes, error);
+    if (status == TESS_OK) {
+        status = storing->location.medium == TSI_MEDIUM_HTTP ? climb_to_root(storing, error)
+                                                             : open_on_disk(storing, makes, error);
     }
     status = status == TESS_OK ? tsi_objects_open(&storing->objects, error) : status;
     return status == TESS_OK
@@ -130,28 +133,80 @@ parse_node(struct tess_storing *storing, struct tsi_error *error)
                                       : tsi_error_set(error, refusal->status, "%s", refusal->text);
 }
 
-// Makes the directory that the chunks of a new array go to.
+tess_status
+tsi_storing_hold(struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_zarr_node *node = storing->old.format != 0 ? &storing->old : &storing->node;
+    struct tsi_objects inside = storing->objects;
+    inside.prefix = storing->name;
+    return tsi_hold_take(&storing->hold, &inside, tsi_zarr_document_key(node), false, error);
+}
+
+// Finds the directory of a new array, and checks that what is in it may stay or be deleted.
 static tess_status
-make_directory(struct tess_storing *storing, struct tsi_error *error)
+check_directory(struct tess_storing *storing, struct tsi_error *error)
 {
     char path[TSI_PATH_MAX];
-    char beside[TSI_PATH_MAX];
     struct stat info;
-    tess_status status = TESS_OK;
-    if (storing->old.format != 0) {
-        // Seen from the old array, so that it is its neighbour also where a link leads to it.
-        status = tsi_disk_temporary(beside, "../", error);
-        status = status == TESS_OK ? tsi_disk_join(storing->fresh, storing->name, beside, error)
-                                   : status;
-    }
-    const char *name = storing->old.format != 0 ? storing->fresh : storing->name;
-    status = status == TESS_OK ? tsi_disk_join(path, storing->root, name, error) : status;
+    tess_status status = tsi_disk_join(path, storing->root, storing->name, error);
     if (status == TESS_OK && lstat(path, &info) != 0) {
+        storing->has_made_path = true;
         status = tsi_disk_make(path, storing->location.is_durable, error);
-        memcpy(storing->scratch, path, sizeof path);
     }
-    return status == TESS_OK ? tsi_zarr_place(&storing->objects, name, storing->entry, error)
-                             : status;
+    if (status != TESS_OK) {
+        return status;
+    }
+    if (realpath(path, storing->path) == NULL || access(path, W_OK) != 0) {
+        return tsi_npy_file_failed(error, "write", path);
+    }
+    return storing->old.format != 0
+               ? tsi_zarr_check_files(storing->path, &storing->old, error)
+               : tsi_zarr_make_room(storing->path, &storing->node, false, error);
+}
+
+// The chunks of a new array wait inside of its directory, or beside the array that they replace.
+static tess_status
+stage_on_disk(struct tess_storing *storing, struct tsi_error *error)
+{
+    char relative[TSI_PATH_MAX];
+    char path[TSI_PATH_MAX];
+    tess_status status = check_directory(storing, error);
+    status = status == TESS_OK
+                 ? tsi_disk_temporary(relative, storing->old.format != 0 ? "../" : "", error)
+                 : status;
+    status =
+        status == TESS_OK ? tsi_disk_join(storing->fresh, storing->name, relative, error) : status;
+    status = status == TESS_OK ? tsi_disk_join(path, storing->path, relative, error) : status;
+    status = status == TESS_OK ? tsi_disk_make(path, storing->location.is_durable, error) : status;
+    if (status == TESS_OK && realpath(path, storing->scratch) == NULL) {
+        storing->scratch[0] = '\0';
+        return tsi_npy_file_failed(error, "write", path);
+    }
+    return status == TESS_OK
+               ? tsi_zarr_place(&storing->objects, storing->fresh, storing->entry, error)
+               : status;
+}
+
+// An array that replaces another on a server is first written as a whole array below it.
+static tess_status
+stage_on_server(struct tess_storing *storing, struct tsi_error *error)
+{
+    char relative[TSI_PATH_MAX];
+    tess_status status = tsi_storing_hold(storing, error);
+    if (status != TESS_OK || storing->old.format == 0) {
+        return status == TESS_OK
+                   ? tsi_zarr_place(&storing->objects, storing->name, storing->entry, error)
+                   : status;
+    }
+    status = tsi_disk_temporary(relative, "", error);
+    status =
+        status == TESS_OK ? tsi_disk_join(storing->fresh, storing->name, relative, error) : status;
+    status = status == TESS_OK
+                 ? tsi_zarr_put(&storing->objects, storing->fresh, &storing->node, NULL, error)
+                 : status;
+    return status == TESS_OK
+               ? tsi_zarr_place(&storing->objects, storing->fresh, storing->entry, error)
+               : status;
 }
 
 static tess_status
@@ -165,16 +220,16 @@ prepare_new(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
     }
     int format = options->format;
     tess_status status =
-        tsi_zarr_make_groups(&storing->objects, storing->name, false, &format, error);
+        tsi_zarr_find_groups(&storing->objects, storing->name, false, false, &format, error);
     storing->node.format = format != 0 ? format : old->format != 0 ? old->format : 3;
     status = status == TESS_OK ? tsi_zarr_new(&storing->node, draft, options, error) : status;
     status = status == TESS_OK ? parse_node(storing, error) : status;
     if (status != TESS_OK) {
         return status;
     }
-    return storing->location.medium == TSI_MEDIUM_HTTP
-               ? tsi_zarr_place(&storing->objects, storing->name, storing->entry, error)
-               : make_directory(storing, error);
+    storing->entry->layout.witness = "";
+    return (storing->location.medium == TSI_MEDIUM_HTTP ? stage_on_server : stage_on_disk)(storing,
+                                                                                           error);
 }
 
 // Finds where an array of `shape` goes, and lets the layout grow along `axis` unless that is −1.
@@ -193,7 +248,7 @@ find_start(struct tess_storing *storing, const tess_shape *shape, const int64_t 
         const int64_t end = fits ? first + shape->size[a] : 0;
         layout->shape.size[a] = a == axis ? end : had.size[a];
         layout->may_merge |=
-            first % layout->object[a] != 0 || (end % layout->object[a] != 0 && end < had.size[a]);
+            first % layout->object[a] != 0 || (end % layout->object[a] != 0 && axis < 0);
     }
     if (!fits) {
         char texts[3][TSI_SHAPE_TEXT_MAX];
@@ -202,11 +257,33 @@ find_start(struct tess_storing *storing, const tess_shape *shape, const int64_t 
                              tsi_text_shape(texts[1], had.ndim, had.size),
                              axis < 0 ? tsi_text_shape(texts[2], had.ndim, start) : "its end");
     }
-    json_t *sizes = json_object_get(storing->node.document, "shape");
-    if (axis >= 0) {
-        json_integer_set(json_array_get(sizes, (size_t)axis), layout->shape.size[axis]);
-    }
     return TESS_OK;
+}
+
+// Makes `node` the array that is written into. If its documents change, they are held and read
+// anew.
+static tess_status
+take_array(struct tess_storing *storing, const char *attributes, struct tsi_error *error)
+{
+    tess_status status = TESS_OK;
+    if (attributes != NULL) {
+        storing->attributes = tsi_arena_strdup(&storing->entry->arena, attributes);
+        status = storing->attributes != NULL
+                     ? tsi_zarr_add_attributes(&storing->old, attributes,
+                                               &storing->changes_documents, error)
+                     : tsi_entry_no_memory(error);
+    }
+    storing->changes_documents |= storing->mode == TESS_STORE_APPEND;
+    if (status == TESS_OK && storing->changes_documents) {
+        status = tsi_storing_hold(storing, error);
+        tsi_zarr_node_fini(&storing->old);
+        status = status == TESS_OK
+                     ? tsi_zarr_fetch(&storing->objects, storing->name, &storing->old, error)
+                     : status;
+    }
+    storing->node = storing->old;
+    storing->old = (struct tsi_zarr_node){0};
+    return status == TESS_OK ? parse_node(storing, error) : status;
 }
 
 static tess_status
@@ -218,9 +295,7 @@ prepare_change(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
         return tsi_error_set(error, TESS_EINVAL, "there is no array '/%s' to write into",
                              storing->name);
     }
-    storing->node = storing->old;
-    storing->old = (struct tsi_zarr_node){0};
-    tess_status status = parse_node(storing, error);
+    tess_status status = take_array(storing, options->attributes, error);
     if (status != TESS_OK) {
         return status;
     }
@@ -254,97 +329,29 @@ tsi_storing_prepare(struct tess_storing *storing, const struct tsi_zarr_draft *d
 }
 
 tess_status
-tsi_storing_clear(struct tess_storing *storing, struct tsi_error *error)
+tsi_storing_start(struct tess_storing *storing, struct tsi_error *error)
 {
-    if (storing->old.format == 0 || storing->location.medium != TSI_MEDIUM_HTTP) {
-        return TESS_OK;
-    }
-    struct tsi_objects inside = storing->objects;
-    inside.prefix = storing->name;
-    const tess_status status =
-        tsi_zarr_announce(&storing->objects, storing->name, &(struct tsi_zarr_node){0}, error);
-    return status == TESS_OK ? tsi_objects_put(&inside, tsi_zarr_document_key(&storing->old),
-                                               (struct tsi_span){0}, error)
-                             : status;
+    return storing->mode <= TESS_STORE_REPLACE
+               ? tsi_zarr_find_groups(&storing->objects, storing->name, false, true,
+                                      &storing->node.format, error)
+               : TESS_OK;
 }
 
 tess_status
 tsi_storing_group(struct tess_storing *storing, const tess_store_options *options,
                   struct tsi_error *error)
 {
-    int format = options->format;
-    storing->mode = TESS_STORE_CREATE;
-    tess_status status =
-        tsi_zarr_make_groups(&storing->objects, storing->name, true, &format, error);
-    if (status == TESS_OK && options->attributes != NULL) {
-        status = tsi_zarr_fetch(&storing->objects, storing->name, &storing->node, error);
-        status = status == TESS_OK
-                     ? tsi_zarr_set_attributes(&storing->node, options->attributes, error)
-                     : status;
-    }
-    return status;
-}
-
-// Consolidated metadata forgets the old array first: by it the new chunks would be read wrongly.
-static tess_status
-exchange(struct tess_storing *storing, struct tsi_error *error)
-{
-    const char *fresh = storing->entry->layout.location.path;
-    tess_status status = tsi_zarr_put(&storing->objects, storing->fresh, &storing->node, error);
+    const struct tsi_objects *objects = &storing->objects;
+    int *format = &storing->node.format;
+    *format = options->format;
+    tess_status status = tsi_zarr_find_groups(objects, storing->name, true, false, format, error);
+    *format = *format != 0 ? *format : 3;
+    // This validates the attributes.
+    status = status == TESS_OK ? tsi_zarr_new(&storing->node, NULL, options, error) : status;
     status = status == TESS_OK
-                 ? tsi_zarr_place(&storing->objects, storing->name, storing->entry, error)
+                 ? tsi_zarr_find_groups(objects, storing->name, true, true, format, error)
                  : status;
-    status = status == TESS_OK ? tsi_zarr_announce(&storing->objects, storing->name,
-                                                   &(struct tsi_zarr_node){0}, error)
-                               : status;
-    return status == TESS_OK ? tsi_disk_replace(fresh, storing->entry->layout.location.path, error)
-                             : status;
-}
-
-tess_status
-tsi_storing_commit(struct tess_storing *storing, struct tsi_error *error)
-{
-    const bool has_documents = storing->node.format != 0 && storing->mode != TESS_STORE_REGION;
-    tess_status status = TESS_OK;
-    if (storing->is_committed) {
-        return tsi_error_set(error, TESS_EINVAL, "it was committed before");
-    }
-    storing->is_committed = true;
-    if (has_documents) {
-        status = storing->fresh[0] != '\0'
-                     ? exchange(storing, error)
-                     : tsi_zarr_put(&storing->objects, storing->name, &storing->node, error);
-    }
-    if (status == TESS_OK && storing->mode <= TESS_STORE_REPLACE) {
-        storing->scratch[0] = '\0';
-    }
-    if (status == TESS_OK && has_documents) {
-        status = tsi_zarr_announce(&storing->objects, storing->name, &storing->node, error);
-    }
-    if (status != TESS_OK || storing->zip[0] == '\0') {
-        return status;
-    }
-    if (mark_of(storing->zip) != storing->zip_mark) {
-        return tsi_error_set(error, TESS_EIO, "another has written %s meanwhile", storing->zip);
-    }
-    return tsi_zip_pack(storing->root, storing->zip, storing->location.is_durable, error);
-}
-
-void
-tess_storing_free(tess_storing *storing)
-{
-    if (storing == NULL) {
-        return;
-    }
-    tsi_objects_close(&storing->objects);
-    if (storing->scratch[0] != '\0') {
-        tsi_disk_remove(storing->scratch);
-    }
-    if (storing->zip[0] != '\0') {
-        tsi_disk_remove(storing->root);
-    }
-    tsi_zarr_node_fini(&storing->old);
-    tsi_zarr_node_fini(&storing->node);
-    tess_entry_free((tess_entry *)storing->entry);
-    tsi_free(storing);
+    return status == TESS_OK && options->attributes != NULL
+               ? tsi_zarr_label_group(objects, storing->name, *format, options->attributes, error)
+               : status;
 }

@@ -41,6 +41,14 @@ tsi_zarr_consolidated(const struct tsi_zarr_node *node)
     return json_is_object(all) ? all : NULL;
 }
 
+void
+tsi_zarr_forget_consolidated(struct tsi_zarr_node *node)
+{
+    json_object_del(node->document, "consolidated_metadata");
+    json_decref(node->summary);
+    node->summary = NULL;
+}
+
 // The node of the documents that were found, which stay the caller's too.
 static struct tsi_zarr_node
 node_of(json_t *const found[KEY_COUNT])
@@ -75,6 +83,8 @@ tsi_zarr_fetch(const struct tsi_objects *objects, const char *name, struct tsi_z
         status = gets[i].is_missing ? TESS_OK
                                     : tsi_json_parse((struct tsi_span){gets[i].into, gets[i].bytes},
                                                      keys[i], &found[i], error);
+        // Consolidated metadata that is damaged counts as none, so that it can be made anew.
+        status = i == SUMMARY_2 && status == TESS_EFORMAT ? TESS_OK : status;
     }
     if (status == TESS_OK) {
         *node = node_of(found);

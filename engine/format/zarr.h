@@ -6,6 +6,7 @@
 #define TSI_FORMAT_ZARR_H
 
 #include "engine/format/entry.h"
+#include "engine/store/hold.h"
 
 // An array or a group. All zero: there is none.
 struct tsi_zarr_node {
@@ -23,6 +24,7 @@ const char *tsi_zarr_document_key(const struct tsi_zarr_node *node);
 
 // The documents of what is below a group, which it keeps; NULL if it is not consolidated.
 json_t *tsi_zarr_consolidated(const struct tsi_zarr_node *node);
+void tsi_zarr_forget_consolidated(struct tsi_zarr_node *node);
 
 // Reads the documents of `name`, all at once, into a node that is all zero.
 tess_status tsi_zarr_fetch(const struct tsi_objects *objects, const char *name,
@@ -65,7 +67,7 @@ struct tsi_zarr_draft {
 };
 
 // Makes the documents of a node that has its format: of an array, or without a draft of a group. Of
-// zarr_new.c, as the next one.
+// zarr_new.c, as the next two.
 tess_status tsi_zarr_new(struct tsi_zarr_node *node, const struct tsi_zarr_draft *draft,
                          const tess_store_options *options, struct tsi_error *error);
 
@@ -73,20 +75,53 @@ tess_status tsi_zarr_new(struct tsi_zarr_node *node, const struct tsi_zarr_draft
 tess_status tsi_zarr_set_attributes(struct tsi_zarr_node *node, const char *text,
                                     struct tsi_error *error);
 
-// Writes the documents of `name`; that which makes it a node comes last. Of zarr_publish.c, as the
-// rest.
+// Adds those in `text` to the attributes. `is_changed` may be NULL.
+tess_status tsi_zarr_add_attributes(struct tsi_zarr_node *node, const char *text, bool *is_changed,
+                                    struct tsi_error *error);
+
+// Fails with TESS_EINVAL if the directory `path` has anything but the documents and chunks of the
+// array `node`. Of zarr_chunks.c, as the next four.
+tess_status tsi_zarr_check_files(const char *path, const struct tsi_zarr_node *node,
+                                 struct tsi_error *error);
+
+// Fails with TESS_EINVAL if the directory `path`, which has no array, has files that would be taken
+// for chunks of `node`. Those that a killed writer left are accepted, and deleted if it `removes`.
+tess_status tsi_zarr_make_room(const char *path, const struct tsi_zarr_node *node, bool removes,
+                               struct tsi_error *error);
+
+// Deletes the array `name` from a server, but for the keys of `kept`, which may be NULL.
+tess_status tsi_zarr_remove(const struct tsi_objects *objects, const char *name,
+                            const struct tsi_layout *kept, struct tsi_error *error);
+
+// Fails with TESS_EFORMAT unless `node` is encoded as `layout` says, and is as large as `least`.
+tess_status tsi_zarr_compare(const struct tsi_zarr_node *node, const struct tsi_layout *layout,
+                             const tess_shape *least, struct tsi_error *error);
+
+// The same for a task, with the document that `objects` has by now.
+tess_status tsi_zarr_check_document(const struct tsi_objects *objects,
+                                    const struct tsi_layout *layout, bool is_read,
+                                    struct tsi_error *error);
+
+// Writes the documents of `name`; that which makes it a node comes last, and is written by `hold`
+// unless that is NULL. Of zarr_publish.c, as the rest.
 tess_status tsi_zarr_put(const struct tsi_objects *objects, const char *name,
-                         const struct tsi_zarr_node *node, struct tsi_error *error);
+                         const struct tsi_zarr_node *node, struct tsi_hold *hold,
+                         struct tsi_error *error);
 
-// Makes the consolidated metadata of all groups above `name` tell of `node`, which may be none.
-tess_status tsi_zarr_announce(const struct tsi_objects *objects, const char *name,
-                              const struct tsi_zarr_node *node, struct tsi_error *error);
+// Makes the consolidated metadata of all groups of `format` above `name` tell of what has that name
+// now, or of nothing if it `forgets`.
+tess_status tsi_zarr_announce(const struct tsi_objects *objects, const char *name, int format,
+                              bool forgets, struct tsi_error *error);
 
-// Makes the groups above `name` that are missing, and `name` itself if `with_last`. `*format` may
-// be 0, and becomes that of the groups that are there. Fails with TESS_EINVAL if an array or a
-// group of another format is in the way.
-tess_status tsi_zarr_make_groups(const struct tsi_objects *objects, const char *name,
-                                 bool with_last, int *format, struct tsi_error *error);
+// Checks the groups above `name`, and `name` itself if `with_last`, and if it `makes` makes those
+// that are missing. `*format` may be 0, and becomes that of the groups that are there. Fails with
+// TESS_EINVAL if an array or a group of another format is in the way.
+tess_status tsi_zarr_find_groups(const struct tsi_objects *objects, const char *name,
+                                 bool with_last, bool makes, int *format, struct tsi_error *error);
+
+// Replaces the attributes of the group `name`.
+tess_status tsi_zarr_label_group(const struct tsi_objects *objects, const char *name, int format,
+                                 const char *attributes, struct tsi_error *error);
 
 // Consolidates the group `name` anew.
 tess_status tsi_zarr_consolidate(const struct tsi_objects *objects, const char *name,

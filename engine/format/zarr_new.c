@@ -42,6 +42,25 @@ tsi_zarr_set_attributes(struct tsi_zarr_node *node, const char *text, struct tsi
     return status;
 }
 
+tess_status
+tsi_zarr_add_attributes(struct tsi_zarr_node *node, const char *text, bool *is_changed,
+                        struct tsi_error *error)
+{
+    json_t *old = json_incref(node->format == 3 ? json_object_get(node->document, "attributes")
+                                                : node->attributes);
+    tess_status status = tsi_zarr_set_attributes(node, text, error);
+    json_t *now =
+        node->format == 3 ? json_object_get(node->document, "attributes") : node->attributes;
+    if (status == TESS_OK && json_is_object(old) && json_object_update_missing(now, old) != 0) {
+        status = tsi_entry_no_memory(error);
+    }
+    if (is_changed != NULL) {
+        *is_changed = json_equal(old, now) == 0;
+    }
+    json_decref(old);
+    return status;
+}
+
 static double
 bytes_of(const tess_shape *shape, tess_dtype dtype)
 {

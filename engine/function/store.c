@@ -5,6 +5,7 @@
 
 #include "engine/base/excerpt.h"
 #include "engine/base/saturate.h"
+#include "engine/format/zarr.h"
 #include "engine/function/function.h"
 #include "engine/store/flat.h"
 #include "engine/store/layout.h"
@@ -83,6 +84,27 @@ tsi_function_read_flat(tess_task *task)
                                                                  &part, workspace, error_of(task)));
 }
 
+// Chunks of another array with the same name may decode without an error, so the document has the
+// last word.
+static tess_status
+read_checked(const struct tsi_layout *layout, const struct tsi_objects *objects,
+             const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
+{
+    const tess_status status = tsi_layout_read(layout, objects, part, workspace, error);
+    return status == TESS_OK ? tsi_zarr_check_document(objects, layout, true, error) : status;
+}
+
+static tess_status
+write_checked(const struct tsi_layout *layout, const struct tsi_objects *objects,
+              const struct tsi_part *part, unsigned char *workspace, uint64_t *stored_bytes,
+              struct tsi_error *error)
+{
+    const tess_status status = tsi_zarr_check_document(objects, layout, false, error);
+    return status == TESS_OK
+               ? tsi_layout_write(layout, objects, part, workspace, stored_bytes, error)
+               : status;
+}
+
 // Reads `box`, or writes it if there is `stored_bytes`.
 static tess_status
 move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
@@ -109,8 +131,8 @@ move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
     tess_status status = tsi_objects_open(&objects, error);
     if (status == TESS_OK) {
         status = stored_bytes != NULL
-                     ? tsi_layout_write(&layout, &objects, &part, workspace, stored_bytes, error)
-                     : tsi_layout_read(&layout, &objects, &part, workspace, error);
+                     ? write_checked(&layout, &objects, &part, workspace, stored_bytes, error)
+                     : read_checked(&layout, &objects, &part, workspace, error);
         if (status != TESS_OK) {
             tsi_error_prefix(error, "%s%s%s", layout.location.path,
                              layout.name[0] != '\0' ? ", " : "", layout.name);

@@ -104,6 +104,10 @@ tess_array *(tess_open)(tess_session *session, const char *location, const char 
     tess_dataset *dataset = NULL;
     struct tsi_error error;
     const tess_status status = open_dataset(location, options, &own, &dataset, &error);
+    if (status == TESS_OK) {
+        // The array's own document is read, since consolidated metadata may be out of date.
+        tsi_zarr_forget_consolidated(&dataset->root);
+    }
     tess_array *x = status == TESS_OK ? open_array(session, dataset, name, own.chunks)
                                       : tsi_store_fail(session, status, &error);
     tess_dataset_close(dataset);

@@ -10,9 +10,10 @@
 #include "engine/format/storing.h"
 #include "engine/routine/store.h"
 
-// Whether a call that `x` is made of names `path`. When memory is out it is taken to.
+// Whether a call that `x` is made of names `path`, or if `is_wary` is a function of the user's that
+// may read anything. When memory is out it is taken to.
 static bool
-reads_from(const tess_array *x, const char *path)
+reads_from(const tess_array *x, const char *path, bool is_wary)
 {
     struct tsi_map seen = {0};
     TSI_VEC(const tess_array *) stack = {0};
@@ -22,6 +23,7 @@ reads_from(const tess_array *x, const char *path)
         reads = node->kind == TSI_NODE_CALL &&
                 memmem(node->call.words, node->call.word_count * sizeof(int64_t), path,
                        strlen(path) + 1) != NULL;
+        reads |= is_wary && strcmp(node->name, "from_function") == 0;
         reads |= node->kind == TSI_NODE_FILE && strcmp(node->file.path, path) == 0;
         for (int i = 0; i < node->operand_count && !reads; i++) {
             const uint64_t key = (uintptr_t)node->operand[i];
@@ -42,39 +44,50 @@ tess_store_is_source(tess_array *x, const char *location)
     return x != NULL && x->status == TESS_OK &&
            tsi_dataset_locate(&found, path, location, &(tess_server_options){0}, NULL, NULL) ==
                TESS_OK &&
-           reads_from(x, path);
+           reads_from(x, path, true);
+}
+
+// Names a temporary array inside of the one that is written into.
+static tess_status
+name_copy(tess_storing *storing, char copy[TSI_PATH_MAX], struct tsi_error *error)
+{
+    char relative[TSI_PATH_MAX];
+    tess_status status = tsi_disk_temporary(relative, "", error);
+    status = status == TESS_OK
+                 ? tsi_disk_join(copy, storing->entry->layout.location.path, relative, error)
+                 : status;
+    if (status == TESS_OK) {
+        memcpy(storing->scratch, copy, sizeof storing->scratch);
+        status = tsi_disk_join(storing->fresh, storing->name, relative, error);
+    }
+    return status;
 }
 
 // `x`, or its elements from a store of their own where writing would change them.
 static tess_array *
-make_independent(tess_array *x, tess_storing *storing)
+make_independent(tess_array *x, tess_storing *storing, const tess_store_options *options)
 {
-    const struct tsi_location *target = &storing->entry->layout.location;
-    const bool is_harmless =
-        storing->mode == TESS_STORE_CREATE ||
-        (storing->mode == TESS_STORE_APPEND && !storing->entry->layout.is_sharded);
-    if (is_harmless || !reads_from(x, target->path)) {
+    const struct tsi_layout *layout = &storing->entry->layout;
+    const bool is_harmless = storing->mode <= TESS_STORE_REPLACE ||
+                             (storing->mode == TESS_STORE_APPEND && !layout->is_sharded);
+    if (is_harmless || !reads_from(x, layout->location.path, false)) {
         return x;
     }
-    if (target->medium == TSI_MEDIUM_HTTP || storing->mode <= TESS_STORE_REPLACE) {
-        return tsi_node_fail(x->session, TESS_EINVAL, "store",
-                             "the array is computed from %s, which it would overwrite",
-                             target->path);
-    }
-    char inside[TSI_PATH_MAX];
     char copy[TSI_PATH_MAX];
     struct tsi_error error;
-    tess_status status = tsi_disk_join(inside, target->path, "copy", &error);
-    status = status == TESS_OK ? tsi_disk_temporary(copy, inside, &error) : status;
+    const tess_store_options writing = {.struct_bytes = sizeof writing,
+                                        .server = options->server,
+                                        .codecs = "lz4",
+                                        .s3 = options->s3};
+    const tess_open_options reading = {
+        .struct_bytes = sizeof reading, .server = options->server, .s3 = options->s3};
+    tess_status status = name_copy(storing, copy, &error);
     if (status != TESS_OK) {
         return tsi_store_fail(x->session, status, &error);
     }
-    memcpy(storing->scratch, copy, sizeof copy);
-    status = tess_store(
-        x, copy, NULL,
-        &(tess_store_options){.struct_bytes = sizeof(tess_store_options), .codecs = "lz4"});
+    status = tess_store(x, copy, NULL, &writing);
     return status == TESS_OK
-               ? tess_open(x->session, copy, NULL, NULL)
+               ? tess_open(x->session, copy, NULL, &reading)
                : tsi_node_fail(x->session, status, "store", "%s", tess_session_error(x->session));
 }
 
@@ -153,8 +166,8 @@ begin(tess_array *x, const char *location, const char *name, const tess_store_op
                                : status;
     status = status == TESS_OK ? tsi_storing_prepare(storing, &draft, &own, &error) : status;
     if (status == TESS_OK) {
-        tess_array *bytes = write_chunks(make_independent(x, storing), storing);
-        status = bytes->status == TESS_OK ? tsi_storing_clear(storing, &error) : TESS_OK;
+        tess_array *bytes = write_chunks(make_independent(x, storing, &own), storing);
+        status = bytes->status == TESS_OK ? tsi_storing_start(storing, &error) : TESS_OK;
         if (status == TESS_OK) {
             return bytes;
         }
@@ -188,12 +201,45 @@ tess_array *(tess_store_begin)(tess_array *x, const char *location, const char *
     return bytes;
 }
 
+// Copies an array from its temporary name on a server over the one that it replaces.
+static tess_status
+copy_into_place(tess_session *session, tess_storing *storing, struct tsi_error *error)
+{
+    struct tsi_layout staged = storing->entry->layout;
+    tess_array *bytes = tsi_routine_begin_in(session, "store");
+    tess_status status = TESS_OK;
+    staged.witness = tsi_zarr_document_key(&storing->node);
+    if (bytes == NULL) {
+        tess_array *x = tsi_store_read_chunks(session, &staged, (tess_chunks){0});
+        status = x->status == TESS_OK ? tsi_storing_clear(storing, error) : TESS_OK;
+        bytes =
+            tsi_routine_end(session, status == TESS_OK ? write_chunks(x, storing)
+                                                       : tsi_store_fail(session, status, error));
+    }
+    uint64_t stored_bytes = 0;
+    if (status == TESS_OK &&
+        (status = (tess_compute)(bytes, &stored_bytes, sizeof stored_bytes)) != TESS_OK) {
+        tsi_error_set(error, status, "%s", tess_session_error(session));
+    }
+    tess_array_free(bytes);
+    return status;
+}
+
 tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
 {
     struct tsi_error error;
-    const tess_status status = storing != NULL
-                                   ? tsi_storing_commit(storing, &error)
-                                   : tsi_error_set(&error, TESS_EINVAL, "`storing` is NULL");
+    if (storing == NULL) {
+        return tsi_store_report(session, "store",
+                                tsi_error_set(&error, TESS_EINVAL, "`storing` is NULL"), &error);
+    }
+    const bool copies = storing->location.medium == TSI_MEDIUM_HTTP && !storing->is_committed &&
+                        storing->mode == TESS_STORE_REPLACE && storing->fresh[0] != '\0';
+    tess_status status = copies ? copy_into_place(session, storing, &error) : TESS_OK;
+    status = status == TESS_OK ? tsi_storing_commit(storing, &error) : status;
+    storing->is_committed = true;
+    if (status != TESS_OK && storing->keeps_scratch) {
+        tsi_error_prefix(&error, "the new array is kept as '%s'", storing->fresh);
+    }
     return tsi_store_report(session, "store", in_store(storing, status, &error), &error);
 }
 

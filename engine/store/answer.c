@@ -17,6 +17,7 @@ enum {
     FORBIDDEN = 403,
     NOT_FOUND = 404,
     TOO_SLOW = 408,
+    CONFLICT = 409,
     BEYOND_THE_END = 416,
     TOO_MANY = 429,
     SERVER_FAILED = 500,
@@ -73,6 +74,10 @@ tsi_answer_begin(struct tsi_answer *answer, int code, int64_t length, const char
         return;
     }
     get->version = tag != NULL ? tsi_checksum(tag, strlen(tag)) : 0;
+    if (get->tag != NULL && tag != NULL && strlen(tag) < TSI_OBJECTS_TAG_MAX &&
+        strncmp(tag, "W/", 2) != 0) {
+        memcpy(get->tag, tag, strlen(tag) + 1);
+    }
     if (code == PARTIAL) {
         check_range(answer, range);
     } else if (get->is_range && get->offset >= 0) {
@@ -150,7 +155,9 @@ judge_code(const struct tsi_answer *answer, struct tsi_error *error)
         return tsi_error_set(error, TESS_EFORMAT, TOO_SHORT);
     }
     const bool may_pass =
-        code == TOO_SLOW || code == TOO_MANY || (code >= SERVER_FAILED && code != NOT_IMPLEMENTED);
+        code == TOO_SLOW || code == TOO_MANY || strstr(cause, "RequestTimeout<") == cause ||
+        (code == CONFLICT && strstr(cause, "ConditionalRequestConflict<") == cause) ||
+        (code >= SERVER_FAILED && code != NOT_IMPLEMENTED);
     const bool is_denied = code == UNAUTHORIZED || code == FORBIDDEN;
     return tsi_error_set(error,
                          may_pass    ? TESS_RUNNING

@@ -58,6 +58,13 @@ long tsi_disk_waits(void);
 tess_status tsi_disk_put(struct tsi_access access, int directory, const char *key,
                          struct tsi_span content, bool is_durable, struct tsi_error *error);
 
+// The same, but it returns TESS_RUNNING, with a message, if there is such a file.
+tess_status tsi_disk_put_new(struct tsi_access access, int directory, const char *key,
+                             struct tsi_span content, bool is_durable, struct tsi_error *error);
+
+// Renames a file. Unless it `replaces`, it fails with EEXIST in errno if `to` is there.
+bool tsi_disk_rename(int directory, const char *from, const char *to, bool replaces);
+
 // `first` and `second` with a slash between them, unless one is empty. Fails with TESS_ELIMIT.
 tess_status tsi_disk_join(char out[TSI_PATH_MAX], const char *first, const char *second,
                           struct tsi_error *error);

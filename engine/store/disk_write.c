@@ -29,6 +29,7 @@ struct way {
     bool makes; // the directories that are missing
     bool is_durable;
     int directory; // as far as it has come; −1: one is missing
+    bool is_new;   // the file must not be there
 };
 
 tess_status
@@ -118,6 +119,19 @@ write_file(const struct way *way, const char *name, struct tsi_span content,
     return status;
 }
 
+bool
+tsi_disk_rename(int directory, const char *from, const char *to, bool replaces)
+{
+    if (!replaces && renameat2(directory, from, directory, to, RENAME_NOREPLACE) == 0) {
+        return true;
+    }
+    // Network file systems lack that flag but have links, and some others have neither.
+    if (!replaces && errno != EEXIST && linkat(directory, from, directory, to, 0) == 0) {
+        return unlinkat(directory, from, 0) == 0;
+    }
+    return (replaces || errno != EEXIST) && renameat(directory, from, directory, to) == 0;
+}
+
 static tess_status
 put_file(const struct way *way, const char *name, struct tsi_span content, struct tsi_error *error)
 {
@@ -136,11 +150,26 @@ put_file(const struct way *way, const char *name, struct tsi_span content, struc
     }
     status = write_file(way, temporary, content, error);
     if (status == TESS_OK &&
-        (renameat(way->directory, temporary, way->directory, name) != 0 || !settle_names(way))) {
-        status = tsi_npy_file_failed(error, "write", way->key);
+        (!tsi_disk_rename(way->directory, temporary, name, !way->is_new) || !settle_names(way))) {
+        status = way->is_new && errno == EEXIST
+                     ? tsi_error_set(error, TESS_RUNNING, "there is %s already", way->key)
+                     : tsi_npy_file_failed(error, "write", way->key);
     }
     if (status != TESS_OK) {
         unlinkat(way->directory, temporary, 0);
+    }
+    return status;
+}
+
+static tess_status
+put(struct way *way, int directory, struct tsi_span content, struct tsi_error *error)
+{
+    const char *slash = strrchr(way->key, '/');
+    const char *name = slash != NULL ? slash + 1 : way->key;
+    tess_status status = follow(way, directory, (size_t)(name - way->key), error);
+    if (way->directory >= 0) {
+        status = status == TESS_OK ? put_file(way, name, content, error) : status;
+        close(way->directory);
     }
     return status;
 }
@@ -149,15 +178,16 @@ tess_status
 tsi_disk_put(struct tsi_access access, int directory, const char *key, struct tsi_span content,
              bool is_durable, struct tsi_error *error)
 {
-    const char *slash = strrchr(key, '/');
-    const char *name = slash != NULL ? slash + 1 : key;
-    struct way way = {access, key, content.data != NULL, is_durable, -1};
-    tess_status status = follow(&way, directory, (size_t)(name - key), error);
-    if (way.directory >= 0) {
-        status = status == TESS_OK ? put_file(&way, name, content, error) : status;
-        close(way.directory);
-    }
-    return status;
+    struct way way = {access, key, content.data != NULL, is_durable, -1, false};
+    return put(&way, directory, content, error);
+}
+
+tess_status
+tsi_disk_put_new(struct tsi_access access, int directory, const char *key, struct tsi_span content,
+                 bool is_durable, struct tsi_error *error)
+{
+    struct way way = {access, key, true, is_durable, -1, true};
+    return put(&way, directory, content, error);
 }
 
 tess_status

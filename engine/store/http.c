@@ -25,10 +25,13 @@
 #define TURN_MS 20
 // A request that moves less than this within its timeout has stalled.
 #define PROGRESS_BYTES 4096
+#define PRECONDITION_FAILED 412
+#define NOT_IMPLEMENTED 501
 
 struct request {
     const char *key;
     struct tsi_span content; // of a change
+    const char *tag;         // of its condition, or NULL
     struct tsi_answer answer;
     CURL *easy; // while it runs
     int attempts;
@@ -199,6 +202,10 @@ finish(struct batch *batch, struct request *request, const char *trouble)
         batch->open_count--;
         return TESS_OK;
     }
+    if (request->tag != NULL &&
+        (request->answer.code == PRECONDITION_FAILED || request->answer.code == NOT_IMPLEMENTED)) {
+        return tsi_error_set(batch->error, TESS_RUNNING, "%s: %s", request->key, verdict.text);
+    }
     if (status != TESS_RUNNING) {
         return tsi_error_set(batch->error, status, "%s: %s", request->key, verdict.text);
     }
@@ -283,11 +290,14 @@ add_header(struct batch *batch, const char *name, const char *value)
 }
 
 static bool
-prepare(struct batch *batch, bool has_content)
+prepare(struct batch *batch, const struct request *first)
 {
+    const bool has_content = first->content.data != NULL;
     struct tsi_url_server *server = &batch->server;
     server->base = tsi_url_join(&batch->arena, server->base, batch->objects->prefix);
-    return (!has_content || add_header(batch, "content-type", "application/octet-stream")) &&
+    return (first->tag == NULL ||
+            add_header(batch, first->tag[0] == '*' ? "if-none-match" : "if-match", first->tag)) &&
+           (!has_content || add_header(batch, "content-type", "application/octet-stream")) &&
            (server->key == NULL || add_header(batch, "x-amz-content-sha256", "UNSIGNED-PAYLOAD")) &&
            (server->token == NULL || add_header(batch, "x-amz-security-token", server->token));
 }
@@ -302,9 +312,7 @@ run(const struct tsi_objects *objects, struct request *requests, int count, stru
     struct batch batch = {.objects = objects, .open_count = count, .error = error};
     status = tsi_url_resolve(&batch.arena, objects->location->path, objects->location->choice,
                              objects->location->is_anonymous, &batch.server, error);
-    batch.pool = status == TESS_OK && prepare(&batch, requests[0].content.data != NULL)
-                     ? tsi_curl_take()
-                     : NULL;
+    batch.pool = status == TESS_OK && prepare(&batch, &requests[0]) ? tsi_curl_take() : NULL;
     if (batch.pool == NULL) {
         tsi_arena_fini(&batch.arena);
         return status != TESS_OK
@@ -339,8 +347,19 @@ tsi_http_get(const struct tsi_objects *objects, struct tsi_get *gets, int count,
 
 tess_status
 tsi_http_put(const struct tsi_objects *objects, const char *key, struct tsi_span content,
-             struct tsi_error *error)
+             const char *tag, struct tsi_error *error)
 {
-    struct request request = {.key = key, .content = content};
+    struct request request = {.key = key, .content = content, .tag = tag[0] != '\0' ? tag : NULL};
     return run(objects, &request, 1, error);
+}
+
+tess_status
+tsi_http_remove(const struct tsi_objects *objects, const char *const *keys, int count,
+                struct tsi_error *error)
+{
+    struct request requests[TSI_OBJECTS_GETS_MAX];
+    for (int i = 0; i < count; i++) {
+        requests[i] = (struct request){.key = keys[i]};
+    }
+    return run(objects, requests, count, error);
 }

@@ -23,7 +23,7 @@ enum tsi_layout_keys {
 struct tsi_layout {
     struct tsi_location location; // a TSI_MEDIUM_FILE is one of HDF5
     const char *name;             // of the array there
-    const char *witness;          // a key that a server has as long as it has the array
+    const char *witness;          // the key of the document that tasks compare this with, or ""
     tess_dtype dtype;
     tess_shape shape;
     int64_t chunk[TESS_NDIM_MAX];

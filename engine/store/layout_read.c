@@ -309,20 +309,6 @@ read_shard(struct reader *reader, const char *key, const struct tsi_part *part)
     return status == TESS_OK ? fetch_wanted(reader) : status;
 }
 
-// A server says "not found" also of the chunks of an array that is gone.
-static tess_status
-ask_witness(const struct reader *reader)
-{
-    unsigned char byte = 0;
-    struct tsi_get get = {
-        .key = reader->layout->witness, .is_range = true, .bytes = 1, .into = &byte};
-    const tess_status status = tsi_objects_get(reader->objects, &get, 1, reader->error);
-    return status == TESS_OK && get.is_missing
-               ? tsi_error_set(reader->error, TESS_EIO, "the array is gone: there is no %s",
-                               get.key)
-               : status;
-}
-
 static tess_status
 read_objects(struct reader *reader, const struct tsi_part *part)
 {
@@ -340,9 +326,7 @@ read_objects(struct reader *reader, const struct tsi_part *part)
     if (status == TESS_OK && reader->has_missed && reader->objects->zip != NULL) {
         return tsi_zip_check_names(reader->objects->zip, &reader->objects->root, reader->error);
     }
-    return status == TESS_OK && reader->has_missed && layout->location.medium == TSI_MEDIUM_HTTP
-               ? ask_witness(reader)
-               : status;
+    return status;
 }
 
 static tess_status

@@ -3,9 +3,11 @@
 // An object is put together in memory and stored at once. Where the task has only some of its
 // elements the old object is read first: chunks that the task has nothing of keep their stored
 // bytes, and those that it has a part of are decoded. A chunk of nothing but fill is left out.
+// Such an object is held meanwhile, since another write may have another part of it.
 
 #include <string.h>
 
+#include "engine/store/hold.h"
 #include "engine/store/http.h"
 #include "engine/store/layout.h"
 
@@ -18,6 +20,7 @@ struct writer {
     unsigned char *shard;
     unsigned char *old_room;
     struct tsi_span old; // without data if there is none, or nothing of it stays
+    bool keeps_fill;
     struct tsi_error *error;
 };
 
@@ -72,7 +75,7 @@ make_chunk(const struct writer *writer, const struct tsi_part *part, struct tsi_
         tsi_part_save(part, writer->plain + tsi_part_offset(part, layout->stride), layout->stride);
         chunk->data = writer->plain;
     }
-    if (!layout->keeps_fill && is_all_fill(layout, *chunk)) {
+    if (!writer->keeps_fill && is_all_fill(layout, *chunk)) {
         *chunk = (struct tsi_span){0};
         return TESS_OK;
     }
@@ -158,33 +161,69 @@ covers_object(const struct tsi_layout *layout, const struct tsi_part_walk *walk)
     return true;
 }
 
+// Makes the object of `writer->old` and the walk's part.
+static tess_status
+make_object(const struct writer *writer, const struct tsi_part_walk *walk, const char *key,
+            struct tsi_span *object)
+{
+    *object = writer->old;
+    const tess_status status = writer->layout->is_sharded ? make_shard(writer, &walk->part, object)
+                                                          : make_chunk(writer, &walk->part, object);
+    if (status != TESS_OK) {
+        tsi_error_prefix(writer->error, "%s", key);
+    }
+    return status;
+}
+
+static tess_status
+merge_object(struct writer *writer, const struct tsi_objects *objects,
+             const struct tsi_part_walk *walk, const char *key, struct tsi_span *object)
+{
+    const struct tsi_layout *layout = writer->layout;
+    struct tsi_hold hold = {0};
+    tess_status status = TESS_RUNNING;
+    while (status == TESS_RUNNING) {
+        struct tsi_get get = {.key = key,
+                              .bytes = object_bytes_max(layout),
+                              .into = writer->old_room,
+                              .is_missing = true};
+        status = tsi_hold_take(&hold, objects, key, true, writer->error);
+        status = status == TESS_OK && !hold.is_missing
+                     ? tsi_objects_get(objects, &get, 1, writer->error)
+                     : status;
+        writer->old =
+            get.is_missing ? (struct tsi_span){0} : (struct tsi_span){get.into, get.bytes};
+        // Servers have no conditional removal.
+        writer->keeps_fill =
+            layout->keeps_fill || (layout->location.medium == TSI_MEDIUM_HTTP && !get.is_missing);
+        status = status == TESS_OK ? make_object(writer, walk, key, object) : status;
+        status = status == TESS_OK ? tsi_hold_put(&hold, *object, writer->error) : status;
+        tsi_hold_give(&hold);
+    }
+    return status;
+}
+
+// An object at the array's end is merged too, since the array may have grown by now.
 static tess_status
 write_object(struct writer *writer, const struct tsi_objects *objects,
              const struct tsi_part_walk *walk, uint64_t *bytes)
 {
     const struct tsi_layout *layout = writer->layout;
+    const size_t size_bytes = (size_t)layout->shape.ndim * sizeof layout->object[0];
+    const bool merges =
+        layout->may_merge && memcmp(walk->part.size, layout->object, size_bytes) != 0;
     char key[TSI_LAYOUT_KEY_MAX];
+    struct tsi_span object = {0};
     tsi_layout_key(layout, walk->place, key);
-    struct tsi_get get = {.key = key,
-                          .bytes = object_bytes_max(layout),
-                          .into = writer->old_room,
-                          .is_missing = true};
-    tess_status status = layout->may_merge && !covers_object(layout, walk)
-                             ? tsi_objects_get(objects, &get, 1, writer->error)
-                             : TESS_OK;
-    if (status != TESS_OK) {
-        return status;
-    }
-    writer->old = get.is_missing ? (struct tsi_span){0} : (struct tsi_span){get.into, get.bytes};
-    struct tsi_span object = writer->old;
-    status = layout->is_sharded ? make_shard(writer, &walk->part, &object)
-                                : make_chunk(writer, &walk->part, &object);
-    if (status != TESS_OK) {
-        tsi_error_prefix(writer->error, "%s", key);
-        return status;
+    tess_status status = merges ? merge_object(writer, objects, walk, key, &object) : TESS_OK;
+    if (!merges || (status == TESS_EFORMAT && covers_object(layout, walk))) {
+        writer->old = (struct tsi_span){0};
+        writer->keeps_fill = layout->keeps_fill;
+        status = make_object(writer, walk, key, &object);
+        status = status == TESS_OK ? tsi_objects_put(objects, key, object, writer->error) : status;
     }
     *bytes += object.bytes;
-    return tsi_objects_put(objects, key, object, writer->error);
+    return status;
 }
 
 tess_status

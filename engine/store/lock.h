@@ -10,6 +10,7 @@ enum tsi_lock {
     TSI_LOCK_ZIPS,
     TSI_LOCK_URLS,
     TSI_LOCK_LIBRARIES,
+    TSI_LOCK_CLAIMS,
     TSI_LOCK_COUNT,
 };
 

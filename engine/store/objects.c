@@ -163,7 +163,7 @@ tsi_objects_put(const struct tsi_objects *objects, const char *key, struct tsi_s
 {
     char path[TSI_PATH_MAX];
     if (objects->location->medium == TSI_MEDIUM_HTTP) {
-        return tsi_http_put(objects, key, content, error);
+        return tsi_http_put(objects, key, content, "", error);
     }
     const tess_status status = tsi_disk_join(path, objects->prefix, key, error);
     return status != TESS_OK ? status

@@ -36,6 +36,8 @@ struct tsi_location {
 
 void tsi_objects_pass_location(struct tsi_recipe *recipe, struct tsi_location *location);
 
+#define TSI_OBJECTS_TAG_MAX 128
+
 // A wish for an object, or for a range of one.
 struct tsi_get {
     const char *key; // after the prefix
@@ -47,6 +49,7 @@ struct tsi_get {
     struct tsi_blocks_wish wish; // of a whole object: what it does not need may be left unread
     bool is_missing;
     uint64_t version; // differs where the object does; 0: it is not known
+    char *tag;        // NULL, or room for the strong ETag of a server, if it gives one
 };
 
 // Begin with the first four fields and zeros.

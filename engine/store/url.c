@@ -164,6 +164,29 @@ tsi_url_join(struct tsi_arena *arena, const char *base, const char *key)
     return url;
 }
 
+void
+tsi_url_unescape(char *text)
+{
+    for (const char *from = text; (*text = *from) != '\0'; text++, from++) {
+        if (*from == '%' && strspn(from + 1, "0123456789abcdefABCDEF") >= 2) {
+            *text = (char)strtol((char[]){from[1], from[2], '\0'}, NULL, 16);
+            from += 2;
+        }
+    }
+}
+
+bool
+tsi_url_is_configured(const char *url)
+{
+    bool is = false;
+    tsi_lock_take(TSI_LOCK_URLS);
+    for (size_t i = 0; i < settings.count; i++) {
+        is |= is_below(url, settings.items[i].prefix) && is_below(settings.items[i].prefix, url);
+    }
+    tsi_lock_give(TSI_LOCK_URLS);
+    return is;
+}
+
 // Moves the texts into `arena`, and makes empty ones NULL. False when memory is out.
 static bool
 copy_options(struct tsi_arena *arena, tess_s3_options *options)

@@ -34,6 +34,13 @@ void tsi_url_trust(void);
 // allowed.
 tess_status tsi_url_check(const char *url, const char *name, struct tsi_error *error);
 
+// Whether tess_s3_configure() was given this very address, so that what is above it may be
+// elsewhere.
+bool tsi_url_is_configured(const char *url);
+
+// Undoes the escapes of a part of an address of http or https, in place.
+void tsi_url_unescape(char *text);
+
 // Stands for the tess_s3_options of one call, and holds no secret. All zero: there are none.
 struct tsi_url_choice {
     uint64_t id;       // random; only the process that was given the options knows it

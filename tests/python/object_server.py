@@ -88,6 +88,20 @@ class Handler(BaseHTTPRequestHandler):
         if fault == "stall":
             self.rfile.read(1)  # until the client gives up
 
+    def put(self, path, content):
+        """Replaces the object at once if the request's condition holds, and returns the status."""
+        with self.server.lock:
+            tag = hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else None
+            if "If-Match" in self.headers or "If-None-Match" in self.headers:
+                if self.server.code_of_conditions:
+                    return self.server.code_of_conditions
+                if self.headers.get("If-Match") != tag:
+                    return 412
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.with_name(".new").write_bytes(content)
+            path.with_name(".new").rename(path)
+        return 200
+
     def serve(self):
         server, key = self.server, urllib.parse.unquote(self.path[1:])
         path, content = (
@@ -105,9 +119,7 @@ class Handler(BaseHTTPRequestHandler):
         elif fault == "silent":
             self.close_connection = True
         elif self.command == "PUT":
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(content)
-            self.answer(200)
+            self.answer(self.put(path, content))
         elif not path.is_file():
             self.answer(server.code_of_missing)
         elif self.command == "DELETE":
@@ -135,6 +147,8 @@ class Server(ThreadingHTTPServer):
         self.faults = {}  # for a key, an iterator of what happens to its next requests
         self.keys = None
         self.code_of_missing = 404
+        self.code_of_conditions = None  # of every conditional write, where they are not supported
+        self.lock = threading.Lock()
         threading.Thread(target=self.serve_forever, args=(0.005,), daemon=True).start()
 
     def server_bind(self):

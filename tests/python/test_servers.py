@@ -57,13 +57,13 @@ def test_a_part_touches_its_chunks_alone_and_ranges_are_merged(server):
     plain, shards = (da.from_zarr(server.url, name) for name in ("plain", "shards"))
     server.asked()
     same((plain * 2).T[4, 7], A[7, 4] * 2)
-    assert server.asked() == [("plain/c/1/1", None)]
+    assert server.asked() == [("plain/c/1/1", None), ("plain/zarr.json", None)]
     same(plain[:, :9], A[:, :9])
-    assert len(server.asked()) == 6
+    assert len(server.asked()) == 7
     same(shards[7, 4:8], A[7, 4:8])
-    assert [one for _, one in server.asked()] == ["bytes=-132", "bytes=300-419"]
+    assert [one for _, one in server.asked()] == ["bytes=-132", "bytes=300-419", None]
     same(shards[:, 0], A[:, 0])
-    assert [one for _, one in server.asked()] == ["bytes=-132", "bytes=0-299"]
+    assert [one for _, one in server.asked()] == ["bytes=-132", "bytes=0-299", None]
 
 
 def test_requests_are_under_way_together(server):
@@ -135,9 +135,8 @@ def test_signed_reading_and_writing(server):
     da.to_zarr(A, url, "a", options, overwrite=True, chunks=2, shards=4)
     da.to_zarr(A * 0, url, "a", options, append_axis=0)
     equal(zarr.open_consolidated(server.root / "signed/year=1 é")["a"][...], np.vstack([A, A * 0]))
-    with pytest.raises(ValueError, match="would overwrite"):
-        da.from_zarr(url, "a", options).to_zarr(url, "a", options, overwrite=True)
-    same(da.from_zarr(url, "a", options)[:10], A)
+    da.from_zarr(url, "a", options)[::-1].to_zarr(url, "a", options, overwrite=True)
+    same(da.from_zarr(url, "a", options)[10:], A[::-1])
     for wrong in ({"anon": True}, {"secret": "wrong", "forbidden_is_missing": True}):
         with pytest.raises(PermissionError, match="403 SignatureDoesNotMatch"):
             da.from_zarr(url, "a", options | wrong)

@@ -14,6 +14,7 @@ from urllib.parse import quote
 import numpy as np
 
 from tessera import _core
+from tessera._keywords import warn
 from tessera._session import current
 from tessera._writes import Write, deferred, perform
 from tessera.array._chunks import Chunks, Cut, normalize
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
 __all__ = ["consolidate_zarr", "from_zarr", "to_zarr", "to_zarr_group"]
 
 CREATE, REPLACE, REGION, APPEND = range(4)
+DEFAULT_KEYS = {"name": "default", "separator": "/"}
 
 
 class _Options(NamedTuple):
@@ -75,10 +77,20 @@ def _location_of(url: Any) -> str | None:
     return None if hasattr(url, "shape") else os.path.expanduser(url)
 
 
+def _is_address(location: str) -> bool:
+    return "://" in location and not location.startswith("file:///")
+
+
+def _joined(location: str, name: str) -> str:
+    key = "/".join(filter(None, name.split("/")))
+    key = quote(key) if location.startswith(("http://", "https://")) else key
+    return f"{location.rstrip('/')}/{key}" if key else location
+
+
 def _absolute(location: str) -> str:
     """A location that does not depend on the working directory."""
-    path = location.removeprefix("file://") if location.startswith("file:///") else location
-    return path if "://" in path or not path else os.path.realpath(path)
+    is_kept = _is_address(location) or not location
+    return location if is_kept else os.path.realpath(location.removeprefix("file://"))
 
 
 def from_zarr(
@@ -97,6 +109,9 @@ def from_zarr(
     location = _location_of(url)
     if location is None:
         return from_array(url, url.chunks if chunks is None else chunks)
+    if _is_address(location):
+        # By its own address the array is read by its own document, not by consolidated metadata.
+        location, component = _joined(location, component or ""), None
     return open_store(location, component, storage_options=storage_options, **options).array(chunks)
 
 
@@ -146,7 +161,15 @@ def _with_settings(
     attributes: Mapping[str, Any] | None = None,
     write_empty_chunks: bool = False,
     durable: bool = False,
+    chunk_key_encoding: Mapping[str, Any] | None = None,
 ) -> _Options:
+    keys = dict(chunk_key_encoding or {})
+    keys |= keys.pop("configuration", {})
+    is_old = (
+        zarr_format == 2 and keys.get("name") == "v2" and keys.get("separator", ".") in (".", "/")
+    )
+    if keys and not is_old and (zarr_format == 2 or {"separator": "/"} | keys != DEFAULT_KEYS):
+        raise ValueError(f"to_zarr: the chunk_key_encoding {chunk_key_encoding} is not supported")
     return options._replace(
         durable=durable,
         keep_fill=write_empty_chunks,
@@ -157,6 +180,7 @@ def _with_settings(
         level=level,
         fill_value=b"" if fill_value is None else np.full((), fill_value, x.dtype).tobytes(),
         attributes=_json(attributes),
+        nested_keys=keys.get("separator") == "/",
     )
 
 
@@ -216,12 +240,7 @@ class _ZarrWrite(Write):
         self.is_zip = (
             os.path.isabs(location) and location.endswith(".zip") and not os.path.isdir(location)
         )
-        self.place = self.location
-        if name.strip("/") and not self.is_zip:
-            key = "/".join(filter(None, name.split("/")))
-            self.place = (
-                f"{location.rstrip('/')}/{quote(key) if location.startswith('http') else key}"
-            )
+        self.place = location if self.is_zip else _joined(location, name)
         self._run = threading.local()  # `storing` and `has_turn`, from begin() to close()
 
     def _start(self, x: Array, options: _Options) -> Any:
@@ -234,10 +253,16 @@ class _ZarrWrite(Write):
     def prepare(self) -> None:
         """Validate a write that is deferred, and create its array if it is a new one."""
         is_new = self.options.mode in (CREATE, REPLACE)
+        is_there = _is_address(self.place) or os.path.exists(self.place)
+        is_needed = (
+            is_there
+            and (self.is_zip or self.options.mode == REPLACE)
+            and _core.store_is_source(self.x, os.fsencode(self.place))
+        )
         try:
             # A region that is computed from its own array would be computed by this step.
             self._start(self.x if is_new else zeros_like(self.x), self.options)
-            if is_new and not _core.store_is_source(self.x, os.fsencode(self.place)):
+            if is_new and not is_needed:
                 _core.store_commit(current(), self._run.storing)
                 self.options = self.options._replace(mode=REGION, attributes=None)
                 self.dimensions = ()
@@ -245,7 +270,8 @@ class _ZarrWrite(Write):
             self.close()
 
     def begin(self) -> Sequence[Any]:
-        if self.is_zip or self.options.mode == APPEND:
+        is_labelled = self.options.mode == REGION and self.options.attributes is not None
+        if self.is_zip or self.options.mode == APPEND or is_labelled:
             self._run.has_turn = _turns.take(self.place, waits=False)
             if not self._run.has_turn:
                 return []  # commit() computes it
@@ -284,12 +310,13 @@ def to_zarr(
 
     One task writes each chunk or shard of the store, however the array is cut. Settings of a new
     array are zarr_format, chunks, shards, codecs (or filters and compressors), level, fill_value,
-    attributes and dimension_names; those of any write are write_empty_chunks and durable. The `mode`
+    chunk_key_encoding and dimension_names. Those of any write are write_empty_chunks, durable and
+    attributes, which are added to those of an array that exists. The `mode`
     "w" is `overwrite`; with "r+" the store must be there. With `return_stored` it returns the array
     as the store has it.
 
     With `compute=False` it returns a delayed write. As in Dask, a new array is created at once and
-    is empty until then. An array that `arr` is computed from is replaced only by the delayed write.
+    is empty until then. An array that `arr` may be computed from is replaced only by the delayed write.
     """
     x, location = asarray(arr), _location_of(url)
     if mode not in ("a", "w", "w-", "r+"):
@@ -305,7 +332,7 @@ def to_zarr(
         raise ValueError("to_zarr: the store was opened in read-only mode")
     options = _Options(REPLACE if overwrite else CREATE, server=server_of(storage_options))
     storage_options = copy.deepcopy(storage_options)
-    stored = partial(open_store, _absolute(location), component, storage_options=storage_options)
+    stored = partial(from_zarr, _absolute(location), component, storage_options)
     if mode == "r+":
         open_store(location, storage_options=storage_options)
     if append_axis is not None:
@@ -313,13 +340,16 @@ def to_zarr(
     elif region is not None or hasattr(url, "shape"):
         start = _start_of(() if region is None else region, x.shape, stored().shape)
         options = options._replace(mode=REGION, start=start)
+    if options.mode in (REGION, APPEND):
+        for name in sorted(settings.keys() - {"attributes", "write_empty_chunks", "durable"}):
+            warn(f"to_zarr: {name!r} has no effect on an array that exists")
     write = _ZarrWrite(
         x,
         _absolute(location),
         component or "",
         _dimensions(settings.pop("dimension_names", None), x.ndim),
         _with_settings(x, options, **_with_codecs(**settings)),
-        lambda: stored().array()[region or ()] if return_stored else None,
+        lambda: stored()[region or ()] if return_stored else None,
     )
     if compute:
         return perform(write)
