@@ -3,9 +3,11 @@
 // `tessera launch`: a cluster of the processes that mpirun or srun has started. They learn their
 // ranks from the environment and find each other by the connection file, so nothing is linked with
 // MPI. Rank 0 starts the program when all workers have joined; the others end when the file is
-// gone. With --all-ranks each rank runs the program, and none starts a worker.
+// gone. With --all-ranks each rank runs the program, and none starts a worker; a rank whose program
+// has ended leaves a mark beside the file, and the scheduler stays until all have.
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -25,6 +27,7 @@
 enum { WORDS_MAX = 256, OWN_WORDS = 8, LOOK_MS = 50, STOP_LOOKS = 20, RUNS = -1, BY_SIGNAL = 128 };
 
 #define PATIENCE_NS (120 * TSI_SECOND)
+#define IDLE_NS (10 * TSI_SECOND)
 
 // The variables of a launcher: the rank, their number, and two that name the launch together.
 // Slurm is last, since mpirun is often started within one of its jobs.
@@ -215,15 +218,16 @@ stop(pid_t daemon)
     } while (look_at(daemon) == RUNS);
 }
 
+// The length of a list in the scheduler's status.
 static long
-count_workers(struct tsi_guest *guest)
+count_of(struct tsi_guest *guest, const char *list)
 {
     const struct tsi_question question = {.what = TSI_ASK_STATUS};
     struct tsi_put answer = {0};
     json_t *status = tsi_guest_ask(guest, question, 5 * TSI_SECOND, &answer, NULL) == TESS_OK
                          ? json_loads((const char *)answer.bytes, 0, NULL)
                          : NULL;
-    const size_t count = json_array_size(json_object_get(status, "workers"));
+    const size_t count = json_array_size(json_object_get(status, list));
     json_decref(status);
     tsi_free(answer.bytes);
     return (long)count;
@@ -239,8 +243,8 @@ await_workers(const struct launch *launch, pid_t scheduler)
     long missing = 1;
     int code = RUNS;
     while (missing > 0 && tsi_clock_ns() < until_ns && (code = look_at(scheduler)) == RUNS) {
-        missing =
-            access(launch->file, F_OK) == 0 ? wanted - count_workers(&guest) : launch->size - 1;
+        missing = access(launch->file, F_OK) == 0 ? wanted - count_of(&guest, "workers")
+                                                  : launch->size - 1;
     }
     tsi_guest_fini(&guest);
     if (missing > 0 && code == RUNS) {
@@ -267,9 +271,55 @@ run_program(const struct launch *launch)
     return await_end(start(launch->program[0], launch->program));
 }
 
+// Calls `use` with the path of the mark of `rank`; whether that succeeds.
+static bool
+with_mark(const struct launch *launch, long rank, int (*use)(const char *path))
+{
+    char path[TSI_PATH_MAX + 32];
+    snprintf(path, sizeof path, "%s.ended-%ld", launch->file, rank);
+    return use(path) == 0;
+}
+
+static int
+create(const char *path)
+{
+    return close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+}
+
+static long
+remove_marks(const struct launch *launch)
+{
+    long count = 0;
+    for (long rank = 1; rank < launch->size && launch->is_for_all_ranks; rank++) {
+        count += with_mark(launch, rank, unlink) ? 1 : 0;
+    }
+    return count;
+}
+
+// Ranks that are nothing but idle workers may be waiting for the scheduler to go. False if it has
+// ended meanwhile.
+static bool
+await_ranks(const struct launch *launch, pid_t scheduler)
+{
+    struct tsi_guest guest = {.place = launch->file};
+    uint64_t busy_ns = tsi_clock_ns();
+    long running = launch->size - 1;
+    bool is_there = true;
+    while (is_there && (running -= remove_marks(launch)) > 0 &&
+           tsi_clock_ns() - busy_ns < IDLE_NS) {
+        is_there = look_at(scheduler) == RUNS;
+        if (is_there && (count_of(&guest, "workers") < running || count_of(&guest, "jobs") > 0)) {
+            busy_ns = tsi_clock_ns();
+        }
+    }
+    tsi_guest_fini(&guest);
+    return is_there;
+}
+
 static int
 lead(const struct launch *launch)
 {
+    remove_marks(launch);
     const pid_t scheduler = start_daemon(launch);
     if (launch->program[0] == NULL) {
         fprintf(stderr, "tessera launch: export TESSERA_SCHEDULER=%s\n", launch->file);
@@ -279,7 +329,10 @@ lead(const struct launch *launch)
         return EXIT_FAILURE;
     }
     const int code = run_program(launch);
-    stop(scheduler);
+    if (!launch->is_for_all_ranks || code != EXIT_SUCCESS || await_ranks(launch, scheduler)) {
+        stop(scheduler);
+    }
+    remove_marks(launch);
     return code;
 }
 
@@ -296,7 +349,13 @@ work(const struct launch *launch)
         poll(NULL, 0, LOOK_MS);
     }
     if (launch->is_for_all_ranks) {
-        return run_program(launch);
+        code = run_program(launch);
+        if (access(launch->file, F_OK) == 0 && !with_mark(launch, launch->rank, create)) {
+            fprintf(stderr, "tessera launch: rank %ld cannot write beside %s\n", launch->rank,
+                    launch->file);
+            return EXIT_FAILURE;
+        }
+        return code;
     }
     const pid_t worker = start_daemon(launch);
     while ((code = look_at(worker)) == RUNS) {

@@ -45,6 +45,9 @@ runs 2 "$bin/tessera" launch --all-ranks --nthreads 1 -- true
 launch SLURM_PROCID --all-ranks -- sh -ec "'$bin/tessera' status --timeout 100; touch ran-\$SLURM_PROCID
     until [ -e ran-1 ] && [ -e ran-2 ]; do sleep 0.05; done"
 says "workers    0 "
+# The scheduler outlives the program of rank 0.
+launch SLURM_PROCID --all-ranks -- sh -ec "[ \$SLURM_PROCID = 0 ] && exec touch ended-0
+    until [ -e ended-0 ]; do sleep 0.05; done; sleep 0.5; '$bin/tessera' status --timeout 20"
 
 export OMPI_COMM_WORLD_SIZE=3 OMPI_COMM_WORLD_LOCAL_SIZE=3
 launch OMPI_COMM_WORLD_RANK --nthreads 1 --module "$bin/../tests/tasks.so" -- sh -ec "cd '$examples'
