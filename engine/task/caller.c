@@ -67,8 +67,12 @@ join(void *context, bool is_first)
     tess_ticket *ticket;
     while (!is_first && (ticket = next_ticket(caller, &cursor)) != NULL) {
         ticket->unoffered_ns = 0;
+        ticket->is_finished = false;
         if (ticket->status == TESS_RUNNING && !ask_again(&caller->channel, ticket)) {
             ticket->status = TESS_ENOMEM;
+        } else if (ticket->status == TESS_OK && ticket->verb == TSI_VERB_CALL) {
+            const struct tsi_note hold = {.kind = TSI_NOTE_HOLD, .id = ticket->id, .number = 1};
+            tsi_channel_put(&caller->channel, hold, NULL, NULL, NULL);
         }
     }
 }
@@ -104,6 +108,7 @@ take_state(tess_ticket *ticket, const struct tsi_note *note)
 {
     ticket->told_ns = tsi_clock_ns();
     // The end is told by the result, which follows.
+    ticket->is_finished = note->number == TESS_TICKET_ENDED;
     ticket->state =
         note->number < TESS_TICKET_ENDED ? (tess_ticket_state)note->number : TESS_TICKET_RUNNING;
     if (ticket->state != TESS_TICKET_UNOFFERED) {
@@ -123,10 +128,16 @@ hear(void *context, const struct tsi_note *note)
 {
     struct tsi_caller *caller = context;
     tess_ticket *ticket = find_ticket(caller, note->id);
+    const bool is_refusal = note->kind == TSI_NOTE_REFUSED;
+    caller->is_refused = caller->is_refused || is_refusal;
+    if (is_refusal && ticket == NULL && tsi_map_get(&caller->given_up, note->id) == NULL) {
+        tsi_delivery_lose(caller, (const char *)note->bytes, note->count);
+    }
     if (ticket == NULL || ticket->status != TESS_RUNNING) {
         return;
     }
-    if (note->kind == TSI_NOTE_RESULT) {
+    if (note->kind == TSI_NOTE_RESULT || is_refusal) {
+        ticket->is_refused = is_refusal;
         take_result(ticket, note);
     } else if (note->kind == TSI_NOTE_STATE) {
         take_state(ticket, note);
@@ -150,6 +161,7 @@ tsi_caller_open(const struct tsi_caller_config *config)
     memcpy(caller->place, config->place, bytes);
     caller->config = *config;
     caller->generation = generation;
+    caller->is_forked = tsi_delivery_is_forked();
     caller->channel.calls = &calls;
     caller->channel.context = caller;
     caller->channel.guest.place = caller->place;
@@ -159,6 +171,7 @@ tsi_caller_open(const struct tsi_caller_config *config)
         tsi_free(caller);
         return NULL;
     }
+    tsi_delivery_watch(caller);
     return caller;
 }
 
@@ -183,6 +196,7 @@ tsi_caller_unlock(struct tsi_caller *caller)
     if (is_over) {
         tsi_channel_fini(&caller->channel);
         tsi_map_fini(&caller->tickets);
+        tsi_map_fini(&caller->given_up);
         tsi_free(caller);
     }
 }
@@ -193,16 +207,16 @@ tsi_caller_close(struct tsi_caller *caller)
     struct tsi_channel *channel = &caller->channel;
     size_t cursor = 0;
     tess_ticket *ticket;
+    tsi_delivery_unwatch(caller);
     pthread_mutex_lock(&channel->lock);
+    tsi_delivery_finish(caller);
     while ((ticket = next_ticket(caller, &cursor)) != NULL) {
         ticket->status = ticket->status == TESS_RUNNING ? TESS_ECLOSED : ticket->status;
         if (!ticket->is_detached) {
             tsi_channel_say(channel, TSI_NOTE_FORGET, ticket->id);
         }
     }
-    if (channel->dropped + channel->acked < caller->unsure_until) {
-        tsi_channel_sync(channel, caller->config.scheduler_timeout_ns);
-    } else if (channel->alone_since_ns == 0) {
+    if (channel->alone_since_ns == 0) {
         tsi_channel_sync(channel, GOODBYE_NS);
     }
     pthread_mutex_unlock(&channel->lock);
@@ -238,6 +252,9 @@ submit(struct tsi_caller *caller, const struct tsi_order *order, const tess_valu
         !tsi_channel_sync(channel, patience_ns)) {
         return tsi_ticket_failed(TESS_ECONNECT, "%s: the scheduler takes no calls", order->name);
     }
+    if (!takes && tsi_delivery_is_hopeless(caller)) {
+        return tsi_ticket_failed(TESS_ECONNECT, "%s: " TSI_NO_SCHEDULER, order->name);
+    }
     caller->next_id += caller->next_id == UINT64_MAX ? 2 : 1;
     tess_ticket *ticket = add_ticket(caller, caller->next_id, takes ? order->name : "");
     if (ticket == NULL) {
@@ -261,13 +278,35 @@ submit(struct tsi_caller *caller, const struct tsi_order *order, const tess_valu
     return ticket;
 }
 
+// The failed ticket that takes the place of one whose call does not arrive; else NULL.
+static tess_ticket *
+confirm(struct tsi_caller *caller, tess_ticket *ticket, const char *name)
+{
+    if (!tsi_delivery_wait(caller)) {
+        tsi_map_put(&caller->given_up, ticket->id, 1);
+        return tsi_ticket_failed(TESS_ECONNECT, "%s: " TSI_NO_SCHEDULER, name);
+    }
+    caller->is_refused = ticket->is_refused;
+    ticket->is_seen = true;
+    return !ticket->is_refused ? NULL
+                               : tsi_ticket_failed(ticket->status, "%s: %s", name,
+                                                   ticket->text != NULL ? ticket->text : "refused");
+}
+
 tess_ticket *
 tsi_caller_submit(struct tsi_caller *caller, const struct tsi_order *order, const tess_value *value)
 {
     pthread_mutex_lock(&caller->channel.lock);
     tess_ticket *ticket = submit(caller, order, value);
+    const bool is_asked = (order->options.not_before_ms & TESS_CALL_CONFIRM) != 0;
+    const bool confirms = order->verb == TSI_VERB_CALL && ticket->caller != NULL &&
+                          (is_asked || caller->is_forked || caller->is_refused);
+    tess_ticket *failed = confirms ? confirm(caller, ticket, order->name) : NULL;
     pthread_mutex_unlock(&caller->channel.lock);
-    return ticket;
+    if (failed != NULL) {
+        tess_ticket_free(ticket);
+    }
+    return failed != NULL ? failed : ticket;
 }
 
 tess_ticket *
@@ -283,7 +322,11 @@ tsi_caller_attach(struct tsi_caller *caller, uint64_t id)
     if (ticket != NULL) {
         ticket->is_detached = true;
     }
-    tsi_channel_wake(&caller->channel);
+    const bool is_known = ticket == NULL || tsi_ticket_refresh(ticket);
     pthread_mutex_unlock(&caller->channel.lock);
+    if (!is_known) {
+        tess_ticket_free(ticket);
+        return tsi_ticket_failed(TESS_ECONNECT, "attach: " TSI_NO_SCHEDULER);
+    }
     return ticket != NULL ? ticket : tsi_ticket_failed(TESS_ENOMEM, "attach: out of memory");
 }

@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A session's side of the task queue: caller.c submits and hears, ticket.c has the public calls on
-// tickets. A caller lives until its session is closed and its last ticket is freed.
+// tickets, delivery.c reports calls that do not arrive. A caller lives until its session is closed
+// and its last ticket is freed.
 
 #ifndef TSI_TASK_CALLER_H
 #define TSI_TASK_CALLER_H
 
+#include <sys/queue.h>
+
 #include "engine/base/map.h"
 #include "engine/task/channel.h"
+
+#define TSI_NO_SCHEDULER "the scheduler does not answer, and no other has come"
 
 struct tsi_caller_config {
     const char *place;
@@ -24,6 +29,13 @@ struct tsi_caller {
     struct tsi_map tickets; // by id
     uint64_t unsure_until;  // the bytes of the channel up to the end of the last order
     bool is_closed;
+    bool is_forked;          // its process is a child of fork()
+    bool is_refused;         // a call was, and none has been confirmed since
+    struct tsi_map given_up; // ids of calls of which the program knows that they may not arrive
+    size_t lost_count;       // not yet printed
+    char lost_why[256];
+    uint64_t reported_ns; // when losses were printed last
+    LIST_ENTRY(tsi_caller) of_process;
     char place[];
 };
 
@@ -39,6 +51,9 @@ struct tess_ticket {
     const char *why; // the last wait was given up
     bool is_detached;
     bool is_cancelled;
+    bool is_refused;  // the scheduler has not accepted its call
+    bool is_seen;     // the program has been given its final status
+    bool is_finished; // says the scheduler; the result is on its way
     uint8_t verb;
     tess_ticket_state state; // as it was told last
     uint64_t told_ns;        // and when
@@ -66,7 +81,34 @@ bool tsi_ticket_lock(tess_ticket *ticket);
 void tsi_caller_unlock(struct tsi_caller *caller);
 
 // Waits until the scheduler has the ticket's order. Fails with TESS_ECONNECT, and as the call did
-// if it could not be made.
+// if it could not be made or was refused.
 tess_status tsi_ticket_sync(tess_ticket *ticket);
+
+// With the lock: brings an open ticket up to date. False if the scheduler does not answer.
+bool tsi_ticket_refresh(tess_ticket *ticket);
+
+// Between these two, exit() finishes the caller's deliveries.
+void tsi_delivery_watch(struct tsi_caller *caller);
+void tsi_delivery_unwatch(struct tsi_caller *caller);
+
+// Whether this process was forked after it loaded the library.
+bool tsi_delivery_is_forked(void);
+
+// The remaining functions need the lock.
+
+// Whether the scheduler has been away for so long that no call waits for it any more.
+bool tsi_delivery_is_hopeless(const struct tsi_caller *caller);
+
+// Waits until all notes are acknowledged; false if that is hopeless.
+bool tsi_delivery_wait(struct tsi_caller *caller);
+
+// Counts a lost call. `why` has `count` characters at most.
+void tsi_delivery_lose(struct tsi_caller *caller, const char *why, size_t count);
+
+// Counts the call of a ticket that goes, if it was refused and the program has not seen that.
+void tsi_delivery_drop(tess_ticket *ticket);
+
+// Waits until the scheduler has all calls, and reports those that are lost.
+void tsi_delivery_finish(struct tsi_caller *caller);
 
 #endif

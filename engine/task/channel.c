@@ -74,6 +74,7 @@ take_message(struct tsi_channel *channel, const struct tsi_message *message)
         channel->sent = channel->acked;
         channel->in_flight = 0;
         channel->alone_since_ns = 0;
+        channel->has_journal = message->welcome.keeps_journal;
         channel->calls->joined(channel->context, !channel->has_joined);
         channel->has_joined = true;
     } else if (message->type == TSI_MESSAGE_QUEUE) {

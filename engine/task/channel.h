@@ -36,6 +36,7 @@ struct tsi_channel {
     bool is_woken;
     bool is_stopping;
     bool has_joined;
+    bool has_journal;        // the scheduler that it joined last
     uint64_t alone_since_ns; // 0: it has a scheduler
 };
 

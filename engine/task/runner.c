@@ -33,7 +33,7 @@ struct job {
     struct runner *runner;
     const tess_offer *offer;
     uint64_t start_ns;
-    uint32_t time_limit_ms;
+    tess_call_options options;
     atomic_bool is_cancelled;
     bool has_ended;
     size_t count;
@@ -92,6 +92,8 @@ end_badly(struct job *job, tess_status status, const char *text, uint32_t pause_
         struct tsi_note note =
             tsi_note_failure(job->request.id, is_failure ? status : TESS_EINVAL, whole);
         note.time_ns = pause_ms * TSI_MILLISECOND;
+        tsi_runner_log_failure(job->offer->name, &job->request, &job->options,
+                               (tess_status)note.number, text);
         tell(job->runner, note);
         job->has_ended = true;
     }
@@ -204,7 +206,7 @@ take_task(struct runner *runner, const struct tsi_note *note)
                                     .is_cancelled = is_cancelled},
                         .runner = runner,
                         .offer = offer,
-                        .time_limit_ms = order.options.time_limit_ms,
+                        .options = order.options,
                         .count = tsi_take_left(&take)};
     memcpy(job->arguments, take.at, job->count);
     STAILQ_INSERT_TAIL(&runner->waiting, job, of_runner);
@@ -232,7 +234,7 @@ static void
 watch_time(struct runner *runner, struct job *job, uint64_t taken_ns)
 {
     const struct tsi_channel *channel = &runner->channel;
-    const uint64_t limit_ns = job->time_limit_ms * TSI_MILLISECOND;
+    const uint64_t limit_ns = job->options.time_limit_ms * TSI_MILLISECOND;
     const bool is_over = limit_ns > 0 && taken_ns > limit_ns;
     char text[64];
     if (taken_ns > LOOK_NS || is_over) {
@@ -241,7 +243,8 @@ watch_time(struct runner *runner, struct job *job, uint64_t taken_ns)
     if (!is_over) {
         return;
     }
-    snprintf(text, sizeof text, "its time limit of %g s is over", job->time_limit_ms / 1000.0);
+    snprintf(text, sizeof text, "its time limit of %g s is over",
+             job->options.time_limit_ms / 1000.0);
     end_badly(job, TESS_ETIMEOUT, text, 0);
     job->is_cancelled = true;
     if (runner->options->may_exit && taken_ns > limit_ns + GRACE_NS &&
@@ -352,6 +355,7 @@ tess_serve(const tess_offer *offers, size_t count, const tess_serve_options *opt
                                        .insecure = insecure != NULL && strcmp(insecure, "1") == 0,
                                        .name = options->name}};
     STAILQ_INIT(&runner.waiting);
+    tsi_runner_log_setup();
     if (!tsi_channel_start(channel)) {
         return TESS_ENOMEM;
     }

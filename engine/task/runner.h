@@ -1,14 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What tess_serve() asks of offers, for who wants to know before and why.
+// What tess_serve() asks of offers, for who wants to know before and why, and what it logs.
 
 #ifndef TSI_TASK_RUNNER_H
 #define TSI_TASK_RUNNER_H
 
 #include "engine/base/error.h"
+#include "tessera/call.h"
 #include "tessera/serve.h"
 
 // Fails with TESS_EINVAL.
 tess_status tsi_runner_check(const tess_offer *offers, size_t count, struct tsi_error *error);
+
+// The variable by which a worker tells its runners that it logs JSON.
+#define TSI_RUNNER_LOG_JSON "TESSERA_RUNNER_LOG_JSON"
+
+// Makes this process log in the format of its worker.
+void tsi_runner_log_setup(void);
+
+// Logs a failed try, unless it was cancelled: one line for each line of `text`.
+void tsi_runner_log_failure(const char *name, const tess_request *request,
+                            const tess_call_options *options, tess_status status, const char *text);
 
 #endif

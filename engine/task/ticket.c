@@ -13,8 +13,6 @@
 
 #define ASK_NS (200 * TSI_MILLISECOND)
 
-static const char no_scheduler[] = "the scheduler does not answer, and no other has come";
-
 // What a call returns when there is no memory for a ticket.
 static tess_ticket no_memory = {.status = TESS_ENOMEM};
 
@@ -49,6 +47,24 @@ say_now(const tess_ticket *ticket, uint8_t kind)
     tsi_channel_wake(&ticket->caller->channel);
 }
 
+// The program learns that the scheduler is away, so the call does not count as lost later.
+static tess_status
+give_up(tess_ticket *ticket)
+{
+    ticket->why = TSI_NO_SCHEDULER;
+    tsi_map_put(&ticket->caller->given_up, ticket->id, 1);
+    return TESS_ECONNECT;
+}
+
+static tess_status
+show_status(tess_ticket *ticket)
+{
+    if (ticket->is_refused) {
+        ticket->is_seen = true;
+    }
+    return ticket->status;
+}
+
 tess_status
 tess_ticket_poll(tess_ticket *ticket)
 {
@@ -56,7 +72,7 @@ tess_ticket_poll(tess_ticket *ticket)
         return TESS_EINVAL;
     }
     tsi_ticket_lock(ticket);
-    const tess_status status = ticket->status;
+    const tess_status status = show_status(ticket);
     unlock(ticket);
     return status;
 }
@@ -68,8 +84,7 @@ judge_wait(tess_ticket *ticket, uint64_t now)
     const struct tsi_caller *caller = ticket->caller;
     const uint64_t alone_ns = caller->channel.alone_since_ns;
     if (alone_ns != 0 && now - alone_ns > caller->config.scheduler_timeout_ns) {
-        ticket->why = no_scheduler;
-        return TESS_ECONNECT;
+        return give_up(ticket);
     }
     if (alone_ns != 0 || ticket->verb != TSI_VERB_CALL) {
         return TESS_RUNNING;
@@ -106,12 +121,12 @@ static tess_status
 find_ended(tess_ticket *const *tickets, size_t count, size_t *index)
 {
     for (*index = 0; *index < count; ++*index) {
-        const tess_ticket *ticket = tickets[*index];
+        tess_ticket *ticket = tickets[*index];
         if (ticket == NULL || (ticket->caller != NULL && ticket->caller != tickets[0]->caller)) {
             return ticket == NULL ? TESS_EINVAL : TESS_ESESSION;
         }
         if (ticket->status != TESS_RUNNING) {
-            return ticket->status;
+            return show_status(ticket);
         }
     }
     *index = 0;
@@ -186,23 +201,37 @@ tsi_ticket_sync(tess_ticket *ticket)
     tess_status status = caller->channel.is_stopping ? TESS_ECLOSED : TESS_OK;
     if (status == TESS_OK &&
         !tsi_channel_sync(&caller->channel, caller->config.scheduler_timeout_ns)) {
-        ticket->why = no_scheduler;
-        status = TESS_ECONNECT;
+        status = give_up(ticket);
     }
+    status = ticket->is_refused ? show_status(ticket) : status;
     unlock(ticket);
     return status;
 }
 
-// The answer comes before the acknowledgement of the question.
+// The answer comes before the acknowledgement of the question, but a result may come after it.
+bool
+tsi_ticket_refresh(tess_ticket *ticket)
+{
+    struct tsi_caller *caller = ticket->caller;
+    while (ticket->status == TESS_RUNNING) {
+        say_now(ticket, TSI_NOTE_STATE);
+        if (!tsi_channel_sync(&caller->channel, caller->config.scheduler_timeout_ns)) {
+            return false;
+        }
+        if (!ticket->is_finished) {
+            break;
+        }
+    }
+    return true;
+}
+
 tess_ticket_state
 tess_ticket_ask(tess_ticket *ticket)
 {
     if (tess_ticket_poll(ticket) != TESS_RUNNING || !tsi_ticket_lock(ticket)) {
         return TESS_TICKET_ENDED;
     }
-    struct tsi_caller *caller = ticket->caller;
-    say_now(ticket, TSI_NOTE_STATE);
-    const bool is_told = tsi_channel_sync(&caller->channel, caller->config.scheduler_timeout_ns);
+    const bool is_told = tsi_ticket_refresh(ticket);
     const tess_ticket_state state = ticket->status != TESS_RUNNING ? TESS_TICKET_ENDED
                                     : is_told                      ? ticket->state
                                                                    : TESS_TICKET_UNKNOWN;
@@ -247,16 +276,15 @@ tess_ticket_detach(tess_ticket *ticket, char id[TESS_DETACHED_ID_BYTES])
 
 // A FORGET is in no hurry, and goes with the next call, unless it frees the chunks of an array.
 static void
-withdraw(const tess_ticket *ticket)
+withdraw(tess_ticket *ticket)
 {
     struct tsi_channel *channel = &ticket->caller->channel;
+    tsi_delivery_drop(ticket);
     tsi_map_remove(&ticket->caller->tickets, ticket->id);
     if (ticket->status == TESS_RUNNING && tsi_verb_takes(ticket->verb)) {
         say_now(ticket, TSI_NOTE_CANCEL);
     }
-    if (!ticket->is_detached) {
-        tsi_channel_say(channel, TSI_NOTE_FORGET, ticket->id);
-    }
+    tsi_channel_say(channel, ticket->is_detached ? TSI_NOTE_HOLD : TSI_NOTE_FORGET, ticket->id);
     if (ticket->result != NULL && tsi_value_has_kept(ticket->result)) {
         tsi_channel_wake(channel);
     }

@@ -11,6 +11,10 @@
 // TESS_EINVAL for a bad name or value and in an embedded session, with TESS_ELIMIT for arguments
 // that are too large. The task runs whatever becomes of its ticket, once the scheduler has it.
 // Tickets may be used by any threads, and after their session is closed.
+//
+// Closing the session, and exit(), wait until the scheduler has all calls. If it refuses a call or
+// stays away, and the program never polls or waits for that ticket, the library says so on standard
+// error and turns an exit status of 0 into 1.
 
 #ifndef TESSERA_CALL_H
 #define TESSERA_CALL_H
@@ -27,8 +31,18 @@ typedef struct tess_call_options {
     uint32_t backoff_ms; // before the first retry; it doubles up to `backoff_max_ms`
     uint32_t backoff_max_ms;
     uint32_t time_limit_ms; // of each try; 0: none
-    uint64_t not_before_ms; // since 1970, by the scheduler's clock
+    uint64_t not_before_ms; // since 1970, by the scheduler's clock; may be combined with flags
 } tess_call_options;
+
+// Flags that are combined with `not_before_ms` by |.
+//
+// AFTER_INPUTS: the time counts from the end of the last task whose result the call takes.
+// FINAL_LIMIT: a task that exceeds its time limit, or fails with TESS_ETIMEOUT, is not retried.
+// CONFIRM: the call returns when the scheduler has it, or else as a ticket that has failed. Calls
+// in a child of fork(), which may end by _exit(), and calls after a refused one always do so.
+#define TESS_CALL_AFTER_INPUTS (UINT64_C(1) << 63)
+#define TESS_CALL_FINAL_LIMIT (UINT64_C(1) << 62)
+#define TESS_CALL_CONFIRM (UINT64_C(1) << 61)
 
 // Numbers travel: rows are appended, never moved.
 typedef enum tess_ticket_state {
@@ -91,11 +105,13 @@ TESS_API void tess_ticket_free(tess_ticket *ticket);
 
 // Returns when the scheduler has the task, and all that the session called before. The result then
 // outlives ticket and process, for the scheduler's --result-lease; `id` becomes its name. Fails
-// with TESS_ECONNECT, and as the call did if that could not be made.
+// with TESS_ECONNECT, and as the call did if that could not be made or was refused.
 TESS_NODISCARD TESS_API tess_status tess_ticket_detach(tess_ticket *ticket,
                                                        char id[TESS_DETACHED_ID_BYTES]);
 
-// A ticket, detached too, of the task of that name. Any number of sessions may have one.
+// A ticket, detached too, of the task of that name. Any number of sessions may have one. It asks
+// the scheduler, so the ticket of a finished task has ended; it fails with TESS_ECONNECT if none
+// answers.
 TESS_API tess_ticket *tess_ticket_attach(tess_session *session, const char *id);
 
 // Lets the scheduler drop a detached result, once its task has ended.

@@ -202,8 +202,10 @@ ticket_detach(PyObject *module, PyObject *capsule)
     PyThreadState *state = PyEval_SaveThread();
     const tess_status status = tess_ticket_detach(ticket, id);
     PyEval_RestoreThread(state);
-    return status == TESS_OK ? PyUnicode_FromString(id)
-                             : tsi_py_raise(status, tess_status_text(status));
+    const char *text = tess_ticket_error(ticket);
+    return status == TESS_OK
+               ? PyUnicode_FromString(id)
+               : tsi_py_raise(status, text[0] != '\0' ? text : tess_status_text(status));
 }
 
 static PyObject *

@@ -5,7 +5,10 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
-from collections.abc import Iterable, Iterator
+import functools
+import os
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, MappingView
 from typing import Any, NamedTuple
 
 from tessera import _tickets
@@ -15,6 +18,11 @@ MIXED_SECONDS = 0.01  # between looks, where futures cannot be waited for togeth
 
 class Future(_tickets.Ticket):
     """What Client.submit() returns. As an argument of another task it stands for its result."""
+
+    @functools.cached_property
+    def key(self) -> Any:
+        """The `key` that it was submitted with; else a unique one."""
+        return os.urandom(16).hex()
 
     def result(self, timeout: float | None = None) -> Any:
         return self.outcome(timeout)
@@ -40,6 +48,16 @@ class Future(_tickets.Ticket):
 FUTURES = (Future, concurrent.futures.Future)
 
 
+def futures_of(value: Any, kinds: tuple[type, ...] = FUTURES) -> Iterator[Any]:
+    """The futures in `value`, at any depth of its containers."""
+    if isinstance(value, kinds):
+        yield value
+    elif isinstance(value, (list, tuple, set, frozenset, Mapping, MappingView, Iterator)):
+        parts: Any = value.values() if isinstance(value, Mapping) else value
+        for part in parts:
+            yield from futures_of(part, kinds)
+
+
 class DoneAndNotDone(NamedTuple):
     done: set[Any]
     not_done: set[Any]
@@ -62,15 +80,15 @@ def as_completed(
 ) -> Iterator[Any]:
     """The futures as they end, or pairs of each and its result."""
     deadline = _tickets.Deadline(timeout)
-    left = dict.fromkeys(fs)
+    left = Counter(iter(fs))
     while left:
         _pause(list(left), deadline.left())
         ended = [one for one in left if one.done()]
         if not ended and deadline.left() == 0:
             raise TimeoutError(f"{len(left)} futures have not ended in time")
         for one in ended:
-            del left[one]
-            yield (one, one.result()) if with_results else one
+            for _ in range(left.pop(one)):
+                yield (one, one.result()) if with_results else one
 
 
 def wait(
@@ -79,8 +97,7 @@ def wait(
     """Waits for futures, one or several. What persist() returned is there already."""
     if return_when not in ("ALL_COMPLETED", "FIRST_COMPLETED"):
         raise ValueError(f"return_when is ALL_COMPLETED or FIRST_COMPLETED, not {return_when!r}")
-    several = fs if isinstance(fs, (list, tuple, set)) else [fs]
-    futures = {one for one in several if isinstance(one, FUTURES)}
+    futures = set(futures_of(fs))
     with contextlib.suppress(*([] if timeout is None else [TimeoutError])):
         for _ in as_completed(futures, timeout):
             if return_when == "FIRST_COMPLETED":

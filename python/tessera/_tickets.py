@@ -4,7 +4,9 @@ asked for, and a ticket to wait on."""
 
 from __future__ import annotations
 
+import ast
 import atexit
+import contextlib
 import os
 import re
 import sys
@@ -20,7 +22,14 @@ SLICE_SECONDS = 0.1  # of a wait, after which Ctrl-C is seen
 # The fields of tess_call_options.
 Options = tuple[int, int, int, int, int, int]
 
+# The flags of tess_call_options.not_before_ms.
+AFTER_INPUTS, FINAL_LIMIT, CONFIRM = 1 << 63, 1 << 62, 1 << 61
+
+# The addresses of the open default clients. A forked child calls the last one of its parent.
+ADDRESSES: dict[_core.Session, str] = {}
+
 _default: list[_core.Session] = []
+_inherited: list[str] = []
 
 
 class Keywords(dict[str, Any]):
@@ -48,10 +57,10 @@ ERRORS: dict[str, type[Exception]] = {
 
 def session() -> _core.Session:
     """That of the open client, else of TESSERA_SCHEDULER, else of this machine's scheduler."""
-    if _session.clients() or os.environ.get("TESSERA_SCHEDULER"):
+    if _session.clients() or (not _inherited and os.environ.get("TESSERA_SCHEDULER")):
         return _session.current()
     if not _default:
-        _default.append(_core.Session("default"))
+        _default.append(_core.Session(_inherited[-1] if _inherited else "default"))
     return _default[0]
 
 
@@ -70,9 +79,21 @@ def _hand_over() -> None:
         home.close()
 
 
+def _after_fork() -> None:
+    _inherited.extend(ADDRESSES.values())
+    for sessions in (ADDRESSES, _default, _calling):
+        sessions.clear()
+
+
 _calling: set[_core.Session] = set()
-os.register_at_fork(after_in_child=_default.clear)
-os.register_at_fork(after_in_child=_calling.clear)
+os.register_at_fork(after_in_child=_after_fork)
+
+
+def _may_end_abruptly() -> bool:
+    """Children of multiprocessing and runners of tasks are ended without their exit handlers."""
+    process = sys.modules.get("multiprocessing.process")
+    is_child = getattr(process, "_parent_process", None) is not None
+    return is_child or _core.request() is not None
 
 
 def call(
@@ -86,6 +107,8 @@ def call(
     if home not in _calling:
         _calling.difference_update([old for old in tuple(_calling) if old.closed])
         _calling.add(home)
+    if _may_end_abruptly():
+        options = (*options[:5], options[5] | CONFIRM)
     arguments = (*args, Keywords(kwargs)) if kwargs else tuple(args)
     return _core.call_task(home, name, arguments, options)
 
@@ -105,10 +128,23 @@ def _exception_of(status: str, text: str) -> BaseException:
     return error
 
 
+def _restore_number(error: OSError, message: str) -> None:
+    """Sets errno, strerror and the file names from "[Errno 2] No such file: 'a' -> 'b'"."""
+    name = r"""(b?'.*?'|b?".*?"|\d+)"""
+    if parts := re.fullmatch(rf"\[Errno (-?\d+)\] (.*?)(?:: {name}(?: -> {name})?)?", message):
+        with contextlib.suppress(SyntaxError, ValueError):
+            names = [ast.literal_eval(part) for part in parts.groups()[2:] if part]
+            error.args = error.errno, error.strerror = int(parts[1]), parts[2]
+            for attribute, value in zip(("filename", "filename2"), names, strict=False):
+                setattr(error, attribute, value)
+
+
 def _without_init(kind: type[Exception], message: str) -> Exception | None:
     try:
         error = kind.__new__(kind)
         error.args = (message,)
+        if isinstance(error, OSError):
+            _restore_number(error, message)
         str(error)
     except Exception:
         return None

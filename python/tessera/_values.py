@@ -28,8 +28,10 @@ def _elements(value: Any) -> Parts:
 
 def _has_elements(value: Any) -> bool:
     numpy = sys.modules.get("numpy")
-    is_numpys = numpy is not None and isinstance(value, (numpy.ndarray, numpy.generic))
-    return (is_numpys and not hasattr(value, "mask")) or isinstance(value, complex)
+    if numpy is not None and isinstance(value, numpy.ndarray):
+        # Other subclasses, such as matrices and masked arrays, mean more than their elements.
+        return type(value) in (numpy.ndarray, numpy.memmap)
+    return isinstance(value, complex if numpy is None else (complex, numpy.generic))
 
 
 def parts_of(value: Any, home: _core.Session | None) -> Parts:
@@ -48,7 +50,7 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
         return KEPT, value.dtype.name, _core.keep(_tickets.for_arrays(home), value), b"", b""
     raise TypeError(
         f"a {type(value).__name__} cannot travel: tasks and messages take None, numbers, str, "
-        "bytes, arrays, and lists, tuples and dicts of these"
+        "bytes, plain arrays, and lists, tuples and dicts of these"
     )
 
 

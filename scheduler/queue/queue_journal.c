@@ -41,7 +41,7 @@ put_task(const struct tsi_queue_task *task, struct tsi_put *put)
         tsi_order_put(put, &(struct tsi_order){task->verb, task->options, task->name->text});
         tsi_put_bytes(put, task->value.bytes, task->value.count);
         tsi_note_close(put, start);
-        if (task->retries > 0) {
+        if (task->retries > 0 || task->state == TESS_TICKET_DELAYED) {
             tsi_note_put(put, &retry);
         }
     }

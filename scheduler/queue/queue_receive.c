@@ -17,7 +17,8 @@ static void
 refuse(struct tsi_queue *queue, struct tsi_queue_peer *caller, uint64_t id, tess_status status,
        const char *text)
 {
-    const struct tsi_note note = tsi_note_failure(id, status, text);
+    struct tsi_note note = tsi_note_failure(id, status, text);
+    note.kind = TSI_NOTE_REFUSED;
     tsi_note_put(tsi_queue_peer_notes(queue, caller), &note);
 }
 
@@ -27,8 +28,13 @@ watch(struct tsi_queue *queue, struct tsi_queue_peer *caller, uint64_t id)
 {
     struct tsi_queue_task *task = tsi_queue_find(&queue->tasks, id);
     if (task == NULL) {
-        refuse(queue, caller, id, TESS_ELOST, "the scheduler does not know the task: " UNKNOWN);
+        const struct tsi_note lost =
+            tsi_note_failure(id, TESS_ELOST, "the scheduler does not know the task: " UNKNOWN);
+        tsi_note_put(tsi_queue_peer_notes(queue, caller), &lost);
     } else if (task->state == TESS_TICKET_ENDED) {
+        if (tsi_queue_find(&queue->peers, task->watcher) == NULL) {
+            task->watcher = caller->number;
+        }
         tsi_queue_peer_tell(queue, caller->number, task);
     } else if (tsi_verb_takes(task->verb) || tsi_queue_find(&queue->peers, task->watcher) == NULL) {
         task->watcher = caller->number;
@@ -162,8 +168,7 @@ take_result(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
         name->duration_ns =
             name->duration_ns == 0 ? taken_ns : (3 * name->duration_ns + taken_ns) / 4;
     }
-    if ((note->number == TESS_EIO || note->number == TESS_ETIMEOUT) &&
-        task->retries < task->options.retries) {
+    if (tsi_order_retries(&task->options, (tess_status)note->number, task->retries)) {
         retry(queue, task, note->time_ns);
     } else {
         tsi_queue_task_end(queue, task, *note);
@@ -178,6 +183,11 @@ take_about_task(struct tsi_queue *queue, struct tsi_queue_peer *peer, struct tsi
         take_result(queue, peer, task, note);
     } else if (note->kind == TSI_NOTE_FORGET) {
         tsi_queue_task_forget(queue, task);
+    } else if (note->kind == TSI_NOTE_HOLD && note->number != 0) {
+        task->watcher = task->state == TESS_TICKET_ENDED ? peer->number : task->watcher;
+    } else if (note->kind == TSI_NOTE_HOLD) {
+        task->watcher =
+            task->watcher == peer->number && task->verb == TSI_VERB_CALL ? 0 : task->watcher;
     } else if (note->kind == TSI_NOTE_STATE) {
         tell_state(queue, peer, task);
     } else if (note->kind == TSI_NOTE_CANCEL && task->state != TESS_TICKET_ENDED) {
@@ -204,6 +214,7 @@ take_note(struct tsi_queue *queue, struct tsi_queue_peer *peer, const struct tsi
         return true;
     case TSI_NOTE_RESULT:
     case TSI_NOTE_FORGET:
+    case TSI_NOTE_HOLD:
     case TSI_NOTE_STATE:
     case TSI_NOTE_CANCEL:
     case TSI_NOTE_RETURN:

@@ -57,7 +57,7 @@ struct tsi_queue_task {
     TAILQ_ENTRY(tsi_queue_task) of_queue; // among the open, the ended or the forgotten ones
     TAILQ_ENTRY(tsi_queue_task) of_runner;
     struct tsi_queue_task *next_ended; // whose users have not heard of it
-    uint32_t watcher;                  // a peer that waits for the end; 0: none
+    uint32_t watcher;                  // a peer that has its ticket; 0: none
     TSI_VEC(uint32_t) more_watchers;
     LIST_HEAD(, tsi_queue_edge) users;
     size_t missing; // inputs that have not ended

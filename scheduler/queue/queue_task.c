@@ -140,6 +140,19 @@ conclude(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_note r
     *ended = task;
 }
 
+// A time that counts from now is written down, so that a restart does not count it anew.
+static void
+release(struct tsi_queue *queue, struct tsi_queue_task *task)
+{
+    const uint64_t flags = TESS_CALL_AFTER_INPUTS | TESS_CALL_FINAL_LIMIT | TESS_CALL_CONFIRM;
+    task->due_ns = tsi_saturate_multiply(task->options.not_before_ms & ~flags, TSI_MILLISECOND);
+    if ((task->options.not_before_ms & TESS_CALL_AFTER_INPUTS) != 0) {
+        task->due_ns = tsi_saturate_add(queue->now_ns, task->due_ns);
+        tsi_queue_write(queue, tsi_queue_retry_note(task));
+    }
+    tsi_queue_task_place(queue, task);
+}
+
 // One thing that `user` waited for is there: `input`, or with NULL its own submission.
 static void
 unblock(struct tsi_queue *queue, struct tsi_queue_task *user, const struct tsi_queue_task *input,
@@ -158,7 +171,7 @@ unblock(struct tsi_queue *queue, struct tsi_queue_task *user, const struct tsi_q
             tsi_note_failure(0, TESS_ELIMIT, "the results that it takes are too large together"),
             ended);
     } else {
-        tsi_queue_task_place(queue, user);
+        release(queue, user);
     }
 }
 
@@ -230,7 +243,6 @@ begin(struct tsi_queue *queue, struct tsi_queue_task *task)
     task->pins++;
     task->state = TESS_TICKET_BLOCKED;
     task->missing = task->input_count + 1;
-    task->due_ns = tsi_saturate_multiply(task->options.not_before_ms, TSI_MILLISECOND);
     task->name->counts[task->state]++;
     task->name->open++;
     queue->stats.open++;

@@ -36,7 +36,8 @@ tsi_note_take(struct tsi_take *take, struct tsi_note *note)
     note->number = tsi_take_u32(take);
     note->time_ns = tsi_take_u64(take);
     note->bytes = tsi_take_blob(take, &note->count);
-    if (note->kind == TSI_NOTE_RESULT || note->kind == TSI_NOTE_STORED) {
+    if (note->kind == TSI_NOTE_RESULT || note->kind == TSI_NOTE_STORED ||
+        note->kind == TSI_NOTE_REFUSED) {
         tsi_take_check(take, note->number == TESS_OK ||
                                  (note->number > TESS_RUNNING && note->number < TESS_STATUS_COUNT &&
                                   note->count <= TSI_NOTE_TEXT_MAX));

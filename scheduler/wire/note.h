@@ -26,6 +26,8 @@ enum tsi_note_kind {
     TSI_NOTE_ACK,    // to all: `id` more bytes of their notes are taken in
     TSI_NOTE_RETRY,  // journal: retries so far, and the time of the next
     TSI_NOTE_STORED, // journal: a RESULT that no SUBMIT comes before
+    TSI_NOTE_REFUSED, // to a caller: as a RESULT, of a SUBMIT that was not accepted
+    TSI_NOTE_HOLD,    // caller: 1 if it has the ticket of an ended task, 0 if it has none any more
 };
 
 struct tsi_note {
@@ -70,6 +72,15 @@ struct tsi_order {
     tess_call_options options;
     const char *name;
 };
+
+// Whether a task that has been retried so often is retried again after this status.
+static inline bool
+tsi_order_retries(const tess_call_options *options, tess_status status, uint32_t retries)
+{
+    const bool is_final = (options->not_before_ms & TESS_CALL_FINAL_LIMIT) != 0;
+    return (status == TESS_EIO || (status == TESS_ETIMEOUT && !is_final)) &&
+           retries < options->retries;
+}
 
 void tsi_order_put(struct tsi_put *put, const struct tsi_order *order);
 

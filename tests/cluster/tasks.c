@@ -10,6 +10,8 @@
 
 enum { ROWS = 10000 };
 
+static char ballast[2 << 20];
+
 // Waits for the end, which must be this, and frees the ticket. Returns the result as an integer.
 static int64_t
 expect(tess_ticket *ticket, tess_status wanted, const char *words)
@@ -175,9 +177,47 @@ look(tess_session *session)
                "the status: %s", json);
 }
 
-int
-main(void)
+// The program that report_lost_calls() starts. It looks at no ticket, and closes no session.
+static int
+call_and_leave(const char *file, size_t bytes)
 {
+    const tess_value argument = tess_value_bytes(ballast, bytes);
+    static tess_session *session;
+    session = tess_session_open(file);
+    tess_ticket_free(tess_call(session, "unheard", &argument, 1));
+    return EXIT_SUCCESS;
+}
+
+static void
+report_lost_calls(const char *self)
+{
+    const tess_value argument = tess_value_bytes(ballast, sizeof ballast);
+    const tess_call_options confirmed = {.not_before_ms = TESS_CALL_CONFIRM};
+    struct test_cluster cluster;
+    const char *json = "";
+    test_cluster_start_with(&cluster, (const char *const[]){"--queue-limit=1MiB", NULL}, 0, NULL);
+    const char *const small[] = {self, cluster.file, "1", NULL};
+    const char *const large[] = {self, cluster.file, "2000000", NULL};
+    test_check(test_wait(test_start("small.log", small), 60000) == 0, "a call that arrives");
+    test_check(test_wait(test_start("large.log", large), 60000) == 1 &&
+                   test_log_count("large.log", "1 call was not delivered") == 1,
+               "a call that is refused");
+    tess_session *session = open_session(&cluster, -1);
+    test_check(tess_session_cluster(session, &json) == TESS_OK && strstr(json, "unheard") != NULL,
+               "the status: %s", json);
+    tess_ticket *ticket = tess_call_with(session, "unheard", &argument, 1, &confirmed);
+    test_check(tess_ticket_poll(ticket) == TESS_ELIMIT, "a confirmed call has failed at once");
+    expect(ticket, TESS_ELIMIT, "queue is full");
+    tess_session_close(session);
+    test_cluster_stop(&cluster);
+}
+
+int
+main(int argc, char **argv)
+{
+    if (argc == 3) {
+        return call_and_leave(argv[1], strtoul(argv[2], NULL, 10));
+    }
     struct test_cluster cluster;
     char modules[2][TEST_PATH_MAX];
     test_place_open(240);
@@ -195,6 +235,7 @@ main(void)
     look(session);
     tess_session_close(session);
     test_cluster_stop(&cluster);
+    report_lost_calls(argv[0]);
     puts("tasks: ok");
     return EXIT_SUCCESS;
 }

@@ -82,6 +82,36 @@ def deaf():
     time.sleep(3600)
 
 
+@task(bind=True, time_limit=0.05, default_retry_delay=0)
+def overrun(self, path):
+    note(path, self.request.retries)
+    while not self.request.is_cancelled:
+        time.sleep(0.005)
+
+
+@task
+def clock(*unused):
+    return time.time()
+
+
+@task
+def rename(old, new):
+    os.rename(old, new)
+
+
+@task
+def delegate(path):
+    """Calls another task, and dies before an exit handler can run."""
+    if not os.path.exists(path):
+        pathlib.Path(path).touch()
+        note.delay(path, "delegated")
+        os.kill(os.getpid(), signal.SIGKILL)
+
+
+def call_note(path, text):
+    note.delay(path, text)
+
+
 @task
 def die_once(path):
     if not os.path.exists(path):

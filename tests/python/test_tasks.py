@@ -76,7 +76,7 @@ def test_arrays_of_numpy_travel(cluster, dtype):
 def test_what_cannot_travel_is_refused_at_once(cluster):
     endless = []
     endless.append(endless)
-    for value in (object(), len, np.array(["a"]), np.ma.array([1])):
+    for value in (object(), len, np.array(["a"]), np.ma.array([1]), np.eye(2).view(np.matrix)):
         with pytest.raises(TypeError):
             echo.delay(value)
     with pytest.raises(ValueError, match="nested"):
@@ -118,6 +118,44 @@ def test_retries_are_counted_and_wait_longer_each_time(cluster):
         get(offered.flaky.delay(1, "other"))
     with pytest.raises(ValueError, match=r"^3"):
         get(offered.insistent.delay())
+
+
+def test_a_time_limit_is_retried_only_on_request(cluster, tmp_path):
+    for options, tries in (({}, ["0"]), ({"max_retries": 1}, ["0", "1"])):
+        log = tmp_path / str(len(tries))
+        with pytest.raises(tasks.TimeLimitExceeded):
+            get(offered.overrun.apply_async((str(log),), **options))
+        get(add.delay(0, 0))  # the one runner has ended the last try
+        assert log.read_text().split() == tries
+
+
+def test_an_os_error_keeps_its_number_and_names(cluster):
+    names = ("absent: 'a'", "b -> c")
+    with pytest.raises(FileNotFoundError) as want:
+        os.rename(*names)
+    have = offered.rename.delay(*names).get(PATIENCE, propagate=False)
+    fields = operator.attrgetter("__class__", "args", "errno", "strerror", "filename", "filename2")
+    assert (fields(have), str(have)) == (fields(want.value), str(want.value))
+
+
+def test_a_countdown_in_a_chain_follows_the_step_before(cluster):
+    step = offered.clock.s()
+    step.set(countdown=0.2)
+    start = time.time()
+    assert get(chain(step, step, step)()) - start > 0.59
+    assert get(chain(add.s(1, 1), add.s(1)).apply_async(countdown=0.01)) == 3
+
+
+def test_arguments_are_those_of_the_moment_of_the_call(cluster):
+    values, array = [1], np.zeros(2)
+    results = [
+        echo.apply_async((values, array), countdown=0.05),
+        cluster.client.submit(echo, values, array),
+    ]
+    values[0] = array[0] = 5
+    for result in results:
+        (first, second), _ = result.outcome(PATIENCE)
+        assert (first, second.tolist()) == ([1], [0, 0])
 
 
 def test_priority_goes_before_order_and_what_is_revoked_never_runs(cluster, tmp_path):
@@ -184,6 +222,44 @@ def test_submit_map_and_gather(cluster):
     assert isinstance(client.submit(add, 1, "").exception(), TypeError)
     with pytest.raises(ValueError, match="--python-module"):
         client.submit(lambda: 1)
+
+
+def test_waits_look_into_containers(cluster, tmp_path):
+    client = cluster.client
+    held = holding(tmp_path / "hold")
+    futures = client.map(add, [1, 2], [10, 20])
+    assert wait({"a": [futures[0]], "b": iter(futures)}, timeout=0).not_done == set(futures)
+    client.cancel({"a": held})
+    assert wait({"a": futures}).done == set(futures)
+    assert (client.gather(set(futures)), client.gather(iter(futures))) == ({11, 22}, [11, 22])
+    assert len(list(as_completed(futures * 2))) == 4
+
+
+def test_equal_calls_run_once_if_they_are_pure_or_have_one_key(cluster, tmp_path):
+    client, log = cluster.client, str(tmp_path / "log")
+    futures = [client.submit(note, log, "a") for _ in range(2)]
+    futures += [client.submit(note, log, text, pure=True) for text in ("b", "b", 1, 1.0, True)]
+    futures += client.map(note, [log] * 2, "bc", pure=True, batch_size=1)
+    futures += [
+        client.submit(note, log, "d", key="k"),
+        *client.map(note, [log] * 2, "de", key=["k", "l"]),
+    ]
+    futures += client.map(note, [log] * 2, "ff", key="prefix")
+    wait(futures)
+    assert pathlib.Path(log).read_text().replace("\n", " ") == "a a b 1 1.0 True c d e f f "
+    assert (futures[-3].key, futures[-1].key[:7]) == ("l", "prefix-")
+    arrays = [np.zeros(2000), np.zeros(2000), np.arange(2000) == 1000, np.zeros(2000, bool)]
+    assert len(set(client.map(echo, arrays, pure=True))) == 3
+
+
+def test_options_of_dask_do_not_reach_the_function_silently(cluster):
+    client = cluster.client
+    assert client.submit(add, 1, 2, workers=["w"], allow_other_workers=True).result() == 3
+    for option in ({"workers": ["w"]}, {"resources": {"GPU": 1}}, {"actor": True}):
+        with pytest.raises(NotImplementedError, match=next(iter(option))):
+            client.submit(add, 1, 2, **option)
+    with pytest.warns(UserWarning, match="'workers' is passed to the function"):
+        assert client.submit(echo, workers=2).result() == ((), {"workers": 2})
 
 
 def test_a_local_cluster_runs_lambdas_in_this_process():

@@ -11,6 +11,7 @@
 
 #include "engine/base/sibling.h"
 #include "engine/store/url.h"
+#include "engine/task/runner.h"
 #include "tessera/function.h"
 #include "worker/daemon/drive.h"
 #include "worker/daemon/nanny.h"
@@ -58,6 +59,18 @@ launch(char **argv, int flag)
     return EXIT_FAILURE;
 }
 
+// A runner of Python is another program, which has not read the worker's flags.
+static void
+pass_log_format(char **argv)
+{
+    for (char **word = argv + 1; *word != NULL; word++) {
+        if (strcmp(*word, "--log-format=json") == 0 ||
+            (strcmp(word[-1], "--log-format") == 0 && strcmp(*word, "json") == 0)) {
+            setenv(TSI_RUNNER_LOG_JSON, "1", 1);
+        }
+    }
+}
+
 int
 main(int argc, char **argv)
 {
@@ -74,6 +87,9 @@ main(int argc, char **argv)
         return exit_code;
     }
     tsi_url_restrict(options.allow_urls, options.allow_url_count);
+    if (strcmp(argv[0], TSI_RUNNER_PYTHON) == 0) {
+        pass_log_format(argv);
+    }
     if (strcmp(argv[0], TSI_RUNNER_C) == 0 || strcmp(argv[0], TSI_RUNNER_PYTHON) == 0) {
         return tsi_runner_process_run(&options, strcmp(argv[0], TSI_RUNNER_PYTHON) == 0);
     }

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from tessera._tickets import AFTER_INPUTS
 from tessera.tasks._result import AsyncResult, GroupResult
 
 Result = AsyncResult | GroupResult
@@ -42,8 +43,9 @@ class Signature(Work):
     options: Mapping[str, Any] = field(default_factory=dict)
 
     def set(self, **options: Any) -> Signature:
-        """The same with options of apply_async()."""
-        return replace(self, options={**self.options, **options})
+        """Sets options of apply_async(), and returns a copy that has them too."""
+        object.__setattr__(self, "options", {**self.options, **options})
+        return replace(self)
 
     def apply_async(
         self, args: Sequence[Any] = (), kwargs: Mapping[str, Any] | None = None, **options: Any
@@ -89,8 +91,10 @@ class chain(Work):
         self, args: Sequence[Any] = (), kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> Result:
         result = self.tasks[0].apply_async(args, kwargs, **options)
+        # The chain's own countdown delays its start; that of a step follows the step before.
+        later = {key: value for key, value in options.items() if key not in ("countdown", "eta")}
         for part in self.tasks[1:]:
-            result = part.apply_async((result,), **options)
+            result = part.apply_async((result,), **later | {"_flags": AFTER_INPUTS})
         return result
 
 

@@ -36,19 +36,24 @@ def options_of(
     time_limit: float | None = None,
     countdown: float | None = None,
     eta: datetime.datetime | None = None,
+    _flags: int = 0,
     **unknown: object,
 ) -> _tickets.Options:
     """Celery's options as the library takes them."""
     if unknown:
-        known = ", ".join(options_of.__kwdefaults__ or ())
+        known = ", ".join(name for name in options_of.__kwdefaults__ or () if name != "_flags")
         raise TypeError(f"a call has no option {', '.join(unknown)}; there are {known}")
     retries = UINT32_MAX if max_retries is None else min(max_retries, UINT32_MAX)
     if retries < 0:
         raise ValueError(f"there cannot be {retries} retries")
     most = milliseconds(retry_backoff_max if retry_backoff else default_retry_delay)
     first = min(milliseconds(retry_backoff or default_retry_delay), most)
-    start = max(eta.timestamp() if eta else 0, time.time() + countdown if countdown else 0, 0)
-    return priority, retries, first, most, milliseconds(time_limit or 0), math.ceil(1000 * start)
+    if eta or not countdown:
+        _flags &= ~_tickets.AFTER_INPUTS
+    now = 0 if _flags & _tickets.AFTER_INPUTS else time.time()
+    start = max(eta.timestamp() if eta else 0, now + countdown if countdown else 0, 0)
+    start_ms = min(math.ceil(1000 * start), _tickets.CONFIRM - 1)
+    return priority, retries, first, most, milliseconds(time_limit or 0), start_ms | _flags
 
 
 def _rate_of(limit: str | float | None) -> float:
@@ -112,8 +117,19 @@ class Task:
         self.autoretry_for = tuple(autoretry_for)
         self.rate = _rate_of(rate_limit)
         self.options = {"max_retries": 3 if bind or self.autoretry_for else 0, **options}
-        self._usual = options_of(**self.options, countdown=None, eta=None)
+        # A time limit is a reason to retry only if the user has asked for that.
+        self._is_limit_final = "max_retries" not in options and not issubclass(
+            _tickets.TimeLimitExceeded, self.autoretry_for
+        )
+        self._usual = options_of(**self._options_with({}), countdown=None, eta=None)
         REGISTERED[self.name] = self
+
+    def _options_with(self, options: Mapping[str, Any]) -> dict[str, Any]:
+        """The arguments of options_of() for a call with these options."""
+        merged = {**self.options, **options}
+        if self._is_limit_final and "max_retries" not in options:
+            merged["_flags"] = merged.get("_flags", 0) | _tickets.FINAL_LIMIT
+        return merged
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         return self.run(*args, **kwargs)
@@ -126,7 +142,7 @@ class Task:
         self, args: Sequence[Any] = (), kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> AsyncResult:
         """The same with options: countdown, eta, priority, time_limit, and those of retries."""
-        return send_task(self.name, args, kwargs, **(self.options | options))
+        return send_task(self.name, args, kwargs, **self._options_with(options))
 
     def s(self, /, *args: Any, **kwargs: Any) -> Signature:
         return Signature(self.apply_async, args, kwargs)
