@@ -91,8 +91,8 @@ os.register_at_fork(after_in_child=_after_fork)
 
 def _may_end_abruptly() -> bool:
     """Children of multiprocessing and runners of tasks are ended without their exit handlers."""
-    process = sys.modules.get("multiprocessing.process")
-    is_child = getattr(process, "_parent_process", None) is not None
+    parent_process = getattr(sys.modules.get("multiprocessing"), "parent_process", None)
+    is_child = parent_process is not None and parent_process() is not None
     return is_child or _core.request() is not None
 
 

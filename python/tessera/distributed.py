@@ -18,6 +18,7 @@ import datetime
 import json
 import os
 import re
+import time
 import weakref
 from collections.abc import Callable, Iterable, Iterator, ValuesView
 from typing import Any
@@ -34,6 +35,8 @@ from tessera.array._adapt import Masked
 from tessera.tasks._task import Task, options_of
 
 __all__ = ["Client", "Future", "LocalCluster", "as_completed", "progress", "wait"]
+
+SETTLE_SECONDS = 0.25
 
 
 def _seconds(timeout: float | str | datetime.timedelta) -> float:
@@ -219,7 +222,14 @@ class Client:
 
     def scheduler_info(self) -> dict[str, Any]:
         """What `tessera status --json` prints."""
-        return dict(json.loads(_core.cluster(self.session)))
+        # A compute returns a moment before the scheduler learns that its result has arrived.
+        deadline = _tickets.Deadline(SETTLE_SECONDS)
+        while True:
+            info = dict(json.loads(_core.cluster(self.session)))
+            is_ending = any(job["tasks_done"] >= job["tasks_total"] for job in info["jobs"])
+            if not is_ending or deadline.left() == 0:
+                return info
+            time.sleep(0.002)
 
     @property
     def dashboard_link(self) -> str | None:

@@ -8,6 +8,7 @@
 //   Q2  no task starts before its time, nor once the caller has heard of its end
 //   Q3  messages arrive once and in order
 //   Q4  when all is forgotten, nothing is left
+//   Q5  a result outlives its lease if, and only if, its caller holds it
 
 #include <criterion/criterion.h>
 
@@ -26,6 +27,7 @@ struct model {
     bool must_fail;
     bool is_cancelled;
     bool has_ended;
+    uint64_t first_run_ns; // 0: none yet
     tess_status status;
 };
 
@@ -111,6 +113,9 @@ invent_task(struct world *world)
     task->order.options.retries = 2;
     task->order.options.backoff_ms = (uint32_t)draw(world, 5);
     task->order.options.not_before_ms = (uint64_t)draw(world, STORM);
+    if (draw(world, 7) == 0) {
+        task->order.options.not_before_ms = TESS_CALL_AFTER_INPUTS | (uint64_t)draw(world, 40);
+    }
     task->failures = draw(world, 4) == 0 ? (uint32_t)draw(world, 3) : 0;
     task->must_fail = task->failures > task->order.options.retries;
     task->value = (int64_t)id;
@@ -233,6 +238,20 @@ transmit(struct world *world, struct peer *peer)
     }
 }
 
+static void
+check_start(const struct world *world, struct model *task)
+{
+    const uint64_t not_before = task->order.options.not_before_ms;
+    const uint64_t time_ns = (not_before & ~TESS_CALL_AFTER_INPUTS) * TSI_MILLISECOND;
+    for (int i = 0; i < 2; i++) {
+        const bool is_relative = (not_before & TESS_CALL_AFTER_INPUTS) != 0;
+        const uint64_t from_ns = is_relative ? world->tasks[task->inputs[i]].first_run_ns : 0;
+        cr_assert(!task->has_ended && world->now_ns >= from_ns + time_ns, "Q2, seed %lu",
+                  world->seed);
+    }
+    task->first_run_ns = task->first_run_ns != 0 ? task->first_run_ns : world->now_ns;
+}
+
 static bool
 deliver(void *context, uint32_t number, const struct tsi_put *notes)
 {
@@ -247,10 +266,9 @@ deliver(void *context, uint32_t number, const struct tsi_put *notes)
         return false;
     }
     while (tsi_note_take(&take, &note)) {
-        const struct model *task = &world->tasks[note.kind == TSI_NOTE_RUN ? note.id : 0];
-        cr_assert(!task->has_ended &&
-                      world->now_ns >= task->order.options.not_before_ms * TSI_MILLISECOND,
-                  "Q2, seed %lu", world->seed);
+        if (note.kind == TSI_NOTE_RUN) {
+            check_start(world, &world->tasks[note.id]);
+        }
     }
     tsi_put_bytes(&peer->inbox, notes->bytes, notes->count);
     return true;
@@ -296,14 +314,21 @@ check_end(struct world *world)
                       (task->status == TESS_ECANCELLED && may_be_cancelled),
                   "Q1, seed %lu", world->seed);
         if (id % 2 == 0) {
-            say(caller, TSI_NOTE_FORGET, id); // the others expire
+            say(caller, TSI_NOTE_FORGET, id);
+        } else if (id % 4 == 1) {
+            say(caller, TSI_NOTE_HOLD, id); // it expires; the others only when the caller has left
         }
     }
     transmit(world, caller);
     tsi_queue_run(world->queue, world->now_ns += 3600 * TSI_SECOND);
-    for (int who = 0; who <= CALLER; who++) {
+    for (int who = 0; who < CALLER; who++) {
         tsi_queue_leave(world->queue, world->peers[who].number, true, world->now_ns);
     }
+    while (tsi_queue_emit(world->queue, deliver, world)) {
+    }
+    cr_assert(tsi_queue_stats(world->queue).tasks == TASKS / 4, "Q5, seed %lu", world->seed);
+    tsi_queue_leave(world->queue, caller->number, true, world->now_ns);
+    tsi_queue_run(world->queue, world->now_ns += 3600 * TSI_SECOND);
     for (int life = 0; life < 2; life++) {
         const struct tsi_queue_stats left = tsi_queue_stats(world->queue);
         cr_assert(left.tasks + left.open + left.running + left.bytes == 0, "Q4, seed %lu",
