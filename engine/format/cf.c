@@ -110,7 +110,7 @@ tsi_cf_read(const struct tsi_entry *entry, struct tsi_cf *cf, struct tsi_error *
     } else if (tsi_dtype_kind(stored) == TSI_KIND_UNSIGNED && strcmp(is_unsigned, "false") == 0) {
         cf->meant = stored - (TESS_U8 - TESS_I8);
     }
-    if (strcmp(entry->told.format, "zarr2") == 0 && entry->told.fill_value != NULL) {
+    if (entry->fill_is_mask) {
         add_mask(cf, stored, tsi_scalar_to_f64(stored, (struct tsi_scalar){entry->layout.fill[0]}));
     }
     tess_status status = read_masks(entry, "_FillValue", cf, error);
@@ -127,19 +127,15 @@ tsi_cf_read(const struct tsi_entry *entry, struct tsi_cf *cf, struct tsi_error *
 
 // The element that _FillValue stands for; false if there is none.
 static bool
-find_mask(const struct tsi_entry *entry, bool fill_is_mask, uint64_t mask[2])
+read_mask(const json_t *attributes, tess_dtype dtype, uint64_t mask[2])
 {
-    const json_t *value = json_object_get(entry->attributes, "_FillValue");
+    const json_t *value = json_object_get(attributes, "_FillValue");
     double real = 0;
-    if (fill_is_mask && entry->told.fill_value != NULL) {
-        memcpy(mask, entry->layout.fill, sizeof entry->layout.fill);
-        return true;
-    }
     if (read_base64(json_string_value(value), &real)) {
-        mask[0] = tsi_scalar_from_f64(entry->told.dtype, real).bits;
+        mask[0] = tsi_scalar_from_f64(dtype, real).bits;
         return true;
     }
-    return value != NULL && tsi_json_element(value, entry->told.dtype, mask);
+    return value != NULL && tsi_json_element(value, dtype, mask);
 }
 
 static json_t *
@@ -161,14 +157,18 @@ mask_of_format_3(const uint64_t mask[2], tess_dtype dtype)
 static bool
 move_mask(const struct tsi_entry *entry, struct tsi_cf_copy *copy, json_t *attributes)
 {
-    const bool is_of_2 = strcmp(entry->told.format, "zarr2") == 0;
     uint64_t mask[2] = {0};
-    if (!find_mask(entry, is_of_2 && copy->has_dimensions, mask)) {
-        copy->has_fill &= copy->format == 3 || !copy->has_dimensions;
+    if (entry->fill_is_mask) {
+        memcpy(mask, entry->layout.fill, sizeof mask);
+    } else if (!read_mask(entry->attributes, entry->told.dtype, mask)) {
+        copy->has_fill &= copy->format == 3;
         return true;
     }
     copy->has_fill = true;
     memcpy(copy->fill, mask, sizeof mask);
+    if (copy->format == 2 && !copy->has_dimensions && mask[0] == 0) {
+        return true;
+    }
     json_object_del(attributes, "_FillValue");
     return copy->format == 2 || json_object_set_new(attributes, "_FillValue",
                                                     mask_of_format_3(mask, entry->told.dtype)) == 0;
@@ -198,4 +198,39 @@ tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy, struct tsi_
     }
     json_decref(attributes);
     return copy->attributes != NULL ? TESS_OK : tsi_entry_no_memory(error);
+}
+
+bool
+tsi_cf_is_exact_time(const struct tsi_entry *entry)
+{
+    const json_t *attributes = entry->attributes;
+    return (entry->told.dtype == TESS_I64 || entry->told.dtype == TESS_U64) &&
+           (strstr(tsi_json_text(attributes, "units"), " since ") != NULL ||
+            strstr(tsi_json_text(attributes, "dtype"), "timedelta") != NULL);
+}
+
+tess_status
+tsi_cf_encode_mask(struct tsi_zarr_node *node, bool sets_fill, struct tsi_error *error)
+{
+    const bool is_of_3 = node->format == 3;
+    json_t *attributes = is_of_3 ? json_object_get(node->document, "attributes") : node->attributes;
+    const json_t *names = is_of_3 ? json_object_get(node->document, "dimension_names")
+                                  : json_object_get(attributes, "_ARRAY_DIMENSIONS");
+    bool is_big_endian = false;
+    const tess_dtype dtype = tsi_zarr_dtype(
+        tsi_json_text(node->document, is_of_3 ? "data_type" : "dtype"), &is_big_endian);
+    uint64_t mask[2] = {0};
+    if (names == NULL || dtype == TESS_NONE || tsi_dtype_part(dtype) != dtype ||
+        !read_mask(attributes, dtype, mask)) {
+        return TESS_OK;
+    }
+    int failures = 0;
+    if (is_of_3) {
+        failures |= json_object_set_new(attributes, "_FillValue", mask_of_format_3(mask, dtype));
+    }
+    if (sets_fill) {
+        failures |= json_object_set_new(node->document, "fill_value",
+                                        tsi_json_of_element(mask, dtype, true));
+    }
+    return failures == 0 ? TESS_OK : tsi_entry_no_memory(error);
 }

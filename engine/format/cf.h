@@ -5,7 +5,7 @@
 #ifndef TSI_FORMAT_CF_H
 #define TSI_FORMAT_CF_H
 
-#include "engine/format/entry.h"
+#include "engine/format/zarr.h"
 
 #define TSI_CF_MASKS_MAX 16
 
@@ -38,5 +38,12 @@ struct tsi_cf_copy {
 // Describes the copy so that xarray masks in it what it masks in `entry`, and nothing else.
 tess_status tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy,
                         struct tsi_error *error);
+
+// Whether the array has times in integers of 64 bits, which lose digits as the floats of a mask.
+bool tsi_cf_is_exact_time(const struct tsi_entry *entry);
+
+// Puts the attribute _FillValue of an array with dimension names where and as xarray reads it. If
+// it `sets_fill`, that becomes the fill value too. Fails with TESS_ENOMEM.
+tess_status tsi_cf_encode_mask(struct tsi_zarr_node *node, bool sets_fill, struct tsi_error *error);
 
 #endif

@@ -170,6 +170,25 @@ split_at_file(struct tess_dataset *dataset)
     }
 }
 
+// HDF5 finds other files from the name that the user gave, which may be a link into a cache.
+static void
+keep_given_name(struct tess_dataset *dataset, const char *text)
+{
+    char here[TSI_PATH_MAX] = "";
+    char resolved[TSI_PATH_MAX];
+    char *given = dataset->given;
+    const size_t inner = dataset->inner[0] != '\0' ? strlen(dataset->inner) + 1 : 0;
+    bool is_same = (text[0] == '/' || getcwd(here, sizeof here) != NULL) &&
+                   tsi_disk_join(given, here, text, NULL) == TESS_OK && strlen(given) > inner;
+    if (is_same) {
+        given[strlen(given) - inner] = '\0';
+        is_same = realpath(given, resolved) != NULL && strcmp(resolved, dataset->path) == 0;
+    }
+    if (!is_same) {
+        memcpy(given, dataset->path, sizeof dataset->path);
+    }
+}
+
 static tess_status
 recognize_file(struct tess_dataset *dataset, const struct tsi_disk_file *file,
                struct tsi_error *error)
@@ -208,6 +227,7 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
             tsi_error_prefix(error, "%s", dataset->path);
         }
     } else if (status == TESS_OK && !S_ISDIR(objects.root.info.st_mode)) {
+        keep_given_name(dataset, location);
         status = recognize_file(dataset, &objects.root, error);
     }
     tsi_objects_close(&objects);
@@ -252,6 +272,8 @@ tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struc
     status = status == TESS_OK ? tsi_dataset_name(plain, whole, error) : status;
     status = status == TESS_OK ? tsi_objects_open(&objects, error) : status;
     if (status == TESS_OK) {
+        objects.root.name =
+            dataset->describe == tsi_entry_of_hdf5 ? dataset->given : objects.root.name;
         status = dataset->describe != NULL ? dataset->describe(&objects, plain, *entry, error)
                                            : describe_zarr(dataset, &objects, plain, *entry, error);
         if (status != TESS_OK) {

@@ -9,6 +9,7 @@
 
 struct tess_dataset {
     char path[TSI_PATH_MAX];
+    char given[TSI_PATH_MAX];  // of a file: absolute, but with its links
     char inner[TSI_PATH_MAX];  // the name that followed a file in the location
     char folder[TSI_PATH_MAX]; // of a zip file that has the store in one
     struct tsi_location location;

@@ -14,6 +14,7 @@ tsi_entry_new(void)
     if (entry != NULL) {
         entry->members.arena = &entry->arena;
         entry->attributes = json_object();
+        entry->attribute_dtypes = json_object();
         entry->layout.name = "";
         entry->layout.witness = "";
     }
@@ -26,6 +27,7 @@ tess_entry_free(tess_entry *told)
     struct tsi_entry *entry = (struct tsi_entry *)told;
     if (entry != NULL) {
         json_decref(entry->attributes);
+        json_decref(entry->attribute_dtypes);
         tsi_vec_fini(&entry->members.list);
         tsi_arena_fini(&entry->arena);
         tsi_free(entry);
@@ -52,7 +54,14 @@ tsi_entry_set_attribute(struct tsi_entry *entry, const char *name, json_t *value
     entry->single_count +=
         dtype == TESS_F32 && (strcmp(name, "scale_factor") == 0 || strcmp(name, "add_offset") == 0);
     json_t *key = tsi_json_of_text(name, strlen(name));
-    const bool is_set = json_object_set_new(entry->attributes, json_string_value(key), value) == 0;
+    const bool is_left_out = json_is_null(value);
+    bool is_set =
+        is_left_out || json_object_set_new(entry->attributes, json_string_value(key), value) == 0;
+    if (is_left_out || dtype != TESS_NONE) {
+        is_set &=
+            json_object_set_new(entry->attribute_dtypes, json_string_value(key),
+                                is_left_out ? value : json_string(tess_dtype_name(dtype))) == 0;
+    }
     json_decref(key);
     return is_set ? TESS_OK : tsi_entry_no_memory(error);
 }
@@ -90,10 +99,21 @@ tess_status
 tsi_entry_finish(struct tsi_entry *entry, struct tsi_error *error)
 {
     tess_entry *told = &entry->told;
+    const size_t count = entry->has_order ? entry->members.list.count : 0;
+    const char *const *ordered =
+        count > 0
+            ? tsi_arena_copy(&entry->arena, entry->members.list.items, count * sizeof *ordered)
+            : NULL;
     tsi_names_sort(&entry->members);
     told->members = entry->members.list.items;
+    told->ordered_members =
+        ordered != NULL && count == entry->members.list.count ? ordered : told->members;
     told->member_count = (int64_t)entry->members.list.count;
     told->refusal = entry->refusal.status != TESS_OK ? entry->refusal.text : NULL;
     told->attributes = tsi_json_print(&entry->arena, entry->attributes);
-    return told->attributes != NULL ? TESS_OK : tsi_entry_no_memory(error);
+    told->attribute_dtypes = tsi_json_print(&entry->arena, entry->attribute_dtypes);
+    return told->attributes != NULL && told->attribute_dtypes != NULL &&
+                   (count == 0 || ordered != NULL)
+               ? TESS_OK
+               : tsi_entry_no_memory(error);
 }

@@ -15,7 +15,10 @@ struct tsi_entry {
     struct tsi_arena arena;
     struct tsi_names members;
     json_t *attributes;
-    int single_count; // of scale_factor and add_offset, those that are float32
+    json_t *attribute_dtypes;
+    bool has_order;    // the members were added as they were made
+    bool fill_is_mask; // xarray takes the fill value for _FillValue
+    int single_count;  // of scale_factor and add_offset, those that are float32
     // An array that is not understood still has an entry, so that its group can be looked at.
     struct tsi_error refusal;
     bool is_flat;
@@ -26,7 +29,8 @@ struct tsi_entry {
 // NULL when memory is out. It is freed by tess_entry_free().
 struct tsi_entry *tsi_entry_new(void);
 
-// Takes `value` over, which had `dtype` in its file. If it is NULL memory was out.
+// Takes `value` over, which had `dtype` in its file. If it is NULL memory was out, and if it
+// is null the attribute cannot be read.
 tess_status tsi_entry_set_attribute(struct tsi_entry *entry, const char *name, json_t *value,
                                     tess_dtype dtype, struct tsi_error *error);
 

@@ -79,6 +79,30 @@ text_at(const struct values *values, size_t index)
     return tsi_json_of_text((char *)values->data + index * bytes, bytes);
 }
 
+// Turns the flat list of an attribute with several axes into lists of lists, and takes it over.
+static json_t *
+nest(json_t *list, hid_t space)
+{
+    hsize_t size[H5S_MAX_RANK] = {0};
+    const int ndim = tsi_hdf5.H5Sget_simple_extent_dims(space, size, NULL);
+    for (int a = ndim - 1; a > 0 && json_array_size(list) > 0; a--) {
+        json_t *rows = json_array();
+        int failures = 0;
+        for (size_t i = 0; i < json_array_size(list); i++) {
+            failures |= i % size[a] == 0 ? json_array_append_new(rows, json_array()) : 0;
+            failures |=
+                json_array_append(json_array_get(rows, i / size[a]), json_array_get(list, i));
+        }
+        json_decref(list);
+        list = rows;
+        if (failures != 0) {
+            json_decref(list);
+            return NULL;
+        }
+    }
+    return list;
+}
+
 // JSON's null if there is none, or it is neither numbers nor text; NULL when memory is out.
 static json_t *
 value_of(hid_t object, const char *name, tess_dtype *dtype)
@@ -97,6 +121,7 @@ value_of(hid_t object, const char *name, tess_dtype *dtype)
             json_array_append_new(value, text_at(&values, i));
         }
     }
+    value = json_is_array(value) ? nest(value, values.space) : value;
     drop_values(&values);
     return value;
 }
@@ -138,8 +163,8 @@ gather(hid_t object, const char *name, const H5A_info_t *info, void *user)
     }
     (void)info;
     tess_dtype dtype = TESS_NONE;
-    json_t *value = is_hidden ? json_null() : value_of(object, name, &dtype);
-    if (!json_is_null(value)) {
+    if (!is_hidden) {
+        json_t *value = value_of(object, name, &dtype);
         gathering->status =
             tsi_entry_set_attribute(gathering->entry, name, value, dtype, gathering->error);
     }
@@ -150,7 +175,11 @@ tess_status
 tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *error)
 {
     struct gathering gathering = {entry, is_scale(object), TESS_OK, error};
-    return tsi_hdf5.H5Aiterate2(object, H5_INDEX_NAME, H5_ITER_INC, NULL, gather, &gathering) >= 0
+    // The first way fails at once where the order of creation is not kept.
+    return tsi_hdf5.H5Aiterate2(object, H5_INDEX_CRT_ORDER, H5_ITER_INC, NULL, gather,
+                                &gathering) >= 0 ||
+                   tsi_hdf5.H5Aiterate2(object, H5_INDEX_NAME, H5_ITER_INC, NULL, gather,
+                                        &gathering) >= 0
                ? gathering.status
                : tsi_hdf5_fail(error);
 }

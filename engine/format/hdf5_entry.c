@@ -34,10 +34,14 @@ list_members(hid_t group, struct tsi_entry *entry, struct tsi_error *error)
     H5G_info_t info = {0};
     tess_status status = tsi_hdf5.H5Gget_info(group, &info) >= 0 ? TESS_OK : tsi_hdf5_fail(error);
     entry->told.is_group = true;
+    entry->has_order = tsi_hdf5.H5Lget_name_by_idx(group, ".", H5_INDEX_CRT_ORDER, H5_ITER_INC, 0,
+                                                   NULL, 0, H5P_DEFAULT) >= 0;
+    const H5_index_t index = entry->has_order ? H5_INDEX_CRT_ORDER : H5_INDEX_NAME;
+    const H5_iter_order_t order = entry->has_order ? H5_ITER_INC : H5_ITER_NATIVE;
     for (hsize_t i = 0; i < info.nlinks && status == TESS_OK; i++) {
         char name[TSI_PATH_MAX];
-        if (tsi_hdf5.H5Lget_name_by_idx(group, ".", H5_INDEX_NAME, H5_ITER_NATIVE, i, name,
-                                        sizeof name, H5P_DEFAULT) < 0) {
+        if (tsi_hdf5.H5Lget_name_by_idx(group, ".", index, order, i, name, sizeof name,
+                                        H5P_DEFAULT) < 0) {
             return tsi_hdf5_fail(error);
         }
         const hid_t member = tsi_hdf5.H5Oopen(group, name, H5P_DEFAULT);
@@ -54,14 +58,19 @@ list_members(hid_t group, struct tsi_entry *entry, struct tsi_error *error)
 }
 
 static tess_status
-add_filter(struct tsi_layout *layout, hid_t creation, unsigned index, struct tsi_error *refusal)
+add_filter(struct tsi_entry *entry, hid_t creation, unsigned index)
 {
+    struct tsi_layout *layout = &entry->layout;
+    struct tsi_error *refusal = &entry->refusal;
     char name[64] = "";
     unsigned flags = 0;
     unsigned first = 0;
     size_t count = 1;
     const H5Z_filter_t number =
         tsi_hdf5.H5Pget_filter2(creation, index, &flags, &count, &first, sizeof name, name, NULL);
+    entry->told.deflate_level += number == H5Z_FILTER_DEFLATE && first <= 9 ? (int)first : 0;
+    entry->told.has_shuffle |= number == H5Z_FILTER_SHUFFLE;
+    entry->told.has_fletcher32 |= number == H5Z_FILTER_FLETCHER32;
     for (size_t i = 0; i < sizeof filters / sizeof filters[0]; i++) {
         if (filters[i].number == number) {
             const struct tsi_codec codec = {.kind = filters[i].kind,
@@ -92,7 +101,7 @@ set_chunks(struct tsi_entry *entry, hid_t creation, bool is_big_endian)
                              ? tsi_codecs_add_swap(&layout->codecs, layout->dtype, &entry->refusal)
                              : TESS_OK;
     for (int i = 0; i < tsi_hdf5.H5Pget_nfilters(creation) && status == TESS_OK; i++) {
-        status = add_filter(layout, creation, (unsigned)i, &entry->refusal);
+        status = add_filter(entry, creation, (unsigned)i);
     }
     layout->codecs.count = layout->is_for_library ? 0 : layout->codecs.count;
 }
@@ -106,6 +115,50 @@ set_pieces(struct tsi_layout *layout)
         const int64_t size = layout->shape.size[a] > 0 ? layout->shape.size[a] : 1;
         layout->chunk[a] = size < left ? size : left;
         left /= layout->chunk[a];
+    }
+}
+
+// HDF5 looks for the sources beside the name by which it opens the file, so links in that stay.
+static void
+set_virtual(struct tsi_entry *entry, hid_t dataset)
+{
+    char name[TSI_PATH_MAX] = "";
+    tsi_hdf5.H5Fget_name(dataset, name, sizeof name - 1);
+    const char *path =
+        name[0] == '/' ? tsi_arena_strdup(&entry->arena, name) : entry->layout.location.path;
+    if (path == NULL) {
+        tsi_entry_no_memory(&entry->refusal);
+        return;
+    }
+    entry->layout.location.path = path;
+}
+
+// Records that only other variables have read as NetCDF's default fill value, unless HDF5 has one.
+static void
+set_fill_of_netcdf(struct tsi_layout *layout, hid_t dataset)
+{
+    static const struct {
+        tess_dtype dtype;
+        uint64_t bits;
+    } usual[] = {
+        {TESS_I8, 0x81},
+        {TESS_U8, 0xFF},
+        {TESS_I16, 0x8001},
+        {TESS_U16, 0xFFFF},
+        {TESS_I32, 0x80000001},
+        {TESS_U32, 0xFFFFFFFF},
+        {TESS_I64, 0x8000000000000002},
+        {TESS_U64, 0xFFFFFFFFFFFFFFFE},
+        {TESS_F32, 0x7CF00000},
+        {TESS_F64, 0x479E000000000000},
+    };
+    const hid_t creation = tsi_hdf5.H5Dget_create_plist(dataset);
+    H5D_fill_value_t kind = H5D_FILL_VALUE_ERROR;
+    tsi_hdf5.H5Pfill_value_defined(creation, &kind);
+    tsi_hdf5_drop(creation);
+    for (size_t i = 0; i < sizeof usual / sizeof *usual && kind != H5D_FILL_VALUE_USER_DEFINED;
+         i++) {
+        layout->fill[0] = usual[i].dtype == layout->dtype ? usual[i].bits : layout->fill[0];
     }
 }
 
@@ -144,6 +197,9 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
         set_chunks(entry, creation, is_big_endian);
     } else {
         set_pieces(layout);
+    }
+    if (kind == H5D_VIRTUAL) {
+        set_virtual(entry, dataset);
     }
     if (!entry->is_flat && entry->refusal.status == TESS_OK) {
         tsi_layout_measure(layout, &entry->refusal);
@@ -200,6 +256,9 @@ describe_dataset(hid_t dataset, struct tsi_entry *entry, struct tsi_error *error
         const hid_t type = tsi_hdf5.H5Dget_type(dataset);
         set_storage(entry, dataset, type, &file);
         tsi_hdf5_drop(type);
+    }
+    if (memcmp(entry->told.shape.size, size, sizeof entry->told.shape.size) != 0) {
+        set_fill_of_netcdf(&entry->layout, dataset);
     }
     tsi_disk_close(&file);
     return status;

@@ -237,6 +237,7 @@ tsi_entry_of_netcdf3(const struct tsi_objects *objects, const char *name, struct
     header.count_width = version == 5 ? 8 : 4;
     header.offset_width = version == 1 ? 4 : 8;
     entry->told.format = "netcdf3";
+    entry->has_order = true;
     entry->told.is_group = name[0] == '\0';
     const uint64_t record_count = take_number(&header, header.count_width);
     for (int64_t left = take_list(&header, TAG_DIMENSIONS); left > 0 && header.status == TESS_OK;

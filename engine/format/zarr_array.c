@@ -133,6 +133,10 @@ read_fill(struct tsi_entry *entry, const struct tsi_zarr_node *node)
                              tess_dtype_name(layout->dtype));
     }
     entry->told.fill_value = layout->fill;
+    // In an array that is not made for xarray, 0 is only the default.
+    entry->fill_is_mask =
+        node->format == 2 && ((layout->fill[0] | layout->fill[1]) != 0 ||
+                              json_object_get(node->attributes, "_ARRAY_DIMENSIONS") != NULL);
     return TESS_OK;
 }
 

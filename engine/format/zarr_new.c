@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
-#include "engine/format/zarr.h"
+#include "engine/format/cf.h"
 
 #define KIB 1024.0
 #define MIB (KIB * KIB)
@@ -54,6 +54,7 @@ tsi_zarr_add_attributes(struct tsi_zarr_node *node, const char *text, bool *is_c
     if (status == TESS_OK && json_is_object(old) && json_object_update_missing(now, old) != 0) {
         status = tsi_entry_no_memory(error);
     }
+    status = status == TESS_OK ? tsi_cf_encode_mask(node, false, error) : status;
     if (is_changed != NULL) {
         *is_changed = json_equal(old, now) == 0;
     }
@@ -290,7 +291,10 @@ tsi_zarr_new(struct tsi_zarr_node *node, const struct tsi_zarr_draft *draft,
         status = node->document != NULL ? tsi_zarr_set_attributes(node, options->attributes, error)
                                         : tsi_entry_no_memory(error);
     }
-    return status == TESS_OK && draft != NULL && options->dimensions != NULL
-               ? name_dimensions(node, draft->shape.ndim, options->dimensions, error)
-               : status;
+    if (status != TESS_OK || draft == NULL || options->dimensions == NULL) {
+        return status;
+    }
+    status = name_dimensions(node, draft->shape.ndim, options->dimensions, error);
+    return status == TESS_OK ? tsi_cf_encode_mask(node, options->fill_value == NULL, error)
+                             : status;
 }

@@ -3,6 +3,7 @@
 // A copy keeps chunks, shards, attributes and dimensions unless it is told otherwise, and means to
 // xarray what the original does.
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -74,70 +75,84 @@ choose_cut(struct tsi_shell *shell, const tess_entry *entry, tess_store_options 
 }
 
 static tess_status
-copy_array(struct tsi_shell *shell, const char *name, const tess_entry *entry, tess_array *x)
+copy_array(struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
 {
     struct tsi_cf_copy copy = {.format = shell->writing.format,
-                               .is_decoded = shell->reading.decode_cf};
+                               .is_decoded =
+                                   shell->reading.decode_cf && !tsi_cf_is_exact_time(entry)};
+    const bool needs_plain = copy.is_decoded != shell->reading.decode_cf;
     tess_store_options options = shell->writing;
-    tess_status status = tsi_cf_copy((const struct tsi_entry *)entry, &copy, &shell->error);
+    tess_status status = tsi_cf_copy(entry, &copy, &shell->error);
     if (status == TESS_OK) {
         options.attributes = copy.attributes;
         options.fill_value = copy.has_fill ? copy.fill : NULL;
-        options.dimensions = copy.has_dimensions ? entry->dimensions : NULL;
-        choose_cut(shell, entry, &options);
+        options.dimensions = copy.has_dimensions ? entry->told.dimensions : NULL;
+        options.nested_keys = entry->layout.keys == TSI_KEYS_PLAIN && entry->layout.has_slashes;
+        choose_cut(shell, &entry->told, &options);
+        tess_array *x =
+            (tess_dataset_array)(shell->session, needs_plain ? shell->plain_source : shell->source,
+                                 name, (tess_chunks){0});
         status = (tess_store)(x, shell->target, name, &options);
     }
     tsi_arena_fini(&copy.arena);
     return status;
 }
 
-static bool
-ends_with(const char *path, const char *ending)
+static void
+leave_out(struct tsi_shell *shell, const char *name, const char *attribute, const char *reason)
 {
-    const char *dot = strrchr(path, '.');
-    return dot != NULL && strcasecmp(dot, ending) == 0;
+    fprintf(stderr, "tessera-store: /%s: left out: the attribute '%s', %s\n", name, attribute,
+            reason);
+    shell->has_left_out = true;
 }
 
-// Zarr under the name of another format would mislead.
+// Without --overwrite a group keeps the attributes that it has, and gets the others.
 static tess_status
-check_target(struct tsi_shell *shell, const tess_entry *entry)
+copy_group(struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
 {
-    static const char *const others[] = {".nc", ".nc4", ".h5", ".hdf5", ".npz"};
-    struct stat info;
-    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
-        if (ends_with(shell->target, others[i])) {
-            return tsi_error_set(&shell->error, TESS_EINVAL, "Zarr and NPY are written, not %s",
-                                 others[i]);
+    tess_store_options options = shell->writing;
+    const bool has_attributes = json_object_size(entry->attributes) > 0;
+    struct tsi_entry *old = has_attributes && options.mode == TESS_STORE_CREATE
+                                ? tsi_shell_describe_target(shell, name)
+                                : NULL;
+    options.attributes = has_attributes ? entry->told.attributes : NULL;
+    if (old != NULL) {
+        const bool is_merged = json_object_update_missing(old->attributes, entry->attributes) == 0;
+        for (void *at = json_object_iter(entry->attributes); at != NULL && is_merged;
+             at = json_object_iter_next(entry->attributes, at)) {
+            const char *key = json_object_iter_key(at);
+            if (json_equal(json_object_iter_value(at), json_object_get(old->attributes, key)) ==
+                0) {
+                leave_out(shell, name, key, "which has another value in the target");
+            }
         }
+        options.attributes = is_merged ? tsi_json_print(&old->arena, old->attributes) : NULL;
     }
-    if (!ends_with(shell->target, ".npy")) {
-        return TESS_OK;
-    }
-    if (entry->is_group) {
-        return tsi_error_set(&shell->error, TESS_EINVAL,
-                             "an NPY file takes one array: name it as STORE/NAME");
-    }
-    return shell->writing.mode == TESS_STORE_CREATE && lstat(shell->target, &info) == 0
-               ? tsi_error_set(&shell->error, TESS_EINVAL, "there is %s already", shell->target)
-               : TESS_OK;
+    const tess_status status =
+        has_attributes && options.attributes == NULL
+            ? tsi_entry_no_memory(&shell->error)
+            : (tess_store_group)(shell->session, shell->target, name, &options);
+    tess_entry_free((tess_entry *)old);
+    return status;
 }
 
 tess_status
 tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entry)
 {
-    const tess_status status = check_target(shell, entry);
-    if (status != TESS_OK) {
-        return status;
-    }
-    if (entry->is_group) {
-        tess_store_options options = shell->writing;
-        options.attributes = strcmp(entry->attributes, "{}") != 0 ? entry->attributes : NULL;
-        return (tess_store_group)(shell->session, shell->target, name, &options);
-    }
+    const struct tsi_entry *whole = (const struct tsi_entry *)entry;
     if (entry->time_type != NULL) {
         return tsi_error_set(&shell->error, TESS_EDTYPE, "%s is not written", entry->time_type);
     }
-    tess_array *x = (tess_dataset_array)(shell->session, shell->source, name, (tess_chunks){0});
-    return ends_with(shell->target, ".npy") ? (tess_save_npy)(x, shell->target)
-                                            : copy_array(shell, name, entry, x);
+    if (tsi_shell_writes_npy(shell)) {
+        return (tess_save_npy)((tess_dataset_array)(shell->session, shell->source, name,
+                                                    (tess_chunks){0}),
+                               shell->target);
+    }
+    for (void *at = json_object_iter(whole->attribute_dtypes); at != NULL;
+         at = json_object_iter_next(whole->attribute_dtypes, at)) {
+        if (json_is_null(json_object_iter_value(at))) {
+            leave_out(shell, name, json_object_iter_key(at), "which is neither numbers nor text");
+        }
+    }
+    return (entry->is_group ? copy_group : copy_array)(shell, name, whole);
 }

@@ -13,12 +13,14 @@
 struct tsi_shell {
     tess_session *session;
     tess_dataset *source;
+    tess_dataset *plain_source; // the same without decode_cf, if a copy has that
     const char *target;
     const char *chunks; // as the flags have them, or NULL
     const char *shards;
     bool has_used_chunks;
     bool has_used_shards;
     bool shows_attributes;
+    bool has_left_out; // an attribute
     tess_open_options reading;
     tess_store_options writing;
     struct tsi_error error; // of a failure that is not the session's
@@ -29,6 +31,13 @@ typedef tess_status tsi_shell_command(struct tsi_shell *shell, const char *name,
 
 // Of look.c, and of copy.c.
 tsi_shell_command tsi_shell_list, tsi_shell_check, tsi_shell_copy;
+
+// Whether the copy of an entry may go where it would. Of copy_target.c, as the next two.
+tsi_shell_command tsi_shell_validate;
+bool tsi_shell_writes_npy(const struct tsi_shell *shell);
+
+// What the target has under `name` by now, or NULL.
+struct tsi_entry *tsi_shell_describe_target(struct tsi_shell *shell, const char *name);
 
 // Changes `*chunks`, which has a step for each axis of `entry`, by sizes such as "-1,32,32" or
 // "time=-1,x=32". Returns the number of sizes that were for it, or −1 if the text is malformed.

@@ -163,7 +163,8 @@ is_good(struct program *program, const char *name, tess_status status)
 static tess_status
 run_command(struct program *program, const char *name, const tess_entry *entry)
 {
-    if (entry->refusal != NULL && program->command != tsi_shell_list) {
+    if (entry->refusal != NULL && program->command != tsi_shell_list &&
+        program->command != tsi_shell_validate) {
         return tsi_error_set(&program->shell.error, TESS_EFORMAT, "left out: %s", entry->refusal);
     }
     return program->command(&program->shell, name, entry);
@@ -180,10 +181,11 @@ visit(struct program *program, const char *name, int depth)
                        tsi_error_set(&shell->error, TESS_ELIMIT, "groups are nested deeper than %d",
                                      DEPTH_MAX));
     }
-    const bool is_done =
-        is_good(program, name,
-                (tess_dataset_describe)(shell->session, shell->source, name, &entry)) &&
-        is_good(program, name, run_command(program, name, entry));
+    const tess_status status = (tess_dataset_describe)(shell->session, shell->source, name, &entry);
+    // What cannot be read does not keep the rest from being copied, and is told of then.
+    const bool is_done = (status == TESS_OK || program->command != tsi_shell_validate) &&
+                         is_good(program, name, status) &&
+                         is_good(program, name, run_command(program, name, entry));
     bool continues = stopped_by == 0;
     program->has_group |= is_done && entry->is_group;
     for (int64_t i = 0; is_done && continues && i < entry->member_count; i++) {
@@ -214,6 +216,28 @@ finish_copy(struct program *program)
     }
 }
 
+static void
+copy(struct program *program, const char *source)
+{
+    struct tsi_shell *shell = &program->shell;
+    tess_open_options plain = shell->reading;
+    plain.decode_cf = false;
+    if (shell->reading.decode_cf) {
+        is_good(program, "",
+                (tess_dataset_open)(shell->session, source, &plain, &shell->plain_source));
+    }
+    program->command = tsi_shell_validate;
+    if (visit(program, "", 0) && !program->has_failed) {
+        program->command = tsi_shell_copy;
+        program->has_group = false;
+        if (visit(program, "", 0)) {
+            finish_copy(program);
+        }
+    }
+    program->has_failed |= shell->has_left_out;
+    tess_dataset_close(shell->plain_source);
+}
+
 static int
 run(struct program *program, const char *source)
 {
@@ -227,9 +251,9 @@ run(struct program *program, const char *source)
             sigaction(SIGINT, &noting, NULL);
             sigaction(SIGTERM, &noting, NULL);
             tess_session_watch(shell->session, goes_on, NULL);
-        }
-        if (visit(program, "", 0) && shell->target != NULL) {
-            finish_copy(program);
+            copy(program, source);
+        } else {
+            visit(program, "", 0);
         }
     }
     tess_dataset_close(shell->source);

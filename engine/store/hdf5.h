@@ -31,4 +31,9 @@ void tsi_hdf5_close(struct tsi_hdf5_array *array);
 tess_status tsi_hdf5_read(struct tsi_hdf5_array *array, const int64_t *place, unsigned char *out,
                           size_t *bytes, struct tsi_codecs *codecs, struct tsi_error *error);
 
+// Fails with TESS_EFORMAT if the array is virtual, and a source of `part` is there but cannot be
+// opened. Of hdf5_virtual.c.
+tess_status tsi_hdf5_check_sources(const struct tsi_hdf5_array *array, const struct tsi_part *part,
+                                   struct tsi_error *error);
+
 #endif

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// No file stays open between tasks, and none is locked: locks fail on read-only media and on many
-// network file systems. Instead each task sees, before and after it reads, that the file is as it
-// was.
+// No file stays open between tasks. A file is opened with the library's default lock, as the
+// library itself opens the sources of virtual datasets: it cannot have one file open in two ways.
+// Locks fail on many network file systems, so each task also sees, before and after it reads, that
+// the file is as it was.
 
 #include "engine/store/hdf5_library.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "engine/base/dtype.h"
 #include "engine/store/lock.h"
 #include "engine/store/recipe.h"
-
-// H5F_ACC_RDONLY, whose macro calls the library.
-#define READ_ONLY 0U
 
 struct tsi_hdf5 tsi_hdf5;
 
@@ -80,12 +81,32 @@ tsi_hdf5_fail(struct tsi_error *error)
     return TESS_EFORMAT;
 }
 
+static bool
+has_writer(const char *path)
+{
+    const int file = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    const bool has = file >= 0 && flock(file, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    if (file >= 0) {
+        close(file);
+    }
+    return has;
+}
+
 tess_status
 tsi_hdf5_open_file(const char *path, hid_t *file, struct tsi_error *error)
 {
+    *file = tsi_hdf5.H5Fopen(path, TSI_HDF5_READ_ONLY, H5P_DEFAULT);
+    if (*file >= 0) {
+        return TESS_OK;
+    }
+    if (has_writer(path)) {
+        return tsi_error_set(error, TESS_EIO,
+                             "it is open for writing, so some data may not be in it yet; close it "
+                             "first, or flush it and start with HDF5_USE_FILE_LOCKING=FALSE");
+    }
     const hid_t settings = tsi_hdf5.H5Pcreate(*tsi_hdf5.H5P_CLS_FILE_ACCESS_ID_g);
     tsi_hdf5.H5Pset_file_locking(settings, false, true);
-    *file = tsi_hdf5.H5Fopen(path, READ_ONLY, settings);
+    *file = tsi_hdf5.H5Fopen(path, TSI_HDF5_READ_ONLY, settings);
     const tess_status status = *file >= 0 ? TESS_OK : tsi_hdf5_fail(error);
     tsi_hdf5_drop(settings);
     return status;

@@ -13,6 +13,9 @@
 #define TSI_HDF5_FILES                                                                             \
     "libhdf5_serial.so.103\0libhdf5_serial.so.310\0libhdf5.so.103\0libhdf5.so.310"
 
+// H5F_ACC_RDONLY, whose macro calls the library.
+#define TSI_HDF5_READ_ONLY 0U
+
 // Only what has had one signature since version 1.10.7.
 // clang-format off
 #define TSI_HDF5_SYMBOLS(ROW) \
@@ -32,7 +35,9 @@
     ROW(H5Tis_variable_str) ROW(H5Aiterate2) ROW(H5Aexists) ROW(H5Aopen) ROW(H5Aget_type) \
     ROW(H5Aget_space) ROW(H5Aread) ROW(H5P_CLS_FILE_ACCESS_ID_g) ROW(H5P_CLS_DATASET_ACCESS_ID_g) \
     ROW(H5T_STD_REF_OBJ_g) ROW(H5T_NATIVE_INT_g) ROW(H5Rcreate) ROW(H5Rget_name) \
-    ROW(H5PLprepend) ROW(H5Lexists) ROW(H5Dget_num_chunks)
+    ROW(H5PLprepend) ROW(H5Lexists) ROW(H5Dget_num_chunks) ROW(H5Pget_virtual_count) \
+    ROW(H5Pget_virtual_filename) ROW(H5Pget_virtual_dsetname) ROW(H5Pfill_value_defined) \
+    ROW(H5Pget_virtual_vspace) ROW(H5Sget_select_bounds)
 // clang-format on
 
 extern struct tsi_hdf5 {
@@ -49,7 +54,7 @@ void tsi_hdf5_drop(hid_t handle);
 // Fails with TESS_EFORMAT, and with what the library says of its last call.
 tess_status tsi_hdf5_fail(struct tsi_error *error);
 
-// Opens a file to be read, without a lock on it.
+// Opens a file to be read. Fails with TESS_EIO if a writer has it locked.
 tess_status tsi_hdf5_open_file(const char *path, hid_t *file, struct tsi_error *error);
 
 // The sizes of a dataset, and its unlimited axes. Returns their number, or −1.

@@ -207,7 +207,13 @@ finish(struct batch *batch, struct request *request, const char *trouble)
         return tsi_error_set(batch->error, TESS_RUNNING, "%s: %s", request->key, verdict.text);
     }
     if (status != TESS_RUNNING) {
-        return tsi_error_set(batch->error, status, "%s: %s", request->key, verdict.text);
+        const bool lacks_keys =
+            status == TESS_EACCESS && batch->server.region != NULL && batch->server.key == NULL;
+        return tsi_error_set(batch->error, status, "%s: %s%s", request->key, verdict.text,
+                             lacks_keys
+                                 ? "; the request was not signed (keys come from AWS_ACCESS_KEY_ID "
+                                   "and AWS_SECRET_ACCESS_KEY, not from profiles)"
+                                 : "");
     }
     if (request->attempts >= (attempts > 0 ? attempts : ATTEMPTS)) {
         return tsi_error_set(batch->error, TESS_EIO, "%s: %s (attempt %d)", request->key,

@@ -336,6 +336,9 @@ read_hdf5(const struct reader *reader, const struct tsi_part *part)
     struct tsi_part_walk walk = {.whole = part, .cell = layout->chunk};
     struct tsi_hdf5_array array;
     tess_status status = tsi_hdf5_open(&array, layout, reader->objects, reader->error);
+    if (status == TESS_OK && layout->is_for_library) {
+        status = tsi_hdf5_check_sources(&array, part, reader->error);
+    }
     while (status == TESS_OK && tsi_part_next(&walk)) {
         char key[TSI_LAYOUT_KEY_MAX];
         struct tsi_span chunk = {reader->pool, 0};

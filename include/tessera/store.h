@@ -95,6 +95,14 @@ typedef struct tess_entry {
     const char *dimensions[TESS_NDIM_MAX]; // NULL for one without a name
     uint32_t unlimited;                    // axes, one bit each
     const void *fill_value;                // one element, or NULL
+    // An object of JSON with the dtypes of the numeric attributes of HDF5 and NetCDF, such as
+    // {"scale_factor": "float32"}, and with null for each attribute that cannot be read.
+    const char *attribute_dtypes;
+    const char *const *ordered_members; // as they were made, where the format knows; else sorted
+    // Filters of HDF5.
+    int deflate_level; // 0: none
+    bool has_shuffle;
+    bool has_fletcher32;
 } tess_entry;
 
 // `*dataset` is NULL after a failure, whose message is the session's. Of the options, `chunks` is

@@ -113,7 +113,7 @@ static PyObject *
 dict_of(const tess_entry *entry)
 {
     // clang-format off
-    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy#}",
+    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN}",
         "format", entry->format,
         "attributes", entry->attributes,
         "is_group", PyBool_FromLong(entry->is_group),
@@ -126,7 +126,12 @@ dict_of(const tess_entry *entry)
         "shards", tuple_of(entry->shards.size, NULL, entry->shards.ndim),
         "dimensions", tuple_of(NULL, entry->dimensions, entry->shape.ndim),
         "unlimited", entry->unlimited,
-        "fill_value", entry->fill_value, (Py_ssize_t)tess_dtype_bytes(entry->dtype));
+        "fill_value", entry->fill_value, (Py_ssize_t)tess_dtype_bytes(entry->dtype),
+        "attribute_dtypes", entry->attribute_dtypes,
+        "ordered_members", tuple_of(NULL, entry->ordered_members, entry->member_count),
+        "deflate_level", entry->deflate_level,
+        "has_shuffle", PyBool_FromLong(entry->has_shuffle),
+        "has_fletcher32", PyBool_FromLong(entry->has_fletcher32));
     // clang-format on
 }
 

@@ -4,13 +4,13 @@
 xarray.open_dataset(path, engine="tessera", chunks={}, chunked_array_type="tessera")
 
 Masks and scales are applied by the library, so that no Python runs for a chunk; times are left to
-xarray.
+xarray, and variables of text to its own engines.
 """
 
 from __future__ import annotations
 
 import base64
-import warnings
+import os
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -20,6 +20,9 @@ from xarray.backends import BackendArray, BackendEntrypoint
 from xarray.core import indexing
 
 import tessera.array as da
+from tessera._keywords import warn
+from tessera._session import is_embedded
+from tessera._xarray_guard import watch
 from tessera.array._open import Entry
 
 CF_ATTRIBUTES = ("_FillValue", "missing_value", "scale_factor", "add_offset", "_Unsigned")
@@ -53,6 +56,29 @@ class _Stored(BackendArray):  # type: ignore[misc]
         return np.asarray(_outer(self.lazy, key).compute()).view(self.dtype)
 
 
+def _vectorized(x: Any, key: tuple[Any, ...]) -> Any:
+    """`x` by a vectorized key of integer arrays. A transposition is one, but needs no gathering."""
+    shape = np.broadcast_shapes(*(np.shape(one) for one in key))
+    axes = [[a for a, size in enumerate(np.shape(one)) if size != 1] for one in key]
+    used = [a for some in axes for a in some]
+    if len(used) != len({*used}) or max(map(len, axes), default=0) > 1:
+        return x.vindex[key]
+    picks = [
+        np.ravel(one) if some else int(np.ravel(one)[0])
+        for one, some in zip(key, axes, strict=True)
+    ]
+    for axis, pick in enumerate(picks):
+        if np.array_equal(pick, np.arange(x.shape[axis])):
+            picks[axis] = slice(None)
+    return _outer(x, tuple(picks)).transpose(np.argsort(used).tolist()).reshape(shape)
+
+
+def unchunked(data: Any) -> Any:
+    """What stands for `data` of a dtype that Tessera lacks. If it is lazy it stays so."""
+    inner = data.array if isinstance(data, indexing.ImplicitToExplicitIndexingAdapter) else data
+    return inner if isinstance(inner, indexing.ExplicitlyIndexed) else np.asarray(data)
+
+
 def array_behind(data: Any, chunks: Any = None) -> Any:
     """The array that xarray's lazy `data` stands for; None if it is not of this backend."""
     if isinstance(data, _Stored):
@@ -64,29 +90,48 @@ def array_behind(data: Any, chunks: Any = None) -> Any:
         return x
     if isinstance(data, indexing.LazilyIndexedArray):
         return _outer(x, data.key.tuple)
-    if type(data).__name__ == "BooleanTypeArray":
-        return x.astype(bool)
+    if type(data).__name__ in ("BoolTypeArray", "BooleanTypeArray", "NativeEndiannessArray"):
+        return x.astype(data.dtype)
+    if isinstance(data, indexing.LazilyVectorizedIndexedArray):
+        return _vectorized(x, data.key.tuple)
+    if type(data).__name__ == "_ElementwiseFunctionArray" and is_embedded():
+        return x.map_blocks(data.func, dtype=data.dtype)
+    warn(f"chunk: a variable of {data.shape} is loaded whole, since only xarray can decode it")
     return da.from_array(np.asarray(data))
 
 
 def _attributes(entry: Entry) -> dict[str, Any]:
-    """With the fill value where xarray looks for it."""
+    """With their dtypes, and with the fill value where xarray looks for it."""
     attrs = dict(entry.attrs)
-    if entry.format == "zarr2" and entry.fill_value is not None and not entry.time_type:
+    for name, dtype in entry.attr_dtypes.items():
+        if dtype is None:
+            warn(
+                f"the attribute {name!r} of /{entry.name} is left out: it is neither numbers nor text"
+            )
+        elif dtype.startswith(("int", "uint", "float")):
+            attrs[name] = np.array(attrs[name], dtype)[()]
+    # Without dimension names, 0 is only the default.
+    has_mask = entry.fill_value is not None and (entry.fill_value != 0 or all(entry.dimensions))
+    if entry.format == "zarr2" and has_mask and not entry.time_type:
         attrs["_FillValue"] = entry.fill_value
     elif entry.format == "zarr3" and isinstance(attrs.get("_FillValue"), str):
         attrs["_FillValue"] = np.frombuffer(base64.b64decode(attrs["_FillValue"]), "<f8")[0]
     return attrs
 
 
-def _variable(entry: Entry, is_decoded: bool) -> Any:
+def _variable(location: str, entry: Entry, is_decoded: bool) -> Any:
     stored, attrs = _Stored(entry), _attributes(entry)
+    watch(os.path.join(location, entry.name) if os.path.isdir(location) else location, stored)
     names = [name or f"dim_{a}_{entry.shape[a]}" for a, name in enumerate(entry.dimensions)]
     encoding = {name: attrs.pop(name) for name in CF_ATTRIBUTES if is_decoded and name in attrs}
     encoding["dtype"] = entry.dtype
     if entry.chunks and stored.lazy.size:
         encoding["preferred_chunks"] = dict(zip(names, entry.chunks, strict=True))
         encoding["chunks" if "zarr" in entry.format else "chunksizes"] = entry.chunks
+    if entry.format == "hdf5" and entry.chunks:
+        encoding |= {"zlib": entry.deflate_level > 0, "complevel": entry.deflate_level}
+        encoding |= {"shuffle": entry.has_shuffle, "fletcher32": entry.has_fletcher32}
+        encoding["original_shape"] = entry.shape
     return xarray.Variable(names, indexing.LazilyIndexedArray(stored), attrs, encoding)
 
 
@@ -95,6 +140,37 @@ def _is_time(entry: Entry) -> bool:
     return " since " in str(entry.attrs.get("units")) or "timedelta" in str(
         entry.attrs.get("dtype")
     )
+
+
+def _has_text_mask(entry: Entry) -> bool:
+    return isinstance(entry.attrs.get("missing_value"), str)
+
+
+def _read_elsewhere(location: str, group: Entry, names: list[str]) -> Any:
+    """The members `names`, undecoded and lazy, by an engine of xarray; None if it cannot."""
+    if not names or not os.path.exists(location):
+        return None
+    options: dict[str, Any] = (
+        {"engine": "zarr", "consolidated": False} if "zarr" in group.format else {}
+    )
+    others = [name for name in group if name not in names]
+    try:
+        return xarray.open_dataset(
+            location, group=group.name or None, drop_variables=others, decode_cf=False, **options
+        )
+    except Exception:  # its library is missing, or refuses the file in its own way
+        return None
+
+
+def _leave_out(name: str, entries: Mapping[str, Entry], group: Entry) -> None:
+    """Warn of a variable that cannot be read. Without a coordinate, data would be misaligned."""
+    labels = [str(one.attrs.get("coordinates", "")).split() for one in (group, *entries.values())]
+    if any(name in some for some in [*labels, *(one.dimensions for one in entries.values())]):
+        raise ValueError(
+            f"open_dataset: the coordinate {name!r} cannot be read: {entries[name].refusal}. Use "
+            f"another engine, or drop_variables={name!r} to align by position"
+        )
+    warn(f"the variable {name!r} is left out: {entries[name].refusal}")
 
 
 class TesseraBackend(BackendEntrypoint):  # type: ignore[misc]
@@ -109,6 +185,8 @@ class TesseraBackend(BackendEntrypoint):  # type: ignore[misc]
         decode_times: Any = True,
         decode_timedelta: Any = None,
         decode_coords: Any = True,
+        concat_characters: Any = True,
+        use_cftime: Any = None,
         group: str | None = None,
         storage_options: Mapping[str, Any] | None = None,
     ) -> Any:
@@ -119,24 +197,36 @@ class TesseraBackend(BackendEntrypoint):  # type: ignore[misc]
         if not plain.is_group:
             raise ValueError(f"open_dataset: {plain} is an array, not a group")
         dropped = {drop_variables} if isinstance(drop_variables, str) else set(drop_variables or ())
+        location = os.path.expanduser(filename_or_obj).removeprefix("file://")
+        members = {*plain} - dropped
+        found = {name: decoded[name] for name in plain.ordered_members if name in members}
+        entries = {name: entry for name, entry in found.items() if not entry.is_group}
+        others = _read_elsewhere(
+            location, plain, [name for name in entries if entries[name].refusal]
+        )
         variables = {}
         unlimited: set[str] = set()
-        for name in (name for name in plain if name not in dropped):
-            entry = decoded[name]
-            if entry.refusal and not entry.is_group:
-                warnings.warn(f"the variable {name!r} is left out: {entry.refusal}", stacklevel=2)
-            elif not entry.is_group:
+        for name, entry in entries.items():
+            if not entry.refusal:
                 wish = (
                     mask_and_scale.get(name, True)
                     if isinstance(mask_and_scale, Mapping)
                     else mask_and_scale
                 )
-                is_decoded = wish and not _is_time(entry)
-                variables[name] = _variable(entry if is_decoded else plain[name], is_decoded)
+                is_decoded = wish and not _is_time(entry) and not _has_text_mask(entry)
+                variables[name] = _variable(
+                    location, entry if is_decoded else plain[name], is_decoded
+                )
                 unlimited.update(variables[name].dims[axis] for axis in entry.unlimited)
+            elif others is not None and name in others.variables:
+                variables[name] = others.variables[name].to_base_variable()
+            else:
+                _leave_out(name, entries, plain)
         variables, attrs, coordinates = xarray.conventions.decode_cf_variables(
             variables,
-            plain.attrs,
+            _attributes(plain),
+            concat_characters=concat_characters,
+            use_cftime=use_cftime,
             mask_and_scale=mask_and_scale,
             decode_times=decode_times,
             decode_timedelta=decode_timedelta,
@@ -144,4 +234,5 @@ class TesseraBackend(BackendEntrypoint):  # type: ignore[misc]
         )
         dataset = xarray.Dataset(variables, attrs=attrs).set_coords(coordinates & variables.keys())
         dataset.encoding["unlimited_dims"] = unlimited
+        dataset.set_close(None if others is None else others.close)
         return dataset

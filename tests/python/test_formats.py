@@ -11,8 +11,10 @@ import numpy as np
 import pytest
 import tessera.array as da
 import xarray as xr
+import zarr
 from cuts import ALL_DTYPES, cases, elements, resized, same
-from test_zarr import A, some_grid, some_key
+from tessera._xarray_backend import unchunked
+from test_zarr import A, equal, some_grid, some_key
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 
@@ -241,6 +243,7 @@ def weather():
     )
 
 
+@pytest.mark.filterwarnings("error:chunk")
 @pytest.mark.parametrize("kind", [2, 3, "NETCDF4", "NETCDF3_64BIT"])
 def test_xarray_sees_what_it_sees_by_its_own_backends(tmp_path, kind):
     path, is_zarr = tmp_path / "w", kind in (2, 3)
@@ -273,3 +276,145 @@ def test_xarray_reads_what_is_written(tmp_path, version):
         )
     da.consolidate_zarr(tmp_path)
     xr.testing.assert_identical(xr.load_dataset(tmp_path, engine="zarr", consolidated=True), want)
+
+
+def test_a_stack_is_written_over_its_source_and_has_the_files_of_its_info(tmp_path):
+    da.to_npy_stack(tmp_path, da.from_array(A, 3))
+    da.to_npy_stack(tmp_path, da.from_npy_stack(tmp_path, chunks=3)[::-1].rechunk(3))
+    np.save(tmp_path / "4.npy", A)
+    same(da.from_npy_stack(tmp_path), A[::-1])
+    (tmp_path / "4.npy").unlink()
+    before = {path: path.read_bytes() for path in tmp_path.iterdir()}
+    bad = da.from_array(A, (3, -1)).map_blocks(
+        lambda a: a if len(a) == 3 else 1 / 0, meta=A[:0, :0]
+    )
+    with pytest.raises(ZeroDivisionError):
+        da.to_npy_stack(tmp_path, bad)
+    assert {path: path.read_bytes() for path in tmp_path.iterdir()} == before
+    (tmp_path / "3.npy").unlink()
+    with pytest.raises(OSError, match=r"3\.npy"):
+        da.from_npy_stack(tmp_path)
+
+
+def test_sources_of_virtual_datasets_are_found_as_by_h5py(tmp_path):
+    (tmp_path / "cache").mkdir()
+    with h5py.File(tmp_path / "cache/1", "w") as file:
+        file.create_dataset("a", data=A, chunks=(1, 2))
+    with h5py.File(tmp_path / "cache/2", "w") as file:
+        file["own"], file["link"] = -A, h5py.ExternalLink("part.h5", "a")
+        layout = h5py.VirtualLayout((3, *A.shape), "i4")
+        for i, source in enumerate([("part.h5", "a"), ("./all.h5", "own"), ("none.h5", "a")]):
+            layout[i] = h5py.VirtualSource(*source, A.shape)
+        file.create_virtual_dataset("v", layout, fillvalue=7)
+    (tmp_path / "part.h5").symlink_to("cache/1")
+    (tmp_path / "all.h5").symlink_to("cache/2")
+    x, part = da.from_hdf5(tmp_path / "all.h5", "v"), da.from_hdf5(tmp_path / "all.h5", "link", 2)
+    same(x + part, np.stack([A, -A, 0 * A + 7]) + A)
+    with h5py.File(tmp_path / "part.h5", "r+"):
+        same(x[1], -A)
+        with pytest.raises(ValueError, match=r"source.*part"):
+            x.compute()
+
+
+def test_hdf5_that_a_writer_has_open_is_refused(tmp_path):
+    da.to_hdf5(tmp_path / "a.h5", "a", A)
+    with h5py.File(tmp_path / "a.h5", "r+"), pytest.raises(OSError, match="open for writing"):
+        da.from_hdf5(tmp_path / "a.h5", "a")
+    with h5py.File(tmp_path / "a.h5"):
+        same(da.from_hdf5(tmp_path / "a.h5", "a"), A)
+
+
+@pytest.mark.parametrize("prefills", [False, True])
+def test_records_that_only_another_variable_has(tmp_path, prefills):
+    with netCDF4.Dataset(tmp_path / "a.nc", "w") as file:
+        file.set_fill_on() if prefills else file.set_fill_off()
+        file.createDimension("time", None)
+        file.createVariable("long", "f4", "time")[:] = range(5)
+        for dtype in "i1", "u1", "i2", "u2", "i4", "u4", "i8", "u8", "f4", "f8":
+            file.createVariable(dtype, dtype, "time")[:2] = [1, 2]
+            file.createVariable(f"own_{dtype}", dtype, "time", fill_value=99)[:2] = [1, 2]
+    with netCDF4.Dataset(tmp_path / "a.nc") as file:
+        file.set_auto_mask(False)
+        for name, variable in file.variables.items():
+            same(da.from_hdf5(tmp_path / "a.nc", name), variable[...])
+
+
+def stations():
+    limits = {"valid_range": np.array([0, 99], "i2"), "scale_factor": np.float32(0.1), "a": "b"}
+    variables = {"red": ("station", np.array([1, 7], "i2"), limits), "blue": ("station", [2.0, 3])}
+    return xr.Dataset(variables, {"station": ["north", "south"]}, {"z": np.int8(1), "a": 2.5})
+
+
+@pytest.mark.parametrize("kind", ["NETCDF4", "NETCDF3_CLASSIC"])
+def test_xarray_keeps_order_text_and_the_dtypes_of_attributes(tmp_path, kind):
+    stations().to_netcdf(tmp_path / "a.nc", format=kind, encoding={"blue": {"zlib": True}})
+    with xr.open_dataset(tmp_path / "a.nc", engine="tessera") as ds:
+        ds.to_netcdf(tmp_path / "b.nc", format=kind)
+    want, got = (xr.load_dataset(tmp_path / name) for name in ("a.nc", "b.nc"))
+    xr.testing.assert_identical(got, want)
+    assert list(got) == ["red", "blue"] and got.red.dtype == np.float32
+    assert (repr(got.attrs), repr(got.red.attrs)) == (repr(want.attrs), repr(want.red.attrs))
+    assert got.blue.encoding.get("zlib") == want.blue.encoding.get("zlib")
+
+
+def test_xarray_does_not_leave_out_a_coordinate(tmp_path, monkeypatch):
+    stations().to_zarr(tmp_path)
+    xr.testing.assert_identical(xr.load_dataset(tmp_path, engine="tessera"), xr.open_zarr(tmp_path))
+    monkeypatch.setattr("tessera._xarray_backend._read_elsewhere", lambda *unused: None)
+    with pytest.raises(ValueError, match="drop_variables='station'"):
+        xr.open_dataset(tmp_path, engine="tessera")
+    assert "red" in xr.open_dataset(tmp_path, engine="tessera", drop_variables="station")
+
+
+@pytest.mark.parametrize("kind", ["NETCDF4", "NETCDF3_CLASSIC", "zarr"])
+@pytest.mark.parametrize("manager", [None, "tessera"])
+def test_xarray_does_not_save_over_what_is_still_to_be_read(tmp_path, kind, manager):
+    def save(ds):
+        return ds.to_zarr(path, mode="w") if kind == "zarr" else ds.to_netcdf(path, format=kind)
+
+    path, want = tmp_path / "a", xr.Dataset({"t": (("y", "x"), A)})
+    save(want)
+    ds = xr.open_dataset(path, engine="tessera")
+    ds = ds.chunk(5, chunked_array_type=manager) + 0 if manager else ds.transpose()
+    with pytest.raises(PermissionError, match=r"load\(\)"):
+        save(ds)
+    save(ds.load().transpose("y", "x"))
+    xr.testing.assert_identical(xr.load_dataset(path, engine="tessera"), want)
+
+
+def test_xarray_reads_only_the_chunks_that_it_needs(tmp_path):
+    a, when = A.reshape(10, 3, 4), {"units": "days since 2000-01-01"}
+    whole = xr.Dataset({"t": (("z", "y", "x"), a), "seen": (("z", "y", "x"), a, when)})
+    whole.to_zarr(tmp_path, encoding={name: {"chunks": (1, 3, 4)} for name in whole})
+    for name in whole:
+        (tmp_path / name / "c/5/0/0").write_bytes(b"never read")
+    ds = xr.open_dataset(tmp_path, engine="tessera")
+    points = {"z": xr.Variable("p", [0, 9, 2]), "x": xr.Variable("p", [3, 1, 1])}
+    for select in (
+        lambda t: t.transpose("x", "z", "y"),
+        lambda t: t.isel(y=[2], x=[3, 0]).transpose("y", "x", "z"),
+    ):
+        lazy = select(ds.t).chunk({"z": 1}, chunked_array_type="tessera")
+        xr.testing.assert_identical(lazy.isel(z=2).compute(), select(whole.t).isel(z=2))
+    lazy = ds.t.isel(z=[0, 1, 2, 3, 4]).isel(points | {"z": points["z"] % 5})
+    want = whole.t.isel(points | {"z": points["z"] % 5})
+    xr.testing.assert_identical(lazy.chunk(2, chunked_array_type="tessera").compute(), want)
+    seen = xr.Variable(ds.seen.dims, unchunked(ds.seen.variable._data))
+    assert seen[0, 0, 0] == np.datetime64("2000-01-02")
+
+
+def test_the_default_fill_value_of_format_2_is_no_mask(tmp_path):
+    zarr.create_array(tmp_path, name="a", data=A % 2, zarr_format=2)
+    equal(xr.load_dataset(tmp_path, engine="tessera").a, A % 2)
+    same(da.from_zarr(tmp_path, "a", decode_cf=True), A % 2)
+
+
+@pytest.mark.parametrize("version", [2, 3])
+@pytest.mark.parametrize("dtype", ["f4", "i2"])
+def test_a_numeric_fill_attribute_masks_in_xarray(tmp_path, version, dtype):
+    a, settings = np.array([0, -999, 2], dtype), {"attributes": {"_FillValue": -999}}
+    da.to_zarr(a, tmp_path, "t", zarr_format=version, dimension_names="x", **settings)
+    da.to_zarr(a, tmp_path, "t", append_axis=0, **settings)
+    np.testing.assert_array_equal(
+        xr.load_dataset(tmp_path, engine="zarr", consolidated=False).t, [0, np.nan, 2] * 2
+    )

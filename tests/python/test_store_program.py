@@ -202,3 +202,53 @@ def test_a_file_that_is_something_else_is_called_so(tmp_path):
     ):
         (tmp_path / "a.nc").write_bytes(content)
         assert words in run("list a.nc", 1)
+
+
+def contents(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def test_a_copy_that_is_refused_writes_nothing(tmp_path):
+    old = {"t": ("lat", [1.0, 2.0]), "z": ("lat", [5.0, 6.0])}
+    xarray.Dataset(old, {"lat": [-10, 10]}, {"title": "old"}).to_zarr("a")
+    new = xarray.Dataset({"p": ("lat", [3.0, 4.0])}, {"lat": [10, -10]}, {"title": "new"})
+    new.to_netcdf("b.nc")
+    before = contents(tmp_path)
+    assert "'/lat' already" in run("copy b.nc a", 1)
+    assert "another coordinate 'lat'" in run("copy b.nc a --overwrite", 1)
+    assert "inside of the source" in run("copy a a/versions/one", 1)
+    assert contents(tmp_path) == before
+    new.sortby("lat").to_netcdf("b.nc")
+    run("copy b.nc a --overwrite")
+    assert sorted(xarray.open_zarr("a")) == ["p", "t", "z"]
+
+
+def test_a_copy_adds_to_the_attributes_of_a_group():
+    da.to_zarr_group("a", attributes={"title": "old", "licence": "free"})
+    da.to_zarr_group("b", attributes={"title": "new", "year": 1})
+    assert "'title', which has another value" in run("copy b a", 1)
+    assert dict(zarr.open("a").attrs) == {"title": "old", "licence": "free", "year": 1}
+
+
+def test_a_copy_into_a_folder_keeps_its_files(tmp_path):
+    np.save("x.npy", A)
+    run("copy x.npy . --overwrite")
+    assert "x.npy is no part of the array" in run("copy x.npy . --overwrite", 1)
+    equal(np.load("x.npy"), A)
+
+
+def test_a_copy_keeps_exact_times_zeros_nested_keys_and_shapes_of_attributes(tmp_path):
+    when = np.array(["2024-05-01T12:00:00.000000001", "NaT"], "M8[ns]")
+    how = {"units": "nanoseconds since 1970-01-01", "dtype": "int64", "_FillValue": -1}
+    xarray.Dataset({"when": ("x", when)}).to_netcdf("a.nc", encoding={"when": how})
+    run("copy a.nc a --decode-cf")
+    equal(xarray.open_zarr("a", chunks=None).when, when)
+    with h5py.File("b.h5", "w") as file:
+        x = file.create_dataset("x", data=[0, 7, 6], fillvalue=7)
+        x.attrs.update({"cube": A.reshape(2, 5, 12), "gauge": np.array((2.5, 7), "f8,i4")})
+    assert "left out: the attribute 'gauge'" in run("copy b.h5 b --format 2", 1)
+    assert zarr.open("b/x").attrs["cube"] == A.reshape(2, 5, 12).tolist()
+    equal(xarray.load_dataset("b", engine="tessera").x, [0, 7, 6])
+    zarr.array(A, store="c", zarr_format=2, dimension_separator="/")
+    run("copy c d --format 2")
+    assert (tmp_path / "d/0/0").is_file()

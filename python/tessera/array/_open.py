@@ -63,6 +63,11 @@ class Entry:
         self.name = name.strip("/")
         self.format: str = told["format"]
         self.attrs: dict[str, Any] = json.loads(told["attributes"])
+        self.attr_dtypes: dict[str, str | None] = json.loads(told["attribute_dtypes"])
+        self.ordered_members: tuple[str, ...] = told["ordered_members"]
+        self.deflate_level: int = told["deflate_level"]
+        self.has_shuffle: bool = told["has_shuffle"]
+        self.has_fletcher32: bool = told["has_fletcher32"]
         self.is_group: bool = told["is_group"]
         self.members: tuple[str, ...] = told["members"]
         self.refusal: str | None = told["refusal"]
@@ -151,19 +156,25 @@ def from_raw(
     return make.open_raw(path, name, sizes, offset, not stored.isnative, list(axes), cut)
 
 
-def _axis_of_stack(folder: str) -> int:
-    """The axis that the pickle `info` names. It is looked through, and never loaded."""
-    import pickletools
+def _read_info(folder: str) -> Any:
+    """The pickle `info` of a stack, or None. No class or function that it names is called."""
+    import pickle
+
+    class Inert:
+        def __init__(self, *unused: Any) -> None:
+            pass
+
+        def __setstate__(self, unused: Any) -> None:
+            pass
+
+    class Reader(pickle.Unpickler):
+        def find_class(self, module: str, name: str) -> Any:
+            return Inert
 
     if not os.path.exists(f"{folder}/info"):
-        return 0
+        return None
     with open(f"{folder}/info", "rb") as file:
-        values = [
-            value
-            for code, value, _ in pickletools.genops(file)
-            if "INT" in code.name or "UNICODE" in code.name
-        ]
-    return int(values[values.index("axis") + 1] or 0)
+        return Reader(file).load()
 
 
 def from_npy_stack(
@@ -180,9 +191,11 @@ def from_npy_stack(
     """
     if isinstance(dirname, (str, os.PathLike)):
         folder = os.fspath(dirname)
+        info = _read_info(folder)
         count = sum(name.endswith(".npy") and name[:-4].isdigit() for name in os.listdir(folder))
+        if info is not None:
+            count, axis = len(info["chunks"][info["axis"]]), info["axis"] if axis is None else axis
         dirname = [f"{folder}/{number}.npy" for number in range(count)]
-        axis = _axis_of_stack(folder) if axis is None else axis
     files = tuple(map(os.fsencode, dirname)), axis or 0, new_axis
     x: Array = _core.open_stack(current(), *files, ())
     if chunks is not None:
@@ -191,7 +204,10 @@ def from_npy_stack(
 
 
 def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
-    """Writes a file for each chunk along `axis`, and the `info` by which Dask reads them."""
+    """Writes a file for each chunk along `axis`, and the `info` by which Dask reads them.
+
+    The files get their names when all are written, so `x` may be computed from the old ones.
+    """
     import pickle
 
     x, folder = asarray(x), os.fspath(dirname)
@@ -199,10 +215,20 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     os.makedirs(folder, exist_ok=True)
     if os.path.exists(f"{folder}/{len(sizes)}.npy"):
         raise FileExistsError(f"to_npy_stack: {folder} holds a stack of more files")
-    for number, size in enumerate(sizes):
-        part = x[(slice(None),) * axis + (slice(start, start + size),)]
-        _core.routines.save_npy(part, f"{folder}/{number}.npy", True)
-        start += size
     chunks = tuple(sizes if a == axis else (size,) for a, size in enumerate(x.shape))
-    with open(f"{folder}/info", "wb") as file:
-        pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)
+    names = [*(f"{number}.npy" for number in range(len(sizes))), "info"]
+    prefix = f"{folder}/.{os.urandom(8).hex()}"
+    partials = [f"{prefix}.{name}.partial" for name in names]
+    try:
+        for path, size in zip(partials, sizes, strict=False):
+            _core.routines.save_npy(
+                x[(slice(None),) * axis + (slice(start, start + size),)], path, True
+            )
+            start += size
+        with open(partials[-1], "wb") as file:
+            pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)
+        for path, name in zip(partials, names, strict=True):
+            os.replace(path, f"{folder}/{name}")
+    finally:
+        for path in filter(os.path.exists, partials):
+            os.unlink(path)

@@ -14,7 +14,7 @@ from urllib.parse import quote
 import numpy as np
 
 from tessera import _core
-from tessera._keywords import warn
+from tessera._keywords import warn, warn_unknown
 from tessera._session import current
 from tessera._writes import Write, deferred, perform
 from tessera.array._chunks import Chunks, Cut, normalize
@@ -108,6 +108,8 @@ def from_zarr(
     """
     location = _location_of(url)
     if location is None:
+        given = {"component": component, "storage_options": storage_options, **options}
+        warn_unknown("from_zarr", [key for key, value in given.items() if value])
         return from_array(url, url.chunks if chunks is None else chunks)
     if _is_address(location):
         # By its own address the array is read by its own document, not by consolidated metadata.
@@ -137,6 +139,8 @@ def _with_codecs(**settings: Any) -> dict[str, Any]:
         raise TypeError("to_zarr: codecs stand in place of filters and compressors")
     filters = [one for one in _listed(settings.pop("filters", None)) if one != "auto"]
     compressors = _listed(settings.pop("compressors", settings.pop("compressor", "auto")))
+    if not filters and not compressors:
+        return settings | {"codecs": None}
     is_old = any(hasattr(one, "get_config") for one in filters + compressors)
     settings["zarr_format"] = settings.get("zarr_format") or (2 if is_old else 3)
     if settings["zarr_format"] == 2:
@@ -327,6 +331,8 @@ def to_zarr(
     if location is None:
         if append_axis is not None or settings:
             raise TypeError("to_zarr: an array that is in no directory takes a region alone")
+        given = {"component": component, "storage_options": storage_options}
+        warn_unknown("to_zarr", [key for key, value in given.items() if value])
         return store(x, url, regions=region, compute=compute, return_stored=return_stored)
     if getattr(url, "read_only", False):
         raise ValueError("to_zarr: the store was opened in read-only mode")
