@@ -147,9 +147,11 @@ typedef struct tess_store_options {
     // "zstd" (NULL), "blosc", "gzip", "zlib", "lz4", "bz2", "lzma" or "none"; or a list in JSON:
     // the `codecs` of format 3, or the filters of format 2 and then its compressor or null.
     const char *codecs;
-    int level;                     // of a compressor by its name; 0: the usual one
-    const void *fill_value;        // one element; NULL: 0, or with `dimensions` what xarray takes
-    const char *attributes;        // an object of JSON
+    int level;              // of a compressor by its name; 0: the usual one
+    const void *fill_value; // one element; NULL: 0, or with `dimensions` what xarray takes
+    // An object of JSON. An array that is written into gets them in addition to its own. With
+    // `dimensions`, _FillValue is encoded as xarray reads it, and is the default fill value.
+    const char *attributes;
     const char *const *dimensions; // a name for each axis
     bool nested_keys;              // format 2: chunks are named "0/1" instead of "0.1"
 
@@ -158,7 +160,9 @@ typedef struct tess_store_options {
 
 // Computes `x` and writes it as Zarr; a path that ends in ".zip" is a zip file. Groups on the way
 // to `name` are made, and consolidated metadata is kept true. One task writes each chunk or shard
-// of the store, however `x` is cut. Objects appear whole, and metadata comes last.
+// of the store, however `x` is cut. Objects appear whole, and metadata comes last. It fails with
+// TESS_EINVAL rather than delete a file that is no part of the array it replaces, and with TESS_EIO
+// while another writer appends to the array.
 //
 // To be written into an array, `x` has a dtype that this holds, and fits: else TESS_EDTYPE,
 // TESS_ESHAPE. Also fails as tess_compute() does.
@@ -174,7 +178,8 @@ typedef struct tess_storing tess_storing;
 TESS_API tess_array *tess_store_begin(tess_array *x, const char *location, const char *name,
                                       const tess_store_options *options, tess_storing **storing);
 
-// After that compute has succeeded: writes the metadata.
+// After that compute has succeeded: writes the metadata. An array that replaces another on a server
+// is first copied into place, by another compute.
 TESS_NODISCARD TESS_API tess_status tess_store_commit(tess_session *session, tess_storing *storing);
 
 // Frees `storing`, and removes a new array that was not committed. Accepts NULL.

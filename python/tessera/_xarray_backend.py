@@ -38,12 +38,21 @@ def _outer(x: Any, key: tuple[Any, ...]) -> Any:
     return x
 
 
+def _version_of(path: str) -> tuple[int, int] | None:
+    return (os.stat(path).st_ino, os.stat(path).st_ctime_ns) if os.path.exists(path) else None
+
+
 class _Stored(BackendArray):  # type: ignore[misc]
-    def __init__(self, entry: Entry) -> None:
-        self.entry = entry
+    def __init__(self, entry: Entry, path: str) -> None:
+        self.entry, self.path, self.version = entry, path, _version_of(path)
         self.lazy = entry.array()
         self.shape = entry.shape
         self.dtype = np.dtype(entry.time_type or self.lazy.dtype)
+
+    def chunked(self, chunks: Any) -> Any:
+        """Opening it again reads best in `chunks`, but only if it is still the same array."""
+        x = self.entry.array(chunks) if _version_of(self.path) == self.version else self.lazy
+        return x if (x.shape, x.dtype) == (self.shape, self.lazy.dtype) else self.lazy
 
     def __deepcopy__(self, memo: Any) -> _Stored:
         return self
@@ -82,7 +91,7 @@ def unchunked(data: Any) -> Any:
 def array_behind(data: Any, chunks: Any = None) -> Any:
     """The array that xarray's lazy `data` stands for; None if it is not of this backend."""
     if isinstance(data, _Stored):
-        return data.entry.array(chunks)
+        return data.chunked(chunks)
     if not hasattr(data, "array") or not hasattr(data, "get_duck_array"):
         return None
     x = array_behind(data.array, chunks if data.shape == data.array.shape else None)
@@ -110,6 +119,8 @@ def _attributes(entry: Entry) -> dict[str, Any]:
             )
         elif dtype.startswith(("int", "uint", "float")):
             attrs[name] = np.array(attrs[name], dtype)[()]
+        elif dtype.startswith("complex") and attrs[name]:
+            attrs[name] = np.array(attrs[name], "f8").view("c16")[..., 0].astype(dtype)[()]
     # Without dimension names, 0 is only the default.
     has_mask = entry.fill_value is not None and (entry.fill_value != 0 or all(entry.dimensions))
     if entry.format == "zarr2" and has_mask and not entry.time_type:
@@ -120,8 +131,9 @@ def _attributes(entry: Entry) -> dict[str, Any]:
 
 
 def _variable(location: str, entry: Entry, is_decoded: bool) -> Any:
-    stored, attrs = _Stored(entry), _attributes(entry)
-    watch(os.path.join(location, entry.name) if os.path.isdir(location) else location, stored)
+    path = os.path.join(location, entry.name) if os.path.isdir(location) else location
+    stored, attrs = _Stored(entry, os.path.abspath(path)), _attributes(entry)
+    watch(path, stored)
     names = [name or f"dim_{a}_{entry.shape[a]}" for a, name in enumerate(entry.dimensions)]
     encoding = {name: attrs.pop(name) for name in CF_ATTRIBUTES if is_decoded and name in attrs}
     encoding["dtype"] = entry.dtype

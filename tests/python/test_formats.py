@@ -306,12 +306,15 @@ def test_sources_of_virtual_datasets_are_found_as_by_h5py(tmp_path):
         for i, source in enumerate([("part.h5", "a"), ("./all.h5", "own"), ("none.h5", "a")]):
             layout[i] = h5py.VirtualSource(*source, A.shape)
         file.create_virtual_dataset("v", layout, fillvalue=7)
+        layout = h5py.VirtualLayout((2, 2**20), "i4")
+        layout[0, : A.size] = h5py.VirtualSource("part.h5", "a", A.shape)
+        file.create_virtual_dataset("long", layout)
     (tmp_path / "part.h5").symlink_to("cache/1")
     (tmp_path / "all.h5").symlink_to("cache/2")
     x, part = da.from_hdf5(tmp_path / "all.h5", "v"), da.from_hdf5(tmp_path / "all.h5", "link", 2)
     same(x + part, np.stack([A, -A, 0 * A + 7]) + A)
     with h5py.File(tmp_path / "part.h5", "r+"):
-        same(x[1], -A)
+        assert da.from_hdf5(tmp_path / "all.h5", "long")[1, :3].compute().tolist() == [0, 0, 0]
         with pytest.raises(ValueError, match=r"source.*part"):
             x.compute()
 
@@ -401,6 +404,17 @@ def test_xarray_reads_only_the_chunks_that_it_needs(tmp_path):
     xr.testing.assert_identical(lazy.chunk(2, chunked_array_type="tessera").compute(), want)
     seen = xr.Variable(ds.seen.dims, unchunked(ds.seen.variable._data))
     assert seen[0, 0, 0] == np.datetime64("2000-01-02")
+
+
+def test_xarray_chunks_the_variable_that_it_opened(tmp_path):
+    want = xr.Dataset({"t": (("y", "x"), A)})
+    want.to_zarr(tmp_path)
+    ds = xr.open_dataset(tmp_path, engine="tessera")
+    want.to_zarr(tmp_path, append_dim="y")
+    xr.testing.assert_identical(ds.chunk(5, chunked_array_type="tessera").compute(), want)
+    (-want).to_zarr(tmp_path, mode="w")
+    with pytest.raises(ValueError, match="has changed"):
+        ds.chunk(5, chunked_array_type="tessera").compute()
 
 
 def test_the_default_fill_value_of_format_2_is_no_mask(tmp_path):

@@ -55,6 +55,11 @@ def test_a_deferred_write_makes_its_array_and_has_its_arguments_as_they_were(tmp
         write.compute()
         equal(z[...], A)
     assert z.attrs["n"] == [1]
+    a = -A
+    write = da.to_zarr(a, z, compute=False)
+    a[:] = 0
+    write.compute()
+    equal(z[...], -A)
     with pytest.raises(ValueError, match="already"):
         x.to_zarr(tmp_path / "s", "g/a", compute=False)
     with pytest.raises(ValueError, match="does not fit"):

@@ -322,7 +322,8 @@ def to_zarr(
     With `compute=False` it returns a delayed write. As in Dask, a new array is created at once and
     is empty until then. An array that `arr` may be computed from is replaced only by the delayed write.
     """
-    x, location = asarray(arr), _location_of(url)
+    is_snapshot = not compute and isinstance(arr, np.ndarray) and not isinstance(arr, np.memmap)
+    x, location = asarray(arr.copy() if is_snapshot else arr), _location_of(url)
     if mode not in ("a", "w", "w-", "r+"):
         raise ValueError(f"to_zarr: cannot write with the mode {mode!r}")
     overwrite = overwrite or (mode == "w" and not hasattr(url, "shape"))
