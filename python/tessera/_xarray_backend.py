@@ -72,7 +72,7 @@ def _vectorized(x: Any, key: tuple[Any, ...]) -> Any:
     used = [a for some in axes for a in some]
     if len(used) != len({*used}) or max(map(len, axes), default=0) > 1:
         return x.vindex[key]
-    picks = [
+    picks: list[Any] = [
         np.ravel(one) if some else int(np.ravel(one)[0])
         for one, some in zip(key, axes, strict=True)
     ]
