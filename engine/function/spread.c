@@ -100,7 +100,7 @@ tsi_function_spread(tess_task *task)
     if (total != out.length) {
         return task->fail(task, TESS_ESHAPE,
                           "%" PRId64 " elements are selected where %" PRId64 " were counted: "
-                          "what the mask is made of has changed since",
+                          "the source of the mask has changed since; select again, or persist it",
                           total, out.length);
     }
     for (int64_t o = 0; o < out.outer; o++) {

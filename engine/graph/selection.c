@@ -5,6 +5,7 @@
 #include "engine/graph/selection.h"
 
 #include "engine/graph/complex.h"
+#include "engine/graph/intern.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 #include "tessera/selection.h"
@@ -30,7 +31,12 @@ tsi_selection_of(struct tess_array *all, struct tess_array *mask, int axis,
             a == axis ? 0 : all->grid.axis[a < axis ? a : a + mask->grid.ndim - 1].size;
         draft.grid.axis[a] = tsi_axis_regular(size, TESS_WHOLE_AXIS);
     }
-    return tsi_node_make(all->session, &draft);
+    // Equal selections stay apart, since they may be counted before and after their source changes.
+    struct tess_array *made = tsi_node_make(all->session, &draft);
+    if (made->status == TESS_OK) {
+        tsi_intern_remove(all->session, made);
+    }
+    return made;
 }
 
 bool

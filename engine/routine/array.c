@@ -169,8 +169,8 @@ tsi_array_by_parts(tsi_array_bilinear *function, tess_array *x, tess_array *y, c
     return tess_complex(real, imaginary);
 }
 
-static tess_array *
-failure_of(tess_array *x, tess_status status)
+tess_array *
+tsi_array_failure(tess_array *x, tess_status status)
 {
     if (x->status != TESS_OK) {
         return x;
@@ -184,12 +184,12 @@ tsi_array_compute(tess_array *x, int64_t *values)
 {
     x = tess_cast(x, TESS_I64);
     const tess_status status = tess_compute(x, values, tess_array_bytes(x));
-    return status == TESS_OK ? NULL : failure_of(x, status);
+    return status == TESS_OK ? NULL : tsi_array_failure(x, status);
 }
 
 tess_array *
 tsi_array_persist(tess_array *x)
 {
     const tess_status status = tess_persist(x);
-    return status == TESS_OK ? x : failure_of(x, status);
+    return status == TESS_OK ? x : tsi_array_failure(x, status);
 }

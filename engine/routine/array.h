@@ -59,6 +59,9 @@ typedef tess_array *tsi_array_bilinear(tess_array *x, tess_array *y, const void 
 tess_array *tsi_array_by_parts(tsi_array_bilinear *function, tess_array *x, tess_array *y,
                                const void *context);
 
+// The failed array for a compute of `x` that ended with `status`.
+tess_array *tsi_array_failure(tess_array *x, tess_status status);
+
 // Computes the elements of `x` as int64. NULL, or the failed array of the compute.
 tess_array *tsi_array_compute(tess_array *x, int64_t *values);
 

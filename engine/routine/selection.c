@@ -13,22 +13,26 @@
 #include "engine/graph/call_words.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
+#include "engine/graph/walk.h"
 #include "engine/routine/points.h"
 #include "engine/routine/require.h"
 #include "engine/routine/reshape.h"
 
 #define SPREAD "tessera.spread"
+#define PINNED_BYTES_MAX ((size_t)256 << 20)
 
 // A chunk whose rows are repeated may become so many times as large as is usual.
 enum { GROWTH_MAX = 4 };
 
-// What `list` was counted to for an array that is still there; NULL if there is none.
+// What `list` was counted to for an array that is still there; NULL if there is none. If the source
+// of the list may change, only a count that is newer than `selection` will do.
 static const struct tsi_axis *
-find_counted(struct tsi_making *making, const tess_array *list)
+find_counted(struct tsi_making *making, const tess_array *list, const tess_array *selection)
 {
     struct tsi_call_words *words = tsi_making_list(making, 1, sizeof *words);
-    // What is made of the list is newer than it.
-    for (const tess_array *x = making->session->nodes; x != list && words != NULL; x = x->next) {
+    const tess_array *oldest = list->may_change ? selection : list;
+    for (const tess_array *x = making->session->nodes; x != oldest && x != list && words != NULL;
+         x = x->next) {
         if (x->kind == TSI_NODE_CALL && x->operand_count == 2 && x->operand[1] == list) {
             tsi_call_words_take(x, words);
             if (strcmp(words->call.function, SPREAD) == 0) {
@@ -39,11 +43,11 @@ find_counted(struct tsi_making *making, const tess_array *list)
     return NULL;
 }
 
-// An axis with the rows that each chunk of `list` takes.
+// An axis with the rows that each chunk of `list` takes. `selection` is what is counted, or NULL.
 static struct tsi_axis
-count_rows(struct tsi_making *making, tess_array *list)
+count_rows(struct tsi_making *making, tess_array *list, const tess_array *selection)
 {
-    const struct tsi_axis *known = find_counted(making, list);
+    const struct tsi_axis *known = selection != NULL ? find_counted(making, list, selection) : NULL;
     if (known != NULL) {
         return *known;
     }
@@ -68,7 +72,8 @@ spread_far(tess_array *x, tess_array *list, int axis, int64_t count)
 
 // Each row of `x` as often as `list` says.
 static tess_array *
-spread(struct tsi_making *making, tess_array *x, tess_array *list, int axis)
+spread(struct tsi_making *making, tess_array *x, tess_array *list, int axis,
+       const tess_array *selection)
 {
     tsi_making_has(making, x);
     list = tsi_making_recut(making, list, 0, x->grid.axis[axis]);
@@ -76,13 +81,44 @@ spread(struct tsi_making *making, tess_array *x, tess_array *list, int axis)
         return making->failed;
     }
     struct tsi_grid grid = x->grid;
-    grid.axis[axis] = count_rows(making, list);
+    grid.axis[axis] = count_rows(making, list, selection);
     if (tsi_grid_chunk_elements_max(&grid) / GROWTH_MAX > tsi_chunking_room(x)) {
         return spread_far(x, list, axis, grid.axis[axis].size);
     }
     const struct tsi_call_input inputs[] = {tsi_call_chunks(x), tsi_stage_beside(list, axis)};
     const struct tsi_stage stage = {.function = SPREAD, .arguments = TSI_STAGE_INTEGERS(axis)};
     return tsi_making_move(making, stage, &grid, inputs, 2);
+}
+
+static void
+note_user_function(void *found, const tess_array *node)
+{
+    if (node->kind == TSI_NODE_CALL && node->call.input_count > 0) {
+        struct tsi_call_words words;
+        tsi_call_words_take(node, &words);
+        if (strncmp(words.call.function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) != 0) {
+            *(bool *)found = true;
+        }
+    }
+}
+
+// A function of the user may give another mask each time. Elements and mask are then computed once
+// and persisted, unless they are too large for that.
+static void
+pin_operands(struct tsi_making *making, tess_array **operands)
+{
+    bool has_function = false;
+    if (!operands[1]->may_change || tess_array_bytes(operands[0]) > PINNED_BYTES_MAX ||
+        !tsi_walk_nodes(&operands[1], 1, note_user_function, &has_function) || !has_function) {
+        return;
+    }
+    tess_array *persisted[2];
+    const tess_status status = tess_persisted(operands, persisted, 2);
+    if (status == TESS_OK) {
+        memcpy(operands, persisted, sizeof persisted);
+    } else {
+        tsi_making_has(making, tsi_array_failure(operands[0], status));
+    }
 }
 
 static tess_array *
@@ -92,10 +128,11 @@ count_selection(const tess_array *x)
     if (!tsi_making_begin(&making, x->operand, 2, x->name)) {
         return tsi_making_end(&making, NULL);
     }
-    tess_array *mask = x->operand[1];
-    tess_array *line =
-        tsi_reshape_merge(&making, x->operand[0], x->selection.axis, mask->grid.ndim);
-    return tsi_making_end(&making, spread(&making, line, tess_ravel(mask), x->selection.axis));
+    tess_array *operands[] = {x->operand[0], x->operand[1]};
+    pin_operands(&making, operands);
+    tess_array *mask = operands[1];
+    tess_array *line = tsi_reshape_merge(&making, operands[0], x->selection.axis, mask->grid.ndim);
+    return tsi_making_end(&making, spread(&making, line, tess_ravel(mask), x->selection.axis, x));
 }
 
 // `x` with `count` axes of one element in the place of `dropped` such, from `axis` on.
@@ -207,7 +244,7 @@ assign_each(struct tsi_making *making, tess_array *x, tess_array *mask, tess_arr
     tess_array *all =
         tess_index_grid(x->session, TESS_SHAPE(cut->size), 0, TESS_CHUNKS_NONE, TESS_I64);
     tess_array *places =
-        spread(making, tsi_making_recut(making, all, 0, *cut), tess_ravel(mask), 0);
+        spread(making, tsi_making_recut(making, all, 0, *cut), tess_ravel(mask), 0, NULL);
     tess_shape shape = tsi_grid_shape(&line->grid);
     shape.size[axis] = places->grid.axis[0].size;
     values = tsi_making_values(making, values, x->dtype, shape);
@@ -260,7 +297,8 @@ repeat_each(struct tsi_making *making, tess_array *x, tess_array *times, int axi
     }
     return spread(
         making, x,
-        tess_broadcast_to(tess_cast(times, TESS_I64), TESS_SHAPE(x->grid.axis[axis].size)), axis);
+        tess_broadcast_to(tess_cast(times, TESS_I64), TESS_SHAPE(x->grid.axis[axis].size)), axis,
+        NULL);
 }
 
 tess_array *(tess_repeat_each)(tess_array *x, tess_array *times, int axis)

@@ -73,6 +73,16 @@ TESS_API tess_array *tess_from_memory_with(tess_session *session, const void *da
                                            const int64_t *strides, tess_chunks chunks,
                                            void (*release)(void *user), void *user);
 
+// Calls `visit` with the `user` of each tess_from_memory_with() whose memory a compute of the
+// arrays would read. Use it to find out whether memory may be written during that compute. What
+// only a persisted array was made from is left out. `visit` must not call into the session.
+//
+// Fails with TESS_EINVAL for a NULL argument, with TESS_ENOMEM, and with the status of a failed
+// array.
+TESS_NODISCARD TESS_API tess_status tess_visit_lenders(tess_array *const *arrays, int count,
+                                                       void (*visit)(void *context, void *user),
+                                                       void *context);
+
 // The array in the NPY file at `path` (format versions 1 to 3; little- and big-endian; C and
 // Fortran order). The header is read now; the data is mapped and read by the worker that needs it,
 // so `path` must name the same file on every worker. Fails with TESS_EIO if the file cannot be

@@ -11,6 +11,9 @@
 // Every other call *settles* the selection, queries of shape and chunks too: it computes the mask
 // to count it, once, and from then on the array is as any other. Its sums add up in the order of
 // its own chunks then, so their last bits may differ from those before.
+//
+// If a function of yours on chunks makes the mask, settling persists the mask and the elements, so
+// that the function runs once. Elements of more than 256 MiB are not persisted.
 
 #ifndef TESSERA_SELECTION_H
 #define TESSERA_SELECTION_H

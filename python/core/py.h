@@ -37,6 +37,7 @@ struct tsi_py_array {
     tess_array *array;
     struct tsi_py_array *next; // in the same session
     struct tsi_py_array *previous;
+    bool is_fortran; // it was made with order="F"
 };
 
 extern PyTypeObject *tsi_py_session_type;

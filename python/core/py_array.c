@@ -164,7 +164,39 @@ array_session(PyObject *self, void *unused)
     return Py_NewRef(handle->home != NULL ? (PyObject *)handle->home : Py_None);
 }
 
+static PyObject *
+array_node(PyObject *self, void *unused)
+{
+    (void)unused;
+    return PyLong_FromVoidPtr(((struct tsi_py_array *)self)->array);
+}
+
+static PyObject *
+array_is_counted(PyObject *self, void *unused)
+{
+    (void)unused;
+    return PyBool_FromLong(tess_array_is_settled(array_of(self)));
+}
+
+static PyObject *
+array_is_fortran(PyObject *self, void *unused)
+{
+    (void)unused;
+    return PyBool_FromLong(((struct tsi_py_array *)self)->is_fortran);
+}
+
+static int
+array_set_fortran(PyObject *self, PyObject *value, void *unused)
+{
+    (void)unused;
+    ((struct tsi_py_array *)self)->is_fortran = value == Py_True;
+    return 0;
+}
+
 static PyGetSetDef properties[] = {
+    {"_is_fortran", array_is_fortran, array_set_fortran, "Whether its order is F.", NULL},
+    {"_node", array_node, NULL, "A number that living handles of one expression share.", NULL},
+    {"_is_counted", array_is_counted, NULL, "False for a selection of unknown size.", NULL},
     {"ndim", array_ndim, NULL, "The number of axes.", NULL},
     {"shape", array_shape, NULL, "The sizes of the axes.", NULL},
     {"chunks", array_chunks, NULL, "The sizes of the chunks on each axis.", NULL},
@@ -209,7 +241,28 @@ replace(PyObject *module, PyObject *args)
     Py_RETURN_NONE;
 }
 
+static PyObject *
+alias(PyObject *module, PyObject *args)
+{
+    struct tsi_py_array *x = NULL;
+    int counts_anew = 0;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&|p:alias", tsi_py_handle, &x, &counts_anew)) {
+        return NULL;
+    }
+    struct tsi_py_session *home = tsi_py_join_unsettled(&x, 1);
+    if (home == NULL) {
+        return NULL;
+    }
+    // A cast of a selection is a selection of its own, even if the dtype stays.
+    return tsi_py_made(home, counts_anew ? (tess_cast)(x->array, tess_array_dtype(x->array))
+                                         : tsi_py_copy_to(home->session, x->array));
+}
+
 PyMethodDef tsi_py_array_methods[] = {
+    {"alias", alias, METH_VARARGS,
+     "alias(x, counts_anew=False, /)\n--\n\nA new handle of the expression of `x`. With "
+     "`counts_anew`, counting the handle of a selection leaves `x` uncounted."},
     {"replace", replace, METH_VARARGS,
      "replace(x, y, /)\n--\n\nMakes `x` stand for the expression of `y`."},
     {NULL, NULL, 0, NULL},

@@ -106,6 +106,22 @@ tsi_py_watch(void *user, const tess_progress *progress)
     return goes_on;
 }
 
+static PyObject *
+run_called_back(PyObject *module, PyObject *function)
+{
+    (void)module;
+    calls_back++;
+    PyObject *result = PyObject_CallNoArgs(function);
+    calls_back--;
+    return result;
+}
+
+static PyMethodDef methods[] = {
+    {"run_called_back", run_called_back, METH_O,
+     "run_called_back(function, /)\n--\n\nCalls `function` on behalf of a task."},
+    {NULL, NULL, 0, NULL},
+};
+
 int
 tsi_py_function_init(PyObject *module)
 {
@@ -115,6 +131,9 @@ tsi_py_function_init(PyObject *module)
     if (tess_function_register(&described) != TESS_OK ||
         tess_function_register(&local) != TESS_OK) {
         PyErr_SetString(PyExc_ImportError, "the function \"python\" cannot be registered");
+        return -1;
+    }
+    if (PyModule_AddFunctions(module, methods) < 0) {
         return -1;
     }
     PyObject *capsule = PyCapsule_New(&of_worker, "tessera._core.worker_function", NULL);

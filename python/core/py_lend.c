@@ -89,7 +89,80 @@ from_buffer(PyObject *module, PyObject *args)
                                                      strides, chunks, release, buffer));
 }
 
+// The objects that were found. No object of Python may be made while the session is locked.
+struct lenders {
+    PyObject **objects;
+    Py_ssize_t count;
+    Py_ssize_t capacity;
+    bool has_failed;
+};
+
+static void
+add_lender(void *context, void *user)
+{
+    struct lenders *found = context;
+    if (found->count == found->capacity) {
+        const Py_ssize_t capacity = 2 * found->capacity + 16;
+        PyObject **more = PyMem_Realloc(found->objects, (size_t)capacity * sizeof(PyObject *));
+        if (more == NULL) {
+            found->has_failed = true;
+            return;
+        }
+        found->objects = more;
+        found->capacity = capacity;
+    }
+    found->objects[found->count++] = Py_NewRef(((struct buffer *)user)->view.obj);
+}
+
+static bool
+find_lenders(struct tsi_py_session *home, PyObject *tuple, struct lenders *found)
+{
+    const int count = (int)PyTuple_Size(tuple);
+    struct tsi_py_array **handles = PyMem_Calloc((size_t)count, sizeof(struct tsi_py_array *));
+    tess_array **arrays = PyMem_Calloc((size_t)count, sizeof(tess_array *));
+    bool is_good = handles != NULL && arrays != NULL;
+    for (int i = 0; is_good && i < count; i++) {
+        is_good = tsi_py_handle(PyTuple_GetItem(tuple, i), &handles[i]);
+    }
+    if (is_good && tsi_py_join_in(home, handles, count)) {
+        for (int i = 0; i < count; i++) {
+            arrays[i] = handles[i]->array;
+        }
+        is_good = tess_visit_lenders(arrays, count, add_lender, found) == TESS_OK;
+        tsi_py_leave(home);
+    }
+    PyMem_Free(handles);
+    PyMem_Free(arrays);
+    if ((!is_good || found->has_failed) && PyErr_Occurred() == NULL) {
+        PyErr_NoMemory();
+    }
+    return PyErr_Occurred() == NULL;
+}
+
+static PyObject *
+lenders(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    struct lenders found = {0};
+    PyObject *arrays = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O!:lenders", tsi_py_home, &home, &PyTuple_Type, &arrays)) {
+        return NULL;
+    }
+    PyObject *list = find_lenders(home, arrays, &found) ? PyList_New(0) : NULL;
+    for (Py_ssize_t i = 0; i < found.count; i++) {
+        if (list != NULL && PyList_Append(list, found.objects[i]) < 0) {
+            Py_CLEAR(list);
+        }
+        Py_DECREF(found.objects[i]);
+    }
+    PyMem_Free(found.objects);
+    return list;
+}
+
 PyMethodDef tsi_py_lend_methods[] = {
+    {"lenders", lenders, METH_VARARGS,
+     "lenders(session, arrays, /)\n--\n\nThe objects whose memory a compute of the arrays reads."},
     {"from_buffer", from_buffer, METH_VARARGS,
      "from_buffer(session, data, dtype, chunks, /)\n--\n\nThe memory of `data`, not copied."},
     {NULL, NULL, 0, NULL},

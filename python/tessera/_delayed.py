@@ -3,20 +3,31 @@
 
 from __future__ import annotations
 
+import contextlib
+import copy
+import marshal
 import operator
-import os
-from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+import types
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
+import numpy as np
+
 import tessera
+from tessera import _core, config
+from tessera._captured import ARRAY_BYTES_MAX, Captured
+from tessera._dask import DaskCollection
+from tessera._keywords import warn_unknown
 from tessera._modules import offered
-from tessera._recipe import Call, Deferred, Step, leaves, run
+from tessera._nested import SCALARS, leaves, parts_of
+from tessera._recipe import Deferred
 
 BINARY = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow", "matmul", "and", "or", "xor")
+SHIFTS = ("lshift", "rshift")
 OTHERS = ("neg", "pos", "abs", "invert", "lt", "le", "gt", "ge", "eq", "ne", "getitem")
 NOTHING = object()
+ITERATORS: tuple[type, ...] = (type(iter([])), type(iter(())), type(iter(set())))
 
 
 @offered
@@ -24,34 +35,94 @@ def _itself(value: Any) -> Any:
     return value
 
 
-class Delayed(Deferred):
+def _identity(value: Any, held: list[Any]) -> Any:
+    """Return plain data that is equal for equal arguments. Most objects equal only themselves.
+
+    The data names arrays by their addresses, which stay unique as long as `held` lives.
+    """
+    value = value.snapshot if isinstance(value, Captured) else value
+    kind = type(value)
+    if kind in SCALARS:
+        return hex(value) if kind is int else [value]
+    if isinstance(value, Deferred):
+        return ["call", value._key]
+    if isinstance(value, _core.Array):
+        held += [_core.alias(value), value.session]
+        return ["array", id(value.session), value._node]
+    if (kind is np.ndarray or isinstance(value, np.generic)) and not value.dtype.hasobject:
+        is_copied = value.nbytes <= ARRAY_BYTES_MAX
+        return [
+            kind.__name__,
+            str(value.dtype),
+            value.shape,
+            value.tobytes() if is_copied else id(value),
+        ]
+    if kind in (list, tuple, dict, slice):
+        return [kind.__name__, *(_identity(part, held) for part in parts_of(value) or ())]
+    return ["object", id(value)]
+
+
+class Delayed(Deferred, DaskCollection):
     """A value that is not computed yet. Its attributes, items, calls and operators are delayed too."""
 
-    __slots__ = ("_length",)
+    __slots__ = ("_held", "_is_pure", "_length", "_name")
     __array_ufunc__ = None
 
     def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
         super().__init__(function, *args, **keywords)
         self._length: int | None = None
+        self._is_pure: bool | None = None  # of the calls of this value
+        self._name: Any = None
+
+    def _shared(self) -> Delayed:
+        """Give this call the key of all equal calls."""
+        import hashlib
+
+        self._held: list[Any] = []
+        with contextlib.suppress(RecursionError):  # of a list that holds itself
+            identity = marshal.dumps(_identity(self._call, self._held), 2)
+            self._key = hashlib.blake2b(identity, digest_size=16).hexdigest()
+        return self
+
+    @property
+    def key(self) -> Any:
+        """The name of the call. Pure calls with equal arguments have equal names."""
+        label = getattr(self._call[0], "__name__", "call")
+        return f"{label}-{self._key}" if self._name is None else self._name
 
     def compute(self, **options: Any) -> Any:
         """The value."""
         return tessera.compute(self, **options)[0]
 
+    def persist(self, **options: Any) -> Any:
+        """Run the call now, and return a delayed value that holds its result."""
+        return tessera.persist(self, **options)[0]
+
     @property
     def _tessera_function(self) -> Any:
         function, given, _ = self._call
-        return given[0] if function is _itself else self
+        is_plain = function is _itself and isinstance(given[0], Captured)
+        return given[0].snapshot if is_plain else self
 
-    def __call__(self, *args: Any, **keywords: Any) -> Delayed:
-        made = Delayed(self._tessera_function, *args, **keywords)
-        made._length = self._length
-        return made
+    def __call__(
+        self, /, *args: Any, pure: bool | None = None, dask_key_name: Any = None, **keywords: Any
+    ) -> Delayed:
+        made = Delayed(self._tessera_function, *map(_listed, args), **keywords)
+        made._length, made._name = self._length, dask_key_name
+        pure = self._is_pure if pure is None else pure
+        return made._shared() if (config.get("delayed_pure") if pure is None else pure) else made
+
+    def __get__(self, instance: Any, owner: type | None = None) -> Any:
+        is_method = instance is not None and isinstance(self._tessera_function, types.FunctionType)
+        return types.MethodType(self, instance) if is_method else self
 
     def __getattr__(self, name: str) -> Delayed:
-        if name.startswith("_"):
+        is_dasks = name in ("dask", "expr") and self._is_asked_by_dask()
+        if is_dasks and name == "dask":
+            return self.__dask_graph__()  # type: ignore[no-any-return]
+        if is_dasks or name.startswith("_"):
             raise AttributeError(f"a delayed value has no {name}")
-        return Delayed(getattr, self, name)
+        return Delayed(getattr, self, name)._shared()
 
     def __iter__(self) -> Iterator[Delayed]:
         if self._length is None:
@@ -67,57 +138,42 @@ class Delayed(Deferred):
         return f"Delayed({getattr(self._call[0], '__name__', 'call')})"
 
 
+def _listed(argument: Any) -> Any:
+    """An iterator over a list, a tuple or a set may hide delayed values."""
+    items = list(copy.copy(argument)) if type(argument) in ITERATORS else []
+    return Delayed(iter, items) if leaves(items, (Deferred, _core.Array)) else argument
+
+
 def _operator(name: str, order: int) -> Callable[..., Delayed]:
     return lambda *operands: Delayed(getattr(operator, f"__{name}__"), *operands[::order])
 
 
-for _name in (*BINARY, *OTHERS):
+for _name in (*BINARY, *SHIFTS, *OTHERS):
     setattr(Delayed, f"__{_name}__", _operator(_name, 1))
-for _name in BINARY:
+for _name in (*BINARY, *SHIFTS):
     setattr(Delayed, f"__r{_name}__", _operator(_name, -1))
 
 
 def delayed(
-    obj: Any = NOTHING, name: Any = None, pure: Any = None, nout: int | None = None, **ignored: Any
+    obj: Any = NOTHING,
+    name: Any = None,
+    pure: bool | None = None,
+    nout: int | None = None,
+    traverse: bool = True,
+    **unknown: Any,
 ) -> Any:
-    """A function whose calls are put off, with `nout` results if they are to be unpacked; or any
-    other value as a delayed one."""
+    """Wrap a function so that its calls are deferred, or wrap any other object as a delayed value.
+
+    Calls of a `pure` function with equal arguments run once in a compute. `nout` is the number of
+    results, if you want to unpack them. With `traverse=False`, a container is neither searched for
+    delayed values nor copied. A NumPy array that you wrap is never copied.
+    """
+    warn_unknown("delayed", unknown)
     if obj is NOTHING:
-        return partial(delayed, nout=nout)
+        return partial(delayed, name=name, pure=pure, nout=nout, traverse=traverse)
     if isinstance(obj, Delayed):
         return obj
-    made = Delayed(_itself, obj)
-    made._length = nout
-    return made
-
-
-def run_side_by_side(calls: Sequence[Call], blocks: Sequence[Any], wanted: Any) -> list[Any]:
-    """The results of the calls for which `wanted` has gaps. Others go when they have been read."""
-    from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
-    from graphlib import TopologicalSorter
-    from heapq import heappop, heappush
-
-    reads = {i: [gap.number for gap in leaves(call, Step)] for i, call in enumerate(calls)}
-    readers = Counter(gap.number for gap in leaves([*calls, wanted], Step))
-    order = TopologicalSorter(reads)
-    order.prepare()
-    results: list[Any] = [None] * len(calls)
-    ready: list[int] = []  # the first goes first: that is depth first, which keeps few results
-    running: dict[Future[Any], int] = {}
-    threads = len(os.sched_getaffinity(0))
-    with ThreadPoolExecutor(threads, "tessera") as pool:
-        while order.is_active():
-            for number in order.get_ready():
-                heappush(ready, number)
-            while ready and len(running) < threads:
-                number = heappop(ready)
-                running[pool.submit(run, calls[number], blocks, results)] = number
-            for future in wait(running, return_when=FIRST_COMPLETED).done:
-                number = running.pop(future)
-                results[number] = future.result()
-                order.done(number)
-                for read in reads[number]:
-                    readers[read] -= 1
-                    if readers[read] == 0:
-                        results[read] = None
-    return results
+    is_opaque = isinstance(obj, np.ndarray) or (not traverse and parts_of(obj) is not None)
+    made = Delayed(_itself, Captured(obj, by_reference=True) if is_opaque else obj)
+    made._length, made._is_pure, made._name = nout, pure, name
+    return made._shared() if pure and not is_opaque else made

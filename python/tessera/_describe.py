@@ -14,8 +14,9 @@ from typing import Any
 
 import numpy as np
 
+from tessera._captured import Captured
 from tessera._modules import OFFERED, name_of
-from tessera._recipe import Block, Step
+from tessera._recipe import Block, Calls, Step
 
 ARRAY_BYTES_MAX = 2**20  # a larger argument is better an array of Tessera
 NUMBERS = "biufc"
@@ -44,13 +45,14 @@ PARTS: dict[type, Callable[[Any], Any]] = {
     bytes: lambda value: (value.hex(),),
     type(...): lambda value: (),
     partial: lambda value: (value.func, value.args, value.keywords),
-    Block: list,
-    Step: list,
+    Block: lambda value: (value.number,),
+    Step: lambda value: (value.number,),
 }
 
 
 def _form(value: Any) -> Any:
-    kind = type(value)
+    value = value.snapshot if type(value) is Captured else value
+    kind: type = list if type(value) is Calls else type(value)
     if value is None or kind in (bool, int, float, str):
         return value
     if kind in PARTS:

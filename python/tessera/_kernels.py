@@ -10,27 +10,49 @@ from __future__ import annotations
 import functools
 import os
 import weakref
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import numpy as np
 
 from tessera import _describe, _errors
+from tessera._captured import Captured
+from tessera._nested import leaves
+from tessera._recipe import Calls
+from tessera._scheduling import Gate
 from tessera.array._apply import Kernel, Task
+from tessera.array._dtypes import cast_exactly
 
 Box = tuple[memoryview, str, bytes, bytes]  # elements, dtype, start and size as int64
 
 _keepers: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
+with_delayed_calls: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
+
+
+def _arguments(kernel: Any) -> Iterator[Any]:
+    """The objects that were bound to a kernel and to the kernels that it wraps."""
+    for argument in getattr(kernel, "args", ()):
+        yield from _arguments(argument) if type(argument) is functools.partial else [argument]
 
 
 class Keeper(bytearray):
     """A byte that holds a kernel. It is lent to the library, which knows how long it is needed."""
 
-    def __init__(self, kernel: Kernel) -> None:
+    def __init__(self, kernel: Kernel, task_count: int) -> None:
         super().__init__(1)
-        self.kernel = kernel
+        self.kernel, self.task_count = kernel, task_count
         self.token = int.from_bytes(os.urandom(7)) + 1  # no other process has the same
+        self.calls = next((x for x in _arguments(kernel) if type(x) is Calls), Calls())
+        self.gate: Gate | None = None  # of the compute that is running
         _keepers[self.token] = self
+        if len(self.calls) > 1:
+            with_delayed_calls[self.token] = self
+
+    @property
+    def objects(self) -> list[Any]:
+        """The objects that the kernel is known to read."""
+        captured = leaves(list(self.calls), Captured)
+        return [*_arguments(self.kernel), *(one.original for one in captured)]
 
 
 def _numbers(packed: bytes) -> tuple[int, ...]:
@@ -43,24 +65,20 @@ def _view(box: Box) -> Any:
 
 def _write(box: Box, value: Any) -> None:
     if value is None or np.ma.is_masked(value):
-        raise TypeError("a function on chunks returns an array without a mask, and not None")
+        raise TypeError(
+            "a function on chunks or a source of from_array returned None or an array with masked "
+            "elements; fill them with numpy.ma.filled, or read the source without its mask"
+        )
     chunk, shape = np.asarray(value), _numbers(box[3])
     if [size for size in chunk.shape if size != 1] != [size for size in shape if size != 1]:
         raise ValueError(
             f"a function made a chunk of shape {chunk.shape} where {shape} was declared; "
             "chunks=, drop_axis= and new_axis= tell what it makes"
         )
-    if not np.can_cast(chunk.dtype, box[1], "same_kind"):
-        chunk = _exactly(chunk, box[1])
-    _view(box)[...] = chunk.reshape(shape)
-
-
-def _exactly(chunk: Any, dtype: str) -> Any:
-    with np.errstate(invalid="ignore"):
-        cast = chunk.real.astype(dtype)
-    if chunk.dtype.kind != "O" and not np.array_equal(cast, chunk):
-        raise TypeError(f"a function made {chunk.dtype} that does not fit the declared {dtype}")
-    return cast
+    cast = cast_exactly(chunk, box[1])
+    if cast is None:
+        raise TypeError(f"a function made {chunk.dtype} that does not fit the declared {box[1]}")
+    _view(box)[...] = cast.reshape(shape)
 
 
 def _run(kernel: Kernel, number: int, inputs: Sequence[Box], results: Sequence[Box]) -> None:
@@ -97,7 +115,9 @@ def run_own(token: int, description: bytes, *task: Any) -> str | None:
     """Runs a task of an array that this process made. Returns why it failed, if it did."""
     if token not in _keepers:  # this process is lent as a worker
         return run_described(token, description, *task)
-    return _attempt(lambda: _keepers[token].kernel, _errors.keep, *task)
+    keeper = _keepers[token]
+    attempt = functools.partial(_attempt, lambda: keeper.kernel, _errors.keep, *task)
+    return attempt() if keeper.gate is None else keeper.gate(attempt)
 
 
 def run_described(token: int, description: bytes, *task: Any) -> str | None:

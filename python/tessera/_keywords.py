@@ -6,7 +6,7 @@ from __future__ import annotations
 import os
 import sys
 import warnings
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 PACKAGE = os.path.dirname(__file__) + os.sep
 
@@ -19,7 +19,11 @@ def warn(message: str) -> None:
     warnings.warn(message, stacklevel=level)
 
 
-def warn_unknown(function: str, keywords: Iterable[str]) -> None:
-    """Warn about each keyword that `function` accepts only because an earlier release did."""
+def warn_unknown(function: str, keywords: Iterable[str], hints: Container[str] = ()) -> None:
+    """Warn about each keyword that `function` accepts only because an earlier release did.
+
+    `hints` are keywords of Dask that only describe its graph, and so have no meaning here.
+    """
     for name in keywords:
-        warn(f"{function}: the keyword argument {name!r} is not supported and has no effect")
+        if name not in hints:
+            warn(f"{function}: the keyword argument {name!r} is not supported and has no effect")

@@ -3,63 +3,89 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Any, NamedTuple
+import contextlib
+import itertools
+from collections.abc import Hashable, Sequence
+from typing import Any
 
 from tessera import _core
+from tessera._captured import Captured
+from tessera._nested import SCALARS, leaves, mapped, parts_of, rebuilt
 
 
-class Block(NamedTuple):
+class Gap:
+    """A numbered placeholder in the arguments of a call."""
+
+    __slots__ = ("number",)
+
+    def __init__(self, number: int) -> None:
+        self.number = number
+
+
+class Block(Gap):
     """Stands for the elements of an array of a recipe."""
 
-    number: int
+    __slots__ = ()
 
 
-class Step(NamedTuple):
+class Step(Gap):
     """Stands for the result of a call of a recipe."""
 
-    number: int
+    __slots__ = ()
 
 
 Call = tuple[Any, tuple[Any, ...], dict[str, Any]]  # a function, its arguments and keywords
 
+_numbers = itertools.count()
+
 
 class Deferred:
-    """A call that is put off."""
+    """A call that is put off. Calls with equal keys run once in a compute."""
 
-    __slots__ = ("_call",)
+    __slots__ = ("_call", "_key")
 
     def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
-        self._call: Call = (function, args, keywords)
+        self._call: Call = snapshot_of_call((function, args, keywords))
+        self._key: Hashable = next(_numbers)
 
 
-def mapped(change: Callable[[Any], Any], value: Any) -> Any:
-    """`value` with the leaves of its lists, tuples, sets and dicts changed. A container in which
-    nothing changes stays the object that it is."""
-    kind = type(value)
-    is_named = isinstance(value, tuple) and hasattr(kind, "_make") and kind not in (Block, Step)
-    if kind not in (list, tuple, set, dict) and not is_named:
-        return change(value)
-    old = list(value.values() if kind is dict else value)
-    new = [mapped(change, part) for part in old]
-    if all(one is other for one, other in zip(old, new, strict=True)):
-        return value
-    if is_named:
-        return kind._make(new)
-    return dict(zip(value, new, strict=True)) if kind is dict else kind(new)
+LAZY = (_core.Array, Deferred, Gap, Captured)
 
 
-def leaves(value: Any, kind: type) -> list[Any]:
-    """The leaves of one kind, in order."""
-    found: list[Any] = []
+def _snapshot(value: Any) -> Any:
+    if isinstance(value, LAZY) or type(value) in SCALARS:
+        return _core.alias(value) if isinstance(value, _core.Array) else value
+    if not leaves(value, LAZY):
+        return Captured(value)
+    return rebuilt(value, list(map(_snapshot, parts_of(value) or ())))
 
-    def note(leaf: Any) -> Any:
-        if isinstance(leaf, kind):
-            found.append(leaf)
-        return leaf
 
-    mapped(note, value)
-    return found
+def snapshot_of_call(call: Call) -> Call:
+    """Return `call` with arguments that later changes by the caller do not affect."""
+    from tessera._collections import as_argument
+
+    function, args, keywords = call
+
+    def snapshot(argument: Any) -> Any:
+        return _snapshot(mapped(as_argument, argument))
+
+    if parts_of(function) is not None:  # an instance of a dataclass that can be called
+        function = snapshot(function)
+    return function, tuple(map(snapshot, args)), {k: snapshot(v) for k, v in keywords.items()}
+
+
+class Calls(list[Call]):
+    """Calls in an order in which each comes after those whose results it reads."""
+
+    def __init__(self) -> None:
+        self.keys: list[Hashable] = []
+        self.reads: list[list[int]] = []
+        self.shared: Any = None  # the Results of the compute that is running them, if any
+
+    def add(self, call: Call, key: Hashable = None) -> None:
+        self.append(call)
+        self.keys.append(key)
+        self.reads.append(list(dict.fromkeys(gap.number for gap in leaves(call, Step))))
 
 
 class Recipe:
@@ -67,53 +93,65 @@ class Recipe:
 
     def __init__(self, arrays: Sequence[Any] = ()) -> None:
         self.arrays = list(arrays)
-        self.calls: list[Call] = []
-        self._gaps: dict[int, Block | Step] = {}
+        self.calls = Calls()
+        self._blocks: dict[int, Block] = {}
+        self._steps: dict[Hashable, Step] = {}
 
     def add(self, value: Any) -> Any:
-        """`value` with gaps. It has to live as long as more is added."""
+        """Return `value` with gaps in place of its arrays and deferred calls."""
         return mapped(self._gap, value)
 
     def _gap(self, leaf: Any) -> Any:
-        if isinstance(leaf, _core.Array) and id(leaf) not in self._gaps:
-            self._gaps[id(leaf)] = Block(len(self.arrays))
-            self.arrays.append(leaf)
-        elif isinstance(leaf, Deferred) and id(leaf) not in self._gaps:
+        if isinstance(leaf, _core.Array):
+            if leaf._node not in self._blocks:
+                self._blocks[leaf._node] = Block(len(self.arrays))
+                self.arrays.append(leaf)
+            return self._blocks[leaf._node]
+        if not isinstance(leaf, Deferred):
+            return leaf
+        if leaf._key not in self._steps:
             self._add_calls(leaf)
-        return self._gaps.get(id(leaf), leaf)
+        return self._steps[leaf._key]
 
     def _add_calls(self, last: Deferred) -> None:
         stack = [last]  # chains are longer than recursion may be deep
         while stack:
             top = stack.pop()
-            needed = [one for one in leaves(top._call, Deferred) if id(one) not in self._gaps]
+            needed = [one for one in leaves(top._call, Deferred) if one._key not in self._steps]
             if needed:
                 stack += [top, *reversed(needed)]
-            elif id(top) not in self._gaps:
-                self._gaps[id(top)] = Step(len(self.calls))
-                self.calls.append(self.add(top._call))
+            elif top._key not in self._steps:
+                self._steps[top._key] = Step(len(self.calls))
+                self.calls.add(self.add(top._call), top._key)
 
 
-def filled(value: Any, blocks: Sequence[Any], results: Sequence[Any]) -> Any:
-    """`value` with its gaps filled."""
+def filled(value: Any, blocks: Any, results: Any, loans: contextlib.ExitStack | None = None) -> Any:
+    """`value` with its gaps filled. Captured arguments are borrowed until `loans` is closed."""
 
     def fill(leaf: Any) -> Any:
-        if type(leaf) is Block:
-            return blocks[leaf.number]
-        return results[leaf.number] if type(leaf) is Step else leaf
+        kind = type(leaf)
+        if kind is Captured and loans is not None:
+            return loans.enter_context(leaf.lent())
+        return (
+            blocks[leaf.number] if kind is Block else results[leaf.number] if kind is Step else leaf
+        )
 
     return mapped(fill, value)
 
 
-def run(call: Call, blocks: Sequence[Any], results: Sequence[Any], /, **more: Any) -> Any:
+def run(call: Call, blocks: Any, results: Any, /, **more: Any) -> Any:
     """The result of one call."""
-    function, args, keywords = filled(call, blocks, results)
-    return function(*args, **keywords | more)
+    with contextlib.ExitStack() as loans:
+        function, args, keywords = filled(call, blocks, results, loans)
+        return function(*args, **keywords | more)
 
 
 def run_all(calls: Sequence[Call], blocks: Sequence[Any], /, **more: Any) -> Any:
     """The result of the last call, which gets `more` keywords."""
-    results: list[Any] = []
-    for call in calls[:-1]:
-        results.append(run(call, blocks, results))
+    shared = getattr(calls, "shared", None)
+    results = None if shared is None else shared.inputs_of_last(calls, blocks)
+    if results is None:
+        results = []
+        for call in calls[:-1]:
+            results.append(run(call, blocks, results))
     return run(calls[-1], blocks, results, **more)

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from tessera import _core
 
 _embedded: list[_core.Session] = []
+_own: list[_core.Session] = []
 _clients: list[_core.Session] = []
 _inner: dict[int, _core.Session] = {}  # by the threads that run functions on chunks
 _chosen = contextvars.ContextVar[_core.Session | None]("session", default=None)
@@ -22,6 +23,16 @@ def embedded() -> _core.Session:
     if not _embedded:
         _embedded.append(_core.Session())
     return _embedded[0]
+
+
+def local() -> _core.Session:
+    """Return a session whose tasks run on threads of this process."""
+    if _core.is_called_back():
+        return _inner_session()
+    if not _own:
+        is_remote = os.environ.get("TESSERA_SCHEDULER", "") not in ("", "embedded")
+        _own.append(_core.Session("embedded") if is_remote else embedded())
+    return _own[0]
 
 
 def _inner_session() -> _core.Session:
@@ -51,7 +62,16 @@ def using(session: _core.Session) -> Iterator[None]:
 
 def is_embedded() -> bool:
     """Whether threads of this process compute."""
-    return not _clients and os.environ.get("TESSERA_SCHEDULER", "") in ("", "embedded")
+    return is_local(current())
+
+
+def is_local(session: _core.Session) -> bool:
+    """Whether threads of this process run the tasks of `session`."""
+    is_default = session in _embedded and os.environ.get("TESSERA_SCHEDULER", "") in (
+        "",
+        "embedded",
+    )
+    return is_default or session in _own or session in _inner.values()
 
 
 def clients() -> int:
@@ -74,6 +94,7 @@ def _forget() -> None:
     """A forked child has none of its parent's threads, so it gets sessions of its own."""
     _core.forked()
     _embedded.clear()
+    _own.clear()
     _inner.clear()
     _clients.clear()
     _chosen.set(None)

@@ -4,16 +4,17 @@
 from __future__ import annotations
 
 import abc
-import contextlib
 from collections.abc import Sequence
 from typing import Any
 
-import tessera
 from tessera._delayed import Delayed
 
 
 class Write(abc.ABC):
-    """A write of arrays to a store. A deferred write may be performed more than once."""
+    """A write of arrays to a store. A deferred write may be performed more than once.
+
+    One thread calls all steps of one performance.
+    """
 
     @abc.abstractmethod
     def begin(self) -> Sequence[Any]:
@@ -26,14 +27,27 @@ class Write(abc.ABC):
     def close(self) -> None:  # noqa: B027
         """Free what `begin` acquired, and discard the write unless it was committed."""
 
+    def bound(self, *targets: Any) -> Write:
+        """Return the write for the values of the delayed targets that `deferred` was given."""
+        return self
 
-def perform(write: Write) -> Any:
+    def staged(self, readers: Sequence[Any]) -> Sequence[Any] | None:
+        """Return arrays to persist in place of those of `begin`, or None to write directly.
+
+        `readers` are all arrays of the plan. The persisted arrays are passed to `write_staged`.
+        """
+        return None
+
+    def write_staged(self, persisted: Sequence[Any]) -> None:
+        """Write the arrays that `staged` asked for."""
+        raise NotImplementedError
+
+
+def perform(write: Write, *targets: Any) -> Any:
     """Run all steps of a write, and return its result."""
-    with contextlib.closing(write):
-        tessera.compute(*write.begin())
-        return write.commit()
+    return deferred(write, *targets).compute()
 
 
-def deferred(write: Write) -> Delayed:
+def deferred(write: Write, *targets: Any) -> Delayed:
     """Return a delayed value whose computation performs the write."""
-    return Delayed(perform, write)
+    return Delayed(perform, write, *targets)

@@ -1,13 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Settings, as dask.config has them. "array.chunk-size" is the bytes of an automatic chunk; the
-others, such as "scheduler", are kept and change nothing, since there is one way to run."""
+"""Settings, as dask.config has them.
+
+"array.chunk-size" is the number of bytes of an automatic chunk. "scheduler" and "num_workers" are
+the defaults of `compute`, and "delayed_pure" is the default of `pure`. Other settings are stored
+and have no effect.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any
 
+from tessera import _session
+
 _settings: dict[str, Any] = {}
+_CLIENTS = "scheduler set under"  # how many clients were open then
 
 
 def _plain(key: str) -> str:
@@ -19,12 +26,23 @@ def get(key: str, default: Any = None) -> Any:
     return _settings.get(_plain(key), default)
 
 
+def has_scheduling() -> bool:
+    """Whether a setting concerns `compute`."""
+    return "scheduler" in _settings or "num-workers" in _settings
+
+
+def scheduler() -> Any:
+    """Return the setting "scheduler". As in Dask, a client that is opened later overrides it."""
+    return get("scheduler") if _session.clients() <= _settings.get(_CLIENTS, 0) else None
+
+
 class set:
     """Changes settings: for good, or until the end of a with-statement."""
 
     def __init__(self, arg: Mapping[str, Any] | None = None, **settings: Any) -> None:
         self._before = dict(_settings)
-        _settings.update({_plain(key): value for key, value in {**(arg or {}), **settings}.items()})
+        given = {_plain(key): value for key, value in {**(arg or {}), **settings}.items()}
+        _settings.update(given, **({_CLIENTS: _session.clients()} if "scheduler" in given else {}))
 
     def __enter__(self) -> None:
         pass

@@ -24,14 +24,14 @@ from collections.abc import Callable, Iterable, Iterator, ValuesView
 from typing import Any
 
 from tessera import _core, _modules, _session, _submit, _tickets
+from tessera._collections import with_arrays_changed
 from tessera._errors import NOT_ON_WORKERS
 from tessera._futures import FUTURES, Future, as_completed, futures_of, wait
 from tessera._keywords import warn_unknown
 from tessera._local_cluster import LocalCluster
-from tessera._recipe import mapped
+from tessera._nested import mapped
 from tessera._runner import OwnRunners
 from tessera.array import Array, compute, persist
-from tessera.array._adapt import Masked
 from tessera.tasks._task import Task, options_of
 
 __all__ = ["Client", "Future", "LocalCluster", "as_completed", "progress", "wait"]
@@ -55,7 +55,7 @@ def _seconds(timeout: float | str | datetime.timedelta) -> float:
 
 def _snapshot(leaf: Any) -> Any:
     """A handle that later assignments to the array do not change."""
-    return copy.copy(leaf) if issubclass(type(leaf), (_core.Array, Masked)) else leaf
+    return with_arrays_changed(copy.copy, leaf)
 
 
 class Client:

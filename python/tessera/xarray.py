@@ -10,13 +10,12 @@ from collections.abc import Callable
 from typing import Any
 
 import numpy as np
-from xarray.core import indexing
 from xarray.namedarray.parallelcompat import ChunkManagerEntrypoint
 
 import tessera.array as da
 from tessera._xarray_backend import array_behind
 from tessera.array._chunks import auto_bytes, normalize_chunks
-from tessera.array._convert import is_of_numbers
+from tessera.array._convert import asarray, is_of_numbers
 
 
 class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
@@ -46,6 +45,8 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
     def from_array(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
         if not is_of_numbers(data.dtype):
             return np.asarray(data)
+        if isinstance(data, np.ndarray):  # which Dask copies too
+            return asarray(data, chunks=chunks)
         stored = array_behind(data, chunks)
         return da.from_array(data, chunks, **kwargs) if stored is None else stored.rechunk(chunks)
 
@@ -69,21 +70,3 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
 
     def shuffle(self, x: da.Array, indexer: list[list[int]], axis: int, chunks: Any) -> Any:
         return da.shuffle(x, indexer, axis, chunks or "auto")
-
-
-def _allow_points() -> None:
-    """xarray refuses to pick points from any array of the array API, and has no hook for those that
-    can. So its refusal is replaced, for Tessera's arrays alone."""
-    adapter: Any = getattr(indexing, "ArrayApiIndexingAdapter", None)
-    usual = getattr(adapter, "_vindex_get", None)
-    if usual is None:
-        return
-
-    def pick(self: Any, indexer: Any) -> Any:
-        is_ours = isinstance(self.array, da.Array)
-        return self.array.vindex[indexer.tuple] if is_ours else usual(self, indexer)
-
-    adapter._vindex_get = pick
-
-
-_allow_points()

@@ -41,3 +41,11 @@ def broken(block):
 
 def _hidden(block):
     return block
+
+
+def noise(block):
+    return np.random.default_rng().random(block.shape)
+
+
+def shifted(block, offset):
+    return block + offset

@@ -62,12 +62,12 @@ def test_a_mask_is_counted_once_and_only_for_a_size():
     x = da.arange(12, chunks=4)
     mask = x.map_blocks(is_large, dtype=bool)
     seen.clear()
-    y = x[mask]
-    mean = (da.sqrt(y * y).astype("f4") + (2 * x)[mask]).mean()
+    y, twice = x[mask], (2 * x)[mask]
+    mean = (da.sqrt(y * y).astype("f4") + twice).mean()
     x[mask] += 1
     x[mask] = 0
     assert (y.ndim, y.dtype, seen) == (1, np.int64, [])
-    assert (y.chunks, x[mask].shape, seen) == (((0, 2, 4),), (6,), [4] * 3)
+    assert (y.chunks, y.shape, seen) == (((0, 2, 4),), (6,), [4] * 3)
     assert mean.compute() == 25.5
     for made in (x[~mask] + np.arange(6), x[mask ^ True].T * 2, x[mask < 1].persist() * 2):
         same(made, np.arange(0, 12, 2))

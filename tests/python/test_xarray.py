@@ -5,9 +5,13 @@ With XARRAY_PEER=dask in the environment, Dask's arrays take the place of NumPy'
 """
 
 import os
+import subprocess
+import sys
 
+import chunk_functions
 import numpy as np
 import pytest
+import tessera
 import tessera.array as da
 import xarray as xr
 from tessera import _core
@@ -82,3 +86,69 @@ def test_files_are_read_and_written_by_chunks(tmp_path, engine, write):
         getattr(ds.assign(rain=2 * ds.rain.persist()), write)(tmp_path / "out")
     with xr.open_dataset(tmp_path / "out", engine=engine) as ds:
         xr.testing.assert_allclose(ds, plain.assign(rain=2 * plain.rain), atol=0.005)
+
+
+@pytest.mark.filterwarnings("ignore:Consolidated metadata")
+def test_deferred_writes_happen_in_one_plan(tmp_path, anywhere):
+    noise = da.zeros((5, 4), chunks=(2, 3)).map_blocks(chunk_functions.noise, dtype=float)
+    ds = xr.Dataset({"t": (("y", "x"), noise)})
+    writes = [
+        ds.to_zarr(tmp_path / "a.zarr", compute=False),
+        (-ds).to_netcdf(tmp_path / "a.nc", compute=False),
+        xr.DataTree.from_dict({"inner": ds}).to_zarr(tmp_path / "tree.zarr", compute=False),
+    ]
+    assert xr.load_dataset(tmp_path / "a.zarr", engine="zarr").t.isnull().all()
+    want, _ = tessera.compute(ds, writes)
+    xr.testing.assert_equal(xr.load_dataset(tmp_path / "a.zarr", engine="zarr"), want)
+    xr.testing.assert_equal(xr.load_dataset(tmp_path / "a.nc"), -want)
+    xr.testing.assert_equal(xr.open_zarr(tmp_path / "tree.zarr", group="inner", chunks=None), want)
+
+
+@pytest.mark.filterwarnings("ignore:Consolidated metadata")
+def test_a_store_is_appended_to_and_rewritten_from_itself(tmp_path):
+    ds, path = xr.Dataset({"t": ("x", np.arange(20.0))}), tmp_path / "a.zarr"
+    ds.chunk(3, chunked_array_type="tessera").to_zarr(path)
+    ds.chunk(4, chunked_array_type="tessera").to_zarr(path, append_dim="x", align_chunks=True)
+    stored = xr.open_zarr(path, chunked_array_type="tessera")
+    stored.isel(x=slice(None, None, -1)).chunk(3).to_zarr(path, mode="r+")
+    np.testing.assert_array_equal(xr.open_zarr(path, chunks=None).t, np.tile(ds.t, 2)[::-1])
+
+
+def test_compute_and_persist_reach_into_objects_of_xarray(anywhere):
+    plain = weather().assign_coords(height=lambda ds: ds.rain.variable[0])
+    ds = plain.chunk(CHUNKS, chunked_array_type="tessera")
+    tree = xr.DataTree.from_dict({"inner": ds})
+    given = [ds, ds.warmth, ds.rain.variable, tree, ds.rain.sum()]
+    wanted = [plain, plain.warmth, plain.rain.variable, xr.DataTree.from_dict({"inner": plain})]
+    kept = tessera.persist(*given)
+    assert isinstance(kept[0].height.data, da.Array) and isinstance(ds.rain.data, da.Array)
+    for found, want in zip(tessera.compute(*kept), [*wanted, plain.rain.sum()], strict=True):
+        assert not found.chunksizes or not any(found.chunksizes.values())
+        xr.testing.assert_identical(found, want)
+    assert tessera.delayed(lambda one: type(one.rain.data))(ds).compute() is np.ndarray
+
+
+def test_map_blocks_calls_the_function_once_for_each_block_in_memory():
+    seen = []
+
+    def centred(block, scale):
+        seen.append((type(block.rain.data), block.sizes["time"]))
+        return (block - block.mean("time")) * scale
+
+    plain = weather()
+    made = xr.map_blocks(centred, plain.chunk(time=25, chunked_array_type="tessera"), args=[2])
+    seen.clear()
+    found = made.compute()
+    assert sorted(seen) == [(np.ndarray, 22), (np.ndarray, 25), (np.ndarray, 25)]
+    blocks = [centred(plain.isel(time=slice(i, i + 25)), 2) for i in (0, 25, 50)]
+    xr.testing.assert_allclose(found, xr.concat(blocks, "time"))
+    with pytest.raises(ValueError, match="the template says"):
+        made.map_blocks(lambda block: block.isel(time=[0]), template=made).compute()
+
+
+def test_xarray_may_be_imported_after_tessera():
+    program = (
+        "import tessera.array as da; x = da.arange(4, chunks=2); import xarray as xr;"
+        "print(xr.DataArray(x).map_blocks(lambda block: block - block.sum()).values)"
+    )
+    assert subprocess.check_output([sys.executable, "-c", program]) == b"[-1  0 -3 -2]\n"

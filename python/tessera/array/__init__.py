@@ -18,7 +18,7 @@ from numpy import nan as nan
 from numpy import newaxis as newaxis
 from numpy import pi as pi
 
-from tessera import _core
+from tessera import _core, _imports
 from tessera.array import _adapt, _array, _dtypes, _elementwise, _missing, _reduce
 from tessera.array import core as core
 from tessera.array import fft as fft
@@ -67,7 +67,6 @@ for _name in (*_core.DTYPES, "float16"):
     globals()[_name] = np.dtype(_name)
 
 asanyarray = asarray
-identity = eye
 atop = blockwise
 amax, amin = _reduce.FUNCTIONS_OF_TABLE["max"], _reduce.FUNCTIONS_OF_TABLE["min"]
 
@@ -77,6 +76,7 @@ for _name, _function in (_elementwise.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE).it
 round = around
 _array.add_methods(globals())
 _adapt.adapt(globals(), (*_elementwise.FUNCTIONS, *_reduce.FUNCTIONS_OF_TABLE))
+_imports.when_imported("xarray", lambda: importlib.import_module("tessera._xarray_patches"))
 
 
 def __getattr__(name: str) -> Any:

@@ -1,15 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """What public functions take beyond their own parameters: Dask's names for these, and masked arrays.
 
-Functions know nothing of masks. asarray() raises at one, and the public function then turns to its
-rule in _masked.py.
+Functions know nothing of masks, and asarray() refuses one. A public function that has a rule in
+_masked.py turns to that if one of its arguments is masked.
 """
 
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
+
+import numpy as np
+
+from tessera._collections import Masked as Masked
 
 # Where Dask calls the first parameters otherwise than NumPy, or takes them by name.
 DASK_NAMES = {
@@ -30,19 +34,25 @@ MOVING = (
     *("diagonal", "flip", "fliplr", "flipud", "moveaxis", "rot90", "swapaxes", "transpose"),
     *("ravel", "rechunk", "repeat", "reshape", "roll", "take", "tile"),
 )
-JOINING = ("concatenate", "dstack", "hstack", "stack", "vstack")
+JOINING = ("column_stack", "concat", "concatenate", "dstack", "hstack", "stack", "vstack")
 PRODUCTS = ("dot", "matmul", "outer", "tensordot")
 OTHERS = ("around", "cumprod", "cumsum", "median", "ndim", "shape", "size")
 
 
-class Masked:
-    """What a masked array is known by where its module is not loaded."""
-
-    __slots__ = ()
-
-
 class MaskError(NotImplementedError):
     """A masked array came to a function that has no rule for it."""
+
+
+def has_mask(x: Any) -> bool:
+    """Whether `x` is a masked array, ours or NumPy's."""
+    kind = type(x)
+    return issubclass(kind, Masked) or (issubclass(kind, np.ndarray) and hasattr(kind, "mask"))
+
+
+def _is_masked(argument: Any) -> bool:
+    if type(argument) in (list, tuple):
+        return any(map(_is_masked, argument))
+    return has_mask(argument)
 
 
 def _adapted(name: str, function: Callable[..., Any], takes_masks: bool) -> Callable[..., Any]:
@@ -52,11 +62,10 @@ def _adapted(name: str, function: Callable[..., Any], takes_masks: bool) -> Call
     def call(*args: Any, **options: Any) -> Any:
         while len(args) < len(names) and names[len(args)] in options:
             args = (*args, options.pop(names[len(args)]))
-        try:
+        if name in JOINING and args and isinstance(args[0], Iterator):
+            args = (list(args[0]), *args[1:])
+        if not takes_masks or not args or not any(map(_is_masked, (*args, *options.values()))):
             return function(*args, **options)
-        except MaskError:
-            if not takes_masks or not args:
-                raise
         from tessera.array._masked import apply
 
         return apply(name, function, args, options)
@@ -65,8 +74,10 @@ def _adapted(name: str, function: Callable[..., Any], takes_masks: bool) -> Call
 
 
 def operated(function: Callable[..., Any], x: Any, y: Any) -> Any:
-    """An operator's function where an operand may be masked."""
-    return _adapted(function.__name__, function, takes_masks=True)(x, y)
+    """An operator's function where an operand is masked."""
+    from tessera.array._masked import operate
+
+    return operate(function.__name__, x, y)
 
 
 def adapt(functions: dict[str, Any], of_tables: Iterable[str]) -> None:

@@ -11,14 +11,18 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._dask import attribute_of_array
+from tessera._plan import elements, sharing_delayed
+from tessera._scheduling import scheduling_of
 from tessera._session import current
 from tessera.array import _compute, _convert, _display, _index, _linalg, _protocol, _reduce, _shape
-from tessera.array._adapt import MaskError, operated
+from tessera.array._adapt import has_mask, operated
 from tessera.array._apply import reinterpreted
 from tessera.array._blocks import Blocks
 from tessera.array._call import make
 from tessera.array._dtypes import dtype_of
 from tessera.array._elementwise import FUNCTIONS
+from tessera.array._layout import ordered
 from tessera.array._methods import MEMBERS
 from tessera.array._missing import attribute_error
 
@@ -138,10 +142,10 @@ class Array(_core.Array):
         return bool(_reduce.FUNCTIONS_OF_TABLE["any"](FUNCTIONS["equal"](self, value)))
 
     def __copy__(self) -> Array:
-        return self[...]
+        return self.copy("K")
 
     def __deepcopy__(self, memo: Any) -> Array:
-        return self[...]
+        return self.copy("K")
 
     def __reduce_ex__(self, protocol: Any) -> Any:
         raise TypeError(
@@ -152,6 +156,8 @@ class Array(_core.Array):
         return format(self.compute() if form and self.ndim == 0 else str(self), form)
 
     def __getattr__(self, name: str) -> Any:
+        if name.startswith("__dask_"):
+            return attribute_of_array(self, name)
         raise attribute_error("an array", name, dir(type(self)))
 
     def __repr__(self) -> str:
@@ -210,9 +216,9 @@ class Array(_core.Array):
             raise TypeError(
                 f"astype: {self.dtype} to {np.dtype(dtype)} breaks the rule {casting!r}"
             )
-        if not copy and self.dtype == dtype:
-            return self
-        return make.cast(self, _convert.dtype_name(dtype))
+        is_same = not copy and self.dtype == dtype
+        made = self if is_same else make.cast(self, _convert.dtype_name(dtype))
+        return ordered("astype", made, order, self)
 
     def transpose(self, *axes: Any) -> Array:
         """The array with its axes in another order, by default reversed."""
@@ -224,6 +230,8 @@ class Array(_core.Array):
         if order not in ("C", "F"):
             raise ValueError(f"view: the order is 'C' or 'F', not {order!r}")
         kind = np.dtype(self.dtype if dtype is None else dtype)
+        if kind != self.dtype:
+            _convert.refuse_swapped(self)
         return reinterpreted(self, kind) if order == "C" else reinterpreted(self.T, kind).T
 
     def to_svg(self, size: int = 500) -> str:
@@ -249,14 +257,15 @@ class Array(_core.Array):
     def __dlpack_device__(self) -> tuple[int, int]:
         return (1, 0)  # the processor's memory
 
-    def copy(self) -> Array:
+    def copy(self, order: str = "C") -> Array:
         """Another handle of the same expression: to assign to one leaves the other as it is."""
-        return self[...]
+        return ordered("copy", _core.alias(self), order, self)
 
     def compute(self, **options: Any) -> Any:
         """The elements: a NumPy array, or a scalar where there are no axes."""
-        _compute.check_options(options)
-        return _compute.elements((self,))[0]
+        if self._is_fortran:
+            return _compute.compute(self, **options)[0]
+        return elements((self,), scheduling_of(options))[0]
 
     def persist(self, **options: Any) -> Array:
         """Computes the array and keeps its chunks where they were made, for what uses it later."""
@@ -271,11 +280,11 @@ class Array(_core.Array):
 
         The file is on the disk afterwards. `quick` leaves that to the system, as `np.save` does.
         """
-        _core.routines.save_npy(self, path, quick)
+        sharing_delayed([self], lambda: _core.routines.save_npy(self, path, quick))
 
     if TYPE_CHECKING:
         # By the loops below.
-        def rechunk(self, chunks: Chunks = ..., **ignored: Any) -> Array: ...
+        def rechunk(self, chunks: Chunks = ..., **options: Any) -> Array: ...
         def broadcast_to(self, shape: Size) -> Array: ...
         def __add__(self, other: Any) -> Array: ...
         def __sub__(self, other: Any) -> Array: ...
@@ -328,12 +337,11 @@ METHODS = (
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
     def operate(self: Array, other: Any) -> Any:
         if not _convert.is_operand(other):
-            return NotImplemented
+            other = _convert.unusual_operand(other)
+            if other is NotImplemented:
+                return NotImplemented
         x, y = (other, self) if swapped else (self, other)
-        try:
-            return function(x, y)
-        except MaskError:
-            return operated(function, x, y)
+        return operated(function, x, y) if has_mask(other) else function(x, y)
 
     return operate
 

@@ -16,11 +16,12 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._keywords import warn_unknown
 from tessera._modules import offered
-from tessera._recipe import Block, Call, Recipe, run_all
+from tessera._recipe import Block, Call, Calls, Recipe, run_all, snapshot_of_call
 from tessera.array._adapt import Masked
 from tessera.array._apply import Kernel, Result, Task, apply, declared_dtype, sample_of, tried
-from tessera.array._convert import asarray, refuse_mask
+from tessera.array._convert import asarray, without_mask
 from tessera.array._create import zeros
 from tessera.array._rechunk import rechunk
 
@@ -81,8 +82,9 @@ def _labelled(name: str, args: Sequence[Any]) -> dict[int, Labelled]:
     return found
 
 
-def unify_chunks(*args: Any, **ignored: Any) -> tuple[Cuts, list[Any]]:
+def unify_chunks(*args: Any, warn: bool = True, **unknown: Any) -> tuple[Cuts, list[Any]]:
     """Cuts arrays alike; each is followed by the labels of its axes. Returns the cuts and them."""
+    warn_unknown("unify_chunks", unknown)
     given = _labelled("unify_chunks", args)
     cuts, inputs = aligned(list(given.values()))
     rest = iter(inputs)
@@ -129,12 +131,12 @@ def apply_by_labels(
     return apply(partial(_with_own_axes, kernel, places), views, results)
 
 
-def with_gaps(call: Call, inputs: Sequence[Labelled]) -> tuple[list[Call], list[Labelled]]:
+def with_gaps(call: Call, inputs: Sequence[Labelled]) -> tuple[Calls, list[Labelled]]:
     """The calls that a task makes, and all its inputs: further arrays in `call` come whole."""
     recipe = Recipe([x for x, _ in inputs])
-    last = recipe.add(call)
+    recipe.calls.add(recipe.add(snapshot_of_call(call)))
     more = [(x, tuple(("whole", i) for i in range(x.ndim))) for x in recipe.arrays[len(inputs) :]]
-    return [*recipe.calls, last], [*inputs, *more]
+    return recipe.calls, [*inputs, *more]
 
 
 def adjusted(name: str, sizes: tuple[int, ...], change: Any) -> tuple[int, ...]:
@@ -208,6 +210,4 @@ def blockwise(
 
 def is_array(value: Any) -> bool:
     """Whether a function gets chunks of `value`, and not itself."""
-    if isinstance(value, Masked):
-        refuse_mask(value)
-    return isinstance(value, _core.Array)
+    return isinstance(without_mask(value) if isinstance(value, Masked) else value, _core.Array)

@@ -1,65 +1,142 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Running expressions."""
+"""Running expressions. All arrays and writes of one request are one plan."""
 
 from __future__ import annotations
 
-import copy
+import contextlib
+import sys
+from collections.abc import Iterator, Sequence
 from typing import Any
 
-import numpy as np
-
-from tessera import _core, _progress
-from tessera._delayed import run_side_by_side
-from tessera._recipe import Deferred, Recipe, filled, leaves, mapped
-from tessera._session import current
-from tessera.array._adapt import Masked
+from tessera import _core, _session
+from tessera._captured import Captured
+from tessera._collections import as_deferred, is_of_dask, with_arrays_changed
+from tessera._delayed import delayed
+from tessera._nested import leaves, mapped, parts_of
+from tessera._plan import elements, persisted, run_plan
+from tessera._recipe import Block, Calls, Deferred, Recipe, Step, filled, run
+from tessera._results import Results
+from tessera._scheduling import Scheduling, scheduling_of
+from tessera._writes import Write, perform
+from tessera.array._layout import in_order_of, is_fortran, ordered
 
 __all__ = ["compute", "persist"]
 
-# What Dask's users name that means nothing here, since there is one way to run.
-IGNORED = {"num_workers", "optimize_graph", "pool", "scheduler", "sync"}
+
+def _ancestors(calls: Calls, numbers: Sequence[int]) -> set[int]:
+    found = {read for number in numbers for read in calls.reads[number]}
+    for number in range(max(found, default=0), 0, -1):
+        if number in found:
+            found.update(calls.reads[number])
+    return found
 
 
-def check_options(options: dict[str, Any]) -> None:
-    """Refuses arguments that Dask has not either."""
-    for name in options:
-        if name not in IGNORED:
-            raise TypeError(f"compute: there is no argument {name!r}")
+def _rounds(calls: Calls) -> list[list[int]]:
+    """Group the writes among the calls. A write comes after those that its targets depend on."""
+    before: list[int] = []  # for each call, the rounds that precede its readers
+    rounds: list[list[int]] = [[]]
+    for number, (call, reads) in enumerate(zip(calls, calls.reads, strict=True)):
+        earliest = max((before[read] for read in reads), default=0)
+        before.append(earliest + (call[0] is perform))
+        if call[0] is perform:
+            rounds += [[]] if earliest == len(rounds) else []
+            rounds[earliest].append(number)
+    return rounds
 
 
-def elements(arrays: tuple[Any, ...]) -> list[Any]:
-    """The arrays as NumPy's, or as scalars where they have no axes."""
-    outs = tuple([np.empty(array.shape, array.dtype) for array in arrays])
-    if arrays:
-        _core.compute(current(), arrays, outs, _progress.current())
-    return [out if out.ndim > 0 else out[()] for out in outs]
+def _bound(write: Write, *targets: Any) -> Write:
+    return write.bound(*targets)
 
 
-def _delayed_if_masked(x: Any) -> Any:
-    return x.delayed() if issubclass(type(x), Masked) else x
+def _evaluate(values: Any, kept: Sequence[Any], how: Scheduling) -> tuple[Any, list[Any]]:
+    """Return `values` with arrays and delayed calls computed, and `kept` as persisted arrays."""
+    recipe, results = Recipe(), Results()
+    wanted, calls = recipe.add(values), recipe.calls
+    outputs = [gap.number for gap in leaves(wanted, Step)]
+    results.expect(calls, outputs)
+    blocks: list[Any] = []
+    held: list[Any] = []
+    with _session.using(how.session) if how.is_chosen else contextlib.nullcontext():
+        for numbers in _rounds(calls):
+            needed = _ancestors(calls, numbers)
+            if not blocks and leaves([calls[number] for number in (*needed, *numbers)], Block):
+                blocks = run_plan(recipe.arrays, (), (), how, results)[0]
+            results.run(calls, needed, blocks, how.threads)
+            writes = [
+                run((_bound, *calls[number][1:]), blocks, results.inputs(calls, number))
+                for number in numbers
+            ]
+            arrays, keep = () if blocks else recipe.arrays, () if held else kept
+            computed, made, outcomes = run_plan(arrays, keep, writes, how, results)
+            blocks, held = blocks or computed, held or made
+            for number, outcome in zip(numbers, outcomes, strict=True):
+                results.put(calls.keys[number], outcome)
+        results.run(calls, range(len(calls)), blocks, how.threads)
+    found = {number: results.values[calls.keys[number]] for number in outputs}
+    return filled(wanted, blocks, found), held
+
+
+def _are_plain(args: Sequence[Any]) -> bool:
+    """Whether all arguments are distinct arrays that need no traversal, which is the usual case."""
+    nodes = {x._node for x in args if isinstance(x, _core.Array) and not is_fortran(x)}
+    return len(nodes) == len(args) > 0
+
+
+def _unpacked(value: Any) -> Any:
+    """Replace iterators by lists, as Dask does. A file is an iterator too, but it stays."""
+    is_listed = isinstance(value, Iterator) and not hasattr(value, "read")
+    return mapped(_unpacked, list(value)) if is_listed else value
+
+
+def _prepared(args: Sequence[Any], traverse: bool) -> list[Any]:
+    if traverse:
+        return list(mapped(_unpacked, args))
+    return [x if parts_of(x) is None else Captured(x, by_reference=True) for x in args]
+
+
+def _finished(values: Any, name: str, options: dict[str, Any]) -> tuple[Any, ...]:
+    """Let Dask compute or persist its own collections among the values."""
+    theirs = [x for x in leaves(values, object) if is_of_dask(x)] if "dask" in sys.modules else []
+    if theirs:
+        shared = {k: v for k, v in options.items() if not hasattr(v, "session")}
+        done = iter(getattr(sys.modules["dask"], name)(*theirs, **shared))
+        values = mapped(lambda x: next(done) if is_of_dask(x) else x, values)
+    return tuple(x.snapshot if type(x) is Captured else x for x in values)
 
 
 def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...]:
-    """Computes several arrays and delayed calls at once, so that what they share is computed once.
+    """Compute several arrays, delayed calls and objects of xarray. Shared input runs once.
 
-    Those in lists, tuples, sets and dicts are computed too, and all else is handed back as it is.
+    Unless `traverse` is false, those in lists, tuples, sets, dicts, dataclasses and iterators are
+    computed too. Everything else is returned as it is. The options are `scheduler` and
+    `num_workers`.
     """
-    check_options(options)
-    args = mapped(_delayed_if_masked, args)
-    recipe = Recipe()
-    wanted = [
-        recipe.add(value) if traverse or isinstance(value, (_core.Array, Deferred)) else value
-        for value in args
-    ]
-    blocks = elements(tuple(recipe.arrays))
-    results = run_side_by_side(recipe.calls, blocks, wanted) if recipe.calls else []
-    return tuple(filled(wanted, blocks, results))
+    if _are_plain(args):
+        return tuple(elements(args, scheduling_of(options)))
+    values = mapped(lambda x: as_deferred(in_order_of(x)), _prepared(args, traverse))
+    return _finished(_evaluate(values, (), scheduling_of(options))[0], "compute", options)
 
 
-def persist(*args: Any, **options: Any) -> tuple[Any, ...]:
-    """Computes arrays and keeps their chunks where they were made: in the process or the cluster."""
-    check_options(options)
-    parts = [(x.data, x.mask) for x in leaves(args, Masked)]
-    for array in leaves((args, parts), _core.Array):
-        _core.routines.persist(array)
-    return tuple(mapped(lambda x: copy.copy(x) if isinstance(x, _core.Array) else x, args))
+def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...]:
+    """Compute arrays and keep their chunks in this process or on the cluster.
+
+    It takes the arguments of `compute`. Delayed calls and writes are run, and are returned as
+    delayed values that hold their results.
+    """
+    if _are_plain(args):
+        return tuple(persisted(args, scheduling_of(options)))
+    values = _prepared(args, traverse)
+    arrays: dict[int, _core.Array] = {}
+    for leaf in leaves(values, object):
+        with_arrays_changed(lambda x: arrays.setdefault(id(x), x), leaf)
+    calls = leaves(values, Deferred)
+    results, held = _evaluate(calls, list(arrays.values()), scheduling_of(options))
+    made = dict(zip(map(id, (*calls, *arrays.values())), (*results, *held), strict=True))
+
+    def replace(leaf: Any) -> Any:
+        if not isinstance(leaf, Deferred):
+            return with_arrays_changed(lambda x: ordered("persist", made[id(x)], "K", x), leaf)
+        result = Captured(made[id(leaf)], by_reference=True)
+        return delayed(result, nout=getattr(leaf, "_length", None))
+
+    return _finished(mapped(replace, values), "persist", options)

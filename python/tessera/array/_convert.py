@@ -4,13 +4,16 @@
 from __future__ import annotations
 
 import functools
+import numbers
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
+from tessera._collections import Masked, lazy_variables
+from tessera._keywords import warn_unknown
 from tessera._session import current
-from tessera.array._adapt import Masked, MaskError
+from tessera.array._adapt import MaskError, has_mask
 from tessera.array._call import make
 from tessera.array._chunks import normalize
 from tessera.array._dtypes import dtype_of, kind_of
@@ -22,7 +25,7 @@ if TYPE_CHECKING:
     from tessera.array._array import Array
     from tessera.array._chunks import Chunks
 
-__all__ = ["asarray", "from_array", "from_dlpack"]
+__all__ = ["from_array", "from_dlpack"]
 
 # Numbers of Python's own are weak: they take the dtype of the array that they meet.
 WEAK = (bool, int, float, complex)
@@ -43,7 +46,7 @@ def is_of_numbers(dtype: DTypeLike) -> bool:
     return kind_of(dtype) in "biufc"
 
 
-def _is_sliced_lazily(x: Any) -> bool:
+def is_sliced_lazily(x: Any) -> bool:
     """Whether `x` may be larger than memory. What has labels is not sliced by places."""
     return (
         not isinstance(x, (np.ndarray, np.generic))
@@ -54,10 +57,27 @@ def _is_sliced_lazily(x: Any) -> bool:
     )
 
 
-def refuse_mask(x: Any) -> None:
-    """Raises if elements of `x` may be missing."""
-    if isinstance(x, Masked) or (hasattr(x, "mask") and np.ma.is_masked(x)):
+def without_mask(x: Any) -> Any:
+    """Return `x` for a function that knows no masks, or raise if elements of it may be missing."""
+    if isinstance(x, Masked) and getattr(x, "_was_clear", False):
+        return x.data  # type: ignore[attr-defined]
+    if isinstance(x, Masked) or (has_mask(x) and np.ma.is_masked(x)):
         raise MaskError("this function takes no masks; x.filled(nan) and x.compressed() have none")
+    return x
+
+
+class _Swapped(np.ndarray[Any, Any]):
+    """A copy in this machine's byte order of memory that has the other."""
+
+
+def refuse_swapped(x: Array) -> None:
+    """Raise if the bytes of `x` may not be those that its source has."""
+    sources = _core.lenders(current(), (x,))
+    if any(type(source) is _Swapped and source.dtype == x.dtype for source in sources):
+        raise TypeError(
+            "view: the source was converted from the other byte order; take the view of the NumPy "
+            "array, or convert it with astype before from_array"
+        )
 
 
 def from_array(
@@ -67,28 +87,28 @@ def from_array(
     lock: Any = False,
     *,
     getitem: Any = None,
-    **ignored: Any,
+    **unknown: Any,
 ) -> Array:
     """A NumPy array, or what has the buffer protocol, as an array over the same memory; or anything
     with a shape, a dtype and slices, which tasks read under `lock` when they need them.
 
     Nothing is copied but what lies in the other byte order. The memory has to stay as it is until
-    computes that read it have ended. Further arguments of Dask's are accepted and mean nothing here.
+    computes that read it have ended.
     """
-    if isinstance(x, _core.Array):
+    warn_unknown("from_array", unknown, ("asarray", "fancy", "inline_array", "meta"))
+    if isinstance(x := without_mask(x), _core.Array):
         raise ValueError(
             "from_array: this is an array of Tessera already; rechunk() cuts it otherwise"
         )
-    refuse_mask(x)
-    if getitem is not None or hasattr(lock, "acquire") or _is_sliced_lazily(x):
+    if getitem is not None or hasattr(lock, "acquire") or is_sliced_lazily(x):
         return read_lazily(x, chunks, lock, getitem)
-    data = np.asanyarray(x)
-    if not data.dtype.isnative:
-        data = data.astype(data.dtype.newbyteorder("="))
+    data = np.asarray(x)
     if not is_of_numbers(data.dtype):
         raise TypeError(f"from_array: {data.dtype} is no element type of Tessera, only numbers are")
+    is_native = data.dtype.isnative
+    data = data.view() if is_native else data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
     cut = normalize(chunks, data.shape, data.itemsize)
-    made: Array = _core.from_buffer(current(), data.view(np.ndarray), _name_of(data.dtype), cut)
+    made: Array = _core.from_buffer(current(), data, _name_of(data.dtype), cut)
     return made
 
 
@@ -99,42 +119,45 @@ def check_device(device: str | None) -> None:
 
 
 def _has_arrays(a: Any) -> bool:
-    return (
-        any(map(_has_arrays, a))
-        if isinstance(a, (list, tuple))
-        else isinstance(a, (_core.Array, Masked))
-    )
+    if isinstance(a, (list, tuple)):
+        return any(map(_has_arrays, a))
+    return isinstance(a, _core.Array) or has_mask(a)
+
+
+def _snapshot(a: Any, dtype: DTypeLike | None) -> Any:
+    """Copy `a` into a NumPy array. A mapped file stays a file, and a broadcast stays a broadcast."""
+    if not isinstance(a, np.ndarray):
+        return np.array(a, dtype)
+    if isinstance(a, np.memmap) and a.filename is not None:
+        return np.asarray(a, dtype)
+    if all(a.strides):
+        return np.array(a, dtype)
+    distinct = np.asarray(a)[(*(slice(None if step else 1) for step in a.strides), ...)]
+    return np.broadcast_to(np.array(distinct, dtype), a.shape)
 
 
 def asarray(
-    a: Any,
-    dtype: DTypeLike | None = None,
-    *,
-    chunks: Chunks = "auto",
-    device: str | None = None,
-    copy: bool | None = None,
-    **ignored: Any,
+    a: Any, dtype: DTypeLike | None = None, *, chunks: Chunks = "auto", copy: bool | None = True
 ) -> Array:
-    """`a` as an array: arrays as they are, all else by way of NumPy's asarray().
+    """Convert the argument of a function to an array.
 
-    With `copy` it has elements of its own; without it (False) it refuses what has no memory to share.
+    Memory is copied, since the caller may change it before the compute. The public function of this
+    name passes another `copy`: None shares memory where it can, and False raises where it cannot.
     """
-    check_device(device)
+    if not isinstance(a, _core.Array):
+        a = without_mask(a)
     if isinstance(a, _core.Array):
-        made: Array = a  # type: ignore[assignment]
-        if dtype is not None and dtype_of(dtype) != made.dtype:
-            return make.cast(made, dtype_name(dtype))
-        return made[...] if copy else made
-    refuse_mask(a)
-    if _has_arrays(a):
-        from tessera.array import stack
+        name = a.dtype_name if dtype is None else dtype_name(dtype)
+        return a if name == a.dtype_name else make.cast(a, name)  # type: ignore[return-value]
+    if isinstance(a, (list, tuple)) and _has_arrays(a):
+        from tessera.array._join import stack
 
-        return asarray(stack([asarray(part) for part in a]), dtype)
-    if hasattr(a, "dims") and isinstance(getattr(a, "data", None), _core.Array):  # of xarray
-        return asarray(a.data, dtype, copy=copy)
-    if _is_sliced_lazily(a) and not copy:
+        return asarray(stack([asarray(part, copy=copy or None) for part in a]), dtype)
+    if any(one is getattr(a, "variable", a) for one in lazy_variables(a)):
+        return asarray(a.data, dtype)  # of xarray
+    if is_sliced_lazily(a):
         return asarray(from_array(a, chunks), dtype)
-    data = np.array(a, dtype=dtype, copy=True) if copy else np.asarray(a, dtype)
+    data = _snapshot(a, dtype) if copy else np.asarray(a, dtype)
     if copy is False and data is not a and not np.may_share_memory(data, a):
         raise ValueError(
             f"asarray: {type(a).__name__} to {data.dtype} is not possible without copy"
@@ -170,3 +193,19 @@ def operands(*values: Any) -> list[Any]:
 def is_operand(x: Any) -> bool:
     """Whether an operator takes `x`, or leaves it to the other's own operator."""
     return isinstance(x, (_core.Array, *WEAK, np.ndarray, np.generic, list, tuple))
+
+
+def unusual_operand(x: Any) -> Any:
+    """Convert an operand that NumPy takes but `is_operand` does not, or return NotImplemented.
+
+    Without this, Python would answer `array == x` with False.
+    """
+    if hasattr(type(x), "__array_ufunc__") or hasattr(x, "__array_priority__"):
+        return NotImplemented
+    if isinstance(x, numbers.Number):
+        value: Any = x
+        if complex(value) != value:
+            raise TypeError(f"{x!r} is not exactly a float; convert it with float()")
+        return int(value) if value == int(value) else float(value)
+    is_sequence = hasattr(x, "__len__") and hasattr(x, "__getitem__") and not hasattr(x, "keys")
+    return asarray(x) if is_sequence and not isinstance(x, (str, bytes)) else NotImplemented

@@ -9,12 +9,14 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._keywords import warn_unknown
 from tessera._session import current
 from tessera.array._call import make
 from tessera.array._chunks import Sizes, normalize, normalize_chunks, shape_of
 from tessera.array._convert import WEAK, asarray, check_device, dtype_name
 from tessera.array._dtypes import dtype_of
 from tessera.array._elementwise import FUNCTIONS
+from tessera.array._layout import ordered
 
 if TYPE_CHECKING:
     from os import PathLike
@@ -32,6 +34,7 @@ __all__ = [
     "from_npy",
     "full",
     "full_like",
+    "identity",
     "indices",
     "linspace",
     "meshgrid",
@@ -45,17 +48,13 @@ __all__ = [
 ]
 
 
-def full(
-    shape: Size,
-    fill_value: Any,
-    dtype: DTypeLike | None = None,
-    chunks: Chunks = "auto",
-    *,
-    device: str | None = None,
-    **ignored: Any,
-) -> Array:
-    """An array of one value; the dtype is that of the value where none is given."""
-    check_device(device)
+def _finished(function: str, made: Array, options: dict[str, Any]) -> Array:
+    """Apply the keyword arguments that all functions for new arrays take."""
+    warn_unknown(function, options, ("like", "meta", "name", "order"))
+    return ordered(function, made, options["order"]) if "order" in options else made
+
+
+def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks) -> Array:
     if type(fill_value) not in WEAK and np.ndim(fill_value) != 0:
         raise ValueError(
             f"full: the value is an array of shape {np.shape(fill_value)}, not a scalar"
@@ -66,11 +65,27 @@ def full(
         return make.rechunk(make.broadcast_to(one, sizes), normalize(chunks, sizes, one.itemsize))
     kind = dtype_of(dtype if dtype is not None else np.asarray(fill_value).dtype)
     value = fill_value if isinstance(fill_value, (int, float)) else np.asarray(fill_value).item()
+    if kind.kind in "iu" and isinstance(value, float) and not math.isfinite(value):
+        raise ValueError(f"full: {value} is no value of {kind}")
     cut = normalize(chunks, sizes, kind.itemsize)
     if isinstance(value, complex):
         return full(sizes, asarray(np.array(value, kind)), chunks=chunks)
     made: Array = _core.full(current(), sizes, cut, dtype_name(kind), value)
     return made
+
+
+def full(
+    shape: Size,
+    fill_value: Any,
+    dtype: DTypeLike | None = None,
+    chunks: Chunks = "auto",
+    *,
+    device: str | None = None,
+    **options: Any,
+) -> Array:
+    """An array of one value; the dtype is that of the value where none is given."""
+    check_device(device)
+    return _finished("full", _full(shape, fill_value, dtype, chunks), options)
 
 
 def zeros(
@@ -79,10 +94,11 @@ def zeros(
     chunks: Chunks = "auto",
     *,
     device: str | None = None,
-    **ignored: Any,
+    **options: Any,
 ) -> Array:
     """An array of zeros."""
-    return full(shape, 0, float if dtype is None else dtype, chunks, device=device)
+    check_device(device)
+    return _finished("zeros", _full(shape, 0, float if dtype is None else dtype, chunks), options)
 
 
 def ones(
@@ -91,10 +107,11 @@ def ones(
     chunks: Chunks = "auto",
     *,
     device: str | None = None,
-    **ignored: Any,
+    **options: Any,
 ) -> Array:
     """An array of ones."""
-    return full(shape, 1, float if dtype is None else dtype, chunks, device=device)
+    check_device(device)
+    return _finished("ones", _full(shape, 1, float if dtype is None else dtype, chunks), options)
 
 
 def empty(
@@ -103,10 +120,11 @@ def empty(
     chunks: Chunks = "auto",
     *,
     device: str | None = None,
-    **ignored: Any,
+    **options: Any,
 ) -> Array:
     """An array whose elements do not matter: zeros."""
-    return full(shape, 0, float if dtype is None else dtype, chunks, device=device)
+    check_device(device)
+    return _finished("empty", _full(shape, 0, float if dtype is None else dtype, chunks), options)
 
 
 def full_like(
@@ -123,10 +141,11 @@ def full_like(
 ) -> Array:
     """An array of one value, otherwise like `a`: in shape, dtype and chunks."""
     check_device(device)
-    x = asarray(a)
+    x = asarray(a, copy=None)
     sizes = x.shape if shape is None else shape_of(shape)
     cut = x.chunks if chunks is None and sizes == x.shape else "auto" if chunks is None else chunks
-    return full(sizes, fill_value, x.dtype if dtype is None else dtype, cut)
+    made = full(sizes, fill_value, x.dtype if dtype is None else dtype, cut)
+    return ordered("full_like", made, order, x)
 
 
 def zeros_like(
@@ -166,10 +185,11 @@ def arange(
     chunks: Chunks = "auto",
     dtype: DTypeLike | None = None,
     device: str | None = None,
-    **ignored: Any,
+    **options: Any,
 ) -> Array:
     """The numbers from `start` (or 0) to below `stop`, `step` apart."""
     check_device(device)
+    warn_unknown("arange", options, ("like",))
     first, last = (0, start) if stop is None else (start, stop)
     kind = dtype_of(dtype) if dtype is not None else _type_of_range(start, stop, step)
     whole = all(isinstance(number, (int, np.integer)) for number in (first, last, step))
@@ -243,6 +263,24 @@ def eye(
     return made
 
 
+def identity(
+    N: int,
+    M: Any = None,
+    k: int = 0,
+    dtype: DTypeLike | None = None,
+    chunks: Chunks = "auto",
+    *,
+    device: str | None = None,
+) -> Array:
+    """Return the identity matrix with `N` rows. As in NumPy, the second argument may be the dtype.
+
+    It also accepts the arguments of `eye`.
+    """
+    if M is not None and not isinstance(M, (int, np.integer)) and M != "auto":
+        M, dtype = None, M
+    return eye(N, M, k, dtype, chunks, device=device)
+
+
 def from_npy(path: str | PathLike[str], chunks: Chunks = "auto") -> Array:
     """The array in an NPY file, which is read in parts when they are needed."""
     data = np.load(path, mmap_mode="r")
@@ -251,9 +289,10 @@ def from_npy(path: str | PathLike[str], chunks: Chunks = "auto") -> Array:
 
 
 def meshgrid(
-    *xi: Any, indexing: str = "xy", sparse: bool = False, **ignored: Any
+    *xi: Any, indexing: str = "xy", sparse: bool = False, **unknown: Any
 ) -> tuple[Array, ...]:
     """A grid over the product of some axes: the coordinate of each point on each of them."""
+    warn_unknown("meshgrid", unknown, ("copy",))
     if indexing not in ("xy", "ij"):
         raise ValueError(f"meshgrid: indexing is 'xy' or 'ij', not {indexing!r}")
     arrays = [asarray(x).reshape(-1) for x in xi]

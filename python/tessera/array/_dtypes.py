@@ -32,3 +32,40 @@ def limits_of(dtype: DTypeLike) -> Any:
     """np.finfo(), of bfloat16 too."""
     found = dtype_of(dtype)
     return (importlib.import_module("ml_dtypes") if found.name == "bfloat16" else np).finfo(found)
+
+
+def cast_exactly(values: Any, dtype: DTypeLike) -> Any:
+    """Cast a NumPy array, or return None if that changes a value.
+
+    Floats may be rounded to fewer digits, but must not overflow. Integers must stay exact.
+    """
+    target = dtype_of(dtype)
+    if values.dtype == target:
+        return values
+    source = values
+    if values.dtype.kind == "O":  # such as the results of numpy.frompyfunc
+        source = np.array(values.tolist())
+    have, want = kind_of(source.dtype), kind_of(target)
+    if have == "O" and want in "fc":
+        return source.astype(target)
+    if have not in "biufc":
+        return None
+    if have == "c" and want != "c":
+        return None if source.imag.any() else cast_exactly(source.real, target)
+    with np.errstate(all="ignore"):
+        cast = source.astype(target)
+        if have in "fc" and want in "fc":
+            is_narrower = not np.can_cast(source.dtype, target)
+            overflows = is_narrower and (np.isfinite(source) & ~np.isfinite(cast)).any()
+            return None if overflows else cast
+        # Neither comparison is enough: the first rounds integers, the second wraps them.
+        is_exact = (cast == source).all() and (cast.real.astype(source.dtype) == source).all()
+    return cast if is_exact else None
+
+
+def constant(value: Any, dtype: DTypeLike) -> Any:
+    """Convert numbers as NumPy's assignment does. NaN and overflow raise for an integer dtype."""
+    is_integral = kind_of(dtype) in "iu" and np.asarray(value).dtype.kind in "iuf"
+    if is_integral:  # NumPy checks only numbers of Python
+        return np.array(np.asarray(value).tolist(), dtype_of(dtype))
+    return np.array(value, dtype_of(dtype))

@@ -13,6 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera.array._call import make
 from tessera.array._convert import WEAK, asarray
+from tessera.array._dtypes import dtype_of
 from tessera.array._large import fitted
 
 if TYPE_CHECKING:
@@ -81,13 +82,31 @@ def placed(name: str, made: Array, out: Any, mask: Any = True) -> Array:
     return found  # type: ignore[return-value]
 
 
+def _cast_for(name: str, operands: tuple[Any, ...], dtype: DTypeLike) -> list[Any]:
+    """Cast operands to the dtypes of the loop that NumPy chooses for a result of `dtype`."""
+    given = [x if type(x) in WEAK else asarray(x) for x in operands]
+    names = [name, *(alias for alias, own in ALIASES.items() if own == name)]
+    found = [getattr(np, one) for one in names if isinstance(getattr(np, one, None), np.ufunc)]
+    kinds = [dtype_of(dtype)] * len(given)
+    if found:
+        have = [
+            x.dtype if type(x) not in WEAK else np.dtype(bool) if type(x) is bool else type(x)
+            for x in given
+        ]
+        signature = (*[None] * found[0].nin, *[dtype_of(dtype)] * found[0].nout)
+        kinds = found[0].resolve_dtypes((*have, *[None] * found[0].nout), signature=signature)
+    is_weak = [type(x) in WEAK and any(type(y) not in WEAK for y in given) for x in given]
+    return [
+        x if weak else asarray(x, kind)
+        for x, weak, kind in zip(given, is_weak, kinds, strict=False)
+    ]
+
+
 def _apply(
     name: str, apply: Function, operands: tuple[Any, ...], out: Any, where: Any, dtype: Any
 ) -> Any:
     """The operation with NumPy's options. Where it is not to compute, and into no array, are zeros."""
-    if dtype is not None:
-        operands = tuple(x if type(x) in WEAK else asarray(x, dtype) for x in operands)
-    made: Any = apply(*operands)
+    made: Any = apply(*(operands if dtype is None else _cast_for(name, operands, dtype)))
     if not isinstance(made, tuple):
         return placed(name, made, out, where)
     places = (None, None) if out is None else out

@@ -10,6 +10,7 @@ import numpy as np
 
 from tessera import _core
 from tessera.array._call import make, number_of
+from tessera.array._compute import persist
 from tessera.array._convert import asarray
 
 if TYPE_CHECKING:
@@ -66,9 +67,7 @@ def histogram(
         raise ValueError("histogram: normed= is deprecated; density= does that")
     x = asarray(a)
     edges = histogram_bin_edges(x, bins, range, weights)
-    return make.histogram(
-        x, asarray(edges, copy=True), _weights(weights, bool), bool(density)
-    ), edges
+    return make.histogram(x, asarray(edges), _weights(weights, bool), bool(density)), edges
 
 
 def histogramdd(
@@ -99,7 +98,7 @@ def histogramdd(
         histogram_bin_edges(x if ends is None else x.astype(float), each, ends)
         for x, each, ends in zip(coordinates, bins, ranges, strict=True)
     ]
-    arrays = [asarray(each, copy=True) for each in edges]
+    arrays = [asarray(each) for each in edges]
     counts = make.histogramdd(
         coordinates, arrays, _weights(weights, float), bool(density or normed)
     )
@@ -129,17 +128,23 @@ def bincount(
     *,
     length: int | None = None,
 ) -> Array:
-    """How often each of 0, 1, … is there. The largest element is computed now, unless there is a
-    `length`, beyond which nothing is counted."""
+    """How often each of 0, 1, … is there. The call reads `x` to find the size of the result, unless
+    there is a `length`, beyond which nothing is counted."""
     labels, each = asarray(x), _weights(weights, float)
     if labels.ndim != 1:
         raise ValueError(f"bincount: {labels.shape} is not one axis")
     if min(minlength, length or 0) < 0:
         raise ValueError("bincount: a length cannot be negative")
+    if minlength > 0 and length is None:
+        # If all elements are below `minlength`, one pass is enough.
+        plain, weighted = (make.bincount(labels, one, minlength) for one in (None, each))
+        plain, weighted = persist(plain, weighted)
+        if plain.sum().compute() == labels.size:
+            return asarray(weighted)
     counts = make.bincount(labels, each, -1 if length is None else length)
     return counts if counts.size >= minlength else make.bincount(labels, each, minlength)
 
 
 def digitize(a: Any, bins: Any, right: bool = False) -> Array:
     """In which of the bins between these edges, which rise or fall, each element lies."""
-    return make.digitize(asarray(a), asarray(bins, copy=True), right)
+    return make.digitize(asarray(a), asarray(bins), right)

@@ -134,7 +134,7 @@ def _read(x: Array, key: Key) -> Array:
 
 
 def _written(x: Array, key: Key, value: Any) -> Array:
-    values = value if isinstance(value, _core.Array) else asarray(value, x.dtype, copy=True)
+    values = value if isinstance(value, _core.Array) else asarray(value, x.dtype)
     if key.arrays:
         part = moveaxis(make.slice(x, key.basic), key.axes, key.places)
         if key.is_mask:

@@ -13,6 +13,7 @@ from tessera import _core
 from tessera.array._call import make
 from tessera.array._chunks import shape_of
 from tessera.array._convert import asarray
+from tessera.array._dtypes import dtype_of
 from tessera.array._methods import method
 from tessera.array._shape import (
     atleast_1d,
@@ -59,10 +60,17 @@ __all__ = [
 
 
 def _arrays(what: str, seq: Iterable[Any], dtype: DTypeLike | None = None) -> list[Array]:
-    arrays = [asarray(x, dtype) for x in seq]
+    arrays = [asarray(x) for x in seq]
     if not arrays:
         raise ValueError(f"{what}: there is no array to join")
-    return arrays
+    for x in arrays:
+        if (
+            dtype is not None
+            and x.size > 0
+            and not np.can_cast(x.dtype, dtype_of(dtype), "same_kind")
+        ):
+            raise TypeError(f"{what}: {x.dtype} to {dtype_of(dtype)} breaks the rule 'same_kind'")
+    return [asarray(x, dtype) for x in arrays]
 
 
 def concatenate(

@@ -108,7 +108,7 @@ def result_cuts(inputs: Sequence[Labelled], chunks: Any, drop_axis: Any, new_axi
 
 def from_the_last(x: Array) -> Labelled:
     """`x` with labels by which axes meet as they broadcast."""
-    return x, tuple(range(-x.ndim, 0))
+    return asarray(x), tuple(range(-x.ndim, 0))
 
 
 def map_blocks(

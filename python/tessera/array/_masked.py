@@ -11,11 +11,14 @@ import numpy as np
 
 import tessera.array
 from tessera import _core
+from tessera._dask import attribute_of_array
 from tessera._delayed import Delayed
+from tessera._nested import leaves
 from tessera.array import _protocol
-from tessera.array._adapt import JOINING, MOVING, PRODUCTS, Masked
+from tessera.array._adapt import JOINING, MOVING, PRODUCTS, Masked, has_mask
 from tessera.array._array import COMPARISONS, METHODS, OPERATORS, SIGNS
-from tessera.array._convert import WEAK, is_operand
+from tessera.array._convert import WEAK, asarray, is_operand, unusual_operand
+from tessera.array._dtypes import cast_exactly, constant
 from tessera.array._missing import attribute_error
 
 da: Any = tessera.array
@@ -23,6 +26,10 @@ da: Any = tessera.array
 # Results of these are masked where they are not defined.
 DIVIDING = ("divide", "floor_divide", "fmod", "remainder")
 PARTIAL = (*DIVIDING, "acos", "acosh", "asin", "atanh", "log", "log10", "log2", "power", "sqrt")
+
+# The operators of numpy.ma that leave the first operand's elements under the mask.
+PRESERVING = ("add", "subtract", "multiply", "divide", "floor_divide", "power")
+CONVERTING = ("array", "asanyarray", "asarray", "from_array")
 
 OF_DATA = (
     *("shape", "ndim", "size", "dtype", "itemsize", "nbytes"),
@@ -38,14 +45,17 @@ def _computed(data: Any, mask: Any, fill_value: Any) -> Any:
 class MaskedArray(Masked):
     """Elements `data`, of which those are missing where `mask` is true. It computes to NumPy's."""
 
-    __slots__ = ("_fill", "data", "mask")
+    __slots__ = ("_fill", "_was_clear", "data", "mask")
     __array_priority__ = 16  # above that of NumPy's masked arrays
     __hash__ = None  # type: ignore[assignment]
 
     def __init__(self, data: Any, mask: Any = False, fill_value: Any = None) -> None:
-        self.data = da.asarray(data).copy()
-        self.mask = da.broadcast_to(da.asarray(mask, bool), self.shape).rechunk(self.chunks)
+        self.data = asarray(data).copy()
+        self.mask = da.broadcast_to(asarray(mask, bool), self.shape).rechunk(self.chunks)
         self.fill_value = fill_value
+        # It is made only of NumPy's masked arrays in which nothing was masked, such as netCDF4
+        # returns. Functions that know no masks take its `data` then.
+        self._was_clear = False
 
     @property
     def fill_value(self) -> Any:
@@ -59,21 +69,23 @@ class MaskedArray(Masked):
         if isinstance(value, _core.Array) or np.ndim(value) > 0:
             raise ValueError("a fill value is one number")
         try:
-            self._fill = None if value is None else np.array(value, self.dtype)[()]
+            self._fill = None if value is None else constant(value, self.dtype)[()]
         except (OverflowError, ValueError) as error:
             raise TypeError(f"{value!r} is no fill value for {self.dtype}") from error
 
     def like(self, data: Any, mask: Any) -> MaskedArray:
-        """Another one, with this fill value if it has this dtype."""
-        return MaskedArray(data, mask, self._fill if data.dtype == self.dtype else None)
+        """Another one, with this fill value if its dtype can hold that."""
+        fill = None if self._fill is None else cast_exactly(np.asarray(self._fill), data.dtype)
+        made = MaskedArray(data, mask, fill)
+        made._was_clear = self._was_clear
+        return made
 
     def filled(self, fill_value: Any = None) -> Any:
         """An array without a mask, with a value in the place of what is missing."""
-        return da.where(
-            self.mask,
-            da.asarray(self.fill_value if fill_value is None else fill_value).astype(self.dtype),
-            self.data,
-        )
+        value = self.fill_value if fill_value is None else fill_value
+        if fill_value is not None and np.isscalar(value):
+            value = MaskedArray(self.data, False, value).fill_value  # which checks it
+        return da.where(self.mask, asarray(value).astype(self.dtype), self.data)
 
     def compressed(self) -> Any:
         """The elements that are there, along one axis."""
@@ -95,6 +107,17 @@ class MaskedArray(Masked):
         """A masked array of NumPy's; without axes a scalar or numpy.ma.masked."""
         return self.delayed().compute(**options)
 
+    def persist(self, **options: Any) -> Any:
+        """Compute the elements and the mask in one plan, and keep their chunks."""
+        return da.persist(self, **options)[0]
+
+    def store(self, target: Any, **options: Any) -> Any:
+        """Write the array into a target that can hold a mask."""
+        return da.store(self, target, **options)
+
+    def __copy__(self) -> MaskedArray:
+        return self.like(self.data, self.mask)
+
     def __getattr__(self, name: str) -> Any:
         if name in OF_DATA:
             return getattr(self.data, name)
@@ -102,12 +125,16 @@ class MaskedArray(Masked):
             return self.like(getattr(self.data, name), getattr(self.mask, name))
         if name in ("real", "imag"):
             return self.like(getattr(self.data, name), self.mask)
-        if name in (*MOVING, "copy", "flatten", "persist") and hasattr(self.data, name):
+        if name in (*MOVING, "copy", "flatten") and hasattr(self.data, name):
             return lambda *args, **options: self.like(
                 *(getattr(x, name)(*args, **options) for x in (self.data, self.mask))
             )
         if name in METHODS:
             return lambda *args, **options: getattr(da, name)(self, *args, **options)
+        if name.startswith("__dask_"):
+            return attribute_of_array(self, name)
+        if not name.startswith("_") and self._was_clear:
+            return getattr(self.data, name)
         raise attribute_error("a masked array", name, (*dir(type(self)), *OF_DATA, *METHODS))
 
     def __getitem__(self, key: Any) -> MaskedArray:
@@ -119,6 +146,7 @@ class MaskedArray(Masked):
             data[key] = data_of(value)
         mask[key] = masked(value).mask
         self.data, self.mask = data, mask
+        self._was_clear = _are_clear(self, value)
 
     def __len__(self) -> int:
         return len(self.data)
@@ -149,20 +177,34 @@ class MaskedArray(Masked):
         return _protocol.apply_function(function, set(types) - {MaskedArray}, args, options)
 
 
-def has_mask(x: Any) -> bool:
-    """Whether `x` is a masked array, ours or NumPy's."""
-    return isinstance(x, (MaskedArray, np.ma.MaskedArray))
+def _are_clear(*values: Any) -> bool:
+    """Whether all masks among the values stem from masked arrays in which nothing was masked."""
+    found = leaves(values, (MaskedArray, np.ma.MaskedArray))
+    return all(
+        x._was_clear if isinstance(x, MaskedArray) else not np.ma.is_masked(x) for x in found
+    )
+
+
+def _of_numpy(x: Any, convert: Callable[[Any], Any]) -> MaskedArray:
+    data = convert(np.asarray(x))
+    made = MaskedArray(data, np.ma.getmask(x) if np.ma.is_masked(x) else False)
+    if x is not np.ma.masked and x.fill_value != made.fill_value:
+        made.fill_value = x.fill_value
+    made._was_clear = not np.ma.is_masked(x)
+    return made
 
 
 def masked(x: Any) -> MaskedArray:
     """Anything as a masked array."""
     if isinstance(x, np.ma.MaskedArray):
-        made = MaskedArray(np.asarray(x), np.ma.getmask(x))
-        if x is not np.ma.masked and x.fill_value != made.fill_value:
-            made.fill_value = x.fill_value
-        return made
-    found = x if isinstance(x, MaskedArray) else da.asarray(x)
-    return found if isinstance(found, MaskedArray) else MaskedArray(found)
+        return _of_numpy(x, asarray)
+    if isinstance(x, (list, tuple)) and leaves(x, (MaskedArray, np.ma.MaskedArray)):
+        x = da.stack([masked(part) for part in x])
+    if isinstance(x, MaskedArray):
+        return x
+    made = MaskedArray(x)
+    made._was_clear = True
+    return made
 
 
 def data_of(x: Any) -> Any:
@@ -232,25 +274,45 @@ def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
 
 def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
     """`function`, which knows no masks, of arguments that have some."""
-    first, *rest = args
+    is_clear = _are_clear(args, options)
     if options.get("out") is not None:
+        if is_clear:
+            return function(*args, **options)
         raise TypeError(f"{name}: masked arrays take no out=")
+    made = _apply(name, function, args, options)
+    for part in leaves(made, MaskedArray):
+        part._was_clear = is_clear
+    return made
+
+
+def _moved(name: str, function: Any, x: Any, args: Any, options: dict[str, Any]) -> Any:
+    if not has_mask(x) and not isinstance(x, (list, tuple)):
+        return function(x, *args, **options)  # which refuses masked indices
+    if name in CONVERTING and isinstance(x, np.ndarray):
+        return _of_numpy(x, lambda data: function(data, *args, **options))
+    whole = masked(x)
+    data = function(whole.data, *args, **options)
+    if name in CONVERTING:  # whose dtype is not for the mask
+        return whole.like(data, whole.mask.reshape(data.shape))
+    return whole.like(data, function(whole.mask, *args, **options))
+
+
+def _apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
+    first, *rest = args
     if name == "where":
         return _chosen(*args, **options)
     if name in JOINING:
         parts = [masked(part) for part in first]
         return parts[0].like(
             function([x.data for x in parts], *rest, **options),
-            function([x.mask for x in parts], *rest, **options),
+            function(
+                [x.mask for x in parts],
+                *rest,
+                **{k: options[k] for k in options.keys() - {"dtype"}},
+            ),
         )
     if name in MOVING:
-        x = masked(da.stack(first) if isinstance(first, (list, tuple)) else first)
-        pair = (
-            (np.asarray(first), np.ma.getmaskarray(first))
-            if isinstance(first, np.ndarray)
-            else (x.data, x.mask)
-        )
-        return x.like(*(function(part, *rest, **options) for part in pair))
+        return _moved(name, function, first, rest, options)
     if name in (*_core.REDUCTIONS, "median"):
         return _reduced(name, function, masked(first), rest, options)
     if name in PRODUCTS:
@@ -264,12 +326,22 @@ def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
     return _of_elements(name, function, args, options)
 
 
-def _operator(name: str, order: int) -> Callable[..., Any]:
-    def operate(*operands: Any) -> Any:
-        takes = all(is_operand(x) or has_mask(x) for x in operands)
-        return getattr(da, name)(*operands[::order]) if takes else NotImplemented
+def operate(name: str, *operands: Any) -> Any:
+    """The operator of the operation `name`, where an operand is masked."""
+    made = getattr(da, name)(*operands)
+    if name not in PRESERVING or made._was_clear:
+        return made
+    before = asarray(data_of(operands[0])).astype(made.dtype)
+    return made.like(da.where(made.mask, before, made.data), made.mask)
 
-    return operate
+
+def _operator(name: str, order: int) -> Callable[..., Any]:
+    def method(*operands: Any) -> Any:
+        known = [x if is_operand(x) or has_mask(x) else unusual_operand(x) for x in operands]
+        is_unknown = any(x is NotImplemented for x in known)
+        return NotImplemented if is_unknown else operate(name, *known[::order])
+
+    return method
 
 
 for _sign, _name in (OPERATORS | COMPARISONS | SIGNS).items():

@@ -11,6 +11,7 @@ import numpy as np
 from tessera import _core
 from tessera.array._call import make
 from tessera.array._convert import asarray
+from tessera.array._dtypes import constant
 from tessera.array._map_blocks import apply_along_axis
 from tessera.array._shape import INDEX_MAX, axis_of, broadcast_to
 
@@ -91,5 +92,9 @@ def pad(
             lengths = (INDEX_MAX if n is None else round(n) for n in _pairs(given, x.ndim)[axis])
             x = make.pad_statistic(x, axis, *width, number, *lengths)
         else:
-            x = make.pad_values(x, axis, *width, number, *map(asarray, _pairs(given, x.ndim)[axis]))
+            ends = _pairs(given, x.ndim)[axis]
+            if not isinstance(ends, _core.Array):
+                checked = constant(ends, x.dtype)
+                ends = checked if option == "constant_values" else ends
+            x = make.pad_values(x, axis, *width, number, *map(asarray, ends))
     return x

@@ -3,22 +3,32 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
-from tessera.array._convert import asarray
+import numpy as np
+
+from tessera import _core
+from tessera._collections import Masked
+from tessera._keywords import warn_unknown
+from tessera.array._convert import asarray as converted
+from tessera.array._convert import check_device, is_sliced_lazily
 from tessera.array._elementwise import FUNCTIONS, placed
 from tessera.array._large import limited
+from tessera.array._layout import ordered
 from tessera.array._shape import moveaxis
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
 
     from tessera.array._array import Array
+    from tessera.array._chunks import Chunks
 
 __all__ = [
     "apply_over_axes",
     "array",
+    "asarray",
     "clip",
     "iscomplexobj",
     "ndim",
@@ -34,7 +44,7 @@ def clip(x: Any, /, min: Any = None, max: Any = None, out: Any = None, **names: 
     high = names.pop("a_max", max)
     if names:
         raise TypeError(f"clip: there is no argument {next(iter(names))!r}")
-    x, low, high = limited(asarray(x), low, high)
+    x, low, high = limited(converted(x), low, high)
     if low is None:
         made = x[...] if high is None else FUNCTIONS["minimum"](x, high)
     else:
@@ -47,46 +57,74 @@ def unstack(x: Any, /, *, axis: int = 0) -> tuple[Array, ...]:
     return tuple(moveaxis(x, axis, 0))
 
 
+def asarray(
+    a: Any,
+    dtype: DTypeLike | None = None,
+    *,
+    chunks: Chunks = "auto",
+    device: str | None = None,
+    copy: bool | None = None,
+    order: str | None = None,
+    **unknown: Any,
+) -> Array:
+    """Convert `a` to an array. The result shares the memory of a NumPy array, as with `from_array`.
+
+    With `copy=True` it has its own elements. With `copy=False` it raises if it cannot share memory.
+    """
+    check_device(device)
+    warn_unknown("asarray", unknown, ("allow_unknown_chunksizes", "inline_array", "like", "name"))
+    is_read_now = copy and (isinstance(a, np.memmap) or is_sliced_lazily(a))
+    if is_read_now and not isinstance(a, (_core.Array, Masked)):
+        a, copy = np.array(a, dtype), None
+    made = converted(a, dtype, chunks=chunks, copy=copy)
+    if isinstance(a, _core.Array) and chunks != "auto":
+        made = made.rechunk(chunks)
+    return ordered("asarray", made.copy("K") if copy and made is a else made, order, a)
+
+
 def array(
     x: Any,
     dtype: DTypeLike | None = None,
     ndmin: int | None = 0,
     *,
-    copy: bool | None = None,
+    copy: bool | None = True,
     like: Any = None,
+    order: str | None = None,
 ) -> Array:
-    """`x` as an array of at least `ndmin` axes."""
-    found = asarray(x, dtype, copy=copy)
-    return found[(None,) * (ndmin - found.ndim)] if ndmin and found.ndim < ndmin else found
+    """Copy `x` into an array with at least `ndmin` axes. Stored arrays are not read for that."""
+    found = converted(x, dtype, copy=copy)
+    if ndmin and found.ndim < ndmin:
+        found = found[(None,) * (ndmin - found.ndim)]
+    return ordered("array", found.copy() if copy and found is x else found, order, x)
 
 
 def ndim(a: Any) -> int:
     """The number of axes."""
-    return asarray(a).ndim
+    return converted(a, copy=None).ndim
 
 
 def shape(a: Any) -> tuple[int, ...]:
     """The sizes of the axes."""
-    return asarray(a).shape
+    return converted(a, copy=None).shape
 
 
 def size(a: Any, axis: int | None = None) -> int:
     """The number of elements, or of those along one axis."""
-    return asarray(a).size if axis is None else asarray(a).shape[axis]
+    return math.prod(shape(a)) if axis is None else shape(a)[axis]
 
 
 def iscomplexobj(x: Any) -> bool:
     """Whether the dtype is one of complex numbers."""
-    return bool(asarray(x).dtype.kind == "c")
+    return bool(converted(x, copy=None).dtype.kind == "c")
 
 
 def apply_over_axes(
     func: Callable[[Array, int], Array], a: Any, axes: int | Sequence[int]
 ) -> Array:
     """`func` of `a` and each of the axes in turn, which stay as axes of size 1."""
-    x = asarray(a)
+    x = converted(a)
     for axis in (axes,) if isinstance(axes, int) else axes:
-        made = asarray(func(x, axis))
+        made = converted(func(x, axis))
         if made.ndim == x.ndim - 1:
             place = axis % x.ndim
             made = made[(*(slice(None),) * place, None)]

@@ -174,6 +174,7 @@ def diff(a: Any, n: int = 1, axis: int = -1, prepend: Any = None, append: Any = 
 def ediff1d(ary: Any, to_end: Any = None, to_begin: Any = None) -> Array:
     """The differences of neighbours in C order, with more elements behind and before them."""
     made = diff(ravel(ary))
-    return concatenate(
-        (x for x in (to_begin, made, to_end) if x is not None), None, dtype=made.dtype
-    )
+    parts = [x for x in (to_begin, made, to_end) if x is not None]
+    are_ints = [isinstance(x, (int, list)) and asarray(x).dtype.kind == "i" for x in parts]
+    cast = [asarray(x, made.dtype) if ints else x for x, ints in zip(parts, are_ints, strict=True)]
+    return concatenate(cast, None, dtype=made.dtype)

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera.array._call import make
+from tessera._plan import sharing_delayed
+from tessera.array._call import make, number_of
 from tessera.array._chunks import shape_of
 from tessera.array._convert import asarray
 from tessera.array._create import tri
@@ -42,7 +43,7 @@ __all__ = [
 @method
 def compute_chunk_sizes(x: Array) -> Array:
     """Counts a selection now; asking for its shape does so too."""
-    _core.routines.settle(x)
+    sharing_delayed([x], lambda: _core.routines.settle(x))
     return x
 
 
@@ -124,6 +125,10 @@ def triu_indices_from(arr: Any, k: int = 0) -> tuple[Array, ...]:
     return triu_indices(rows, k, columns, asarray(arr).chunks)
 
 
+def _is_fortran(function: str, order: str) -> bool:
+    return number_of(f"{function}: order", order.upper(), ("C", "F")) == 1
+
+
 def ravel_multi_index(
     multi_index: Any, dims: Size, mode: str | Sequence[str] = "raise", order: str = "C"
 ) -> Array:
@@ -135,15 +140,15 @@ def ravel_multi_index(
             f"ravel_multi_index: multi_index must be a sequence of length {len(shape)}"
         )
     indices = [bounded(*each) for each in zip(multi_index, shape, modes, strict=True)]
-    step = -1 if order == "F" else 1
+    step = -1 if _is_fortran("ravel_multi_index", order) else 1
     return make.ravel_multi_index(indices[::step], shape[::step])
 
 
 def unravel_index(indices: Any, shape: Size, order: str = "C") -> tuple[Array, ...]:
     """The indices that the elements with these numbers have in an array of `shape`."""
-    sizes = shape_of(shape)
+    sizes, is_fortran = shape_of(shape), _is_fortran("unravel_index", order)
     numbers = ravel_multi_index([indices], math.prod(sizes))
     return tuple(
-        numbers // math.prod(sizes[:axis] if order == "F" else sizes[axis + 1 :]) % size
+        numbers // math.prod(sizes[:axis] if is_fortran else sizes[axis + 1 :]) % size
         for axis, size in enumerate(sizes)
     )

@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._keywords import warn_unknown
 from tessera.array._call import make
 from tessera.array._chunks import axes_in, normalize, shape_of
 from tessera.array._convert import asarray
+from tessera.array._layout import reads_by_columns
 from tessera.array._methods import MEMBERS
 from tessera.array._reduce import axes_of
 
@@ -95,7 +97,7 @@ def moveaxis(a: Any, source: int | tuple[int, ...], destination: int | tuple[int
 def expand_dims(a: Any, axis: int | tuple[int, ...] = 0) -> Array:
     """`a` with new axes of size 1, which `axis` says where."""
     x = asarray(a)
-    count = len(axis) if isinstance(axis, tuple) else 1
+    count = len(shape_of(axis))
     places = {i % (x.ndim + count) for i in axes_of(axis, x.ndim + count, "expand_dims") or ()}
     return make.slice(x, tuple(None if i in places else slice(None) for i in range(x.ndim + count)))
 
@@ -161,14 +163,13 @@ def reshape(
     *,
     copy: bool | None = None,
     merge_chunks: bool = True,
-    **ignored: Any,
+    **unknown: Any,
 ) -> Array:
     """The elements of `a`, in C's order or in Fortran's, in another shape."""
-    if order not in ("C", "F", "A", "K"):
-        raise ValueError(f"reshape: there is no order {order!r}")
-    if order == "F":
-        return transpose(reshape(transpose(a), shape_of(shape)[::-1]))
+    warn_unknown("reshape", unknown, ("limit",))
     x, sizes = asarray(a), shape_of(shape)
+    if order != "C" and reads_by_columns("reshape", x, order):
+        return transpose(reshape(transpose(x), sizes[::-1], merge_chunks=merge_chunks))
     if not merge_chunks:
         x = x.rechunk(dict.fromkeys(range(x.ndim - len(sizes)), 1))
     return make.reshape(x, sizes)
@@ -182,7 +183,7 @@ def _reshape_method(self: Array, *sizes: Any, **options: Any) -> Array:
 def ravel(array_like: Any, order: str = "C") -> Array:
     """All elements along one axis."""
     x = asarray(array_like)
-    return x.copy() if x.ndim == 1 else reshape(x, -1, order)
+    return x.copy() if x.ndim == 1 and order == "C" else reshape(x, -1, order)
 
 
 MEMBERS.update(reshape=_reshape_method, ravel=ravel, flatten=ravel)

@@ -3,8 +3,9 @@
 
 from __future__ import annotations
 
-import importlib
+import contextlib
 import math
+import threading
 from collections.abc import Sequence
 from functools import partial
 from itertools import accumulate, pairwise
@@ -12,109 +13,179 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _session
+from tessera import _core, _session
+from tessera._captured import Captured
+from tessera._collections import Masked
 from tessera._delayed import Delayed, delayed
+from tessera._keywords import warn, warn_unknown
 from tessera._modules import offered
+from tessera._scheduling import OPTIONS
+from tessera._writes import Write, deferred
+from tessera.array._adapt import MaskError
 from tessera.array._apply import Task, apply, declared_dtype, place_of
-from tessera.array._blockwise import blockwise, is_array
+from tessera.array._blockwise import blockwise
 from tessera.array._compute import compute as compute_all
+from tessera.array._compute import persist
 from tessera.array._methods import method
 from tessera.array._objects import lock_of
+from tessera.array._region import Region
+from tessera.array._sources import reads_any, zarr_location
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
 
-__all__ = ["from_delayed", "store", "to_hdf5"]
+__all__ = ["from_delayed", "store"]
 
 FETCH_BYTES = 2**28  # of chunks that come from a cluster at once
 FETCH_CHUNKS = 256
 
+# zarr-python rewrites a whole chunk to change a part of it, so such writes must take turns.
+_partial_chunks = threading.RLock()
+
+
+def _parts(source: Any, target: Any) -> list[Array]:
+    """Return the arrays that are written: the elements, and the mask if the target takes one."""
+    if not isinstance(source, Masked):
+        return [source]
+    masked: Any = source
+    return [masked.data, masked.mask] if hasattr(target, "mask") else [_plain(masked)]
+
+
+def _plain(masked: Any) -> Any:
+    if not masked._was_clear:
+        raise MaskError("store: the target cannot hold a mask; store x.filled(value) instead")
+    return masked.data
+
 
 class _Destination:
-    """Where the chunks of one array go."""
+    """Where the chunks of one array go. Making one validates the target and the region."""
 
-    def __init__(self, x: Array, target: Any, region: Any, lock: Any) -> None:
-        self.x, self.target, self.lock = x.copy(), target, lock
-        self.region = () if region is None else region if isinstance(region, tuple) else (region,)
-        self.spans = [list(pairwise([0, *accumulate(sizes)])) for sizes in x.chunks]
+    def __init__(self, source: Any, target: Any, region: Any, lock: Any) -> None:
+        if not hasattr(target, "__setitem__") or isinstance(target, (_core.Array, Masked)):
+            raise TypeError(f"store: a {type(target).__name__} cannot be a target")
+        if isinstance(target, np.ndarray) and not target.flags.writeable:
+            raise ValueError("store: the target is read-only")
+        self.parts, self.target, self.lock = _parts(source, target), target, lock
+        self.x = self.parts[0]
+        self.region = Region(region, self.x.shape, target)
+        self.spans = [list(pairwise([0, *accumulate(sizes)])) for sizes in self.x.chunks]
+        self.turn: Any = _partial_chunks if self._splits_chunks() else contextlib.nullcontext()
+
+    def _splits_chunks(self) -> bool:
+        """Whether a chunk covers only a part of a chunk or shard of a Zarr target."""
+        if zarr_location(self.target) is None or not hasattr(self.target, "chunks"):
+            return False
+        units = getattr(self.target, "shards", None) or self.target.chunks
+        for axis, (unit, size) in enumerate(zip(units, self.target.shape, strict=True)):
+            start, step = self.region.spans.get(axis, (0, 0))
+            if step != 1 and min(unit, size) > 1:
+                return True
+            own = self.spans[list(self.region.spans).index(axis)] if step else ()
+            if any((start + i) % unit and start + i != size for span in own for i in span):
+                return True
+        return False
 
     def part(self, number: int) -> tuple[slice, ...]:
         """Where a chunk is in the array."""
         place = place_of(number, [len(spans) for spans in self.spans])
         return tuple(slice(*spans[i]) for spans, i in zip(self.spans, place, strict=True))
 
-    def key(self, number: int) -> tuple[Any, ...]:
-        """Where it is in the target."""
-        parts = iter(self.part(number))
-        key = []
-        for axis, outer in enumerate(self.region):
-            if not isinstance(outer, slice):
-                key.append(outer)
-                continue
-            start, step, part = outer.start or 0, outer.step or 1, next(parts)
-            if step < 0:
-                raise ValueError(f"store: the region {self.region} goes backwards")
-            start += self.target.shape[axis] if start < 0 else 0
-            key.append(slice(start + part.start * step, start + part.stop * step, outer.step))
-        return (*key, *parts)
-
-    def check(self) -> None:
-        """Refuses a region that has no room for the array."""
-        sizes = getattr(self.target, "shape", ())
-        slices = [(s, n) for s, n in zip(self.region, sizes, strict=False) if isinstance(s, slice)]
-        for (outer, size), needed in zip(slices, self.x.shape, strict=False):
-            # Some targets grow as they are written.
-            if outer.stop is not None and len(range(max(size, outer.stop))[outer]) < needed:
-                raise ValueError(f"store: {self.x.shape} does not fit the region {self.region}")
-
     def write(self, task: Task) -> list[bool]:
-        if task.blocks[0].size > 0:
-            with self.lock:
-                self.target[self.key(task.number)] = task.blocks[0]
+        block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
+        if block.size > 0:
+            with self.lock, self.turn:
+                self.target[self.region.key(self.part(task.number))] = block
         return [True]
 
     def read(self, task: Task) -> list[Any]:
         with self.lock:
-            return [np.asarray(self.target[self.key(task.number)])]
+            block = self.target[self.region.key(self.part(task.number))]
+        return [np.ma.getdata(block), np.ma.getmaskarray(block)] if self.parts[1:] else [block]
 
-    def passed(self) -> Array:
+    def _like_source(self, kernel: Any, inputs: Sequence[Array]) -> Any:
+        made = apply(kernel, inputs, [(x.dtype, x.chunks) for x in self.parts])
+        if len(made) == 1:
+            return made[0]
+        from tessera.array._masked import MaskedArray
+
+        return MaskedArray(*made)
+
+    def passed(self) -> Any:
         """The array, to compute which writes it on the way."""
 
         def write_and_pass(task: Task) -> list[Any]:
             self.write(task)
             return task.blocks
 
-        return apply(write_and_pass, [self.x], [(self.x.dtype, self.x.chunks)])[0]
+        return self._like_source(write_and_pass, self.parts)
 
     def written(self) -> Array:
         """An element for each chunk, to compute which writes it."""
         units = tuple((1,) * count for count in self.x.numblocks)
-        return apply(self.write, [self.x], [(bool, units)])[0]
+        return apply(self.write, self.parts, [(bool, units)])[0]
 
-    def stored(self) -> Array:
+    def stored(self) -> Any:
         """The array as the target has it."""
-        return apply(self.read, [], [(self.x.dtype, self.x.chunks)])[0]
+        return self._like_source(self.read, [])
 
     def fetch(self) -> None:
-        """Writes chunks that a cluster computes: its workers have no way to the target."""
+        """Write persisted chunks from this thread, a batch at a time."""
         chunk_bytes = max(1, self.x.itemsize * math.prod(self.x.chunksize))
         count = min(FETCH_CHUNKS, max(1, FETCH_BYTES // chunk_bytes))
         for first in range(0, self.x.npartitions, count):
             numbers = range(first, min(first + count, self.x.npartitions))
-            blocks = compute_all(*(self.x[self.part(number)] for number in numbers))
-            for number, block in zip(numbers, blocks, strict=True):
-                self.write(Task(number, (), [block]))
+            chunks = compute_all(*([x[self.part(n)] for x in self.parts] for n in numbers))
+            for number, blocks in zip(numbers, chunks, strict=True):
+                self.write(Task(number, (), blocks))
 
 
-def _write_all(destinations: Sequence[_Destination], targets: Sequence[Any]) -> None:
-    for destination, target in zip(destinations, targets, strict=True):
-        destination.target = target
-        destination.check()
-    if _session.is_embedded():
-        compute_all([destination.written() for destination in destinations])
-        return
-    for destination in destinations:
-        destination.fetch()
+class _ObjectWrite(Write):
+    """A write to objects of this process.
+
+    Tasks write the chunks. But the workers of a cluster cannot reach the targets, and a target that
+    the plan reads must not change until it was read. Then the sources are persisted first.
+    """
+
+    def __init__(self, sources: Sequence[Any], regions: Sequence[Any], lock: Any) -> None:
+        self.sources, self.regions, self.lock = sources, regions, lock
+        self.destinations: list[_Destination] = []
+
+    def bound(self, *targets: Any) -> _ObjectWrite:
+        made = _ObjectWrite(self.sources, self.regions, self.lock)
+        make = partial(_Destination, lock=self.lock)
+        made.destinations = list(map(make, self.sources, targets, self.regions))
+        return made
+
+    def begin(self) -> Sequence[Any]:
+        return [destination.written() for destination in self.destinations]
+
+    def staged(self, readers: Sequence[Any]) -> Sequence[Any] | None:
+        if _session.is_embedded() and not reads_any(readers, [d.target for d in self.destinations]):
+            return None
+        return [x for destination in self.destinations for x in destination.parts]
+
+    def write_staged(self, persisted: Sequence[Any]) -> None:
+        for destination in self._replace_parts(persisted):
+            destination.fetch()
+
+    def _replace_parts(self, arrays: Sequence[Any]) -> list[_Destination]:
+        rest = iter(arrays)
+        for destination in self.destinations:
+            destination.parts = [next(rest) for _ in destination.parts]
+        return self.destinations
+
+    def passed(self) -> list[Any]:
+        """Return arrays that write their chunks whenever they are computed."""
+        parts = [x for destination in self.destinations for x in destination.parts]
+        if reads_any(parts, [destination.target for destination in self.destinations]):
+            self._replace_parts(persist(*parts))
+        return [destination.passed() for destination in self.destinations]
+
+
+def _target(target: Any) -> Any:
+    """Return an argument of a delayed call that stands for the target itself."""
+    is_delayed = isinstance(target, Delayed) or type(target).__module__ == "dask.delayed"
+    return target if is_delayed else Captured(target, by_reference=True)
 
 
 @method
@@ -125,49 +196,37 @@ def store(
     regions: Any = None,
     compute: bool = True,
     return_stored: bool = False,
-    **ignored: Any,
+    **options: Any,
 ) -> Any:
-    """Computes arrays into targets, or into a region of each, chunk by chunk.
+    """Compute arrays into targets, or into a region of each, chunk by chunk.
 
-    Without `compute` it returns a delayed call that does so. With `return_stored` it returns
-    arrays that read the targets, or, without `compute`, that write them when they are computed.
+    With `compute=False` it returns a delayed write. With `return_stored` it returns arrays that read
+    the targets or, with `compute=False`, arrays that write them when they are computed. `options`
+    are those of `compute`.
     """
-    is_single = is_array(sources)
+    is_single = isinstance(sources, (_core.Array, Masked))
     arrays, targets = ([sources], [targets]) if is_single else (list(sources), list(targets))
-    regions = regions if isinstance(regions, list) else [regions] * len(arrays)
-    if not all(map(is_array, arrays)) or not len(arrays) == len(targets) == len(regions):
+    regions = list(regions) if isinstance(regions, list) else [regions] * len(arrays)
+    are_arrays = all(isinstance(x, (_core.Array, Masked)) for x in arrays)
+    if not are_arrays or not len(arrays) == len(targets) == len(regions):
         raise ValueError("store: it takes arrays of Tessera, and a target and a region for each")
-    if compute or return_stored:
-        targets = compute_all(*targets, traverse=False)
-    destinations = list(map(partial(_Destination, lock=lock_of(lock)), arrays, targets, regions))
+    warn_unknown("store", options, (*OPTIONS, "flush"))  # xarray passes it, and flushes by itself
+    options = {name: value for name, value in options.items() if name in OPTIONS}
+    if options and not compute:
+        warn(f"store: with compute=False, pass {', '.join(options)} to compute() instead")
+    write = _ObjectWrite([x.copy() for x in arrays], regions, lock_of(lock))
+    if return_stored:
+        targets = compute_all(*map(_target, targets), traverse=False, **options)
+    wrapped = list(map(_target, targets))
+    are_known = all(isinstance(target, Captured) for target in wrapped)
+    bound = write.bound(*targets) if are_known else None  # which validates them
+    later = deferred(write, *wrapped)
     if compute:
-        _write_all(destinations, targets)
-    if not return_stored:
-        return None if compute else Delayed(_write_all, destinations, targets)
-    stored = tuple(one.stored() if compute else one.passed() for one in destinations)
-    return stored[0] if is_single else stored
-
-
-def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> None:
-    """Writes arrays into an HDF5 file by h5py: a path in it and an array, or a dict of such.
-
-    Datasets have the chunks of their arrays, unless `chunks` says otherwise, and h5py's `options`.
-    """
-    if len(args) != 2 and not (len(args) == 1 and isinstance(args[0], dict)):
-        raise ValueError("to_hdf5: after the file come a path and an array, or a dict of such")
-    arrays = args[0] if len(args) == 1 else {args[0]: args[1]}
-    with importlib.import_module("h5py").File(filename, "a") as file:
-        datasets = []
-        for path, x in arrays.items():
-            cut = chunks if chunks is not True else x.chunksize if x.ndim and x.size else None
-            datasets.append(file.require_dataset(path, x.shape, x.dtype, chunks=cut, **options))
-        store(list(arrays.values()), datasets)
-
-
-@method
-def _to_hdf5(x: Array, filename: Any, datapath: str, **options: Any) -> None:
-    """Writes the array into an HDF5 file."""
-    to_hdf5(filename, datapath, x, **options)
+        later.compute(**options)
+    if bound is None or not return_stored:
+        return None if compute else later
+    stored = [one.stored() for one in bound.destinations] if compute else bound.passed()
+    return stored[0] if is_single else tuple(stored)
 
 
 @offered
@@ -186,6 +245,8 @@ def from_delayed(
         if not hasattr(value, "compute") and not hasattr(value, "result"):
             raise TypeError(f"from_delayed: {type(value).__name__} is no delayed call or future")
         value = Delayed(partial(value.compute if hasattr(value, "compute") else value.result))
+    if any(map(math.isnan, shape)):
+        raise NotImplementedError(f"from_delayed: the shape {shape} has an unknown size")
     axes = dict(enumerate(shape))
     return blockwise(_value, list(axes), value, None, new_axes=axes, dtype=dtype)
 

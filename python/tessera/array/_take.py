@@ -82,13 +82,13 @@ def _become(x: Array, made: Array) -> None:
 def put_along_axis(arr: Array, indices: Any, values: Any, axis: int | None) -> None:
     """Assigns to what take_along_axis() reads."""
     x, axis = along(arr, axis, "put_along_axis")
-    _become(arr, make.put_along_axis(x, index_array(indices), asarray(values, copy=True), axis))
+    _become(arr, make.put_along_axis(x, index_array(indices), asarray(values, x.dtype), axis))
 
 
 @method
 def put(a: Array, ind: Any, v: Any, mode: str = "raise") -> None:
     """Assigns to elements by their numbers in C order; values are repeated as needed."""
-    indices, values = ravel(bounded(ind, a.size, mode)), ravel(asarray(v, copy=True))
+    indices, values = ravel(bounded(ind, a.size, mode)), ravel(asarray(v, a.dtype))
     if values.size > 0:
         values = make.tile(values, (-(-indices.size // values.size),))[: indices.size]
         _become(a, make.put(ravel(a), indices, values, 0))
@@ -118,7 +118,7 @@ def insert(arr: Any, obj: Any, values: Any, axis: int | None = None) -> Array:
     indices = index_array(range(x.shape[axis])[obj] if isinstance(obj, slice) else obj)
     if indices.dtype == bool:
         indices = make.flatnonzero(indices)
-    added = asarray(values, copy=True)
+    added = asarray(values, x.dtype)
     if indices.ndim == 0:
         added = moveaxis(added[(None,) * (x.ndim - added.ndim)], 0, axis)
     return make.insert(x, indices, added, axis)

@@ -4,11 +4,16 @@
 from __future__ import annotations
 
 import math
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
+
+from tessera import _core
 from tessera.array._call import make
 from tessera.array._chunks import shape_of
-from tessera.array._convert import asarray
+from tessera.array._convert import asarray, from_array
+from tessera.array._map_blocks import map_blocks
 from tessera.array._shape import axis_of, reshape
 
 if TYPE_CHECKING:
@@ -71,6 +76,26 @@ def _as_rows(x: Array, blocks: tuple[int, ...], windows: Mapping[int, int]) -> A
     return reshape(x, (math.prod(blocks), math.prod(windows.values())))
 
 
+def _stays_lazy(reduction: Callable[..., Any], x: Array, axes: Any, kwargs: Any) -> bool:
+    """Whether `reduction` builds an expression. It is tried on a sample that cannot be read."""
+
+    def refuse(*unused: Any) -> None:
+        raise LookupError
+
+    sample = from_array(np.broadcast_to(np.ones((), x.dtype), x.shape), x.chunks, getitem=refuse)
+    try:
+        return isinstance(reduction(sample, axis=axes, **kwargs), _core.Array)
+    except Exception:
+        return False
+
+
+def _reduced(reduction: Callable[..., Any], x: Array, axes: Any, kwargs: Any) -> Array:
+    """Reduce some axes. A function that needs NumPy's arrays is applied to chunks."""
+    if _stays_lazy(reduction, x, axes, kwargs):
+        return asarray(reduction(x, axis=axes, **kwargs))
+    return map_blocks(partial(reduction, axis=axes, **kwargs), x, drop_axis=axes)
+
+
 def coarsen(
     reduction: Callable[..., Any],
     x: Any,
@@ -91,6 +116,6 @@ def coarsen(
         made = made[(*(slice(None),) * axis, slice(shape[axis] * window))]
     if len(shape) >= NDIM_MAX:
         blocks = tuple(size // windows.get(axis, 1) for axis, size in enumerate(made.shape))
-        return reshape(reduction(_as_rows(made, blocks, windows), axis=1, **kwargs), blocks)
+        return reshape(_reduced(reduction, _as_rows(made, blocks, windows), 1, kwargs), blocks)
     inside = tuple(axis + i + 1 for i, axis in enumerate(sorted(windows)))
-    return asarray(reduction(reshape(made, tuple(shape)), axis=inside, **kwargs))
+    return _reduced(reduction, reshape(made, tuple(shape)), inside, kwargs)

@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._keywords import warn_unknown
 from tessera.array._call import make, named, number_of
 from tessera.array._chunks import axes_in, normalize
-from tessera.array._convert import asarray
+from tessera.array._convert import asarray, check_device
 from tessera.array._map_blocks import map_blocks
 from tessera.array._missing import attribute_error
 from tessera.array._rechunk import made_whole
@@ -76,7 +77,8 @@ def _frequencies(name: str, doc: str) -> Function:
         device: str | None = None,
     ) -> Array:
         cut = normalize(chunks, (n if name == "fftfreq" else n // 2 + 1,), 8)
-        return asarray(getattr(make, name)(n, d, cut), dtype, device=device)
+        check_device(device)
+        return asarray(getattr(make, name)(n, d, cut), dtype)
 
     return named(frequencies, name, doc)
 
@@ -110,10 +112,11 @@ def ifftshift(x: Any, axes: int | Sequence[int] | None = None) -> Array:
 
 
 def fft_wrap(
-    fft_func: Callable[..., Any], kind: str | None = None, dtype: Any = None, **ignored: Any
+    fft_func: Callable[..., Any], kind: str | None = None, dtype: Any = None, **unknown: Any
 ) -> Function:
     """Another library's transform as a function on chunks, in which its axes are made whole. `kind`
     is the name here of what it does, if it has another."""
+    warn_unknown("fft_wrap", unknown, ("allow_fftpack",))
     name = kind or fft_func.__name__
     if re.fullmatch("i?(hfft|r?fft[2n]?)", name) is None:
         raise ValueError(f"fft_wrap: {name!r} is no kind of transform, such as 'rfft' or 'ifftn'")

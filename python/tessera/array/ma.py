@@ -7,9 +7,11 @@ from typing import Any
 
 import numpy as np
 
+from tessera.array._adapt import has_mask
 from tessera.array._call import named
+from tessera.array._convert import asarray
 from tessera.array._masked import MaskedArray as MaskedArray
-from tessera.array._masked import da, data_of
+from tessera.array._masked import da
 from tessera.array._masked import masked as _masked
 from tessera.array._missing import attribute_error
 from tessera.array._reduce import Axis
@@ -28,12 +30,13 @@ def masked_array(
     copy: bool = False,
 ) -> MaskedArray:
     """`data` without the elements where `mask`, which has its shape or one element, is true."""
-    x, hidden = _masked(data), da.asarray(filled(mask, True), bool)
+    x, hidden = _masked(data), asarray(filled(mask, True), bool)
     if hidden.size == 1:
         hidden = hidden.reshape(())
     elif hidden.shape != x.shape:
         raise np.ma.MaskError(f"masked_array: a mask of {hidden.shape} for elements of {x.shape}")
     made = x.like(da.asarray(x.data, dtype), hidden | x.mask if keep_mask else hidden)
+    made._was_clear = False
     if fill_value is not None:
         made.fill_value = fill_value
     return made
@@ -107,13 +110,14 @@ def fix_invalid(a: Any, fill_value: Any = None) -> MaskedArray:
 
 def filled(a: Any, fill_value: Any = None) -> Any:
     """An array without a mask, with a value in the place of what is missing."""
-    x = da.asarray(a)
-    return x.filled(fill_value) if isinstance(x, MaskedArray) else x
+    return (
+        _masked(a).filled(fill_value) if has_mask(a) or isinstance(a, (list, tuple)) else asarray(a)
+    )
 
 
 def getdata(a: Any) -> Any:
     """All elements, also those under the mask."""
-    return da.asarray(data_of(a))
+    return _masked(a).data
 
 
 def getmaskarray(a: Any) -> Any:

@@ -18,6 +18,7 @@ from tessera.array._apply import Halo, Task, apply, pass_on, place_of
 from tessera.array._blockwise import aligned, is_array
 from tessera.array._chunks import axes_in
 from tessera.array._convert import asarray
+from tessera.array._dtypes import constant
 from tessera.array._map_blocks import from_the_last, map_blocks, result_cuts
 from tessera.array._methods import method
 from tessera.array._rechunk import rechunk
@@ -78,6 +79,9 @@ def _at_least(least: int, sizes: Sequence[int]) -> tuple[int, ...]:
 def _widened(x: Array, halos: Sequence[Halo]) -> Array:
     if not any(before or after for before, after, *_ in halos):
         return x
+    for before, after, boundary, value in halos:
+        if boundary == CONSTANT and before + after > 0:
+            constant(value, x.dtype)  # which refuses NaN for integers
     chunks = tuple(
         tuple(size + sum(sides) for size, sides in zip(sizes, _margins(sizes, halo), strict=True))
         for sizes, halo in zip(x.chunks, halos, strict=True)

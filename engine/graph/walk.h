@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Traversal of the nodes that a compute would evaluate.
+
+#ifndef TSI_GRAPH_WALK_H
+#define TSI_GRAPH_WALK_H
+
+#include "engine/graph/node.h"
+
+// Calls `visit` once for each node that computing the arrays reads. Persisted nodes and their
+// operands are left out. Returns false if memory runs out.
+bool tsi_walk_nodes(struct tess_array *const *arrays, int count,
+                    void (*visit)(void *context, const struct tess_array *node), void *context);
+
+#endif

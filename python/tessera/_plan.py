@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One plan of the engine: the arrays that a request computes, persists and writes."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import sys
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from typing import Any
+
+import numpy as np
+
+from tessera import _core, _progress, _session
+from tessera._keywords import warn
+from tessera._results import Results
+from tessera._scheduling import CallingThread, Gate, Scheduling, limited
+from tessera._writes import Write
+
+
+def _keepers(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Return the Python functions that the arrays call, if the compute has to know them."""
+    kernels = sys.modules.get("tessera._kernels")
+    if kernels is None or not (how.limit or kernels.with_delayed_calls):
+        return []
+    return [x for x in _core.lenders(how.session, tuple(arrays)) if isinstance(x, kernels.Keeper)]
+
+
+def _warn_of_repeats(keepers: Sequence[Any], results: Results) -> None:
+    runs: Counter[Any] = Counter()
+    for keeper in keepers:
+        runs.update(dict.fromkeys(keeper.calls.keys[:-1], keeper.task_count))
+    if any(count > 1 or results.is_expected(key) for key, count in runs.items()):
+        warn(
+            "compute: on a cluster, each task that reads a delayed call runs that call again; "
+            "pass its computed value if it is expensive or has varying results"
+        )
+
+
+@contextlib.contextmanager
+def _attached(
+    keepers: Sequence[Any], how: Scheduling, gate: Gate | None, results: Results | None
+) -> Iterator[None]:
+    """Let the functions of a plan share delayed results and pass through `gate`."""
+    results = results or Results()
+    sharing = [keeper for keeper in keepers if len(keeper.calls) > 1]
+    if sharing and not _session.is_local(how.session):
+        _warn_of_repeats(sharing, results)
+        sharing = []
+    try:
+        for keeper in keepers:
+            keeper.gate = gate
+        for keeper in sharing:
+            times = 1 if keeper.task_count == 1 else math.inf
+            results.expect(keeper.calls, keeper.calls.reads[-1], times)
+            keeper.calls.shared = results
+        yield
+    finally:
+        for keeper in keepers:
+            keeper.gate = None
+        for keeper in sharing:
+            keeper.calls.shared = None
+
+
+def _run(
+    start: Callable[[_progress.Progress | None], Any],
+    arrays: Sequence[Any],
+    how: Scheduling,
+    results: Results | None,
+) -> Any:
+    keepers = _keepers(arrays, how)
+    if not keepers:
+        return start(_progress.current())
+    if how.is_synchronous:
+        with _attached(keepers, how, thread := CallingThread(), results):
+            return thread.serve(start)
+    with _attached(keepers, how, limited(how.limit) if how.limit else None, results):
+        return start(_progress.current())
+
+
+def sharing_delayed(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:
+    """Call a routine that computes `arrays` by itself, with their delayed calls run once."""
+    how = Scheduling(arrays[0].session if not arrays[0].session.closed else _session.current())
+    return _run(lambda _: routine(), arrays, how, None)
+
+
+def _private(x: Any, how: Scheduling) -> Any:
+    """Return a handle that this compute may count or move to its session without changing `x`."""
+    if not x._is_counted:
+        x = _core.alias(x, True)
+        _core.lenders(how.session, (x,))  # which moves it, so that it is counted there
+        _run(lambda _: _core.routines.settle(x), [x], how, None)
+    return x if x.session is how.session or not how.is_chosen else _core.alias(x)
+
+
+def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
+    """Compute arrays, and return NumPy arrays, or scalars for those without axes."""
+    if not arrays:
+        return []
+    own = tuple([_private(x, how) for x in arrays])
+    outs = tuple([np.empty(x.shape, x.dtype) for x in own])
+    _run(lambda progress: _core.compute(how.session, own, outs, progress), own, how, results)
+    return [out if out.ndim > 0 else out[()] for out in outs]
+
+
+def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
+    """Compute arrays, and return new arrays that keep their chunks."""
+    own = tuple([_private(x, how) for x in arrays])
+    return list(_run(lambda progress: _core.persist(how.session, own, progress), own, how, results))
+
+
+def run_plan(
+    wanted: Sequence[Any],
+    kept: Sequence[Any],
+    writes: Sequence[Write],
+    how: Scheduling,
+    results: Results,
+) -> tuple[list[Any], list[Any], list[Any]]:
+    """Return the elements of `wanted`, `kept` as persisted arrays, and the results of `writes`."""
+    with contextlib.ExitStack() as begun:
+        writers = [begun.enter_context(contextlib.closing(write)).begin() for write in writes]
+        readers = [*wanted, *kept, *(x for some in writers for x in some)]
+        staged = [write.staged(readers) for write in writes]
+        parts = [own if late is None else late for own, late in zip(writers, staged, strict=True)]
+        arrays = [*wanted, *kept, *(x for some in parts for x in some)]
+        if not kept and all(late is None for late in staged):
+            blocks, held = elements(arrays, how, results)[: len(wanted)], []
+        else:
+            made = iter(persisted(arrays, how, results))
+            blocks = elements(list(islice(made, len(wanted))), how)
+            held = list(islice(made, len(kept)))
+            for write, some, late in zip(writes, parts, staged, strict=True):
+                own = list(islice(made, len(some)))
+                if late is not None:
+                    write.write_staged(own)
+        return blocks, held, [write.commit() for write in writes]

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A fixture that runs a test embedded and on a cluster, and a source that counts its reads."""
+
+import contextlib
+
+import chunk_functions
+import pytest
+from tessera.distributed import Client, LocalCluster
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    modules = [chunk_functions.__file__]
+    with LocalCluster(2, 1, python_modules=modules, dashboard_address=None) as made:
+        yield made
+
+
+@pytest.fixture(params=["embedded", "cluster"])
+def anywhere(request):
+    is_embedded = request.param == "embedded"
+    with contextlib.nullcontext() if is_embedded else Client(request.getfixturevalue("cluster")):
+        yield request.param
+
+
+class Source:
+    """An object that can be sliced. `count` is the number of elements that were read."""
+
+    def __init__(self, data):
+        self.data, self.shape, self.dtype, self.reads = data, data.shape, data.dtype, []
+
+    @property
+    def count(self):
+        return sum(self.reads)
+
+    def __getitem__(self, key):
+        part = self.data[key].copy()
+        self.reads.append(part.size)
+        return part
+
+    def __setitem__(self, key, value):
+        self.data[key] = value

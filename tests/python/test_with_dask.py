@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Dask computes our objects, and we compute Dask's."""
+
+import dask
+import dask.array
+import numpy as np
+import pytest
+import tessera
+import tessera.array as da
+import xarray as xr
+from numpy.testing import assert_array_equal as same
+from places import Source
+
+
+@pytest.mark.parametrize(
+    "run",
+    [
+        dask.compute,
+        dask.persist,
+        lambda *writes: dask.delayed(list)(writes).compute(),
+        lambda *writes: tessera.compute(dask.delayed(len)(writes)),
+        lambda *writes: tessera.delayed(str)(dask.delayed(len)(writes)).compute(),
+    ],
+)
+def test_dask_performs_our_writes_in_one_plan(run):
+    source, targets = Source(np.arange(6)), np.zeros((2, 6))
+    x = da.from_array(source, 4)
+    run(*((x + k).store(targets[k], compute=False) for k in range(2)))
+    same(targets, [np.arange(6), np.arange(1, 7)])
+    assert source.count == 6
+
+
+@pytest.mark.parametrize("library", [dask, tessera])
+def test_collections_of_both_are_computed_together(library):
+    given = (da.arange(3, chunks=2), {"k": tessera.delayed(abs)(-2)}, dask.array.ones(2).sum())
+    for ours, call, theirs in (library.compute(*given), library.compute(*library.persist(*given))):
+        assert type(ours) is np.ndarray and (ours.tolist(), call, theirs) == (
+            [0, 1, 2],
+            {"k": 2},
+            2,
+        )
+
+
+def test_our_arrays_are_no_collections_for_other_libraries():
+    x = da.ones(3)
+    assert not hasattr(x, "__dask_graph__") and xr.DataArray(x).__dask_graph__() is None
+    with pytest.raises(TypeError, match=r"use tessera\.compute"):
+        dask.compute(xr.DataArray(x))
+
+
+def test_xarray_is_unchanged_for_arrays_of_dask(tmp_path):
+    ds = xr.Dataset({"t": ("x", np.arange(6.0))}, {"k": ("x", [0, 1] * 3)}).chunk(4)
+    assert isinstance(ds.chunk(2).t.data, dask.array.Array)
+    assert isinstance(ds.map_blocks(lambda block: block * 2).t.data, dask.array.Array)
+    write = ds.to_netcdf(tmp_path / "a.nc", compute=False)
+    assert type(write).__module__ == "dask.delayed"
+    tessera.compute(write)
+    xr.testing.assert_equal(xr.load_dataset(tmp_path / "a.nc"), ds)
+
+
+def test_several_files_are_saved_later(tmp_path):
+    ds = xr.Dataset({"t": ("x", da.arange(6, chunks=4))})
+    paths = [tmp_path / "a.nc", tmp_path / "b.nc"]
+    xr.save_mfdataset([ds, -ds], paths, compute=False).compute()
+    same([xr.load_dataset(path).t for path in paths], [np.arange(6), -np.arange(6)])
+
+
+@pytest.mark.parametrize(
+    ("function", "template"),
+    [
+        (lambda ds: ds - ds.mean("y"), None),
+        (lambda ds: ds.a.cumsum("x").T.rename("c"), None),
+        (lambda ds: ds.assign(c=ds.a * ds.a.size).expand_dims(z=[7, 8]), None),
+        (lambda ds: ds.isel(x=[0]), lambda ds: ds.isel(x=[0, 3]).chunk(x=1)),
+    ],
+)
+def test_map_blocks_gives_what_it_does_with_dask(function, template, anywhere):
+    data = np.arange(20.0).reshape(5, 4) ** 2
+    plain = xr.Dataset({"a": (("x", "y"), data), "b": ("y", data[0])}, {"x": np.arange(5) * 2})
+    found, want = (
+        ds.map_blocks(function, template=template and template(ds)).compute()
+        for ds in (plain.chunk(x=3, y=2, chunked_array_type=kind) for kind in ("tessera", "dask"))
+    )
+    if "b" in want:  # Dask takes it from the last block along x, and we from the first
+        found, want = found.drop_vars("b"), want.drop_vars("b")
+    xr.testing.assert_identical(found, want)
