@@ -55,8 +55,8 @@ may_overlap(hid_t creation, size_t mapping, const struct tsi_part *part)
     const bool is_bounded = tsi_hdf5.H5Sget_select_bounds(space, first, last) >= 0;
     bool overlaps = true;
     for (int a = 0; a < part->ndim && is_bounded; a++) {
-        overlaps &= last[a] >= (hsize_t)part->start[a] &&
-                    first[a] <= (hsize_t)(part->start[a] + (part->size[a] - 1) * part->step[a]);
+        const int64_t end = part->start[a] + (part->size[a] - 1) * part->step[a];
+        overlaps &= last[a] >= (hsize_t)part->start[a] && first[a] <= (hsize_t)end;
     }
     tsi_hdf5_drop(space);
     return overlaps;

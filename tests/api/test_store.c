@@ -139,6 +139,36 @@ Test(store, two_arrays_are_written_by_one_compute_and_appear_when_they_are_commi
     end();
 }
 
+Test(store, writes_that_meet_are_merged_or_refused)
+{
+    tess_storing *storings[3];
+    uint64_t stored[3];
+    begin(0);
+    tess_array *x = noise(3, 5, TESS_I16);
+    tess_array *y = noise(2, 5, TESS_I16);
+    succeeds(tess_store(tess_concatenate((tess_array *[]){x, y}, 2, 0), room, "a",
+                        STORING(.chunks = TESS_CHUNKS(2, 2), .shards = TESS_CHUNKS(8, 4))));
+    tess_array *writes[] = {
+        tess_store_begin(y, room, "a", STORING(.mode = TESS_STORE_REGION), &storings[0]),
+        tess_store_begin(x, room, "a", STORING(.mode = TESS_STORE_REGION, .start = {2, 0}),
+                         &storings[1]),
+        tess_store_begin(x, room, "a", STORING(.mode = TESS_STORE_APPEND), &storings[2])};
+    cr_assert_eq(tess_store(y, room, "a", STORING(.mode = TESS_STORE_APPEND)), TESS_EIO);
+    succeeds(tess_compute_many(writes, (void *[]){&stored[0], &stored[1], &stored[2]},
+                               (size_t[]){8, 8, 8}, 3));
+    for (int i = 2; i >= 0; i--) {
+        succeeds(tess_store_commit(session, storings[i]));
+        tess_storing_free(storings[i]);
+    }
+    tess_array *all = tess_open(session, room, "a", NULL);
+    is_same(all, tess_concatenate((tess_array *[]){y, x, x}, 3, 0));
+    cr_assert(tess_store_is_source(tess_negative(all), at("a")));
+    cr_assert(!tess_store_is_source(all, at("b")) && !tess_store_is_source(x, at("a")));
+    fails(tess_open(session, room, "a", OPENING(.s3 = &(tess_s3_options){.region = "here"})),
+          TESS_EINVAL, "s3://");
+    end();
+}
+
 Test(store, a_dataset_tells_what_it_has_and_heeds_the_cf_conventions)
 {
     const int16_t packed[] = {4, -1, -6};

@@ -267,6 +267,17 @@ def test_an_append_during_another_is_refused(tmp_path):
         da.ones(1).to_zarr(tmp_path, append_axis=0, chunks=7)
 
 
+def test_a_child_process_leaves_the_write_of_its_parent_alone(tmp_path):
+    def fork(block):
+        if (pid := os.fork()) == 0:
+            os._exit(0)
+        os.waitpid(pid, 0)
+        return block
+
+    da.from_array(A, 5).map_blocks(fork, meta=A[:0, :0]).to_zarr(tmp_path)
+    equal(zarr.open_array(tmp_path)[...], A)
+
+
 def test_a_region_at_the_end_keeps_what_is_appended_meanwhile(tmp_path):
     def append(block):
         da.to_zarr(np.array([6, 7]), tmp_path, append_axis=0)

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 __all__ = ["consolidate_zarr", "from_zarr", "to_zarr", "to_zarr_group"]
 
 CREATE, REPLACE, REGION, APPEND = range(4)
+TURN_SECONDS = 10  # the limit of a wait, since the other writer may be waiting for this thread
 DEFAULT_KEYS = {"name": "default", "separator": "/"}
 
 
@@ -213,7 +214,7 @@ class _Turns:
         with self._changed:
             # A thread that has a turn must not wait for another, or two could wait for each other.
             if waits and threading.get_ident() not in self._threads.values():
-                self._changed.wait_for(lambda: place not in self._threads)
+                self._changed.wait_for(lambda: place not in self._threads, TURN_SECONDS)
             is_free = place not in self._threads
             self._threads.setdefault(place, threading.get_ident())
             return is_free
