@@ -17,7 +17,9 @@
 #include <complex>
 #include <memory>
 #include <stdexcept>
+#include <tuple>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "tessera.h"
@@ -36,8 +38,6 @@ struct error : std::runtime_error {
 // The dtype of a type of C++; TESS_NONE if it has none.
 template <class T> inline constexpr auto dtype_of = tess_dtype(tess_buffer_element<T>::dtype);
 template <> inline constexpr auto dtype_of<unsigned char> = TESS_U8;
-template <> inline constexpr auto dtype_of<std::complex<float>> = TESS_C64;
-template <> inline constexpr auto dtype_of<std::complex<double>> = TESS_C128;
 
 // NumPy's start:stop:step, : and None.
 constexpr tess_index
@@ -49,6 +49,36 @@ inline constexpr tess_index whole = TESS_WHOLE;
 inline constexpr tess_index newaxis = TESS_NEWAXIS;
 
 class array;
+
+namespace detail
+{
+
+// Whether an argument is a number where a set of axes belongs, or a set where an int does. A set
+// has the type of size_t, so only a temporary, as TESS_AXIS() makes, counts as one.
+template <class Parameter, class Argument, class T = std::decay_t<Argument>>
+inline constexpr bool is_mixed_up =
+    std::is_same_v<Parameter, int>
+        ? std::is_same_v<Argument, tess_axes>
+        : std::is_same_v<Parameter, tess_axes> &&std::is_arithmetic_v<T> &&
+              !(std::is_unsigned_v<T> && sizeof(T) == sizeof(tess_axes));
+
+template <class Function, class Arguments, class = void> inline constexpr bool mixes_up = false;
+template <class... Parameter, class... Argument>
+inline constexpr bool mixes_up<tess_array *(*)(Parameter...), std::tuple<Argument...>,
+                               std::enable_if_t<sizeof...(Parameter) == sizeof...(Argument)>> =
+    (is_mixed_up<Parameter, Argument> || ...);
+
+// The results of the overloads that warn of such a call, and of those that do not.
+template <class Function, class... Argument>
+using if_mixed_up = std::enable_if_t<mixes_up<Function, std::tuple<Argument...>>, array>;
+template <class Function, class... Argument>
+using if_in_order = std::enable_if_t<!mixes_up<Function, std::tuple<const Argument &...>>, array>;
+
+class place;
+
+} // namespace detail
+
+#define TESSERA_MIXED_UP [[deprecated("a set of axes is TESS_AXIS(1), and an axis number is 1")]]
 
 // Copies are the same session.
 class session
@@ -75,7 +105,11 @@ class session
 
     // A function of C whose first parameter is the session, with the other arguments.
     template <class Function, class... Argument>
-    array make(Function function, const Argument &...arguments) const;
+    detail::if_in_order<Function, tess_session *, Argument...>
+    make(Function function, const Argument &...arguments) const;
+    template <class Function, class... Argument>
+    TESSERA_MIXED_UP detail::if_mixed_up<Function, tess_session *, Argument...>
+    make(Function function, Argument &&...arguments) const;
 
     // An array that keeps `elements`, which are in C order.
     template <class T>
@@ -98,6 +132,12 @@ class array
             throw error(tess_array_status(made), tess_array_error(made));
         }
     }
+
+    // Only a variable can be assigned to: x[0] = y would change a temporary. Write x.at(0) = y.
+    array(const array &) = default;
+    array(array &&) = default;
+    array &operator=(const array &) & = default;
+    array &operator=(array &&) & = default;
 
     tess_array *get() const
     {
@@ -138,6 +178,10 @@ class array
         return (*this)(index);
     }
 
+    // x.at(0, whole) = y is NumPy's x[0, :] = y, for an array or a number; += and the other
+    // arithmetic assignments work too. `x` then names a new array, and its copies stay as they are.
+    template <class... Index> auto at(Index... indices) &;
+
     array persist() const
     {
         home_.check((tess_persist)(get()));
@@ -171,10 +215,23 @@ class array
     {
         return TESS_AT(at);
     }
+    template <class T,
+              class = std::enable_if_t<std::is_floating_point_v<T> || std::is_same_v<T, bool>>>
+    [[deprecated("an index is an integer")]] static tess_index index_of(T at)
+    {
+        return TESS_AT(static_cast<int64_t>(at));
+    }
 
     template <class T> void compute_into(T *out, size_t count) const
     {
         static_assert(dtype_of<T> != TESS_NONE, "this type is no dtype");
+        const bool drops_part = (dtype() == TESS_C64 || dtype() == TESS_C128) &&
+                                dtype_of<T> != TESS_C64 && dtype_of<T> != TESS_C128 &&
+                                dtype_of<T> != TESS_BOOL;
+        if (drops_part) {
+            throw error(TESS_EDTYPE,
+                        "compute: the array is complex; take real(x) or a std::complex");
+        }
         home_.check((tess_compute)(astype(dtype_of<T>).get(), out, count * sizeof(T)));
     }
 
@@ -245,13 +302,68 @@ plain(const T &argument)
     }
 }
 
+template <class... Parameter, class... Argument>
+array
+apply(tess_array *(*function)(Parameter...), const Argument &...arguments)
+{
+    const session &home = home_of(arguments...);
+    return {home, function(plain(hold<Parameter>(home, arguments))...)};
+}
+
+// Calls a source. The overloads add what the macros of C do: they keep integers exact, and check
+// the type of memory.
+template <class Function, class... Argument>
+tess_array *
+source(Function function, const Argument &...arguments)
+{
+    return function(arguments...);
+}
+
+template <class T, class = std::enable_if_t<std::is_integral_v<T>>>
+tess_array *
+source(decltype(&tess_full) function, tess_session *home, const tess_shape &shape,
+       const tess_chunks &chunks, tess_dtype dtype, const T &value)
+{
+    return function == &tess_full
+               ? (tess_full_of)(home, shape, chunks, dtype, TESS_NUMBER(value))
+               : function(home, shape, chunks, dtype, static_cast<double>(value));
+}
+
+template <class A, class B, class C,
+          class = std::enable_if_t<std::is_integral_v<std::common_type_t<A, B, C>>>>
+tess_array *
+source(decltype(&tess_arange) function, tess_session *home, const A &start, const B &stop,
+       const C &step, const tess_chunks &chunks, tess_dtype dtype)
+{
+    return function == &tess_arange
+               ? (tess_arange_of)(home, TESS_NUMBER(start), TESS_NUMBER(stop), TESS_NUMBER(step),
+                                  chunks, dtype)
+               : function(home, static_cast<double>(start), static_cast<double>(stop),
+                          static_cast<double>(step), chunks, dtype);
+}
+
+template <class... Parameter, class T, class... Rest>
+tess_array *
+source(tess_array *(*function)(tess_session *, const void *, tess_dtype, Parameter...),
+       tess_session *home, T *data, tess_dtype dtype, const Rest &...rest)
+{
+    return function(home, data, tess_buffer_check(TESS_BUFFER_READ(data), dtype), rest...);
+}
+
 } // namespace detail
 
 template <class Function, class... Argument>
-array
+detail::if_in_order<Function, tess_session *, Argument...>
 session::make(Function function, const Argument &...arguments) const
 {
-    return {*this, function(get(), detail::plain(arguments)...)};
+    return {*this, detail::source(function, get(), detail::plain(arguments)...)};
+}
+
+template <class Function, class... Argument>
+detail::if_mixed_up<Function, tess_session *, Argument...>
+session::make(Function function, Argument &&...arguments) const
+{
+    return {*this, detail::source(function, get(), detail::plain(arguments)...)};
 }
 
 template <class T>
@@ -270,11 +382,31 @@ session::from(std::vector<T> elements, tess_shape shape, tess_chunks chunks) con
 
 // A function of C of arguments among which is an array.
 template <class... Parameter, class... Argument>
-array
+detail::if_in_order<tess_array *(*)(Parameter...), Argument...>
 call(tess_array *(*function)(Parameter...), const Argument &...arguments)
 {
-    const session &home = detail::home_of(arguments...);
-    return {home, function(detail::plain(detail::hold<Parameter>(home, arguments))...)};
+    return detail::apply(function, arguments...);
+}
+
+template <class... Parameter, class... Argument>
+TESSERA_MIXED_UP detail::if_mixed_up<tess_array *(*)(Parameter...), Argument...>
+call(tess_array *(*function)(Parameter...), Argument &&...arguments)
+{
+    return detail::apply(function, arguments...);
+}
+
+// Persists arrays of one session in one compute, so that what they share is computed once.
+inline void
+persist(const std::vector<array> &arrays)
+{
+    std::vector<tess_array *> handles;
+    for (const array &x : arrays) {
+        handles.push_back(x.get());
+    }
+    if (!arrays.empty()) {
+        arrays[0].home().check(
+            (tess_persist_many)(handles.data(), static_cast<int>(handles.size())));
+    }
 }
 
 #define TESSERA_BINARY(symbol, name)                                                               \
@@ -327,8 +459,54 @@ TESSERA_MAP(isnan) TESSERA_MAP(isfinite) TESSERA_MAP(real) TESSERA_MAP(imag) TES
 TESSERA_MAP(matmul)
 TESSERA_FOLD(sum) TESSERA_FOLD(prod) TESSERA_FOLD(mean) TESSERA_FOLD(min) TESSERA_FOLD(max)
 TESSERA_FOLD(argmin) TESSERA_FOLD(argmax) TESSERA_FOLD(any) TESSERA_FOLD(all)
-// clang-format on
+    // clang-format on
 
+    // What array::at() returns. Only the temporary can be assigned to, so it never outlives its
+    // array.
+    class detail::place
+{
+  public:
+    place(array &x, const tess_indices &indices) : x_(x), indices_(indices)
+    {
+    }
+    place(const place &) = delete;
+
+    template <class Y> void operator=(const Y &y) &&
+    {
+        x_ = call(tess_assign, x_, indices_, y);
+    }
+    void operator=(place &&other) &&
+    {
+        std::move(*this) = other.read();
+    }
+#define TESSERA_UPDATE(symbol)                                                                     \
+    template <class Y> void operator symbol##=(const Y &y) &&                                      \
+    {                                                                                              \
+        std::move(*this) = read() symbol y;                                                        \
+    }
+    // clang-format off
+    TESSERA_UPDATE(+) TESSERA_UPDATE(-) TESSERA_UPDATE(*) TESSERA_UPDATE(/) TESSERA_UPDATE(%)
+
+  private:
+        // clang-format on
+        array read() const
+    {
+        return call(tess_slice, x_, indices_);
+    }
+
+    array &x_;
+    tess_indices indices_;
+};
+
+template <class... Index>
+auto
+array::at(Index... indices) &
+{
+    return detail::place(*this, tess_indices_of(index_of(indices)...));
+}
+
+#undef TESSERA_UPDATE
+#undef TESSERA_MIXED_UP
 #undef TESSERA_BINARY
 #undef TESSERA_ASSIGNING
 #undef TESSERA_UNARY

@@ -14,8 +14,7 @@ axes_above(const tess_chunks *chunks)
     return chunks->ndim == TESS_EVERY_AXIS ? TESS_NDIM_MAX : chunks->ndim;
 }
 
-tess_chunks
-tess_chunks_list(tess_chunks chunks, int axis, const int64_t *sizes, int64_t count)
+tess_chunks(tess_chunks_list)(tess_chunks chunks, int axis, const int64_t *sizes, int64_t count)
 {
     const int above = axes_above(&chunks);
     if (axis < 0 || axis >= above || above > TESS_NDIM_MAX || sizes == NULL || count < 0) {

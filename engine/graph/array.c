@@ -75,8 +75,7 @@ has_axis(const struct tess_array *x, int axis)
     return has_shape(x) && axis >= 0 && axis < x->grid.ndim;
 }
 
-int64_t
-tess_array_chunk_count(const tess_array *x, int axis)
+int64_t(tess_array_chunk_count)(const tess_array *x, int axis)
 {
     return has_axis(x, axis) ? x->grid.axis[axis].count : 0;
 }
@@ -87,8 +86,7 @@ tess_array_chunks_total(const tess_array *x)
     return has_shape(x) ? tsi_grid_chunk_count(&x->grid) : 0;
 }
 
-int64_t
-tess_array_chunk_size(const tess_array *x, int axis, int64_t index)
+int64_t(tess_array_chunk_size)(const tess_array *x, int axis, int64_t index)
 {
     if (index < 0 || index >= tess_array_chunk_count(x, axis)) {
         return 0;

@@ -160,7 +160,7 @@ count_members(const struct tsi_ranks *wish, tess_array *x, bool skips_nan)
         return tess_groupby(x, wish->labels, first, wish->groups, TESS_STATISTIC_COUNT, skips_nan,
                             0);
     }
-    return tess_expand_dims(tess_reduce_where(x, tsi_chunking_axes(first, wish->axes),
+    return tess_expand_dims(tess_reduce_where(x, (tess_axes)tsi_chunking_axes(first, wish->axes),
                                               TESS_STATISTIC_COUNT, NULL, NULL, skips_nan, 0),
                             TESS_AXIS(-1));
 }

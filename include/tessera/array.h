@@ -92,5 +92,7 @@ TESS_API int64_t tess_array_chunk_size(const tess_array *x, int axis, int64_t in
 TESS_END
 
 #define tess_array_copy_to(...) TESS_SITED_ARRAY((tess_array_copy_to)(__VA_ARGS__))
+#define tess_array_chunk_count(...) tess_array_chunk_count(TESS_ARGS_2(_, AXIS, __VA_ARGS__))
+#define tess_array_chunk_size(...) tess_array_chunk_size(TESS_ARGS_3(_, AXIS, _, __VA_ARGS__))
 
 #endif

@@ -1,20 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the macros of reductions do about a plain number where a set of axes belongs. As a set, 1 is
-// axis 0, and 0 is no axis at all; so it stays, but the compiler warns and says what was meant.
-//
-// The warning is that of something deprecated, which only the type of the argument brings in.
-// Compilers are silent about the macros of headers under /usr/include, unless the place that they
-// blame is in the program itself. So in C it is a type, for which GCC blames the statement, and in
-// C++ an operator with the argument on its right, for which it blames the argument.
+// Sets of axes, and the diagnostics for a set where an axis number belongs and for the reverse.
+// Both are integers: as a set, 1 is axis 0, and as a number, TESS_AXIS(0) is axis 1. The library
+// cannot tell them apart, so the macros of the functions check the type of the argument.
 
 #ifndef TESSERA_AXES_H
 #define TESSERA_AXES_H
 
-#include "tessera/geometry.h"
+#include <stddef.h>
+#include <stdint.h>
+
+#include "tessera/arguments.h"
+
+#define TESS_NDIM_MAX 16
+
+// A set of axes and how to fold them: TESS_AXIS(0) | TESS_AXIS(-1) | TESS_KEEPDIMS. A negative axis
+// counts from the last. An axis that no array can have makes the call fail with TESS_EINVAL.
+//
+// It is a uint64_t. So is size_t, in which programs keep axis numbers. To tell them apart, C gets
+// an enumeration that is compatible with uint64_t, and constants of type unsigned long long.
+#if defined(__GNUC__) && defined(__LP64__) && defined(__linux__) && !defined(__cplusplus)
+__extension__ typedef enum { tess_axes_widest = UINT64_MAX } tess_axes;
+__extension__ typedef enum { tess_unlike_axes_widest = UINT64_MAX } tess_unlike_axes;
+#define TESS_AXES_BITS(bits) bits##ULL
+// clang-format off
+#define TESS_AXES_IS_SET(x)                                                                        \
+    _Generic(x, unsigned long long: 1, default: 0,                                                 \
+             unsigned long: !__builtin_types_compatible_p(__typeof__((void)0, x), tess_unlike_axes))
+// clang-format on
+#else
+typedef uint64_t tess_axes;
+#define TESS_AXES_BITS(bits) (tess_axes) bits
+#define TESS_AXES_IS_SET(x) 0
+#endif
+
+#define TESS_AXES_ALL (TESS_AXES_BITS(0xFFFF))
+#define TESS_AXES_NONE (TESS_AXES_BITS(0))
+#define TESS_KEEPDIMS (TESS_AXES_BITS(1) << 63)
+#define TESS_AXES_BAD (TESS_AXES_BITS(1) << 62)
+#define TESS_AXIS(i)                                                                               \
+    ((i) >= TESS_NDIM_MAX || (i) < -TESS_NDIM_MAX                                                  \
+         ? TESS_AXES_BAD                                                                           \
+         : TESS_AXES_BITS(1) << ((i) < 0 ? 48 + (i) : (i)))
 
 #define TESS_AXES_ADVICE "a set of axes is wanted, not a number: axis 1 is TESS_AXIS(1)"
+#define TESS_AXIS_ADVICE "an axis number is wanted, not a set: write 1 for TESS_AXIS(1)"
 
+// A parameter that is a set. In C++ the argument is the right operand, so that GCC blames the
+// program for the deprecation and reports it for a system header too.
 #if defined(__cplusplus) && defined(__GNUC__)
 extern "C++" {
 struct tess_axes_given {
@@ -33,60 +66,103 @@ struct tess_axes_given {
     }
 };
 }
-#define TESS_AXES_GIVEN(axes) (tess_axes_given() |= axes)
-
-#elif defined(__clang__)
-#define TESS_AXES_OVERLOAD(type, attribute)                                                        \
-    static inline __attribute__((overloadable)) attribute tess_axes tess_axes_given(type axes)     \
-    {                                                                                              \
-        return (tess_axes)axes;                                                                    \
-    }
-TESS_AXES_OVERLOAD(unsigned long, )
-TESS_AXES_OVERLOAD(unsigned long long, )
-TESS_AXES_OVERLOAD(int, __attribute__((deprecated(TESS_AXES_ADVICE))))
-TESS_AXES_OVERLOAD(unsigned int, __attribute__((deprecated(TESS_AXES_ADVICE))))
-TESS_AXES_OVERLOAD(long, __attribute__((deprecated(TESS_AXES_ADVICE))))
-TESS_AXES_OVERLOAD(long long, __attribute__((deprecated(TESS_AXES_ADVICE))))
-TESS_AXES_OVERLOAD(double, __attribute__((deprecated(TESS_AXES_ADVICE))))
-#define TESS_AXES_GIVEN(axes) tess_axes_given(axes)
+#define TESS_GIVEN_AXES(axes) (tess_axes_given() |= axes)
 
 #elif defined(__GNUC__)
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-struct tess_axes_given {
-    tess_axes axes;
-};
-struct tess_number_given {
-    tess_axes axes;
-} __attribute__((deprecated(TESS_AXES_ADVICE)));
-// Neither is anywhere: they are only asked for their types.
-extern struct tess_axes_given *tess_axes_given;
-extern struct tess_number_given *tess_number_given;
-#pragma GCC diagnostic pop
+TESS_WARNING(tess_number_given, TESS_AXES_ADVICE)
 // clang-format off
-#define TESS_AXES_GIVEN(axes)                                                                      \
-    ((void)sizeof(__typeof__(*_Generic((axes), unsigned long: tess_axes_given,                     \
-                                               unsigned long long: tess_axes_given,                \
-                                               default: tess_number_given))), (axes))
+#define TESS_GIVEN_AXES(axes)                                                                      \
+    ((void)TESS_WARN_IF(tess_number_given,                                                         \
+                        _Generic((axes), unsigned long: 0, unsigned long long: 0, default: 1)),    \
+     axes)
 // clang-format on
-
 #else
-#define TESS_AXES_GIVEN(axes) axes
+#define TESS_GIVEN_AXES(axes) axes
 #endif
 
-// The arguments of a reduction with a look at the second of them. A call with another number of
-// arguments than it has is left as it is: for the compiler to refuse, or because what looks like
-// more has commas without parentheses around them.
-#define TESS_AXES_OF_TWO(...)                                                                      \
-    TESS_NINTH(__VA_ARGS__, TESS_AXES_LEAVE, TESS_AXES_LEAVE, TESS_AXES_LEAVE, TESS_AXES_LEAVE,    \
-               TESS_AXES_LEAVE, TESS_AXES_LEAVE, TESS_AXES_LOOK_AT_TWO, TESS_AXES_LEAVE, )         \
-    (__VA_ARGS__)
-#define TESS_AXES_OF_THREE(...)                                                                    \
-    TESS_NINTH(__VA_ARGS__, TESS_AXES_LEAVE, TESS_AXES_LEAVE, TESS_AXES_LEAVE, TESS_AXES_LEAVE,    \
-               TESS_AXES_LEAVE, TESS_AXES_LOOK_AT_THREE, TESS_AXES_LEAVE, TESS_AXES_LEAVE, )       \
-    (__VA_ARGS__)
-#define TESS_AXES_LEAVE(...) __VA_ARGS__
-#define TESS_AXES_LOOK_AT_TWO(x, axes) x, TESS_AXES_GIVEN(axes)
-#define TESS_AXES_LOOK_AT_THREE(x, axes, ddof) x, TESS_AXES_GIVEN(axes), ddof
+// A parameter that is one axis number, and TESS_AXES_LISTED() for the list of TESS_ORDER().
+TESS_WARNING(tess_set_given, TESS_AXIS_ADVICE)
+#if defined(__cplusplus)
+// In C++ another type would change which overloads programs call. There a set is an argument of
+// type tess_axes whose expanded text has the cast of TESS_AXIS() and its siblings.
+extern "C++" {
+constexpr bool
+tess_axes_starts(const char *text, const char *word)
+{
+    return *word == 0 || (*text == *word && tess_axes_starts(text + 1, word + 1));
+}
+constexpr bool
+tess_axes_named(const char *text, size_t count)
+{
+    return count == 1 ? tess_axes_starts(text, "(tess_axes)")
+                      : tess_axes_named(text, count / 2) ||
+                            tess_axes_named(text + count / 2, count - count / 2);
+}
+template <bool is_named> struct tess_axis_given {
+    int operator|=(int axis) const
+    {
+        return axis;
+    }
+    template <class Number> int operator|=(const Number &axis) const
+    {
+        return static_cast<int>(axis);
+    }
+};
+// This is an error, because GCC gives no warning about a macro of a system header.
+template <> struct tess_axis_given<true> : tess_axis_given<false> {
+    using tess_axis_given<false>::operator|=;
+    int operator|=(tess_axes) const = delete; // An axis is a number: write 1 for TESS_AXIS(1).
+};
+}
+#define TESS_AXES_NAMED(...) tess_axes_named(#__VA_ARGS__, sizeof #__VA_ARGS__)
+#define TESS_GIVEN_AXIS(axis) (tess_axis_given<TESS_AXES_NAMED(axis)>() |= axis)
+#elif defined(__GNUC__)
+#define TESS_GIVEN_AXIS(axis) ((void)TESS_WARN_IF(tess_set_given, TESS_AXES_IS_SET((axis))), axis)
+// A list has a set if its sum has the type of one. Parentheses would cut compound literals apart.
+#define TESS_AXES_LISTED(...)                                                                      \
+    TESS_WARN_IF(tess_set_given,                                                                   \
+                 TESS_AXES_IS_SET(TESS_AXES_SUM(__VA_ARGS__, 0, 0, 0, 0, 0, 0, 0, 0)))
+#define TESS_AXES_SUM(a, b, c, d, e, f, g, h, ...) (a + b + c + d + e + f + g + h) // NOLINT
+#else
+#define TESS_GIVEN_AXIS(axis) axis
+#define TESS_AXES_LISTED(...) 0
+#endif
+
+// The arguments of a function that takes a list and ends in an axis. The list is often a compound
+// literal, so the axis is found from the end, among the first 16 pieces between commas. It is
+// checked only if it is in parentheses, as TESS_AXIS() is: other text may be half of a literal.
+#define TESS_ARGS_AXIS_LAST(n, ...)                                                                \
+    TESS_IF_COUNT(n, TESS_AXES_LAST_##n, TESS_AXES_SEEK_0, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_LAST_3(a, b, axis) a, b, TESS_GIVEN_AXIS(axis)
+#define TESS_AXES_LAST_4(a, ...) a, TESS_AXES_LAST_3(__VA_ARGS__)
+#define TESS_AXES_LAST_5(a, ...) a, TESS_AXES_LAST_4(__VA_ARGS__)
+#define TESS_AXES_NEXT(next, ...) TESS_IF_COUNT(1, TESS_AXES_FOUND, next, __VA_ARGS__)
+#define TESS_AXES_SEEK_0(...) TESS_AXES_NEXT(TESS_AXES_SEEK_1, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_1(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_2, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_2(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_3, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_3(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_4, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_4(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_5, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_5(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_6, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_6(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_7, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_7(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_8, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_8(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_9, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_9(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_10, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_10(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_11, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_11(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_12, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_12(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_13, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_13(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_14, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_14(a, ...) a, TESS_AXES_NEXT(TESS_AXES_SEEK_15, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SEEK_15(a, ...) a, TESS_AXES_NEXT(TESS_SPREAD, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_FOUND(x) TESS_THIRD(TESS_AXES_OPENS x, TESS_AXES_CLOSED, TESS_SPREAD, ~)(x)
+#define TESS_AXES_OPENS(...) ~,
+#define TESS_AXES_SKIP(...)
+#define TESS_AXES_CLOSED(x) TESS_AXES_IF_GROUP(TESS_AXES_SKIP x())(x)
+#define TESS_AXES_IF_GROUP(rest) TESS_THIRD(TESS_AXES_OPENS rest, TESS_GIVEN_AXIS, TESS_SPREAD, ~)
+
+// The same for a function whose second parameter is the axis, with a list after it.
+#define TESS_ARGS_AXIS_SECOND(n, ...)                                                              \
+    TESS_IF_COUNT(n, TESS_AXES_SECOND, TESS_AXES_MAYBE_SECOND, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_AXES_SECOND(a, axis, ...) a, TESS_GIVEN_AXIS(axis), __VA_ARGS__
+#define TESS_AXES_MAYBE_SECOND(a, b, ...) a, TESS_AXES_FOUND(b), __VA_ARGS__
 
 #endif

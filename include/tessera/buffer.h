@@ -1,14 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What tess_compute() sees of its buffer while a program is compiled: the dtype of the elements,
-// for a pointer to numbers and for an array of up to four axes. It is TESS_NONE for memory of no
-// such type: void *, char * and unsigned char *, structures, and whatever a compiler cannot tell.
+// What a call sees of a buffer at compile time: the dtype of the elements, for a pointer to real or
+// complex numbers and for an array of up to four axes. It is TESS_NONE for memory of no such type:
+// void *, char * and unsigned char *, structures, and whatever a compiler cannot tell.
 
 #ifndef TESSERA_BUFFER_H
 #define TESSERA_BUFFER_H
 
+#include "tessera/arguments.h"
 #include "tessera/dtype.h"
-#include "tessera/export.h"
+
+TESS_BEGIN
+
+// Returns `dtype`; the macro of tess_from_memory() calls it. If memory with elements of `buffer`
+// does not hold that dtype, it prints a warning on standard error, once per process.
+TESS_API tess_dtype tess_buffer_check(tess_dtype buffer, tess_dtype dtype);
+
+TESS_END
 
 enum {
     TESS_BUFFER_LONG = sizeof(long) == 8 ? TESS_I64 : TESS_I32,
@@ -29,10 +37,43 @@ enum {
     ROW(float, TESS_F32)                                                                           \
     ROW(double, TESS_F64)
 
+// Whether input memory with elements of `buffer` holds `dtype`: it has the same type, or integers
+// of the same size (also for bool and for floats of two bytes), or the two parts of complex
+// numbers. Bit `buffer` is set for the buffers that do; the remainder moves complex ones to bits 12
+// and 13. The call itself refuses a number that is no dtype.
+// clang-format off
+#define TESS_BUFFER_FITS(buffer, dtype) (TESS_BUFFER_HOLDERS(((int)(dtype))) >> (buffer) % 20 & 1)
+#define TESS_BUFFER_HOLDERS(d)                                                                     \
+    ((d) == TESS_BOOL || (d) == TESS_I8 || (d) == TESS_U8 ? 0x47                                   \
+     : (d) == TESS_I16 || (d) == TESS_U16 || (d) == TESS_F16 || (d) == TESS_BF16 ? 0x89            \
+     : (d) == TESS_I32 || (d) == TESS_U32 ? 0x111                                                  \
+     : (d) == TESS_I64 || (d) == TESS_U64 ? 0x221                                                  \
+     : (d) == TESS_F32 ? 0x401 : (d) == TESS_C64 ? 0x1401                                          \
+     : (d) == TESS_F64 ? 0x801 : (d) == TESS_C128 ? 0x2801 : 0xFFFF)
+// clang-format on
+#define TESS_BUFFER_ADVICE "the memory does not hold this dtype: cast it to void * if that is meant"
+
 #if defined(__cplusplus)
 extern "C++" {
+// std::complex is recognized by its members, so that this header need not include <complex>.
+template <class Element>
+auto tess_buffer_part(Element *z) -> decltype(z->imag(z->real()), typename Element::value_type());
+char tess_buffer_part(...);
+template <class Part> struct tess_buffer_pair {
+    enum { dtype = TESS_NONE };
+};
+template <> struct tess_buffer_pair<float> {
+    enum { dtype = TESS_C64 };
+};
+template <> struct tess_buffer_pair<double> {
+    enum { dtype = TESS_C128 };
+};
 template <class Element> struct tess_buffer_element {
     enum { dtype = TESS_NONE };
+};
+template <template <class> class Complex, class Part>
+struct tess_buffer_element<Complex<Part>>
+    : tess_buffer_pair<decltype(tess_buffer_part(static_cast<Complex<Part> *>(nullptr)))> {
 };
 #define TESS_BUFFER_ROW(type, number)                                                              \
     template <> struct tess_buffer_element<type> {                                                 \
@@ -40,6 +81,12 @@ template <class Element> struct tess_buffer_element {
     };
 TESS_BUFFER_TYPES(TESS_BUFFER_ROW)
 TESS_BUFFER_ROW(bool, TESS_BOOL)
+#if defined(__GNUC__)
+__extension__ typedef float _Complex tess_buffer_c64;
+__extension__ typedef double _Complex tess_buffer_c128;
+TESS_BUFFER_ROW(tess_buffer_c64, TESS_C64)
+TESS_BUFFER_ROW(tess_buffer_c128, TESS_C128)
+#endif
 #undef TESS_BUFFER_ROW
 template <class Element>
 struct tess_buffer_element<volatile Element> : tess_buffer_element<Element> {
@@ -51,8 +98,28 @@ struct tess_buffer_element<Element[count]> : tess_buffer_element<Element> {
 template <class Element>
 char (&tess_buffer_look(Element *))[tess_buffer_element<Element>::dtype + 1];
 char (&tess_buffer_look(...))[1];
+template <class Element>
+char (&tess_buffer_read(const Element *))[tess_buffer_element<Element>::dtype + 1];
+char (&tess_buffer_read(...))[1];
+#if defined(__GNUC__)
+template <bool is_wrong> struct tess_buffer_given {
+    tess_dtype dtype;
+    tess_dtype operator|=(int) const
+    {
+        return dtype;
+    }
+};
+template <> struct tess_buffer_given<true> {
+    tess_dtype dtype;
+    __attribute__((deprecated(TESS_BUFFER_ADVICE))) tess_dtype operator|=(int) const
+    {
+        return dtype;
+    }
+};
+#endif
 }
 #define TESS_BUFFER_DTYPE(out) static_cast<tess_dtype>(sizeof(tess_buffer_look(out)) - 1)
+#define TESS_BUFFER_READ(data) static_cast<tess_dtype>(sizeof(tess_buffer_read(data)) - 1)
 
 #elif defined(__GNUC__)
 // A pointer to arrays of any length is one to arrays of no length that is told, which is as far as
@@ -62,8 +129,10 @@ char (&tess_buffer_look(...))[1];
 // NOLINTBEGIN(bugprone-macro-parentheses): types and their associations take none.
 #define TESS_BUFFER_ROW(type, dtype) type *: dtype, type (*)[]: dtype,
 #define TESS_BUFFER_POINTED(p, deeper)                                                             \
-    _Generic(p, TESS_BUFFER_TYPES(TESS_BUFFER_ROW) TESS_BUFFER_ROW(_Bool, TESS_BOOL)               \
-             default: deeper)
+    _Generic(p, TESS_BUFFER_ALL(TESS_BUFFER_ROW) default: deeper)
+#define TESS_BUFFER_ALL(ROW)                                                                       \
+    TESS_BUFFER_TYPES(ROW) ROW(_Bool, TESS_BOOL) ROW(float _Complex, TESS_C64)                     \
+    ROW(double _Complex, TESS_C128)
 #define TESS_BUFFER_KNOWN(p)                                                                       \
     _Generic(p, void *: "", const void *: "", void **: "", int: "", default: p)
 // NOLINTEND(bugprone-macro-parentheses)
@@ -78,5 +147,51 @@ char (&tess_buffer_look(...))[1];
 #else
 #define TESS_BUFFER_DTYPE(out) TESS_NONE
 #endif
+
+// TESS_BUFFER_GIVEN(data, dtype) is the dtype of the elements of the input `data`. It raises a
+// compiler warning if `dtype` is a constant that they do not hold.
+TESS_WARNING(tess_buffer_given, TESS_BUFFER_ADVICE)
+#if defined(__cplusplus) && defined(__GNUC__)
+#define TESS_BUFFER_GIVEN(data, dtype)                                                             \
+    (tess_buffer_given<(                                                                           \
+         __builtin_constant_p(dtype) ? !TESS_BUFFER_FITS(TESS_BUFFER_READ(data), dtype) : false)>{ \
+         TESS_BUFFER_READ(data)} |= dtype)
+#elif defined(__GNUC__)
+// Input may be const or of an incomplete type, so TESS_BUFFER_DTYPE() does not serve. A type is an
+// array if a qualifier changes it as a parameter. The last conditional is an int * only if its cast
+// is a null pointer constant. The block is never run: it gives its result as the size of a type.
+// clang-format off
+// NOLINTBEGIN(bugprone-macro-parentheses): types and their associations take none.
+#define TESS_BUFFER_ELEMENT(T, E)                                                                  \
+    typedef __typeof__(**__builtin_choose_expr(                                                    \
+        __builtin_types_compatible_p(void(T), void(volatile T)), (T **)0, (T *)0)) E;
+#define TESS_BUFFER_CONST_ROW(type, dtype) const type *: dtype,
+#define TESS_BUFFER_GIVEN(data, dtype)                                                             \
+    ((tess_dtype)(sizeof *__extension__({                                                          \
+        typedef __typeof__(*TESS_BUFFER_KNOWN((data))) tess_1;                                     \
+        TESS_BUFFER_ELEMENT(tess_1, tess_2)                                                        \
+        TESS_BUFFER_ELEMENT(tess_2, tess_3)                                                        \
+        TESS_BUFFER_ELEMENT(tess_3, tess_4)                                                        \
+        typedef char tess_seen[1 + _Generic((const tess_4 *)0,                                     \
+            TESS_BUFFER_ALL(TESS_BUFFER_CONST_ROW) default: TESS_NONE)];                           \
+        (void)TESS_WARN_IF(tess_buffer_given, _Generic(                                            \
+            1 ? (void *)(size_t)TESS_BUFFER_FITS(sizeof(tess_seen) - 1, dtype) : (int *)0,         \
+            int *: 1, default: 0));                                                                \
+        (tess_seen *)0;                                                                            \
+    }) - 1))
+// NOLINTEND(bugprone-macro-parentheses)
+// clang-format on
+#else
+#define TESS_BUFFER_GIVEN(data, dtype) TESS_NONE
+#endif
+
+// The arguments of tess_from_memory() and of tess_value_array(). The second is for modules too,
+// which do not link the library, so it has no check at run time.
+#define TESS_ARGS_BUFFER(n, form, ...)                                                             \
+    TESS_IF_COUNT(n, TESS_BUFFER_##form, TESS_SPREAD, __VA_ARGS__)(__VA_ARGS__)
+#define TESS_BUFFER_SOURCE(session, data, dtype, ...)                                              \
+    session, data, tess_buffer_check(TESS_BUFFER_GIVEN(data, dtype), dtype), __VA_ARGS__
+#define TESS_BUFFER_VALUE(data, dtype, ...)                                                        \
+    data, ((void)TESS_BUFFER_GIVEN(data, dtype), dtype), __VA_ARGS__
 
 #endif

@@ -11,6 +11,7 @@
 #define TESSERA_CREATE_H
 
 #include "tessera/array.h"
+#include "tessera/buffer.h"
 
 TESS_BEGIN
 
@@ -96,13 +97,16 @@ TESS_END
 #define tess_ones(...) TESS_SITED_ARRAY((tess_ones)(__VA_ARGS__))
 #define tess_full(...) TESS_SITED_ARRAY((tess_full)(__VA_ARGS__))
 #define tess_full_int(...) TESS_SITED_ARRAY((tess_full_int)(__VA_ARGS__))
-#define tess_scalar(...) TESS_SITED_ARRAY((tess_scalar)(__VA_ARGS__))
+#define tess_scalar(...) TESS_SITED_ARRAY((tess_scalar)(TESS_ARGS_2(_, EXACT, __VA_ARGS__)))
 #define tess_scalar_int(...) TESS_SITED_ARRAY((tess_scalar_int)(__VA_ARGS__))
 #define tess_arange(...) TESS_SITED_ARRAY((tess_arange)(__VA_ARGS__))
-#define tess_linspace(...) TESS_SITED_ARRAY((tess_linspace)(__VA_ARGS__))
+#define tess_linspace(...)                                                                         \
+    TESS_SITED_ARRAY((tess_linspace)(TESS_ARGS_6(_, EXACT, EXACT, _, _, _, __VA_ARGS__)))
 #define tess_eye(...) TESS_SITED_ARRAY((tess_eye)(__VA_ARGS__))
-#define tess_from_memory(...) TESS_SITED_ARRAY((tess_from_memory)(__VA_ARGS__))
-#define tess_from_memory_with(...) TESS_SITED_ARRAY((tess_from_memory_with)(__VA_ARGS__))
+#define tess_from_memory(...)                                                                      \
+    TESS_SITED_ARRAY((tess_from_memory)(TESS_ARGS_BUFFER(6, SOURCE, __VA_ARGS__)))
+#define tess_from_memory_with(...)                                                                 \
+    TESS_SITED_ARRAY((tess_from_memory_with)(TESS_ARGS_BUFFER(8, SOURCE, __VA_ARGS__)))
 #define tess_load_npy(...) TESS_SITED_ARRAY((tess_load_npy)(__VA_ARGS__))
 
 #endif

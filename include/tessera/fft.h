@@ -64,19 +64,20 @@ TESS_API tess_array *tess_ifftshift(tess_array *x, tess_axes axes);
 
 TESS_END
 
-#define tess_fft(...) TESS_SITED_ARRAY((tess_fft)(__VA_ARGS__))
-#define tess_ifft(...) TESS_SITED_ARRAY((tess_ifft)(__VA_ARGS__))
-#define tess_rfft(...) TESS_SITED_ARRAY((tess_rfft)(__VA_ARGS__))
-#define tess_irfft(...) TESS_SITED_ARRAY((tess_irfft)(__VA_ARGS__))
-#define tess_hfft(...) TESS_SITED_ARRAY((tess_hfft)(__VA_ARGS__))
-#define tess_ihfft(...) TESS_SITED_ARRAY((tess_ihfft)(__VA_ARGS__))
+#define tess_fft(...) TESS_SITED_ARRAY((tess_fft)(TESS_ARGS_4(_, _, AXIS, _, __VA_ARGS__)))
+#define tess_ifft(...) TESS_SITED_ARRAY((tess_ifft)(TESS_ARGS_4(_, _, AXIS, _, __VA_ARGS__)))
+#define tess_rfft(...) TESS_SITED_ARRAY((tess_rfft)(TESS_ARGS_4(_, _, AXIS, _, __VA_ARGS__)))
+#define tess_irfft(...) TESS_SITED_ARRAY((tess_irfft)(TESS_ARGS_4(_, _, AXIS, _, __VA_ARGS__)))
+#define tess_hfft(...) TESS_SITED_ARRAY((tess_hfft)(TESS_ARGS_4(_, _, AXIS, _, __VA_ARGS__)))
+#define tess_ihfft(...) TESS_SITED_ARRAY((tess_ihfft)(TESS_ARGS_4(_, _, AXIS, _, __VA_ARGS__)))
 #define tess_fftn(...) TESS_SITED_ARRAY((tess_fftn)(__VA_ARGS__))
 #define tess_ifftn(...) TESS_SITED_ARRAY((tess_ifftn)(__VA_ARGS__))
 #define tess_rfftn(...) TESS_SITED_ARRAY((tess_rfftn)(__VA_ARGS__))
 #define tess_irfftn(...) TESS_SITED_ARRAY((tess_irfftn)(__VA_ARGS__))
-#define tess_fftfreq(...) TESS_SITED_ARRAY((tess_fftfreq)(__VA_ARGS__))
-#define tess_rfftfreq(...) TESS_SITED_ARRAY((tess_rfftfreq)(__VA_ARGS__))
-#define tess_fftshift(...) TESS_SITED_ARRAY((tess_fftshift)(__VA_ARGS__))
-#define tess_ifftshift(...) TESS_SITED_ARRAY((tess_ifftshift)(__VA_ARGS__))
+#define tess_fftfreq(...) TESS_SITED_ARRAY((tess_fftfreq)(TESS_ARGS_4(_, _, REAL, _, __VA_ARGS__)))
+#define tess_rfftfreq(...)                                                                         \
+    TESS_SITED_ARRAY((tess_rfftfreq)(TESS_ARGS_4(_, _, REAL, _, __VA_ARGS__)))
+#define tess_fftshift(...) TESS_SITED_ARRAY((tess_fftshift)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_ifftshift(...) TESS_SITED_ARRAY((tess_ifftshift)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 
 #endif

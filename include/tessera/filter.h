@@ -52,8 +52,10 @@ TESS_END
 #define tess_convolve(...) TESS_SITED_ARRAY((tess_convolve)(__VA_ARGS__))
 #define tess_correlate(...) TESS_SITED_ARRAY((tess_correlate)(__VA_ARGS__))
 #define tess_filter(...) TESS_SITED_ARRAY((tess_filter)(__VA_ARGS__))
-#define tess_gradient(...) TESS_SITED_ARRAY((tess_gradient)(__VA_ARGS__))
+#define tess_gradient(...)                                                                         \
+    TESS_SITED_ARRAY((tess_gradient)(TESS_ARGS_4(_, _, AXIS, _, __VA_ARGS__)))
 #define tess_interp(...) TESS_SITED_ARRAY((tess_interp)(__VA_ARGS__))
-#define tess_interp_periodic(...) TESS_SITED_ARRAY((tess_interp_periodic)(__VA_ARGS__))
+#define tess_interp_periodic(...)                                                                  \
+    TESS_SITED_ARRAY((tess_interp_periodic)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
 
 #endif

@@ -92,7 +92,9 @@ TESS_END
 #define tess_isreal(...) TESS_SITED_ARRAY((tess_isreal)(__VA_ARGS__))
 #define tess_iscomplex(...) TESS_SITED_ARRAY((tess_iscomplex)(__VA_ARGS__))
 #define tess_nan_to_num(...) TESS_SITED_ARRAY((tess_nan_to_num)(__VA_ARGS__))
-#define tess_isclose(...) TESS_SITED_ARRAY((tess_isclose)(__VA_ARGS__))
-#define tess_allclose(...) TESS_SITED_ARRAY((tess_allclose)(__VA_ARGS__))
+#define tess_isclose(...)                                                                          \
+    TESS_SITED_ARRAY((tess_isclose)(TESS_ARGS_5(_, _, REAL, REAL, _, __VA_ARGS__)))
+#define tess_allclose(...)                                                                         \
+    TESS_SITED_ARRAY((tess_allclose)(TESS_ARGS_5(_, _, REAL, REAL, _, __VA_ARGS__)))
 
 #endif

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shapes, chunks and sets of axes: small values that are passed by copy.
+// Shapes and chunks: small values that are passed by copy.
 
 #ifndef TESSERA_GEOMETRY_H
 #define TESSERA_GEOMETRY_H
@@ -8,9 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "tessera/axes.h"
 #include "tessera/export.h"
-
-#define TESS_NDIM_MAX 16
 
 // The sizes of the axes of an array. `ndim` 0 is a single element.
 typedef struct tess_shape {
@@ -74,18 +73,6 @@ tess_chunks_each_axis(Step... steps)
 #define TESS_CHUNKS_AUTO TESS_CHUNKS_EACH(TESS_AUTO_CHUNK)
 #define TESS_CHUNKS_NONE TESS_CHUNKS_EACH(TESS_WHOLE_AXIS)
 
-// A set of axes and how to fold them: TESS_AXIS(0) | TESS_AXIS(-1) | TESS_KEEPDIMS. A negative axis
-// counts from the last. An axis that no array can have makes the call fail with TESS_EINVAL.
-typedef uint64_t tess_axes;
-
-#define TESS_AXES_ALL ((tess_axes)0xFFFF)
-#define TESS_AXES_NONE ((tess_axes)0)
-#define TESS_KEEPDIMS ((tess_axes)1 << 63)
-#define TESS_AXES_BAD ((tess_axes)1 << 62)
-#define TESS_AXIS(i)                                                                               \
-    ((i) >= TESS_NDIM_MAX || (i) < -TESS_NDIM_MAX ? TESS_AXES_BAD                                  \
-                                                  : (tess_axes)1 << ((i) < 0 ? 48 + (i) : (i)))
-
 TESS_BEGIN
 
 // `chunks` with axis `axis` cut into `count` chunks of the sizes in `sizes`, which must outlive the
@@ -95,5 +82,7 @@ TESS_API tess_chunks tess_chunks_list(tess_chunks chunks, int axis, const int64_
                                       int64_t count);
 
 TESS_END
+
+#define tess_chunks_list(...) tess_chunks_list(TESS_ARGS_AXIS_SECOND(4, __VA_ARGS__))
 
 #endif

@@ -55,16 +55,18 @@ TESS_API tess_array *tess_diag(tess_array *x, int64_t offset);
 
 TESS_END
 
-#define tess_concatenate(...) TESS_SITED_ARRAY((tess_concatenate)(__VA_ARGS__))
-#define tess_stack(...) TESS_SITED_ARRAY((tess_stack)(__VA_ARGS__))
+#define tess_concatenate(...)                                                                      \
+    TESS_SITED_ARRAY((tess_concatenate)(TESS_ARGS_AXIS_LAST(3, __VA_ARGS__)))
+#define tess_stack(...) TESS_SITED_ARRAY((tess_stack)(TESS_ARGS_AXIS_LAST(3, __VA_ARGS__)))
 #define tess_block(...) TESS_SITED_ARRAY((tess_block)(__VA_ARGS__))
 #define tess_reshape(...) TESS_SITED_ARRAY((tess_reshape)(__VA_ARGS__))
 #define tess_ravel(...) TESS_SITED_ARRAY((tess_ravel)(__VA_ARGS__))
 #define tess_reshape_chunks(...) TESS_SITED_ARRAY((tess_reshape_chunks)(__VA_ARGS__))
-#define tess_roll(...) TESS_SITED_ARRAY((tess_roll)(__VA_ARGS__))
-#define tess_repeat(...) TESS_SITED_ARRAY((tess_repeat)(__VA_ARGS__))
+#define tess_roll(...) TESS_SITED_ARRAY((tess_roll)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_repeat(...) TESS_SITED_ARRAY((tess_repeat)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_tile(...) TESS_SITED_ARRAY((tess_tile)(__VA_ARGS__))
-#define tess_diagonal(...) TESS_SITED_ARRAY((tess_diagonal)(__VA_ARGS__))
+#define tess_diagonal(...)                                                                         \
+    TESS_SITED_ARRAY((tess_diagonal)(TESS_ARGS_4(_, _, AXIS, AXIS, __VA_ARGS__)))
 #define tess_diag(...) TESS_SITED_ARRAY((tess_diag)(__VA_ARGS__))
 
 #endif

@@ -150,37 +150,66 @@ TESS_API tess_array *tess_random_choice(tess_session *session, tess_shape shape,
 
 TESS_END
 
-#define tess_random_shuffle(...) TESS_SITED_ARRAY((tess_random_shuffle)(__VA_ARGS__))
+#define tess_random_shuffle(...)                                                                   \
+    TESS_SITED_ARRAY((tess_random_shuffle)(TESS_ARGS_2(_, AXIS, __VA_ARGS__)))
 #define tess_random_choice(...) TESS_SITED_ARRAY((tess_random_choice)(__VA_ARGS__))
-#define tess_random_exponential(...) TESS_SITED_ARRAY((tess_random_exponential)(__VA_ARGS__))
-#define tess_random_gumbel(...) TESS_SITED_ARRAY((tess_random_gumbel)(__VA_ARGS__))
-#define tess_random_laplace(...) TESS_SITED_ARRAY((tess_random_laplace)(__VA_ARGS__))
-#define tess_random_logistic(...) TESS_SITED_ARRAY((tess_random_logistic)(__VA_ARGS__))
-#define tess_random_pareto(...) TESS_SITED_ARRAY((tess_random_pareto)(__VA_ARGS__))
-#define tess_random_power(...) TESS_SITED_ARRAY((tess_random_power)(__VA_ARGS__))
-#define tess_random_rayleigh(...) TESS_SITED_ARRAY((tess_random_rayleigh)(__VA_ARGS__))
-#define tess_random_weibull(...) TESS_SITED_ARRAY((tess_random_weibull)(__VA_ARGS__))
-#define tess_random_cauchy(...) TESS_SITED_ARRAY((tess_random_cauchy)(__VA_ARGS__))
-#define tess_random_triangular(...) TESS_SITED_ARRAY((tess_random_triangular)(__VA_ARGS__))
-#define tess_random_geometric(...) TESS_SITED_ARRAY((tess_random_geometric)(__VA_ARGS__))
-#define tess_random_lognormal(...) TESS_SITED_ARRAY((tess_random_lognormal)(__VA_ARGS__))
-#define tess_random_gamma(...) TESS_SITED_ARRAY((tess_random_gamma)(__VA_ARGS__))
-#define tess_random_beta(...) TESS_SITED_ARRAY((tess_random_beta)(__VA_ARGS__))
-#define tess_random_chisquare(...) TESS_SITED_ARRAY((tess_random_chisquare)(__VA_ARGS__))
-#define tess_random_f(...) TESS_SITED_ARRAY((tess_random_f)(__VA_ARGS__))
-#define tess_random_standard_t(...) TESS_SITED_ARRAY((tess_random_standard_t)(__VA_ARGS__))
+#define tess_random_exponential(...)                                                               \
+    TESS_SITED_ARRAY((tess_random_exponential)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_gumbel(...)                                                                    \
+    TESS_SITED_ARRAY((tess_random_gumbel)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_laplace(...)                                                                   \
+    TESS_SITED_ARRAY((tess_random_laplace)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_logistic(...)                                                                  \
+    TESS_SITED_ARRAY((tess_random_logistic)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_pareto(...)                                                                    \
+    TESS_SITED_ARRAY((tess_random_pareto)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_power(...)                                                                     \
+    TESS_SITED_ARRAY((tess_random_power)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_rayleigh(...)                                                                  \
+    TESS_SITED_ARRAY((tess_random_rayleigh)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_weibull(...)                                                                   \
+    TESS_SITED_ARRAY((tess_random_weibull)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_cauchy(...)                                                                    \
+    TESS_SITED_ARRAY((tess_random_cauchy)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_triangular(...)                                                                \
+    TESS_SITED_ARRAY((tess_random_triangular)(TESS_ARGS_6(_, _, _, REAL, REAL, REAL, __VA_ARGS__)))
+#define tess_random_geometric(...)                                                                 \
+    TESS_SITED_ARRAY((tess_random_geometric)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_lognormal(...)                                                                 \
+    TESS_SITED_ARRAY((tess_random_lognormal)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_gamma(...)                                                                     \
+    TESS_SITED_ARRAY((tess_random_gamma)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_beta(...)                                                                      \
+    TESS_SITED_ARRAY((tess_random_beta)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_chisquare(...)                                                                 \
+    TESS_SITED_ARRAY((tess_random_chisquare)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_f(...)                                                                         \
+    TESS_SITED_ARRAY((tess_random_f)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_standard_t(...)                                                                \
+    TESS_SITED_ARRAY((tess_random_standard_t)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
 #define tess_random_noncentral_chisquare(...)                                                      \
-    TESS_SITED_ARRAY((tess_random_noncentral_chisquare)(__VA_ARGS__))
-#define tess_random_noncentral_f(...) TESS_SITED_ARRAY((tess_random_noncentral_f)(__VA_ARGS__))
+    TESS_SITED_ARRAY(                                                                              \
+        (tess_random_noncentral_chisquare)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_noncentral_f(...)                                                              \
+    TESS_SITED_ARRAY(                                                                              \
+        (tess_random_noncentral_f)(TESS_ARGS_6(_, _, _, REAL, REAL, REAL, __VA_ARGS__)))
 #define tess_random_negative_binomial(...)                                                         \
-    TESS_SITED_ARRAY((tess_random_negative_binomial)(__VA_ARGS__))
-#define tess_random_wald(...) TESS_SITED_ARRAY((tess_random_wald)(__VA_ARGS__))
-#define tess_random_vonmises(...) TESS_SITED_ARRAY((tess_random_vonmises)(__VA_ARGS__))
-#define tess_random_poisson(...) TESS_SITED_ARRAY((tess_random_poisson)(__VA_ARGS__))
-#define tess_random_binomial(...) TESS_SITED_ARRAY((tess_random_binomial)(__VA_ARGS__))
-#define tess_random_hypergeometric(...) TESS_SITED_ARRAY((tess_random_hypergeometric)(__VA_ARGS__))
-#define tess_random_logseries(...) TESS_SITED_ARRAY((tess_random_logseries)(__VA_ARGS__))
-#define tess_random_zipf(...) TESS_SITED_ARRAY((tess_random_zipf)(__VA_ARGS__))
+    TESS_SITED_ARRAY((tess_random_negative_binomial)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_wald(...)                                                                      \
+    TESS_SITED_ARRAY((tess_random_wald)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_vonmises(...)                                                                  \
+    TESS_SITED_ARRAY((tess_random_vonmises)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_poisson(...)                                                                   \
+    TESS_SITED_ARRAY((tess_random_poisson)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_binomial(...)                                                                  \
+    TESS_SITED_ARRAY((tess_random_binomial)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
+#define tess_random_hypergeometric(...)                                                            \
+    TESS_SITED_ARRAY(                                                                              \
+        (tess_random_hypergeometric)(TESS_ARGS_6(_, _, _, REAL, REAL, REAL, __VA_ARGS__)))
+#define tess_random_logseries(...)                                                                 \
+    TESS_SITED_ARRAY((tess_random_logseries)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
+#define tess_random_zipf(...)                                                                      \
+    TESS_SITED_ARRAY((tess_random_zipf)(TESS_ARGS_4(_, _, _, REAL, __VA_ARGS__)))
 #define tess_random_draw(...) TESS_SITED_ARRAY((tess_random_draw)(__VA_ARGS__))
 #define tess_random_multinomial(...) TESS_SITED_ARRAY((tess_random_multinomial)(__VA_ARGS__))
 #define tess_random_multivariate_hypergeometric(...)                                               \

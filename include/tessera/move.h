@@ -46,13 +46,15 @@ TESS_API tess_array *tess_atleast_3d(tess_array *x);
 TESS_END
 
 #define tess_moveaxis(...) TESS_SITED_ARRAY((tess_moveaxis)(__VA_ARGS__))
-#define tess_swapaxes(...) TESS_SITED_ARRAY((tess_swapaxes)(__VA_ARGS__))
-#define tess_flip(...) TESS_SITED_ARRAY((tess_flip)(TESS_AXES_OF_TWO(__VA_ARGS__)))
+#define tess_swapaxes(...)                                                                         \
+    TESS_SITED_ARRAY((tess_swapaxes)(TESS_ARGS_3(_, AXIS, AXIS, __VA_ARGS__)))
+#define tess_flip(...) TESS_SITED_ARRAY((tess_flip)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 #define tess_flipud(...) TESS_SITED_ARRAY((tess_flipud)(__VA_ARGS__))
 #define tess_fliplr(...) TESS_SITED_ARRAY((tess_fliplr)(__VA_ARGS__))
-#define tess_rot90(...) TESS_SITED_ARRAY((tess_rot90)(__VA_ARGS__))
-#define tess_squeeze(...) TESS_SITED_ARRAY((tess_squeeze)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_expand_dims(...) TESS_SITED_ARRAY((tess_expand_dims)(TESS_AXES_OF_TWO(__VA_ARGS__)))
+#define tess_rot90(...) TESS_SITED_ARRAY((tess_rot90)(TESS_ARGS_4(_, _, AXIS, AXIS, __VA_ARGS__)))
+#define tess_squeeze(...) TESS_SITED_ARRAY((tess_squeeze)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_expand_dims(...)                                                                      \
+    TESS_SITED_ARRAY((tess_expand_dims)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 #define tess_atleast_1d(...) TESS_SITED_ARRAY((tess_atleast_1d)(__VA_ARGS__))
 #define tess_atleast_2d(...) TESS_SITED_ARRAY((tess_atleast_2d)(__VA_ARGS__))
 #define tess_atleast_3d(...) TESS_SITED_ARRAY((tess_atleast_3d)(__VA_ARGS__))

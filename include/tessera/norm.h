@@ -31,7 +31,8 @@ TESS_API tess_array *tess_matrix_norm(tess_array *x, tess_norm norm);
 
 TESS_END
 
-#define tess_vector_norm(...) TESS_SITED_ARRAY((tess_vector_norm)(__VA_ARGS__))
+#define tess_vector_norm(...)                                                                      \
+    TESS_SITED_ARRAY((tess_vector_norm)(TESS_ARGS_3(_, AXES, REAL, __VA_ARGS__)))
 #define tess_matrix_norm(...) TESS_SITED_ARRAY((tess_matrix_norm)(__VA_ARGS__))
 
 #endif

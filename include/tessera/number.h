@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "tessera/export.h"
+#include "tessera/arguments.h"
 
 enum { TESS_NUMBER_REAL, TESS_NUMBER_SIGNED, TESS_NUMBER_UNSIGNED };
 
@@ -70,7 +70,8 @@ tess_number_of(long double x)
     (_Generic(+(x), int: tess_number_signed, long: tess_number_signed,                             \
                     long long: tess_number_signed, unsigned int: tess_number_unsigned,             \
                     unsigned long: tess_number_unsigned,                                           \
-                    unsigned long long: tess_number_unsigned, default: tess_number_real)(x))
+                    unsigned long long: tess_number_unsigned, default: tess_number_real)(            \
+        TESS_GIVEN_REAL(x)))
 // clang-format on
 #endif
 

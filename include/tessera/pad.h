@@ -47,8 +47,10 @@ TESS_API tess_array *tess_pad_statistic(tess_array *x, tess_axes axes, int64_t b
 
 TESS_END
 
-#define tess_pad(...) TESS_SITED_ARRAY((tess_pad)(__VA_ARGS__))
-#define tess_pad_values(...) TESS_SITED_ARRAY((tess_pad_values)(__VA_ARGS__))
-#define tess_pad_statistic(...) TESS_SITED_ARRAY((tess_pad_statistic)(__VA_ARGS__))
+#define tess_pad(...) TESS_SITED_ARRAY((tess_pad)(TESS_ARGS_5(_, AXES, _, _, _, __VA_ARGS__)))
+#define tess_pad_values(...)                                                                       \
+    TESS_SITED_ARRAY((tess_pad_values)(TESS_ARGS_7(_, AXES, _, _, _, _, _, __VA_ARGS__)))
+#define tess_pad_statistic(...)                                                                    \
+    TESS_SITED_ARRAY((tess_pad_statistic)(TESS_ARGS_7(_, AXES, _, _, _, _, _, __VA_ARGS__)))
 
 #endif

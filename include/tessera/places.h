@@ -27,7 +27,8 @@ TESS_API tess_array *tess_triu(tess_array *x, int64_t diagonal);
 
 TESS_END
 
-#define tess_index_grid(...) TESS_SITED_ARRAY((tess_index_grid)(__VA_ARGS__))
+#define tess_index_grid(...)                                                                       \
+    TESS_SITED_ARRAY((tess_index_grid)(TESS_ARGS_5(_, _, AXIS, _, _, __VA_ARGS__)))
 #define tess_tri(...) TESS_SITED_ARRAY((tess_tri)(__VA_ARGS__))
 #define tess_tril(...) TESS_SITED_ARRAY((tess_tril)(__VA_ARGS__))
 #define tess_triu(...) TESS_SITED_ARRAY((tess_triu)(__VA_ARGS__))

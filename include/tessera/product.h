@@ -60,10 +60,10 @@ TESS_END
 #define tess_dot(...) TESS_SITED_ARRAY((tess_dot)(__VA_ARGS__))
 #define tess_inner(...) TESS_SITED_ARRAY((tess_inner)(__VA_ARGS__))
 #define tess_vdot(...) TESS_SITED_ARRAY((tess_vdot)(__VA_ARGS__))
-#define tess_vecdot(...) TESS_SITED_ARRAY((tess_vecdot)(__VA_ARGS__))
+#define tess_vecdot(...) TESS_SITED_ARRAY((tess_vecdot)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_outer(...) TESS_SITED_ARRAY((tess_outer)(__VA_ARGS__))
 #define tess_kron(...) TESS_SITED_ARRAY((tess_kron)(__VA_ARGS__))
-#define tess_cross(...) TESS_SITED_ARRAY((tess_cross)(__VA_ARGS__))
-#define tess_trace(...) TESS_SITED_ARRAY((tess_trace)(__VA_ARGS__))
+#define tess_cross(...) TESS_SITED_ARRAY((tess_cross)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_trace(...) TESS_SITED_ARRAY((tess_trace)(TESS_ARGS_4(_, _, AXIS, AXIS, __VA_ARGS__)))
 
 #endif

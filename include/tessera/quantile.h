@@ -53,11 +53,15 @@ TESS_API tess_array *tess_nanpercentile(tess_array *x, tess_array *q, tess_axes 
 
 TESS_END
 
-#define tess_median(...) TESS_SITED_ARRAY((tess_median)(__VA_ARGS__))
-#define tess_nanmedian(...) TESS_SITED_ARRAY((tess_nanmedian)(__VA_ARGS__))
-#define tess_quantile(...) TESS_SITED_ARRAY((tess_quantile)(__VA_ARGS__))
-#define tess_nanquantile(...) TESS_SITED_ARRAY((tess_nanquantile)(__VA_ARGS__))
-#define tess_percentile(...) TESS_SITED_ARRAY((tess_percentile)(__VA_ARGS__))
-#define tess_nanpercentile(...) TESS_SITED_ARRAY((tess_nanpercentile)(__VA_ARGS__))
+#define tess_median(...) TESS_SITED_ARRAY((tess_median)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_nanmedian(...) TESS_SITED_ARRAY((tess_nanmedian)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_quantile(...)                                                                         \
+    TESS_SITED_ARRAY((tess_quantile)(TESS_ARGS_4(_, _, AXES, _, __VA_ARGS__)))
+#define tess_nanquantile(...)                                                                      \
+    TESS_SITED_ARRAY((tess_nanquantile)(TESS_ARGS_4(_, _, AXES, _, __VA_ARGS__)))
+#define tess_percentile(...)                                                                       \
+    TESS_SITED_ARRAY((tess_percentile)(TESS_ARGS_4(_, _, AXES, _, __VA_ARGS__)))
+#define tess_nanpercentile(...)                                                                    \
+    TESS_SITED_ARRAY((tess_nanpercentile)(TESS_ARGS_4(_, _, AXES, _, __VA_ARGS__)))
 
 #endif

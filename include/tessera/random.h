@@ -46,10 +46,12 @@ TESS_API tess_array *tess_random_integers(tess_session *session, tess_shape shap
 
 TESS_END
 
-#define tess_random_normal(...) TESS_SITED_ARRAY((tess_random_normal)(__VA_ARGS__))
+#define tess_random_normal(...)                                                                    \
+    TESS_SITED_ARRAY((tess_random_normal)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
 #define tess_random_standard_normal(...)                                                           \
     TESS_SITED_ARRAY((tess_random_standard_normal)(__VA_ARGS__))
-#define tess_random_uniform(...) TESS_SITED_ARRAY((tess_random_uniform)(__VA_ARGS__))
+#define tess_random_uniform(...)                                                                   \
+    TESS_SITED_ARRAY((tess_random_uniform)(TESS_ARGS_5(_, _, _, REAL, REAL, __VA_ARGS__)))
 #define tess_random_integers(...) TESS_SITED_ARRAY((tess_random_integers)(__VA_ARGS__))
 
 #endif

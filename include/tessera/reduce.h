@@ -22,7 +22,6 @@
 #define TESSERA_REDUCE_H
 
 #include "tessera/array.h"
-#include "tessera/axes.h"
 
 TESS_BEGIN
 
@@ -60,17 +59,17 @@ TESS_API tess_array *tess_argmax(tess_array *x, tess_axes axes);
 
 TESS_END
 
-#define tess_sum(...) TESS_SITED_ARRAY((tess_sum)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_prod(...) TESS_SITED_ARRAY((tess_prod)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_mean(...) TESS_SITED_ARRAY((tess_mean)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_var(...) TESS_SITED_ARRAY((tess_var)(TESS_AXES_OF_THREE(__VA_ARGS__)))
-#define tess_std(...) TESS_SITED_ARRAY((tess_std)(TESS_AXES_OF_THREE(__VA_ARGS__)))
-#define tess_min(...) TESS_SITED_ARRAY((tess_min)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_max(...) TESS_SITED_ARRAY((tess_max)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_any(...) TESS_SITED_ARRAY((tess_any)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_all(...) TESS_SITED_ARRAY((tess_all)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_argmin(...) TESS_SITED_ARRAY((tess_argmin)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_argmax(...) TESS_SITED_ARRAY((tess_argmax)(TESS_AXES_OF_TWO(__VA_ARGS__)))
+#define tess_sum(...) TESS_SITED_ARRAY((tess_sum)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_prod(...) TESS_SITED_ARRAY((tess_prod)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_mean(...) TESS_SITED_ARRAY((tess_mean)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_var(...) TESS_SITED_ARRAY((tess_var)(TESS_ARGS_3(_, AXES, REAL, __VA_ARGS__)))
+#define tess_std(...) TESS_SITED_ARRAY((tess_std)(TESS_ARGS_3(_, AXES, REAL, __VA_ARGS__)))
+#define tess_min(...) TESS_SITED_ARRAY((tess_min)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_max(...) TESS_SITED_ARRAY((tess_max)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_any(...) TESS_SITED_ARRAY((tess_any)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_all(...) TESS_SITED_ARRAY((tess_all)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_argmin(...) TESS_SITED_ARRAY((tess_argmin)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_argmax(...) TESS_SITED_ARRAY((tess_argmax)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 
 #include "tessera/reduce_nan.h"
 

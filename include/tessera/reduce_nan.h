@@ -36,17 +36,17 @@ TESS_API tess_array *tess_ptp(tess_array *x, tess_axes axes);
 
 TESS_END
 
-#define tess_nansum(...) TESS_SITED_ARRAY((tess_nansum)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_nanprod(...) TESS_SITED_ARRAY((tess_nanprod)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_nanmean(...) TESS_SITED_ARRAY((tess_nanmean)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_nanvar(...) TESS_SITED_ARRAY((tess_nanvar)(TESS_AXES_OF_THREE(__VA_ARGS__)))
-#define tess_nanstd(...) TESS_SITED_ARRAY((tess_nanstd)(TESS_AXES_OF_THREE(__VA_ARGS__)))
-#define tess_nanmin(...) TESS_SITED_ARRAY((tess_nanmin)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_nanmax(...) TESS_SITED_ARRAY((tess_nanmax)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_nanargmin(...) TESS_SITED_ARRAY((tess_nanargmin)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_nanargmax(...) TESS_SITED_ARRAY((tess_nanargmax)(TESS_AXES_OF_TWO(__VA_ARGS__)))
+#define tess_nansum(...) TESS_SITED_ARRAY((tess_nansum)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_nanprod(...) TESS_SITED_ARRAY((tess_nanprod)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_nanmean(...) TESS_SITED_ARRAY((tess_nanmean)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_nanvar(...) TESS_SITED_ARRAY((tess_nanvar)(TESS_ARGS_3(_, AXES, REAL, __VA_ARGS__)))
+#define tess_nanstd(...) TESS_SITED_ARRAY((tess_nanstd)(TESS_ARGS_3(_, AXES, REAL, __VA_ARGS__)))
+#define tess_nanmin(...) TESS_SITED_ARRAY((tess_nanmin)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_nanmax(...) TESS_SITED_ARRAY((tess_nanmax)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_nanargmin(...) TESS_SITED_ARRAY((tess_nanargmin)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_nanargmax(...) TESS_SITED_ARRAY((tess_nanargmax)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 #define tess_count_nonzero(...)                                                                    \
-    TESS_SITED_ARRAY((tess_count_nonzero)(TESS_AXES_OF_TWO(__VA_ARGS__)))
-#define tess_ptp(...) TESS_SITED_ARRAY((tess_ptp)(TESS_AXES_OF_TWO(__VA_ARGS__)))
+    TESS_SITED_ARRAY((tess_count_nonzero)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_ptp(...) TESS_SITED_ARRAY((tess_ptp)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 
 #endif

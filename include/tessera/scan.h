@@ -32,11 +32,12 @@ TESS_API tess_array *tess_fill_forward(tess_array *x, int axis);
 
 TESS_END
 
-#define tess_diff(...) TESS_SITED_ARRAY((tess_diff)(__VA_ARGS__))
-#define tess_cumsum(...) TESS_SITED_ARRAY((tess_cumsum)(__VA_ARGS__))
-#define tess_cumprod(...) TESS_SITED_ARRAY((tess_cumprod)(__VA_ARGS__))
-#define tess_cummin(...) TESS_SITED_ARRAY((tess_cummin)(__VA_ARGS__))
-#define tess_cummax(...) TESS_SITED_ARRAY((tess_cummax)(__VA_ARGS__))
-#define tess_fill_forward(...) TESS_SITED_ARRAY((tess_fill_forward)(__VA_ARGS__))
+#define tess_diff(...) TESS_SITED_ARRAY((tess_diff)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_cumsum(...) TESS_SITED_ARRAY((tess_cumsum)(TESS_ARGS_2(_, AXIS, __VA_ARGS__)))
+#define tess_cumprod(...) TESS_SITED_ARRAY((tess_cumprod)(TESS_ARGS_2(_, AXIS, __VA_ARGS__)))
+#define tess_cummin(...) TESS_SITED_ARRAY((tess_cummin)(TESS_ARGS_2(_, AXIS, __VA_ARGS__)))
+#define tess_cummax(...) TESS_SITED_ARRAY((tess_cummax)(TESS_ARGS_2(_, AXIS, __VA_ARGS__)))
+#define tess_fill_forward(...)                                                                     \
+    TESS_SITED_ARRAY((tess_fill_forward)(TESS_ARGS_2(_, AXIS, __VA_ARGS__)))
 
 #endif

@@ -57,12 +57,14 @@ TESS_API bool tess_array_is_settled(const tess_array *x);
 
 TESS_END
 
-#define tess_compress(...) TESS_SITED_ARRAY((tess_compress)(__VA_ARGS__))
-#define tess_assign_mask(...) TESS_SITED_ARRAY((tess_assign_mask)(__VA_ARGS__))
+#define tess_compress(...) TESS_SITED_ARRAY((tess_compress)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_assign_mask(...)                                                                      \
+    TESS_SITED_ARRAY((tess_assign_mask)(TESS_ARGS_4(_, _, _, AXIS, __VA_ARGS__)))
 #define tess_nonzero(...) TESS_SITED_STATUS((tess_nonzero)(__VA_ARGS__))
 #define tess_argwhere(...) TESS_SITED_ARRAY((tess_argwhere)(__VA_ARGS__))
 #define tess_flatnonzero(...) TESS_SITED_ARRAY((tess_flatnonzero)(__VA_ARGS__))
-#define tess_repeat_each(...) TESS_SITED_ARRAY((tess_repeat_each)(__VA_ARGS__))
+#define tess_repeat_each(...)                                                                      \
+    TESS_SITED_ARRAY((tess_repeat_each)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_settle(...) TESS_SITED_STATUS((tess_settle)(__VA_ARGS__))
 
 #endif

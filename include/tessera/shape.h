@@ -50,9 +50,15 @@ tess_order_of(Axis... axes)
 {
     return tess_order{static_cast<int>(sizeof...(axes)), {static_cast<int>(axes)...}};
 }
+template <bool is_named, class... Axis>
+inline tess_order
+tess_order_given(Axis... axes)
+{
+    return tess_order_of((tess_axis_given<is_named>() |= axes)...);
+}
 }
 #define TESS_INDEX(...) (tess_indices_of(__VA_ARGS__))
-#define TESS_ORDER(...) (tess_order_of(__VA_ARGS__))
+#define TESS_ORDER(...) (tess_order_given<TESS_AXES_NAMED(__VA_ARGS__)>(__VA_ARGS__))
 #define TESS_REVERSED (tess_order{TESS_EVERY_AXIS, {}})
 #else
 #define TESS_RANGE(start, stop, step) ((tess_index){TESS_INDEX_RANGE, (start), (stop), (step)})
@@ -61,7 +67,9 @@ tess_order_of(Axis... axes)
 #define TESS_INDEX(...)                                                                            \
     ((tess_indices){(int)(sizeof((tess_index[]){__VA_ARGS__}) / sizeof(tess_index)), {__VA_ARGS__}})
 #define TESS_ORDER(...)                                                                            \
-    ((tess_order){(int)(sizeof((int[]){__VA_ARGS__}) / sizeof(int)), {__VA_ARGS__}})
+    ((tess_order){                                                                                 \
+        (int)(sizeof((int[]){__VA_ARGS__}) / sizeof(int) + 0 * TESS_AXES_LISTED(__VA_ARGS__)),     \
+        {__VA_ARGS__}})
 #define TESS_REVERSED ((tess_order){TESS_EVERY_AXIS, {0}})
 #endif
 #define TESS_WHOLE TESS_RANGE(TESS_OPEN, TESS_OPEN, 1)

@@ -46,13 +46,14 @@ TESS_API tess_array *tess_isin(tess_array *x, tess_array *others);
 
 TESS_END
 
-#define tess_sort(...) TESS_SITED_ARRAY((tess_sort)(__VA_ARGS__))
-#define tess_argsort(...) TESS_SITED_ARRAY((tess_argsort)(__VA_ARGS__))
-#define tess_lexsort(...) TESS_SITED_ARRAY((tess_lexsort)(__VA_ARGS__))
-#define tess_partition(...) TESS_SITED_ARRAY((tess_partition)(__VA_ARGS__))
-#define tess_argpartition(...) TESS_SITED_ARRAY((tess_argpartition)(__VA_ARGS__))
-#define tess_topk(...) TESS_SITED_ARRAY((tess_topk)(__VA_ARGS__))
-#define tess_argtopk(...) TESS_SITED_ARRAY((tess_argtopk)(__VA_ARGS__))
+#define tess_sort(...) TESS_SITED_ARRAY((tess_sort)(TESS_ARGS_3(_, AXIS, _, __VA_ARGS__)))
+#define tess_argsort(...) TESS_SITED_ARRAY((tess_argsort)(TESS_ARGS_3(_, AXIS, _, __VA_ARGS__)))
+#define tess_lexsort(...) TESS_SITED_ARRAY((tess_lexsort)(TESS_ARGS_AXIS_LAST(3, __VA_ARGS__)))
+#define tess_partition(...) TESS_SITED_ARRAY((tess_partition)(TESS_ARGS_AXIS_LAST(4, __VA_ARGS__)))
+#define tess_argpartition(...)                                                                     \
+    TESS_SITED_ARRAY((tess_argpartition)(TESS_ARGS_AXIS_LAST(4, __VA_ARGS__)))
+#define tess_topk(...) TESS_SITED_ARRAY((tess_topk)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_argtopk(...) TESS_SITED_ARRAY((tess_argtopk)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_searchsorted(...) TESS_SITED_ARRAY((tess_searchsorted)(__VA_ARGS__))
 #define tess_isin(...) TESS_SITED_ARRAY((tess_isin)(__VA_ARGS__))
 

@@ -35,9 +35,10 @@ TESS_API tess_status tess_meshgrid(tess_array *const *axes, int count, tess_arra
 
 TESS_END
 
-#define tess_split(...) TESS_SITED_STATUS((tess_split)(__VA_ARGS__))
-#define tess_array_split(...) TESS_SITED_STATUS((tess_array_split)(__VA_ARGS__))
-#define tess_split_at(...) TESS_SITED_STATUS((tess_split_at)(__VA_ARGS__))
+#define tess_split(...) TESS_SITED_STATUS((tess_split)(TESS_ARGS_4(_, AXIS, _, _, __VA_ARGS__)))
+#define tess_array_split(...)                                                                      \
+    TESS_SITED_STATUS((tess_array_split)(TESS_ARGS_4(_, AXIS, _, _, __VA_ARGS__)))
+#define tess_split_at(...) TESS_SITED_STATUS((tess_split_at)(TESS_ARGS_AXIS_SECOND(5, __VA_ARGS__)))
 #define tess_broadcast_arrays(...) TESS_SITED_STATUS((tess_broadcast_arrays)(__VA_ARGS__))
 #define tess_meshgrid(...) TESS_SITED_STATUS((tess_meshgrid)(__VA_ARGS__))
 

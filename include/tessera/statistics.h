@@ -89,14 +89,18 @@ TESS_API tess_array *tess_corrcoef(tess_array *x);
 
 TESS_END
 
-#define tess_reduce_where(...) TESS_SITED_ARRAY((tess_reduce_where)(__VA_ARGS__))
-#define tess_groupby(...) TESS_SITED_ARRAY((tess_groupby)(__VA_ARGS__))
-#define tess_reduction(...) TESS_SITED_ARRAY((tess_reduction)(__VA_ARGS__))
-#define tess_average(...) TESS_SITED_ARRAY((tess_average)(__VA_ARGS__))
-#define tess_moment(...) TESS_SITED_ARRAY((tess_moment)(__VA_ARGS__))
-#define tess_skew(...) TESS_SITED_ARRAY((tess_skew)(__VA_ARGS__))
-#define tess_kurtosis(...) TESS_SITED_ARRAY((tess_kurtosis)(__VA_ARGS__))
-#define tess_cov(...) TESS_SITED_ARRAY((tess_cov)(__VA_ARGS__))
+#define tess_reduce_where(...)                                                                     \
+    TESS_SITED_ARRAY((tess_reduce_where)(TESS_ARGS_7(_, AXES, _, _, _, _, REAL, __VA_ARGS__)))
+#define tess_groupby(...)                                                                          \
+    TESS_SITED_ARRAY((tess_groupby)(TESS_ARGS_7(_, _, AXIS, _, _, _, REAL, __VA_ARGS__)))
+#define tess_reduction(...) TESS_SITED_ARRAY((tess_reduction)(TESS_ARGS_3(_, AXES, _, __VA_ARGS__)))
+#define tess_average(...) TESS_SITED_ARRAY((tess_average)(TESS_ARGS_3(_, AXES, _, __VA_ARGS__)))
+#define tess_moment(...)                                                                           \
+    TESS_SITED_ARRAY((tess_moment)(TESS_ARGS_5(_, AXES, _, _, REAL, __VA_ARGS__)))
+#define tess_skew(...) TESS_SITED_ARRAY((tess_skew)(TESS_ARGS_4(_, AXES, _, _, __VA_ARGS__)))
+#define tess_kurtosis(...)                                                                         \
+    TESS_SITED_ARRAY((tess_kurtosis)(TESS_ARGS_4(_, AXES, _, _, __VA_ARGS__)))
+#define tess_cov(...) TESS_SITED_ARRAY((tess_cov)(TESS_ARGS_4(_, REAL, _, _, __VA_ARGS__)))
 #define tess_corrcoef(...) TESS_SITED_ARRAY((tess_corrcoef)(__VA_ARGS__))
 
 #endif

@@ -208,7 +208,8 @@ TESS_END
 
 #define tess_open(...) TESS_SITED_ARRAY((tess_open)(__VA_ARGS__))
 #define tess_open_raw(...) TESS_SITED_ARRAY((tess_open_raw)(__VA_ARGS__))
-#define tess_open_stack(...) TESS_SITED_ARRAY((tess_open_stack)(__VA_ARGS__))
+#define tess_open_stack(...)                                                                       \
+    TESS_SITED_ARRAY((tess_open_stack)(TESS_ARGS_6(_, _, _, AXIS, _, _, __VA_ARGS__)))
 #define tess_dataset_open(...) TESS_SITED_STATUS((tess_dataset_open)(__VA_ARGS__))
 #define tess_dataset_describe(...) TESS_SITED_STATUS((tess_dataset_describe)(__VA_ARGS__))
 #define tess_dataset_array(...) TESS_SITED_ARRAY((tess_dataset_array)(__VA_ARGS__))

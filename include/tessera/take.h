@@ -55,15 +55,19 @@ TESS_API tess_array *tess_ravel_multi_index(tess_array *const *indices, tess_sha
 
 TESS_END
 
-#define tess_take(...) TESS_SITED_ARRAY((tess_take)(__VA_ARGS__))
-#define tess_take_points(...) TESS_SITED_ARRAY((tess_take_points)(__VA_ARGS__))
-#define tess_take_along_axis(...) TESS_SITED_ARRAY((tess_take_along_axis)(__VA_ARGS__))
-#define tess_put(...) TESS_SITED_ARRAY((tess_put)(__VA_ARGS__))
-#define tess_put_points(...) TESS_SITED_ARRAY((tess_put_points)(__VA_ARGS__))
-#define tess_put_along_axis(...) TESS_SITED_ARRAY((tess_put_along_axis)(__VA_ARGS__))
+#define tess_take(...) TESS_SITED_ARRAY((tess_take)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_take_points(...)                                                                      \
+    TESS_SITED_ARRAY((tess_take_points)(TESS_ARGS_AXIS_LAST(4, __VA_ARGS__)))
+#define tess_take_along_axis(...)                                                                  \
+    TESS_SITED_ARRAY((tess_take_along_axis)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_put(...) TESS_SITED_ARRAY((tess_put)(TESS_ARGS_4(_, _, _, AXIS, __VA_ARGS__)))
+#define tess_put_points(...)                                                                       \
+    TESS_SITED_ARRAY((tess_put_points)(TESS_ARGS_AXIS_LAST(5, __VA_ARGS__)))
+#define tess_put_along_axis(...)                                                                   \
+    TESS_SITED_ARRAY((tess_put_along_axis)(TESS_ARGS_4(_, _, _, AXIS, __VA_ARGS__)))
 #define tess_assign(...) TESS_SITED_ARRAY((tess_assign)(__VA_ARGS__))
-#define tess_insert(...) TESS_SITED_ARRAY((tess_insert)(__VA_ARGS__))
-#define tess_delete(...) TESS_SITED_ARRAY((tess_delete)(__VA_ARGS__))
+#define tess_insert(...) TESS_SITED_ARRAY((tess_insert)(TESS_ARGS_4(_, _, _, AXIS, __VA_ARGS__)))
+#define tess_delete(...) TESS_SITED_ARRAY((tess_delete)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_ravel_multi_index(...) TESS_SITED_ARRAY((tess_ravel_multi_index)(__VA_ARGS__))
 
 #endif

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "tessera/dtype.h"
+#include "tessera/buffer.h"
 
 #define TESS_VALUE_BYTES_MAX                                                                       \
     (32 << 20)                  // of a result, or of all arguments of a task, as they travel
@@ -111,5 +111,8 @@ tess_value_array(const void *data, tess_dtype dtype, int ndim, const int64_t *sh
     value.shape = shape;
     return value;
 }
+
+#define tess_value_real(...) tess_value_real(TESS_ARGS_1(EXACT, __VA_ARGS__))
+#define tess_value_array(...) tess_value_array(TESS_ARGS_BUFFER(4, VALUE, __VA_ARGS__))
 
 #endif

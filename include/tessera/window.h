@@ -34,11 +34,16 @@ TESS_API tess_array *tess_coarsen(tess_array *x, tess_shape window,
 
 TESS_END
 
-#define tess_sliding_window_view(...) TESS_SITED_ARRAY((tess_sliding_window_view)(__VA_ARGS__))
-#define tess_moving_sum(...) TESS_SITED_ARRAY((tess_moving_sum)(__VA_ARGS__))
-#define tess_moving_mean(...) TESS_SITED_ARRAY((tess_moving_mean)(__VA_ARGS__))
-#define tess_moving_min(...) TESS_SITED_ARRAY((tess_moving_min)(__VA_ARGS__))
-#define tess_moving_max(...) TESS_SITED_ARRAY((tess_moving_max)(__VA_ARGS__))
+#define tess_sliding_window_view(...)                                                              \
+    TESS_SITED_ARRAY((tess_sliding_window_view)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_moving_sum(...)                                                                       \
+    TESS_SITED_ARRAY((tess_moving_sum)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_moving_mean(...)                                                                      \
+    TESS_SITED_ARRAY((tess_moving_mean)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_moving_min(...)                                                                       \
+    TESS_SITED_ARRAY((tess_moving_min)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_moving_max(...)                                                                       \
+    TESS_SITED_ARRAY((tess_moving_max)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_coarsen(...) TESS_SITED_ARRAY((tess_coarsen)(__VA_ARGS__))
 
 #endif

@@ -195,3 +195,42 @@ Test(api_buffer, that_has_the_size_of_wider_elements_gets_one_warning)
         cr_assert_eq(count_warnings(64, way == 0), 0);
     }
 }
+
+Test(api_buffer, a_complex_buffer_takes_only_complex_elements_of_its_size)
+{
+    static const double _Complex numbers[2] = {1, 2};
+    tess_session *session = open_embedded(1);
+    tess_array *z =
+        tess_from_memory(session, numbers, TESS_C128, TESS_SHAPE(2), NULL, TESS_CHUNKS(1));
+    double _Complex wide[2];
+    float _Complex narrow[4];
+    double reals[4];
+    cr_assert_eq(tess_compute(tess_real(z), wide, sizeof wide), TESS_EDTYPE);
+    cr_assert_eq(tess_compute(tess_cast(tess_real(z), TESS_I64), narrow, sizeof narrow),
+                 TESS_EDTYPE);
+    cr_assert_eq(tess_compute(z, narrow, sizeof narrow), TESS_EDTYPE);
+    cr_assert_eq(tess_compute(z, reals, sizeof reals), TESS_EDTYPE);
+    cr_assert_eq(tess_compute(z, wide, sizeof wide), TESS_OK);
+    cr_assert(wide[0] == 1 && wide[1] == 2);
+    tess_session_close(session);
+}
+
+Test(api_buffer, input_of_another_type_than_a_variable_dtype_is_reported_once)
+{
+    static const float floats[4] = {1, 2, 3, 4};
+    const tess_dtype dtypes[4] = {TESS_F32, TESS_C64, TESS_F64, TESS_I32};
+    tess_session *session = open_embedded(1);
+    FILE *log = tmpfile();
+    const int saved = dup(STDERR_FILENO);
+    dup2(fileno(log), STDERR_FILENO);
+    off_t written[4];
+    for (int i = 0; i < 4; i++) {
+        tess_from_memory(session, floats, dtypes[i], TESS_SHAPE(2), NULL, TESS_CHUNKS(1));
+        written[i] = lseek(STDERR_FILENO, 0, SEEK_CUR);
+    }
+    dup2(saved, STDERR_FILENO);
+    close(saved);
+    fclose(log);
+    cr_assert(written[1] == 0 && written[2] > 0 && written[3] == written[2]);
+    tess_session_close(session);
+}

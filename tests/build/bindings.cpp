@@ -87,6 +87,50 @@ failures_are_thrown(const tessera::array &x)
     EXPECT(throws(TESS_EINDEX, "take", [&] { tessera::call(tess_take, x, x, 0).compute<int>(); }));
 }
 
+// Assignment to a temporary would change nothing, so it does not compile.
+static_assert(!std::is_assignable_v<tessera::array, tessera::array>);
+static_assert(!std::is_assignable_v<tessera::array, const tessera::array &>);
+static_assert(!std::is_assignable_v<tessera::array, int>);
+static_assert(!std::is_assignable_v<tessera::detail::place &, int>);
+
+static void
+assignment_changes_only_the_variable(const tessera::session &session)
+{
+    auto x = session.from(ints{0, 1, 2, 3, 4, 5}, TESS_SHAPE(2, 3), TESS_CHUNKS(1, 2));
+    const auto before = x;
+    auto row = x[0];
+    row = x[1];
+    EXPECT(row.compute<int>() == ints{3, 4, 5} && x.compute<int>() == ints{0, 1, 2, 3, 4, 5});
+    x.at(0) = x[1];
+    x.at(0, 1) = 9;
+    x.at(tessera::whole, -1) += 10;
+    x.at(1, 0) = x.at(0, 1);
+    EXPECT(x.compute<int>() == ints{3, 9, 15, 9, 4, 15});
+    EXPECT(before.compute<int>() == ints{0, 1, 2, 3, 4, 5});
+    EXPECT(throws(TESS_EINDEX, "", [&] { x.at(2) = 0; }));
+    tessera::persist({x, row});
+    EXPECT(sum(x).item<int>() == 55 && sum(row).item<int>() == 12);
+}
+
+static void
+no_part_of_a_number_is_lost(const tessera::session &session)
+{
+    const int64_t big = 9007199254740993;
+    EXPECT(
+        session.make(tess_full, TESS_SHAPE(1), TESS_CHUNKS_AUTO, TESS_I64, big).item<int64_t>() ==
+        big);
+    EXPECT(session.make(tess_arange, big, big + 1, 1, TESS_CHUNKS_AUTO, TESS_I64).item<int64_t>() ==
+           big);
+    const auto z = session.from(std::vector{std::complex(1.0, 2.0)}, TESS_SHAPE(1));
+    EXPECT(throws(TESS_EDTYPE, "complex", [&] { z.compute<double>(); }));
+    std::complex<double> out;
+    EXPECT(tess_compute(real(z).get(), &out, sizeof out) == TESS_EDTYPE);
+    EXPECT(tess_compute(z.get(), &out, sizeof out) == TESS_OK && out == std::complex(1.0, 2.0));
+    const float parts[2] = {1, 2};
+    EXPECT(session.make(tess_from_memory, parts, TESS_F32, TESS_SHAPE(2), nullptr, TESS_CHUNKS_AUTO)
+               .compute<int>() == ints{1, 2});
+}
+
 int
 main()
 {
@@ -96,5 +140,7 @@ main()
     numbers_are_weak(x);
     slices_are_numpys(x.home());
     failures_are_thrown(x);
+    assignment_changes_only_the_variable(x.home());
+    no_part_of_a_number_is_lost(x.home());
     return failures > 0;
 }

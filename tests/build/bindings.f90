@@ -34,6 +34,8 @@ program bindings
     call expect(tess_modf(x / 2, both(1:), both(2:)) == TESS_OK, "two results")
     call expect(tess_get(tess_sum(tess_complex(both(1), both(2)), TESS_AXES_ALL), z) == TESS_OK, "get")
     call expect(abs(z - (3, 36)) < 1d-12, "complex")
+    call expect(tess_get(tess_complex(x, x), got) == TESS_EDTYPE, "complex into integers")
+    call expect(tess_persist_many(both, 2) == TESS_OK, "persist several")
     both(1) = tess_ones(session, tess_shape([3, 1]), TESS_CHUNKS_AUTO, TESS_F16)
     sizes = tess_array_shape(tess_concatenate(both, 2_c_int64_t, 1))
     call expect(sizes%ndim == 2 .and. all(sizes%size(:2) == [3, 5]), "lists and shapes")

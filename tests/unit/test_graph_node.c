@@ -66,8 +66,8 @@ Test(graph_node, equal_nodes_are_one)
               tess_from_memory(&session, memory, TESS_F64, TESS_SHAPE(3), strides, TESS_CHUNKS(2)));
     cr_assert(
         m != tess_from_memory(&session, memory + 1, TESS_F64, TESS_SHAPE(3), NULL, TESS_CHUNKS(2)));
-    cr_assert(m !=
-              tess_from_memory(&session, memory, TESS_I64, TESS_SHAPE(3), NULL, TESS_CHUNKS(2)));
+    cr_assert(m != tess_from_memory(&session, (const void *)memory, TESS_I64, TESS_SHAPE(3), NULL,
+                                    TESS_CHUNKS(2)));
     expect_rules(&session);
 }
 

@@ -54,8 +54,8 @@ Test(value, that_was_cut_or_changed_is_refused_or_written_again_as_it_is)
 Test(value, that_is_too_deep_too_large_or_unsound_is_refused)
 {
     static const int64_t sizes[] = {INT64_MAX, INT64_MAX, -1};
-    const tess_value huge = tess_value_array(sizes, TESS_F64, 2, sizes);
-    const tess_value negative = tess_value_array(sizes, TESS_F64, 3, sizes);
+    const tess_value huge = tess_value_array(sizes, TESS_I64, 2, sizes);
+    const tess_value negative = tess_value_array(sizes, TESS_I64, 3, sizes);
     tess_value endless = tess_value_list(NULL, 1);
     struct tsi_put put = {0};
     struct tsi_error error;
