@@ -27,10 +27,11 @@ packages_of()
     test)
         packages_of python
         echo g++ gfortran make dpkg-dev file libcriterion-dev python3-numpy hdf5-filter-plugin openssl
+        echo iproute2
         ;;
     check)
         packages_of test
-        echo clang clang-tidy clang-format libclang-rt-14-dev valgrind
+        echo clang clang-tidy clang-format libclang-rt-14-dev valgrind chromium
         ;;
     aarch64)
         packages_of test

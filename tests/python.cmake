@@ -8,7 +8,26 @@ if(NOT TESSERA_PYTHON)
 endif()
 
 set(python_tests ${CMAKE_CURRENT_SOURCE_DIR}/python)
+
+# Each starts a cluster too.
+function(tess_add_python_test name)
+    tess_add_test(python.${name} python COMMAND sh ${python_tests}/run.sh ${ARGN})
+    set_tests_properties(python.${name} PROPERTIES
+        SKIP_RETURN_CODE 77 TIMEOUT 1800 RESOURCE_LOCK cluster)
+endfunction()
+
+if(TESSERA_SANITIZE)
+    # The files that reach all of the extension between them.
+    tess_add_python_test(sanitized ${PROJECT_BINARY_DIR}
+        test_array.py test_client.py test_conversions.py test_index.py test_keywords.py
+        test_map_blocks.py test_messages.py test_objects.py test_requests.py test_routines.py
+        test_select.py test_snapshots.py test_store_objects.py test_tasks.py test_worker.py
+        test_zarr.py)
+    return()
+endif()
+
 tess_add_test(python.install python COMMAND sh ${python_tests}/install.sh ${PROJECT_BINARY_DIR})
-tess_add_test(python.tests python COMMAND sh ${python_tests}/run.sh ${PROJECT_BINARY_DIR})
-set_tests_properties(python.install python.tests PROPERTIES SKIP_RETURN_CODE 77)
-set_tests_properties(python.tests PROPERTIES TIMEOUT 1200 RESOURCE_LOCK cluster) # it starts one too
+set_tests_properties(python.install PROPERTIES SKIP_RETURN_CODE 77)
+tess_add_python_test(tests ${PROJECT_BINARY_DIR})
+tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR}
+    test_objects.py test_requests.py test_store_objects.py test_xarray.py)

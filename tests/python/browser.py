@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 
-PROGRAM = shutil.which(os.environ.get("TESSERA_BROWSER", ""))
+PROGRAM = shutil.which(os.environ.get("TESSERA_BROWSER", "chromium"))
 FLAGS = [
     "--headless",
     "--remote-debugging-pipe",

@@ -1,13 +1,22 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Runs the Python tests on the package of a build tree; further arguments go to pytest:
+# Runs the Python tests on the package of a build tree. Further arguments go to pytest, which runs
+# in this folder:
 #
-#   run.sh BUILD-DIRECTORY [-k NAME]
+#   run.sh [--bare] BUILD-DIRECTORY [-k NAME] [FILE]...
+#
+# With --bare, the environment lacks Dask, flox and bottleneck. If the tree was built with a
+# sanitizer, its runtime is loaded into Python.
 
 set -eu
 
-build=$1
+bare=
+if [ "$1" = --bare ]; then
+    bare=yes
+    shift
+fi
+build=$(cd "$1" && pwd)
 shift
 source=$(cd "$(dirname "$0")/../.." && pwd)
 python=$source/build/python-env/bin/python
@@ -16,7 +25,24 @@ room=$(mktemp -d)
 trap 'rm -rf "$room"' EXIT
 
 "$python" "$source/tests/python/unpack.py" "$build" "$room"
-PYTHONPATH=$room
-PYTHONDONTWRITEBYTECODE=1
-export PYTHONPATH PYTHONDONTWRITEBYTECODE
-"$python" -m pytest -q -p no:cacheprovider "$source/tests/python" "$@"
+if [ -n "$bare" ]; then
+    "$python" -m venv --without-pip "$room/env"
+    packages=$(echo "$room"/env/lib/python3*/site-packages)
+    ln -s "$source"/build/python-env/lib/python3*/site-packages/* "$packages"
+    (cd "$packages" && rm -f dask* distributed* flox* [Bb]ottleneck*)
+    python=$room/env/bin/python
+    "$python" -c 'from importlib.util import find_spec
+assert not any(map(find_spec, ["dask", "flox", "bottleneck"]))'
+fi
+export PYTHONPATH="$room" PYTHONDONTWRITEBYTECODE=1 TESSERA_BIN="$build/bin"
+
+# The runtime has to be the first library of the process, and has to find that of C++ for packages
+# that throw. Python leaks by design, and its own allocator would hide errors.
+runtime=$(ldd "$build/lib/_core.abi3.so" | awk '/libasan/ { print $3 }')
+if [ -n "$runtime" ]; then
+    export LD_PRELOAD="$runtime libstdc++.so.6" PYTHONMALLOC=malloc TESSERA_SANITIZED=address
+    export ASAN_OPTIONS=handle_sigbus=0:detect_leaks=0:allocator_may_return_null=1
+    set -- --capture=sys "$@" # so that the report of a crash is seen
+fi
+cd "$source/tests/python"
+"$python" -m pytest -q -ra -p no:cacheprovider "$@"
