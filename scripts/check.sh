@@ -12,6 +12,7 @@
 #   gcc      gcc builds everything, warnings are errors; all tests pass, optimized
 #   clang    clang builds everything, warnings are errors
 #   asan     all tests pass under AddressSanitizer and UndefinedBehaviorSanitizer
+#   sanitize only when named: the Python tests of that gate and a few of the others, for CI
 #   tsan     race, sim and the examples pass under ThreadSanitizer, with --long unit, api and cluster
 #   sim      the simulator passes 1,000 seeds that the tests do not have, with --long 10,000
 #   fuzz     the fuzz targets pass their corpus, with --long a minute each of new inputs
@@ -81,6 +82,17 @@ gate_asan()
     ctest --preset asan
 }
 
+gate_sanitize()
+{
+    cmake --preset asan
+    cmake --build --preset asan -j "$jobs" --target python_core tessera-cli tessera-scheduler \
+        tessera-store tessera-worker api_test_lifetime api_test_store sim_main
+    ctest --preset asan -R '^(python\..*|api\.(lifetime|store))$' --output-junit report.xml \
+        --test-output-size-passed 1000000
+    python3 scripts/skips.py --sanitized build/asan/report.xml
+    build/asan/tests/sim_main --seeds 1 20
+}
+
 gate_tsan()
 {
     build tsan
@@ -125,7 +137,7 @@ for word in "$@"; do
         tsan_labels='race|sim|examples|api|cluster|unit'
         all_gates="$all_gates aarch64"
         ;;
-    aarch64) gates="$gates aarch64" ;;
+    aarch64 | sanitize) gates="$gates $word" ;;
     *)
         case " $all_gates " in
         *" $word "*) gates="$gates $word" ;;

@@ -11,6 +11,7 @@ tess_add_test(build.buffer build COMMAND sh ${build_tests}/buffer.sh ${CMAKE_C_C
 tess_add_test(build.exports build COMMAND sh ${build_tests}/exports.sh $<TARGET_FILE:tessera>)
 tess_add_test(build.lint build COMMAND sh ${build_tests}/lint.sh)
 tess_add_test(build.number build COMMAND sh ${build_tests}/number.sh ${CMAKE_C_COMPILER})
+tess_add_test(build.skips build COMMAND sh ${build_tests}/skips.sh)
 set_tests_properties(build.lint PROPERTIES SKIP_RETURN_CODE 77)
 
 # Programs that know nothing of a sanitizer cannot load a library that was built with one.

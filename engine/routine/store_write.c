@@ -10,10 +10,9 @@
 #include "engine/format/storing.h"
 #include "engine/routine/store.h"
 
-// Whether a call that `x` is made of names `path`, or if `is_wary` is a function of the user's that
-// may read anything. When memory is out it is taken to.
+// Whether a call or a file that `x` is made of names `path`. When memory is out it is taken to.
 static bool
-reads_from(const tess_array *x, const char *path, bool is_wary)
+reads_from(const tess_array *x, const char *path)
 {
     struct tsi_map seen = {0};
     TSI_VEC(const tess_array *) stack = {0};
@@ -23,7 +22,6 @@ reads_from(const tess_array *x, const char *path, bool is_wary)
         reads = node->kind == TSI_NODE_CALL &&
                 memmem(node->call.words, node->call.word_count * sizeof(int64_t), path,
                        strlen(path) + 1) != NULL;
-        reads |= is_wary && strcmp(node->name, "from_function") == 0;
         reads |= node->kind == TSI_NODE_FILE && strcmp(node->file.path, path) == 0;
         for (int i = 0; i < node->operand_count && !reads; i++) {
             const uint64_t key = (uintptr_t)node->operand[i];
@@ -37,14 +35,19 @@ reads_from(const tess_array *x, const char *path, bool is_wary)
 }
 
 bool
-tess_store_is_source(tess_array *x, const char *location)
+tess_store_is_source(tess_array *const *arrays, int count, const char *location)
 {
     struct tsi_location found;
     char path[TSI_PATH_MAX];
-    return x != NULL && x->status == TESS_OK &&
-           tsi_dataset_locate(&found, path, location, &(tess_server_options){0}, NULL, NULL) ==
-               TESS_OK &&
-           reads_from(x, path, true);
+    if (arrays == NULL || tsi_dataset_locate(&found, path, location, &(tess_server_options){0},
+                                             NULL, NULL) != TESS_OK) {
+        return false;
+    }
+    bool reads = false;
+    for (int i = 0; i < count && !reads; i++) {
+        reads = tess_array_status(arrays[i]) == TESS_OK && reads_from(arrays[i], path);
+    }
+    return reads;
 }
 
 // Names a temporary array inside of the one that is written into.
@@ -70,7 +73,7 @@ make_independent(tess_array *x, tess_storing *storing, const tess_store_options 
     const struct tsi_layout *layout = &storing->entry->layout;
     const bool is_harmless = storing->mode <= TESS_STORE_REPLACE ||
                              (storing->mode == TESS_STORE_APPEND && !layout->is_sharded);
-    if (is_harmless || !reads_from(x, layout->location.path, false)) {
+    if (is_harmless || !reads_from(x, layout->location.path)) {
         return x;
     }
     char copy[TSI_PATH_MAX];

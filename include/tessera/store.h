@@ -185,9 +185,9 @@ TESS_NODISCARD TESS_API tess_status tess_store_commit(tess_session *session, tes
 // Frees `storing`, and removes a new array that was not committed. Accepts NULL.
 TESS_API void tess_storing_free(tess_storing *storing);
 
-// Whether `x` may be computed from the file, or from the array of Zarr, at `location`. An array of
-// tess_from_function() may be computed from anything.
-TESS_API bool tess_store_is_source(tess_array *x, const char *location);
+// Whether one of the arrays is computed from the file, or from the array of Zarr, at `location`.
+// What your own functions on chunks read is not known.
+TESS_API bool tess_store_is_source(tess_array *const *arrays, int count, const char *location);
 
 // Makes a group of Zarr if it is not there, and gives it the options' `attributes` if there are
 // any.

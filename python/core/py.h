@@ -93,6 +93,10 @@ struct tsi_py_session *tsi_py_join_unsettled(struct tsi_py_array *const *arrays,
 bool tsi_py_settle(PyObject *self);
 bool tsi_py_join_in(struct tsi_py_session *home, struct tsi_py_array *const *arrays, int count);
 
+// tsi_py_join_in() for a tuple of handles. Returns their arrays, which the caller frees by
+// PyMem_Free(), or NULL with an exception set.
+tess_array **tsi_py_join_tuple(struct tsi_py_session *home, PyObject *tuple);
+
 // The same for all arrays of a session that is about to be closed. Those that cannot be elsewhere
 // stay.
 void tsi_py_evacuate(struct tsi_py_session *home);

@@ -114,29 +114,39 @@ add_lender(void *context, void *user)
     found->objects[found->count++] = Py_NewRef(((struct buffer *)user)->view.obj);
 }
 
-static bool
-find_lenders(struct tsi_py_session *home, PyObject *tuple, struct lenders *found)
+tess_array **
+tsi_py_join_tuple(struct tsi_py_session *home, PyObject *tuple)
 {
     const int count = (int)PyTuple_Size(tuple);
     struct tsi_py_array **handles = PyMem_Calloc((size_t)count, sizeof(struct tsi_py_array *));
     tess_array **arrays = PyMem_Calloc((size_t)count, sizeof(tess_array *));
-    bool is_good = handles != NULL && arrays != NULL;
+    bool is_good = (handles != NULL && arrays != NULL) || PyErr_NoMemory() != NULL;
     for (int i = 0; is_good && i < count; i++) {
-        is_good = tsi_py_handle(PyTuple_GetItem(tuple, i), &handles[i]);
+        is_good = tsi_py_handle(PyTuple_GetItem(tuple, i), &handles[i]) != 0;
     }
-    if (is_good && tsi_py_join_in(home, handles, count)) {
-        for (int i = 0; i < count; i++) {
-            arrays[i] = handles[i]->array;
-        }
-        is_good = tess_visit_lenders(arrays, count, add_lender, found) == TESS_OK;
-        tsi_py_leave(home);
+    is_good = is_good && tsi_py_join_in(home, handles, count);
+    for (int i = 0; is_good && i < count; i++) {
+        arrays[i] = handles[i]->array;
     }
     PyMem_Free(handles);
-    PyMem_Free(arrays);
-    if ((!is_good || found->has_failed) && PyErr_Occurred() == NULL) {
-        PyErr_NoMemory();
+    if (!is_good) {
+        PyMem_Free(arrays);
     }
-    return PyErr_Occurred() == NULL;
+    return is_good ? arrays : NULL;
+}
+
+static bool
+find_lenders(struct tsi_py_session *home, PyObject *tuple, struct lenders *found)
+{
+    tess_array **arrays = tsi_py_join_tuple(home, tuple);
+    if (arrays == NULL) {
+        return false;
+    }
+    const tess_status status =
+        tess_visit_lenders(arrays, (int)PyTuple_Size(tuple), add_lender, found);
+    tsi_py_leave(home);
+    PyMem_Free(arrays);
+    return (status == TESS_OK && !found->has_failed) || PyErr_NoMemory() != NULL;
 }
 
 static PyObject *

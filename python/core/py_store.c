@@ -341,18 +341,21 @@ store_commit(PyObject *module, PyObject *args)
 static PyObject *
 store_is_source(PyObject *module, PyObject *args)
 {
-    struct tsi_py_array *x = NULL;
+    struct tsi_py_session *home = NULL;
+    PyObject *tuple = NULL;
     const char *location = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&y:store_is_source", tsi_py_handle, &x, &location)) {
+    if (!PyArg_ParseTuple(args, "O&O!y:store_is_source", tsi_py_home, &home, &PyTuple_Type, &tuple,
+                          &location)) {
         return NULL;
     }
-    struct tsi_py_session *home = tsi_py_join(&x, 1);
-    if (home == NULL) {
+    tess_array **arrays = tsi_py_join_tuple(home, tuple);
+    if (arrays == NULL) {
         return NULL;
     }
-    const bool is_source = tess_store_is_source(x->array, location);
+    const bool is_source = tess_store_is_source(arrays, (int)PyTuple_Size(tuple), location);
     tsi_py_leave(home);
+    PyMem_Free(arrays);
     return PyBool_FromLong(is_source);
 }
 
@@ -371,6 +374,7 @@ PyMethodDef tsi_py_store_methods[] = {
      "store_begin(session, location, name, options, x, dimensions=..., /)\n--\n\n"
      "Returns the write, which is freed with its last reference, and the array to compute."},
     {"store_commit", store_commit, METH_VARARGS, "store_commit(session, storing, /)\n--\n\n"},
-    {"store_is_source", store_is_source, METH_VARARGS, "store_is_source(x, location, /)\n--\n\n"},
+    {"store_is_source", store_is_source, METH_VARARGS,
+     "store_is_source(session, arrays, location, /)\n--\n\n"},
     {NULL, NULL, 0, NULL},
 };

@@ -38,9 +38,9 @@ def _arguments(kernel: Any) -> Iterator[Any]:
 class Keeper(bytearray):
     """A byte that holds a kernel. It is lent to the library, which knows how long it is needed."""
 
-    def __init__(self, kernel: Kernel, task_count: int) -> None:
+    def __init__(self, kernel: Kernel, task_count: int, is_source: bool) -> None:
         super().__init__(1)
-        self.kernel, self.task_count = kernel, task_count
+        self.kernel, self.task_count, self.is_source = kernel, task_count, is_source
         self.token = int.from_bytes(os.urandom(7)) + 1  # no other process has the same
         self.calls = next((x for x in _arguments(kernel) if type(x) is Calls), Calls())
         self.gate: Gate | None = None  # of the compute that is running

@@ -17,6 +17,7 @@ from tessera import _core, _progress, _session
 from tessera._keywords import warn
 from tessera._results import Results
 from tessera._scheduling import CallingThread, Gate, Scheduling, limited
+from tessera._sources import Sources
 from tessera._writes import Write
 
 
@@ -119,20 +120,19 @@ def run_plan(
     results: Results,
 ) -> tuple[list[Any], list[Any], list[Any]]:
     """Return the elements of `wanted`, `kept` as persisted arrays, and the results of `writes`."""
+    read = Sources([*wanted, *kept, *(x for write in writes for x in write.sources)])
+    staged = [write for write in writes if write.needs_staging(read)]
     with contextlib.ExitStack() as begun:
-        writers = [begun.enter_context(contextlib.closing(write)).begin() for write in writes]
-        readers = [*wanted, *kept, *(x for some in writers for x in some)]
-        staged = [write.staged(readers) for write in writes]
-        parts = [own if late is None else late for own, late in zip(writers, staged, strict=True)]
-        arrays = [*wanted, *kept, *(x for some in parts for x in some)]
-        if not kept and all(late is None for late in staged):
+        for write in writes:
+            begun.callback(write.close)
+        writers = [x for write in writes if write not in staged for x in write.begin()]
+        arrays = [*wanted, *kept, *(x for write in staged for x in write.sources), *writers]
+        if not kept and not staged:
             blocks, held = elements(arrays, how, results)[: len(wanted)], []
         else:
             made = iter(persisted(arrays, how, results))
             blocks = elements(list(islice(made, len(wanted))), how)
             held = list(islice(made, len(kept)))
-            for write, some, late in zip(writes, parts, staged, strict=True):
-                own = list(islice(made, len(some)))
-                if late is not None:
-                    write.write_staged(own)
+            for write in staged:
+                write.begin_staged(list(islice(made, len(write.sources))))
         return blocks, held, [write.commit() for write in writes]

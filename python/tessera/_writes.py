@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from tessera._delayed import Delayed
+from tessera._sources import Sources
 
 
 class Write(abc.ABC):
@@ -15,6 +16,11 @@ class Write(abc.ABC):
 
     One thread calls all steps of one performance.
     """
+
+    @property
+    @abc.abstractmethod
+    def sources(self) -> Sequence[Any]:
+        """The arrays that are written."""
 
     @abc.abstractmethod
     def begin(self) -> Sequence[Any]:
@@ -31,16 +37,13 @@ class Write(abc.ABC):
         """Return the write for the values of the delayed targets that `deferred` was given."""
         return self
 
-    def staged(self, readers: Sequence[Any]) -> Sequence[Any] | None:
-        """Return arrays to persist in place of those of `begin`, or None to write directly.
+    @abc.abstractmethod
+    def needs_staging(self, read: Sources) -> bool:
+        """Whether the tasks of a plan that reads `read` cannot write the chunks themselves."""
 
-        `readers` are all arrays of the plan. The persisted arrays are passed to `write_staged`.
-        """
-        return None
-
-    def write_staged(self, persisted: Sequence[Any]) -> None:
-        """Write the arrays that `staged` asked for."""
-        raise NotImplementedError
+    @abc.abstractmethod
+    def begin_staged(self, persisted: Sequence[Any]) -> None:
+        """In place of `begin`: write the chunks from `sources`, which the plan has persisted."""
 
 
 def perform(write: Write, *targets: Any) -> Any:

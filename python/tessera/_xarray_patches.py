@@ -10,6 +10,7 @@ import functools
 import importlib
 import inspect
 from collections.abc import Callable
+from importlib.util import find_spec
 from typing import Any
 
 import xarray
@@ -19,9 +20,11 @@ from tessera._captured import Captured
 from tessera._collections import lazy_variables
 from tessera._delayed import Delayed
 from tessera._keywords import warn
+from tessera._xarray_guard import check_target
 
 Function = Callable[..., Any]
 
+WRITERS = "xarray.backends." + ("writers" if find_spec("xarray.backends.writers") else "api")
 FLOX_OPTIONS = ("engine", "method", "numeric_only", "reindex")  # which do not change the result
 
 
@@ -63,12 +66,19 @@ def _close(writes: Any, store: Any) -> None:
     store.close()
 
 
-@_wraps("xarray.backends.writers:delayed_close_after_writes")
+@_wraps(f"{WRITERS}:delayed_close_after_writes")
 def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
     """xarray needs Dask for `compute=False`, and Dask would run each write as a plan of its own."""
     if not isinstance(writes, Delayed):
         return usual(writes, store)
     return Delayed(_close, writes, Captured(store, by_reference=True))
+
+
+@_wraps(f"{WRITERS}:to_netcdf", f"{WRITERS}:to_zarr")
+def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
+    """xarray empties its target before it reads the first variable."""
+    check_target(usual.__name__, inspect.signature(usual).bind(*args, **keywords).arguments)
+    return usual(*args, **keywords)
 
 
 @_wraps("xarray:Variable.chunk", "xarray:Dataset.chunk")

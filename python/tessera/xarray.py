@@ -13,7 +13,7 @@ import numpy as np
 from xarray.namedarray.parallelcompat import ChunkManagerEntrypoint
 
 import tessera.array as da
-from tessera._xarray_backend import array_behind
+from tessera._xarray_backend import array_behind, unchunked
 from tessera.array._chunks import auto_bytes, normalize_chunks
 from tessera.array._convert import asarray, is_of_numbers
 
@@ -44,7 +44,7 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
 
     def from_array(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
         if not is_of_numbers(data.dtype):
-            return np.asarray(data)
+            return unchunked(data)
         if isinstance(data, np.ndarray):  # which Dask copies too
             return asarray(data, chunks=chunks)
         stored = array_behind(data, chunks)

@@ -162,8 +162,8 @@ Test(store, writes_that_meet_are_merged_or_refused)
     }
     tess_array *all = tess_open(session, room, "a", NULL);
     is_same(all, tess_concatenate((tess_array *[]){y, x, x}, 3, 0));
-    cr_assert(tess_store_is_source(tess_negative(all), at("a")));
-    cr_assert(!tess_store_is_source(all, at("b")) && !tess_store_is_source(x, at("a")));
+    cr_assert(tess_store_is_source((tess_array *[]){x, tess_negative(all)}, 2, at("a")));
+    cr_assert(!tess_store_is_source(&all, 1, at("b")) && !tess_store_is_source(&x, 1, at("a")));
     fails(tess_open(session, room, "a", OPENING(.s3 = &(tess_s3_options){.region = "here"})),
           TESS_EINVAL, "s3://");
     end();

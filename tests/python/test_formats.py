@@ -13,7 +13,6 @@ import tessera.array as da
 import xarray as xr
 import zarr
 from cuts import ALL_DTYPES, cases, elements, resized, same
-from tessera._xarray_backend import unchunked
 from test_zarr import A, equal, some_grid, some_key
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
@@ -402,7 +401,7 @@ def test_xarray_reads_only_the_chunks_that_it_needs(tmp_path):
     lazy = ds.t.isel(z=[0, 1, 2, 3, 4]).isel(points | {"z": points["z"] % 5})
     want = whole.t.isel(points | {"z": points["z"] % 5})
     xr.testing.assert_identical(lazy.chunk(2, chunked_array_type="tessera").compute(), want)
-    seen = xr.Variable(ds.seen.dims, unchunked(ds.seen.variable._data))
+    seen = ds.seen.chunk(chunked_array_type="tessera")
     assert seen[0, 0, 0] == np.datetime64("2000-01-02")
 
 

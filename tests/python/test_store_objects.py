@@ -129,3 +129,24 @@ def test_writers_of_one_zarr_chunk_take_turns(tmp_path):
     halves = [slice(0, 30), slice(30, 60)]
     tessera.compute([x[s].store(target, lock=False, regions=s, compute=False) for s in halves])
     same(target, np.arange(1, 61))
+
+
+@pytest.mark.parametrize("open_source", [da.from_zarr, lambda z: da.from_array(z, (1, 20))])
+def test_a_zarr_array_is_rewritten_while_others_read_it(open_source, tmp_path):
+    z = zarr.create_array(tmp_path / "a.zarr", data=SQUARE, chunks=(1, 20))
+    open_source(z)[::-1].to_zarr(z)
+    same(z, SQUARE[::-1])
+    before, _ = tessera.compute(open_source(z), da.zeros_like(SQUARE).to_zarr(z, compute=False))
+    same(before, SQUARE[::-1])
+    same(z, 0)
+
+
+def test_a_store_between_different_objects_streams():
+    source, seen = Source(SQUARE), []
+
+    class Target(Source):
+        def __setitem__(self, key, value):
+            seen.append(source.count)
+
+    da.from_array(source, 2).store(Target(SQUARE.copy()))
+    assert len(seen) == 100 and seen[0] < SQUARE.size

@@ -111,6 +111,8 @@ def test_a_store_is_appended_to_and_rewritten_from_itself(tmp_path):
     ds.chunk(4, chunked_array_type="tessera").to_zarr(path, append_dim="x", align_chunks=True)
     stored = xr.open_zarr(path, chunked_array_type="tessera")
     stored.isel(x=slice(None, None, -1)).chunk(3).to_zarr(path, mode="r+")
+    with pytest.raises(PermissionError, match="still to be read"):
+        stored.to_zarr(path, mode="w")
     np.testing.assert_array_equal(xr.open_zarr(path, chunks=None).t, np.tile(ds.t, 2)[::-1])
 
 

@@ -43,7 +43,7 @@ def apply(kernel: Kernel, inputs: Sequence[Array], results: Sequence[Result]) ->
     from tessera._describe import describe
     from tessera._kernels import Keeper
 
-    keeper = Keeper(kernel, math.prod(map(len, results[0][1])))
+    keeper = Keeper(kernel, math.prod(map(len, results[0][1])), is_source=not inputs)
     description = describe(kernel)
     # NumPy has a copy of each chunk that is read or made.
     copies = [*((x.dtype, x.chunks) for x in inputs), *results]

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING, Any
 
-from tessera import _core
+from tessera._sources import Sources
 from tessera.array._convert import asarray
 from tessera.array._methods import method
 from tessera.array._store import store
@@ -35,7 +35,7 @@ def _needs_staging(h5py: Any, filename: Any, arrays: Mapping[str, Array]) -> boo
     """Whether writing in place could change the arrays' source, or damage an existing dataset."""
     if not isinstance(filename, (str, bytes, os.PathLike)) or not h5py.is_hdf5(filename):
         return False
-    if any(_core.store_is_source(x, os.fsencode(filename)) for x in arrays.values()):
+    if Sources(list(arrays.values())).may_include_path(filename):
         return True
     with h5py.File(filename, "r") as file:
         return any(path in file for path in arrays)
@@ -67,7 +67,7 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
     if len(args) != 2 and not (len(args) == 1 and isinstance(args[0], dict)):
         raise ValueError("to_hdf5: after the file come a path and an array, or a dict of such")
     given = args[0] if len(args) == 1 else {args[0]: args[1]}
-    arrays = {path: asarray(x) for path, x in given.items()}
+    arrays = {path: asarray(x, copy=None) for path, x in given.items()}
     h5py = importlib.import_module("h5py")
     with contextlib.ExitStack() as stack:
         staged = None

@@ -210,7 +210,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     """
     import pickle
 
-    x, folder = asarray(x), os.fspath(dirname)
+    x, folder = asarray(x, copy=None), os.fspath(dirname)
     sizes, axis, start = x.chunks[axis], axis % x.ndim, 0
     os.makedirs(folder, exist_ok=True)
     if os.path.exists(f"{folder}/{len(sizes)}.npy"):

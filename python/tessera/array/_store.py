@@ -20,6 +20,7 @@ from tessera._delayed import Delayed, delayed
 from tessera._keywords import warn, warn_unknown
 from tessera._modules import offered
 from tessera._scheduling import OPTIONS
+from tessera._sources import Sources, zarr_location
 from tessera._writes import Write, deferred
 from tessera.array._adapt import MaskError
 from tessera.array._apply import Task, apply, declared_dtype, place_of
@@ -29,7 +30,6 @@ from tessera.array._compute import persist
 from tessera.array._methods import method
 from tessera.array._objects import lock_of
 from tessera.array._region import Region
-from tessera.array._sources import reads_any, zarr_location
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
@@ -146,39 +146,43 @@ class _ObjectWrite(Write):
     the plan reads must not change until it was read. Then the sources are persisted first.
     """
 
-    def __init__(self, sources: Sequence[Any], regions: Sequence[Any], lock: Any) -> None:
-        self.sources, self.regions, self.lock = sources, regions, lock
+    def __init__(self, arrays: Sequence[Any], regions: Sequence[Any], lock: Any) -> None:
+        self.arrays, self.regions, self.lock = arrays, regions, lock
         self.destinations: list[_Destination] = []
 
+    @property
+    def sources(self) -> Sequence[Any]:
+        return [x for destination in self.destinations for x in destination.parts]
+
     def bound(self, *targets: Any) -> _ObjectWrite:
-        made = _ObjectWrite(self.sources, self.regions, self.lock)
+        made = _ObjectWrite(self.arrays, self.regions, self.lock)
         make = partial(_Destination, lock=self.lock)
-        made.destinations = list(map(make, self.sources, targets, self.regions))
+        made.destinations = list(map(make, self.arrays, targets, self.regions))
         return made
 
     def begin(self) -> Sequence[Any]:
         return [destination.written() for destination in self.destinations]
 
-    def staged(self, readers: Sequence[Any]) -> Sequence[Any] | None:
-        if _session.is_embedded() and not reads_any(readers, [d.target for d in self.destinations]):
-            return None
-        return [x for destination in self.destinations for x in destination.parts]
+    def _is_read(self, read: Sources) -> bool:
+        return any(read.include(destination.target) for destination in self.destinations)
 
-    def write_staged(self, persisted: Sequence[Any]) -> None:
-        for destination in self._replace_parts(persisted):
-            destination.fetch()
+    def needs_staging(self, read: Sources) -> bool:
+        return not _session.is_embedded() or self._is_read(read)
 
-    def _replace_parts(self, arrays: Sequence[Any]) -> list[_Destination]:
+    def _replace_sources(self, arrays: Sequence[Any]) -> None:
         rest = iter(arrays)
         for destination in self.destinations:
             destination.parts = [next(rest) for _ in destination.parts]
-        return self.destinations
+
+    def begin_staged(self, persisted: Sequence[Any]) -> None:
+        self._replace_sources(persisted)
+        for destination in self.destinations:
+            destination.fetch()
 
     def passed(self) -> list[Any]:
         """Return arrays that write their chunks whenever they are computed."""
-        parts = [x for destination in self.destinations for x in destination.parts]
-        if reads_any(parts, [destination.target for destination in self.destinations]):
-            self._replace_parts(persist(*parts))
+        if self._is_read(Sources(self.sources)):
+            self._replace_sources(persist(*self.sources))
         return [destination.passed() for destination in self.destinations]
 
 

@@ -16,6 +16,7 @@ import numpy as np
 from tessera import _core
 from tessera._keywords import warn, warn_unknown
 from tessera._session import current
+from tessera._sources import Sources
 from tessera._writes import Write, deferred, perform
 from tessera.array._chunks import Chunks, Cut, normalize
 from tessera.array._convert import asarray, from_array
@@ -248,6 +249,21 @@ class _ZarrWrite(Write):
         self.place = location if self.is_zip else _joined(location, name)
         self._run = threading.local()  # `storing` and `has_turn`, from begin() to close()
 
+    @property
+    def sources(self) -> Sequence[Any]:
+        return [self.x]
+
+    def needs_staging(self, read: Sources) -> bool:
+        # A new array and a zip file replace the old one only at the commit.
+        is_in_place = self.options.mode in (REGION, APPEND) and not self.is_zip
+        if not is_in_place or not read.include_path(self.place):
+            return False
+        # The library itself handles an array that it reads from the one that it writes.
+        return self.place in read.paths or read.without(self.x).include_path(self.place)
+
+    def begin_staged(self, persisted: Sequence[Any]) -> None:
+        self._run.staged = persisted[0]  # commit() writes it
+
     def _start(self, x: Array, options: _Options) -> Any:
         where = os.fsencode(self.location), os.fsencode(self.name)
         self._run.storing, written = _core.store_begin(
@@ -262,7 +278,7 @@ class _ZarrWrite(Write):
         is_needed = (
             is_there
             and (self.is_zip or self.options.mode == REPLACE)
-            and _core.store_is_source(self.x, os.fsencode(self.place))
+            and Sources([self.x]).may_include_path(self.place)
         )
         try:
             # A region that is computed from its own array would be computed by this step.
@@ -285,13 +301,14 @@ class _ZarrWrite(Write):
     def commit(self) -> Any:
         if not hasattr(self._run, "storing"):
             self._run.has_turn = _turns.take(self.place, waits=True)
-            self._start(self.x, self.options).compute()
+            self._start(getattr(self._run, "staged", self.x), self.options).compute()
         _core.store_commit(current(), self._run.storing)
         self.close()
         return self.result()
 
     def close(self) -> None:
         vars(self._run).pop("storing", None)
+        vars(self._run).pop("staged", None)
         if vars(self._run).pop("has_turn", False):
             _turns.give(self.place)
 
@@ -323,8 +340,7 @@ def to_zarr(
     With `compute=False` it returns a delayed write. As in Dask, a new array is created at once and
     is empty until then. An array that `arr` may be computed from is replaced only by the delayed write.
     """
-    is_snapshot = not compute and isinstance(arr, np.ndarray) and not isinstance(arr, np.memmap)
-    x, location = asarray(arr.copy() if is_snapshot else arr), _location_of(url)
+    x, location = asarray(arr, copy=None if compute else True), _location_of(url)
     if mode not in ("a", "w", "w-", "r+"):
         raise ValueError(f"to_zarr: cannot write with the mode {mode!r}")
     overwrite = overwrite or (mode == "w" and not hasattr(url, "shape"))

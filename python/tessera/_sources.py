@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Whether a compute reads an object that it is about to write."""
+
+from __future__ import annotations
+
+import functools
+import os
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._session import current
+
+WRAPPERS_MAX = 16
+
+
+def _unwrapped(value: Any) -> Any:
+    """Return the array behind the lazy wrappers of xarray."""
+    for _ in range(WRAPPERS_MAX):
+        if not type(value).__module__.startswith("xarray."):
+            break
+        names = [name for name in ("_data", "array", "_array") if hasattr(value, name)]
+        if not names:
+            break
+        value = getattr(value, names[0])
+    return value
+
+
+def zarr_location(value: Any) -> str | None:
+    """Return where an array of zarr-python is stored, or None for any other object."""
+    where = getattr(_unwrapped(value), "store_path", None)
+    if where is None:
+        return None
+    root = getattr(where.store, "root", None)
+    return str(where) if root is None else os.path.realpath(os.path.join(root, where.path))
+
+
+def _place(value: Any) -> tuple[str | None, Any]:
+    """Return the file or store that holds the elements of `value`, and their name in it."""
+    library = type(value).__module__.partition(".")[0]
+    if (location := zarr_location(value)) is not None:
+        return location, None
+    if library == "h5py" and hasattr(value, "file"):
+        return os.path.realpath(value.file.filename), hash(value.id)
+    if library == "netCDF4" and hasattr(value, "group"):
+        return os.path.realpath(value.group().filepath()), value.name
+    if path := getattr(getattr(value, "datastore", None), "_filename", None):  # of xarray
+        return os.path.realpath(path), value.variable_name
+    base = value
+    while isinstance(base, np.ndarray) and not isinstance(base, np.memmap):
+        base = base.base
+    is_mapped = isinstance(base, np.memmap) and base.filename is not None
+    return (os.path.realpath(base.filename), None) if is_mapped else (None, id(value))
+
+
+class Sources:
+    """The files, stores and objects that a compute of some arrays reads."""
+
+    def __init__(self, arrays: Sequence[Any]) -> None:
+        self._arrays = tuple(arrays)
+
+    @functools.cached_property
+    def _lenders(self) -> list[Any]:
+        return _core.lenders(current(), self._arrays)
+
+    @functools.cached_property
+    def _objects(self) -> list[Any]:
+        found = (x for one in self._lenders for x in getattr(one, "objects", [one]))
+        return [_unwrapped(x) for x in found if hasattr(x, "shape")]
+
+    @functools.cached_property
+    def _places(self) -> set[tuple[str | None, Any]]:
+        return set(map(_place, self._objects))
+
+    @functools.cached_property
+    def paths(self) -> set[str]:
+        """The files and stores that are read through objects of other libraries."""
+        return {path for path, _ in self._places if path is not None}
+
+    def without(self, x: Any) -> Sources:
+        """Return the sources of all arrays but the handle `x`."""
+        return Sources([one for one in self._arrays if one is not x])
+
+    def opened(self, location: Any) -> bool:
+        """Whether Tessera itself reads the file or the Zarr array at `location`."""
+        return _core.store_is_source(current(), self._arrays, os.fsencode(location))
+
+    def include_path(self, location: Any) -> bool:
+        """Whether the file or the Zarr array at `location` is known to be read."""
+        path = os.fsdecode(location)
+        return self.opened(path) or not self.paths.isdisjoint((path, os.path.realpath(path)))
+
+    def may_include_path(self, location: Any) -> bool:
+        """The same, but a function without input arrays may read anything."""
+        has_unknown = any(getattr(one, "is_source", False) for one in self._lenders)
+        return has_unknown or self.include_path(location)
+
+    def include(self, target: Any) -> bool:
+        """Whether elements of an object that takes assignments are read."""
+        target = _unwrapped(target)
+        path, name = _place(target)
+        if (path, name) in self._places or (path is not None and self.opened(path)):
+            return True
+        memory = (x for x in self._objects if isinstance(x, np.ndarray))
+        return isinstance(target, np.ndarray) and any(
+            np.may_share_memory(x, target) for x in memory
+        )

@@ -1,0 +1,40 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Fails if a test was skipped: python3 scripts/skips.py [--sanitized] REPORT...
+
+A report is the JUnit file of a run of ctest. It has the entries that ctest skipped, and in their
+output the cases that Criterion and pytest skipped. A skip whose reason mentions a sanitizer is
+expected in a build that has one.
+"""
+
+import argparse
+import re
+import sys
+from collections.abc import Iterator
+from xml.etree import ElementTree
+
+CASE = re.compile(r"^(?:ok - .* # SKIP.*|SKIPPED .*)$", re.MULTILINE)
+
+
+def skips(report: str, is_sanitized: bool) -> Iterator[str]:
+    for test in ElementTree.parse(report).iter("testcase"):
+        if test.find("skipped") is not None:
+            yield f"{test.get('name')}: skipped as a whole"
+        for line in CASE.findall(test.findtext("system-out", "")):
+            if not (is_sanitized and "sanitizer" in line.lower()):
+                yield f"{test.get('name')}: {line}"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--sanitized", action="store_true")
+    parser.add_argument("reports", nargs="+")
+    options = parser.parse_args()
+    found = [line for report in options.reports for line in skips(report, options.sanitized)]
+    for line in found:
+        print(f"unexpected skip: {line}", file=sys.stderr)
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
