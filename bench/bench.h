@@ -95,6 +95,7 @@ extern const struct bench_suite bench_suite_far;
 extern const struct bench_suite bench_suite_queue;
 extern const struct bench_suite bench_suite_collectives;
 extern const struct bench_suite bench_suite_trust;
+extern const struct bench_suite bench_suite_persist;
 extern const struct bench_suite bench_suite_memory;
 extern const struct bench_suite bench_suite_scaling;
 extern const struct bench_suite bench_suite_exchange;

@@ -20,6 +20,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_collectives,
     &bench_suite_far,
     &bench_suite_trust,
+    &bench_suite_persist,
     &bench_suite_memory,
     &bench_suite_scaling,
     &bench_suite_exchange,

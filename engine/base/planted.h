@@ -32,6 +32,8 @@
     X(unrestored_results, "a scheduler that was started again keeps results for ever")             \
     X(stolen_result, "who claims a job takes what it reads from who has come for that")            \
     X(private_commons, "a published array stays with its client, and goes with it")                \
+    X(early_cut, "a job lets go of its inputs though a released array of it is still read")        \
+    X(unordered_replay, "all steps of a loop are computed again at once")                          \
     X(worker_swapped_inputs, "a task gets its inputs in the wrong order")                          \
     X(worker_kept_input, "what was fetched for a task that did not run is kept")                   \
     X(worker_leaked_memory, "the memory of a run that ended stays reserved")                       \

@@ -69,6 +69,7 @@ struct tess_session {
     struct tsi_caller *caller; // of tasks, from the first one on
 
     bool doubted_buffer; // the warning was given
+    bool doubted_stash;  // likewise
 };
 
 // Prepares `session` for expressions; false when memory is out. The fields of the runtime stay

@@ -76,11 +76,12 @@ emit_leaf(struct tsi_plan_builder *builder, struct tess_array *array, int *op)
     if (array->kept) {
         const tess_status status =
             tsi_plan_add_op(builder, TSI_WORK_KEPT, array, &array->grid, &array->grid, op);
-        if (status == TESS_OK) {
-            builder->ops.items[*op].kept =
-                (struct tsi_work_kept){.job = array->kept_job, .base = array->kept_base};
+        if (status != TESS_OK) {
+            return status;
         }
-        return status;
+        builder->ops.items[*op].kept =
+            (struct tsi_work_kept){.job = array->kept_job, .base = array->kept_base};
+        return tsi_vec_push(&builder->kept, array) ? TESS_OK : tsi_plan_nomem(builder);
     }
     if (array->kind == TSI_NODE_FORGOTTEN) {
         return tsi_error_set(builder->error, TESS_EINVAL,
@@ -278,8 +279,9 @@ tsi_plan_make(const struct tsi_plan_target *targets, int count, struct tsi_plan 
     const tess_status status = builder.program == NULL || target_ops == NULL
                                    ? tsi_plan_nomem(&builder)
                                    : build_settled(&builder, targets, count, target_ops);
-    *plan = (struct tsi_plan){builder.program, target_ops, builder.foreign.items,
-                              (int)builder.foreign.count};
+    *plan = (struct tsi_plan){builder.program,       target_ops,
+                              builder.foreign.items, (int)builder.foreign.count,
+                              builder.kept.items,    (int)builder.kept.count};
     tsi_vec_fini(&builder.nodes);
     tsi_vec_fini(&builder.ops);
     tsi_map_fini(&builder.places);
@@ -300,5 +302,6 @@ tsi_plan_fini(struct tsi_plan *plan)
     tsi_program_free(plan->program);
     tsi_free(plan->target_ops);
     tsi_free(plan->foreign);
+    tsi_free(plan->kept);
     *plan = (struct tsi_plan){0};
 }

@@ -25,6 +25,9 @@ struct tsi_plan {
     // memory.
     struct tess_array **foreign;
     int foreign_count;
+    // The kept nodes that it reads. They are there until the session frees an array.
+    struct tess_array **kept;
+    int kept_count;
 };
 
 // Plans `count` targets of one session, all sound. Fails with TESS_ENOMEM, or TESS_ELIMIT if the

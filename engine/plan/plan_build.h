@@ -37,6 +37,7 @@ struct tsi_plan_builder {
     struct tsi_map places;               // address of an array → its place in `nodes`
     TSI_VEC(struct tsi_chunk_op) ops;    // copied into the program at the end
     TSI_VEC(struct tess_array *) foreign;
+    TSI_VEC(struct tess_array *) kept;
     struct tsi_error *error;
 };
 

@@ -54,6 +54,20 @@ struct tsi_holding {
     size_t range_count;
 };
 
+// What a client says of a job with kept chunks after its end. Numbers travel: append, never move.
+enum tsi_amend {
+    TSI_AMEND_SERVED,       // it still serves the job's foreign chunks
+    TSI_AMEND_SAVED,        // it has a copy of the chunks of one kept operation, and serves them
+    TSI_AMEND_RELEASED,     // it wants the chunks of one kept operation no more
+    TSI_AMEND_RELEASED_ALL, // nor any others of the job
+    TSI_AMEND_COUNT
+};
+
+struct tsi_amendment {
+    uint8_t what;  // enum tsi_amend
+    uint32_t base; // the first task of the operation, where it is about one
+};
+
 // Where an input is that the worker may not have: a peer that has it, or the bytes themselves
 // (`data` not NULL).
 struct tsi_location {
@@ -84,6 +98,7 @@ struct tsi_completion {
     uint64_t bytes;
     uint64_t peak_bytes; // of chunk memory that the worker took since it got the job's program
     const void *data;
+    uint64_t checksum; // of an output that tsi_program_is_checked() holds of; otherwise 0
 };
 
 // The most chunk memory that one worker was promised for a job, by the scheduler's books, and took,

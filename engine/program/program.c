@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/reads.h"
 #include "engine/base/saturate.h"
 #include "engine/program/sweep.h"
 
@@ -162,4 +163,41 @@ tsi_chunk_op_place(const struct tsi_chunk_op *op, char *out, size_t bytes)
     } else {
         snprintf(out, bytes, "%s", label);
     }
+}
+
+static bool
+may_change(const struct tsi_chunk_op *op)
+{
+    static const char own[] = TSI_FUNCTION_OWN;
+    static const char reader[] = TSI_FUNCTION_OWN "read_";
+    return op->work == TSI_WORK_FILE ||
+           (op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_NONE &&
+            (strncmp(op->call.function, own, sizeof own - 1) != 0 ||
+             strncmp(op->call.function, reader, sizeof reader - 1) == 0));
+}
+
+bool
+tsi_program_is_checked(const struct tsi_program *program, int op)
+{
+    bool is_kept = false;
+    for (int i = 0; i < program->target_count && !is_kept; i++) {
+        is_kept = program->targets[i].op == op && program->targets[i].mode == TSI_TARGET_KEEP;
+    }
+    for (int i = 0; i <= op && is_kept; i++) {
+        if (may_change(&program->ops[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool
+tsi_program_keeps(const struct tsi_program *program)
+{
+    for (int i = 0; i < program->target_count; i++) {
+        if (program->targets[i].mode == TSI_TARGET_KEEP) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -216,6 +216,13 @@ bool tsi_chunk_op_is_read_in_order(const struct tsi_chunk_op *op, const struct t
 // False of a join and of a TILE that writes, whose tasks have an effect instead.
 bool tsi_chunk_op_has_output(const struct tsi_chunk_op *op);
 
+// Whether the chunks of some target stay after the job.
+bool tsi_program_keeps(const struct tsi_program *program);
+
+// Whether operation `op` is kept, and might give other elements if it ran again on the same
+// inputs: the program reads a file or a store, or calls a function that is not the library's.
+bool tsi_program_is_checked(const struct tsi_program *program, int op);
+
 // Whether `op` is a call of `function`.
 bool tsi_chunk_op_calls(const struct tsi_chunk_op *op, const char *function);
 

@@ -23,6 +23,12 @@ struct tsi_backend {
     // Gives the kept chunks of an ended job back.
     void (*release)(struct tsi_backend *backend, uint64_t job);
 
+    // The same for one of its operations, which begins with task `base`.
+    void (*release_part)(struct tsi_backend *backend, uint64_t job, uint32_t base);
+
+    // Where the stashes of its futures are made. NULL where no worker can be lost.
+    struct tsi_stash_room *room;
+
     // Whether all that was kept, those of this job too, is lost. NULL where that cannot be.
     bool (*has_lost)(struct tsi_backend *backend, uint64_t job);
 

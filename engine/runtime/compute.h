@@ -20,7 +20,8 @@ tess_status tsi_compute_check(const char *call, struct tess_array *x);
 tess_status tsi_compute_check_all(const char *call, struct tess_array *const *arrays, int count);
 
 // persist.c: tess_persist() on a cluster, after which `x` has a job of its own, so that its token
-// names it. One that was persisted together with others is copied.
+// names it. One that was persisted together with others is copied. It is meant to outlive this
+// session, so no snapshots are taken for it.
 tess_status tsi_compute_persist_alone(struct tess_array *x);
 
 // buffer.c: warns, once a session, of a buffer that has just the size of wider elements than those

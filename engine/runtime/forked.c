@@ -86,6 +86,7 @@ in_child(void)
         session->error = message;
         session->backend = NULL;
         session->forget = NULL;
+        session->forget_part = NULL;
         for (struct tess_future *future = session->futures; future != NULL; future = future->next) {
             end_future(future);
         }

@@ -25,6 +25,7 @@
 #include "engine/runtime/backend.h"
 #include "engine/runtime/outputs.h"
 #include "engine/runtime/scatter.h"
+#include "engine/runtime/stash.h"
 
 #define PROGRESS_INTERVAL_NS (100 * TSI_MILLISECOND)
 
@@ -114,6 +115,11 @@ tsi_future_unref(struct tess_future *future)
     if (!future->plan_taken) {
         tsi_plan_fini(&future->plan);
     }
+    for (size_t i = 0; i < future->snapshots.count; i++) {
+        tsi_stash_unref(future->snapshots.items[i]);
+    }
+    tsi_vec_fini(&future->snapshots);
+    tsi_stash_unref(future->checkpoint);
     tsi_free(future->foreign);
     tsi_outputs_free(future);
     tsi_free(future->outputs);

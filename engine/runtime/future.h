@@ -11,6 +11,7 @@
 
 #include "engine/base/error.h"
 #include "engine/base/helper.h"
+#include "engine/base/vec.h"
 #include "engine/graph/session.h"
 #include "engine/plan/plan.h"
 #include "engine/program/exchange.h"
@@ -49,6 +50,11 @@ struct tess_future {
     void *backend_data;                // the backend's own, while it runs
     bool detached;                     // it ends when the scheduler has it
     uint64_t token;                    // of the job, on a cluster
+    // Of a persist on a cluster: copies of what it reads of the caller's memory (checkpoint.h).
+    TSI_VEC(struct tsi_stash *) snapshots;
+    // Of a checkpoint: where its target goes, and the job that keeps those chunks.
+    struct tsi_stash *checkpoint;
+    uint64_t checkpoint_job;
     int event_fd;
     bool reported; // its failure has been recorded in the session
 

@@ -126,6 +126,19 @@ local_release(struct tsi_backend *backend, uint64_t number)
     pthread_mutex_unlock(&local->lock);
 }
 
+static void
+local_release_part(struct tsi_backend *backend, uint64_t number, uint32_t base)
+{
+    struct tsi_local *local = (struct tsi_local *)backend;
+    pthread_mutex_lock(&local->lock);
+    struct tsi_sched_event event = {.kind = TSI_SCHED_JOB_AMENDED, .peer = TSI_LOCAL_CLIENT};
+    event.job_amended.job = (uint32_t)number;
+    event.job_amended.amendment = (struct tsi_amendment){TSI_AMEND_RELEASED, base};
+    tsi_local_sched_event(local, &event);
+    tsi_local_pump(local);
+    pthread_mutex_unlock(&local->lock);
+}
+
 static struct tsi_estimate_crew
 local_crew(struct tsi_backend *backend)
 {
@@ -230,6 +243,7 @@ make_cores(struct tsi_local *local, uint64_t memory_bytes)
     sched.suspect_ns = 0;
     sched.lost_ns = 0;
     sched.client_lease_ns = 0;
+    sched.lineage_max = 64; // only a disk that fails loses kept chunks here
     const struct tsi_worker_config worker = {
         .threads = local->thread_count,
         .runs_ahead = TSI_RUNS_AHEAD,
@@ -280,6 +294,7 @@ tsi_local_open(const struct tess_session_options *options, struct tsi_error *err
     local->backend = (struct tsi_backend){.submit = local_submit,
                                           .cancel = local_cancel,
                                           .release = local_release,
+                                          .release_part = local_release_part,
                                           .crew = local_crew,
                                           .is_local = true,
                                           .close = local_close};

@@ -8,6 +8,7 @@
 #include "engine/graph/cast.h"
 #include "engine/graph/half.h"
 #include "engine/graph/owner.h"
+#include "engine/runtime/checkpoint.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/detached.h"
 
@@ -54,52 +55,106 @@ struct keeper {
     uint32_t base;
 };
 
+// How the caller's memory is made up for if a worker is lost (checkpoint.h).
+enum cover { COVER_CHEAPEST, COVER_SNAPSHOTS, COVER_NONE };
+
+// What is known of the results of a job before it starts. An embedded session frees the plan then.
+struct outcome {
+    bool is_alone; // it has one target
+    uint64_t burden;
+    struct tsi_node_lineage lineage;
+};
+
 // Gives the targets of a job that has ended well to their keepers. Other sessions know an array by
 // the token of its job, so one of several has none.
 static void
-keep(const struct tess_future *future, const struct keeper *keepers, bool is_alone, uint64_t burden)
+keep(const struct tess_future *future, const struct keeper *keepers, const struct outcome *outcome)
 {
     future->session->epoch++;
     for (int i = 0; i < future->target_count; i++) {
         struct tess_array *stored = tsi_half_stored(keepers[i].array);
         if (!stored->kept || stored->kept_job != future->job) {
-            stored->kept_token = is_alone ? future->token : 0;
+            stored->kept_token = outcome->is_alone ? future->token : 0;
+            stored->lineage = outcome->lineage;
             tsi_owner_keep_beside(keepers[i].array, future->job, keepers[i].base,
                                   i > 0 ? keepers[0].array : NULL);
-            tsi_owner_burden(stored, burden);
+            tsi_owner_burden(stored, outcome->burden);
         }
         keepers[i].array->kept = true;
     }
 }
 
+static struct outcome
+foresee(const struct tsi_plan *plan, struct keeper *keepers, int count, bool are_aliases)
+{
+    for (int i = 0; i < count; i++) {
+        keepers[i].base = plan->program->ops[plan->target_ops[i]].task_base;
+    }
+    return (struct outcome){.is_alone = plan->program->target_count == 1,
+                            .burden =
+                                are_aliases ? count_burden(plan->foreign, plan->foreign_count) : 0};
+}
+
+// Runs the job of a persist on a cluster. TESS_RUNNING: its results could not be saved, and it is
+// to run again with snapshots.
 static tess_status
-run(const struct tsi_plan_target *targets, struct keeper *keepers, int count)
+run_remote(struct tess_future *future, enum cover cover, struct tsi_node_lineage *lineage)
+{
+    struct tess_session *session = future->session;
+    struct tsi_error error = {TESS_ECANCELLED, "cancelled"};
+    tess_status status = tsi_checkpoint_inputs(future, lineage);
+    if (status != TESS_OK) {
+        return status;
+    }
+    const bool saves_results = cover == COVER_CHEAPEST && tsi_checkpoint_prefers_results(future);
+    if (!saves_results && cover != COVER_NONE) {
+        tsi_checkpoint_plan_snapshots(future);
+    }
+    tsi_compute_start(future);
+    const bool goes_on = tsi_checkpoint_take_snapshots(future);
+    status = tsi_future_finish(future, -1);
+    if (status != TESS_OK || (goes_on && !saves_results)) {
+        return status;
+    }
+    if (goes_on && tsi_checkpoint_results(future, &error) == TESS_OK) {
+        lineage->depth = 0;
+        lineage->since = session->stashed_bytes;
+        return TESS_OK;
+    }
+    session->backend->release(session->backend, future->job);
+    return error.status == TESS_ECANCELLED
+               ? tsi_compute_fail(session, error.status, "persist", error.text)
+               : TESS_RUNNING;
+}
+
+static tess_status
+run(const struct tsi_plan_target *targets, struct keeper *keepers, int count, enum cover cover)
 {
     struct tess_future *future = NULL;
     tess_status status = tsi_compute_plan("persist", targets, count, &future);
     if (status != TESS_OK) {
         return status;
     }
-    const struct tsi_plan *plan = &future->plan; // may be gone once the job has started
-    for (int i = 0; i < count; i++) {
-        keepers[i].base = plan->program->ops[plan->target_ops[i]].task_base;
-    }
-    const bool is_alone = plan->program->target_count == 1;
-    const bool are_aliases = keepers[0].array != targets[0].array;
-    const uint64_t burden = are_aliases ? count_burden(plan->foreign, plan->foreign_count) : 0;
+    struct outcome outcome =
+        foresee(&future->plan, keepers, count, keepers[0].array != targets[0].array);
     future->is_awaited = future->session->options.on_progress == NULL;
-    tsi_compute_start(future);
-    status = tsi_future_finish(future, -1);
+    if (future->session->backend->room != NULL) {
+        status = run_remote(future, cover, &outcome.lineage);
+    } else {
+        tsi_compute_start(future);
+        status = tsi_future_finish(future, -1);
+    }
     if (status == TESS_OK) {
-        keep(future, keepers, is_alone, burden);
+        keep(future, keepers, &outcome);
     }
     tsi_future_drop(future);
-    return status;
+    return status == TESS_RUNNING ? run(targets, keepers, count, COVER_SNAPSHOTS) : status;
 }
 
 // Computes those of `arrays` that are not kept, for their keepers.
 static tess_status
-persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int count)
+persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int count,
+        enum cover cover)
 {
     struct tsi_plan_target *targets = tsi_calloc((size_t)count, sizeof *targets);
     struct keeper *waiting = tsi_calloc((size_t)count, sizeof *waiting);
@@ -117,7 +172,7 @@ persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int
             waiting[found++].array = keepers[i];
         }
     }
-    const tess_status status = found > 0 ? run(targets, waiting, found) : TESS_OK;
+    const tess_status status = found > 0 ? run(targets, waiting, found, cover) : TESS_OK;
     tsi_free(targets);
     tsi_free(waiting);
     return status;
@@ -126,7 +181,7 @@ persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int
 tess_status(tess_persist_many)(tess_array *const *arrays, int count)
 {
     const tess_status status = check(arrays, count);
-    return status != TESS_OK ? status : persist(arrays, arrays, count);
+    return status != TESS_OK ? status : persist(arrays, arrays, count, COVER_CHEAPEST);
 }
 
 tess_status(tess_persist)(tess_array *x)
@@ -137,12 +192,13 @@ tess_status(tess_persist)(tess_array *x)
 tess_status
 tsi_compute_persist_alone(struct tess_array *x)
 {
-    const tess_status status = (tess_persist)(x);
+    tess_status status = check(&x, 1);
+    status = status == TESS_OK ? persist(&x, &x, 1, COVER_NONE) : status;
     if (status != TESS_OK || tsi_half_stored(x)->kept_token != 0) {
         return status;
     }
     const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_KEEP};
-    return run(&target, &(struct keeper){.array = x}, 1);
+    return run(&target, &(struct keeper){.array = x}, 1, COVER_NONE);
 }
 
 static struct tess_array *
@@ -170,7 +226,7 @@ tess_status(tess_persisted)(tess_array *const *arrays, tess_array **results, int
             keepers[i] = make_keeper(arrays[i]);
         }
         status = tsi_owner_give_all(keepers, count);
-        status = status == TESS_OK ? persist(arrays, keepers, count) : status;
+        status = status == TESS_OK ? persist(arrays, keepers, count, COVER_CHEAPEST) : status;
     }
     for (int i = 0; i < count && results != NULL; i++) {
         results[i] = status == TESS_OK ? keepers[i] : NULL;

@@ -18,6 +18,7 @@
 #include "engine/base/machine.h"
 #include "engine/base/memory.h"
 #include "engine/program/codec.h"
+#include "engine/runtime/stash.h"
 
 #define DEFAULT_TIMEOUT_MS 10000
 #define RETURN_TIMEOUT_MS 60000
@@ -82,6 +83,14 @@ remote_release(struct tsi_backend *backend, uint64_t job)
     post((struct tsi_remote *)backend, &command);
 }
 
+static void
+remote_release_part(struct tsi_backend *backend, uint64_t job, uint32_t base)
+{
+    const struct tsi_remote_command command = {
+        .wish = TSI_REMOTE_RELEASE_PART, .job = job, .base = base};
+    post((struct tsi_remote *)backend, &command);
+}
+
 static bool
 remote_has_lost(struct tsi_backend *backend, uint64_t job)
 {
@@ -141,6 +150,7 @@ remote_free(struct tsi_remote *remote)
         tsi_remote_forget(remote, remote->kept.items[0].number);
     }
     tsi_vec_fini(&remote->kept);
+    tsi_stash_room_free(remote->backend.room);
     tsi_vec_fini(&remote->attaches);
     tsi_free(remote->place);
     tsi_arena_fini(&remote->scratch);
@@ -180,6 +190,7 @@ remote_new(void)
     remote->backend = (struct tsi_backend){.submit = remote_submit,
                                            .cancel = remote_cancel,
                                            .release = remote_release,
+                                           .release_part = remote_release_part,
                                            .has_lost = remote_has_lost,
                                            .attach = remote_attach,
                                            .crew = remote_crew,
@@ -223,8 +234,10 @@ start(const struct tsi_connection *connection, const char *place,
     remote->return_timeout_ns = timeout_ns(options->scheduler_timeout_ms, RETURN_TIMEOUT_MS);
     remote->insecure = is_insecure(options);
     remote->place = tsi_strdup(place);
-    tess_status status = remote->place != NULL ? tsi_remote_open_sockets(remote, error)
-                                               : tsi_error_set(error, TESS_ENOMEM, "out of memory");
+    remote->backend.room = tsi_stash_room_new(options->spill_directory, options->spill_limit_bytes);
+    tess_status status = remote->place != NULL && remote->backend.room != NULL
+                             ? tsi_remote_open_sockets(remote, error)
+                             : tsi_error_set(error, TESS_ENOMEM, "out of memory");
     if (status != TESS_OK) {
         tsi_error_prefix(error, "session");
     } else if (pthread_create(&remote->thread, NULL, tsi_remote_thread, remote) != 0) {

@@ -3,7 +3,7 @@
 // The client of a scheduler daemon: remote.c takes the session's calls, remote_thread.c is the one
 // thread that owns the sockets, remote_link.c opens them, and again when the scheduler comes back,
 // remote_receive.c is what the thread does with messages, remote_gather.c how chunks come and go,
-// remote_foreign.c the caller's own arrays.
+// remote_foreign.c the caller's own arrays, remote_kept.c what stays of persisted ones.
 
 #ifndef TSI_RUNTIME_REMOTE_H
 #define TSI_RUNTIME_REMOTE_H
@@ -63,6 +63,7 @@ enum tsi_remote_wish {
     TSI_REMOTE_ATTACH,
     TSI_REMOTE_CANCEL,
     TSI_REMOTE_RELEASE,
+    TSI_REMOTE_RELEASE_PART,
     TSI_REMOTE_CLOSE
 };
 
@@ -72,7 +73,8 @@ struct tsi_remote_command {
     unsigned char *bytes;       // SUBMIT: the program
     size_t count;
     uint32_t life;  // SUBMIT: of which kept chunks that it uses are; 0: none
-    uint64_t job;   // RELEASE
+    uint64_t job;   // RELEASE, RELEASE_PART
+    uint32_t base;  // RELEASE_PART
     uint64_t token; // ATTACH
 };
 
@@ -80,7 +82,11 @@ struct tsi_remote_command {
 struct tsi_remote_kept {
     uint32_t number;
     uint64_t token;
-    struct tsi_error *error; // why there are none, of one that was attached to; NULL
+    struct tsi_error *error; // why there are none; NULL
+    bool is_own;             // this session has persisted it, and it is not gone
+    bool is_released;        // of its own: it stays as the lineage of others
+    TSI_VEC(struct tsi_stash *) stashes;
+    TSI_VEC(struct tsi_amendment) amendments; // that were sent
 };
 
 // A detached job that is asked for.
@@ -213,8 +219,25 @@ extern const struct tsi_error tsi_remote_kept_lost;
 // The chunks of a job are the user's, and are not any more.
 void tsi_remote_lose_kept(struct tsi_remote *remote); // all of them
 bool tsi_remote_keep(struct tsi_remote *remote, uint32_t number, uint64_t token);
+struct tsi_remote_kept *tsi_remote_find_kept(const struct tsi_remote *remote, uint32_t number);
 bool tsi_remote_keeps(const struct tsi_remote *remote, uint32_t number);
 void tsi_remote_forget(struct tsi_remote *remote, uint32_t number);
+
+// remote_kept.c
+
+// A persist has ended well; false if that cannot be noted.
+bool tsi_remote_persisted(struct tsi_remote *remote, const struct tsi_remote_job *job);
+// A checkpoint has. Its stash is sealed, with TESS_OK if the scheduler is told of it.
+void tsi_remote_saved(struct tsi_remote *remote, const struct tess_future *future);
+// The session gives a job back, or one operation of it.
+void tsi_remote_release(struct tsi_remote *remote, uint64_t job);
+void tsi_remote_release_part(struct tsi_remote *remote, uint64_t job, uint32_t base);
+void tsi_remote_gone(struct tsi_remote *remote, const struct tsi_message *message);
+void tsi_remote_drop_stashes(struct tsi_remote *remote, struct tsi_remote_kept *kept);
+// Tells a scheduler that has come back what became of the jobs. Before any is claimed.
+void tsi_remote_amend_again(struct tsi_remote *remote);
+// The stash that has a chunk; NULL if there is none.
+struct tsi_stash *tsi_remote_find_stash(const struct tsi_remote *remote, tsi_key key);
 
 // remote_gather.c
 
@@ -235,6 +258,9 @@ struct tsi_buf *tsi_remote_lookup(void *context, tsi_key key, const char **text)
 // a large one is being made.
 struct tsi_buf *tsi_remote_foreign(struct tsi_remote *remote, tsi_key key,
                                    const struct tsi_chunk_op *op, const struct tess_array *array,
+                                   const char **text);
+// The same of a stash; `*text` says why if there is none.
+struct tsi_buf *tsi_remote_stashed(struct tsi_remote *remote, tsi_key key, struct tsi_stash *stash,
                                    const char **text);
 void tsi_remote_drop_copies(struct tsi_remote *remote, uint32_t job);
 

@@ -45,8 +45,8 @@ tsi_remote_number_kept(const struct tsi_remote *remote, struct tsi_program *prog
     return true;
 }
 
-static struct tsi_remote_kept *
-find_kept(const struct tsi_remote *remote, uint32_t number)
+struct tsi_remote_kept *
+tsi_remote_find_kept(const struct tsi_remote *remote, uint32_t number)
 {
     for (size_t i = 0; i < remote->kept.count; i++) {
         if (remote->kept.items[i].number == number) {
@@ -59,21 +59,23 @@ find_kept(const struct tsi_remote *remote, uint32_t number)
 bool
 tsi_remote_keeps(const struct tsi_remote *remote, uint32_t number)
 {
-    return find_kept(remote, number) != NULL;
+    return tsi_remote_find_kept(remote, number) != NULL;
 }
 
 bool
 tsi_remote_keep(struct tsi_remote *remote, uint32_t number, uint64_t token)
 {
     return tsi_remote_keeps(remote, number) ||
-           tsi_vec_push(&remote->kept, ((struct tsi_remote_kept){number, token, NULL}));
+           tsi_vec_push(&remote->kept,
+                        ((struct tsi_remote_kept){.number = number, .token = token}));
 }
 
 void
 tsi_remote_forget(struct tsi_remote *remote, uint32_t number)
 {
-    struct tsi_remote_kept *kept = find_kept(remote, number);
+    struct tsi_remote_kept *kept = tsi_remote_find_kept(remote, number);
     if (kept != NULL) {
+        tsi_remote_drop_stashes(remote, kept);
         tsi_free(kept->error);
         *kept = tsi_vec_last(&remote->kept);
         remote->kept.count--;
@@ -128,7 +130,7 @@ tsi_remote_kept_error(const struct tsi_remote *remote, const struct tsi_program 
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
         const struct tsi_remote_kept *kept =
-            op->work == TSI_WORK_KEPT ? find_kept(remote, (uint32_t)op->kept.job) : NULL;
+            op->work == TSI_WORK_KEPT ? tsi_remote_find_kept(remote, (uint32_t)op->kept.job) : NULL;
         if (kept != NULL && kept->error != NULL) {
             return kept->error;
         }
@@ -202,6 +204,9 @@ tsi_remote_attached(struct tsi_remote *remote, const struct tsi_message *message
     if (status == TESS_OK &&
         !tsi_remote_keep(remote, message->program.job, message->program.token)) {
         status = tsi_error_set(&error, TESS_ENOMEM, "out of memory");
+    }
+    if (status == TESS_OK) { // it may be one that this session has published and released
+        tsi_remote_find_kept(remote, message->program.job)->is_released = false;
     }
     tsi_future_set_job(future, tsi_remote_name_job(remote, message->program.job));
     tsi_future_end(future, status, error.text);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays in the caller's memory, served chunk by chunk.
+// Arrays in the caller's memory, and stashes, served chunk by chunk.
 //
 // A chunk is copied before it is sent, even where it lies in memory as it is to be sent: the
 // transport's thread reads it when it comes to it, and by then the compute may have ended and the
@@ -23,6 +23,7 @@
 #include "engine/runtime/remote.h"
 #include "engine/runtime/scatter.h"
 #include "engine/runtime/shared_memory.h"
+#include "engine/runtime/stash.h"
 
 // Bytes of copies that stay; the one in use may be larger.
 #define COPIES_BYTES_MAX ((uint64_t)256 << 20)
@@ -30,18 +31,28 @@
 // How long after a part of a large copy was asked for another part may be.
 #define READING_NS (1 * TSI_SECOND)
 
+// A chunk of the caller's memory, or of a stash.
+struct source {
+    const struct tess_array *array;
+    struct tsi_stash *stash;
+    uint32_t chunk; // of the array; the task, for a stash
+};
+
 struct tsi_remote_making {
     struct tsi_maker *maker;
-    const struct tess_array *array;
-    int64_t chunk; // of the array
+    struct source source;
 };
 
 static void
 fill(void *context, struct tsi_buf *buf, const atomic_bool *stop)
 {
-    const struct tsi_remote_making *made = context;
-    const struct tess_array *array = made->array;
-    tsi_gather_chunk_until(&array->grid, made->chunk, tess_dtype_bytes(array->dtype),
+    const struct source *source = context;
+    const struct tess_array *array = source->array;
+    if (array == NULL) {
+        (void)tsi_stash_get(source->stash, source->chunk, buf->data);
+        return;
+    }
+    tsi_gather_chunk_until(&array->grid, source->chunk, tess_dtype_bytes(array->dtype),
                            array->memory.data, array->memory.stride, buf->data, stop);
 }
 
@@ -128,16 +139,15 @@ make_room(struct tsi_remote *remote, uint64_t bytes)
 
 // Has a large copy made; false when memory is out.
 static bool
-begin_copy(struct tsi_remote *remote, tsi_key key, uint64_t bytes, const struct tess_array *array,
-           int64_t chunk)
+begin_copy(struct tsi_remote *remote, tsi_key key, uint64_t bytes, const struct source *source)
 {
     struct tsi_remote_making *made = tsi_alloc(sizeof *made);
     if (made == NULL || !tsi_vec_reserve(&remote->copies, 1)) {
         tsi_free(made);
         return false;
     }
-    *made = (struct tsi_remote_making){NULL, array, chunk};
-    made->maker = tsi_maker_begin((size_t)bytes, fill, made);
+    *made = (struct tsi_remote_making){NULL, *source};
+    made->maker = tsi_maker_begin((size_t)bytes, fill, &made->source);
     if (made->maker == NULL) {
         tsi_free(made);
         return false;
@@ -169,14 +179,14 @@ take_made(struct tsi_remote *remote, struct tsi_remote_copy *copy, const char **
 }
 
 static struct tsi_buf *
-large_copy(struct tsi_remote *remote, tsi_key key, uint64_t bytes, const struct tess_array *array,
-           int64_t chunk, const char **text)
+large_copy(struct tsi_remote *remote, tsi_key key, uint64_t bytes, const struct source *source,
+           const char **text)
 {
     struct tsi_remote_copy *copy = find_copy(remote, key);
     if (copy != NULL) {
         return take_made(remote, copy, text) ? tsi_buf_ref(copy->chunk) : NULL;
     }
-    if (!make_room(remote, bytes) || begin_copy(remote, key, bytes, array, chunk)) {
+    if (!make_room(remote, bytes) || begin_copy(remote, key, bytes, source)) {
         *text = tsi_server_later;
     }
     return NULL;
@@ -198,47 +208,73 @@ make_copy(struct tsi_remote *remote, tsi_key key, size_t bytes)
     return copy.chunk;
 }
 
-// The chunk where it lies in shared memory; NULL if it has to be copied.
 static struct tsi_buf *
-view_of(const struct tess_array *array, int64_t chunk)
+copy_of(struct tsi_remote *remote, tsi_key key, uint64_t bytes, const struct source *source,
+        const char **text)
 {
-    const size_t item_bytes = tess_dtype_bytes(array->dtype);
-    int64_t start[TESS_NDIM_MAX];
-    int64_t size[TESS_NDIM_MAX];
-    int64_t bytes = (int64_t)item_bytes;
-    tsi_grid_box(&array->grid, chunk, start, size);
-    for (int axis = array->grid.ndim; axis-- > 0; bytes *= size[axis]) {
-        if (size[axis] > 1 && array->memory.stride[axis] != bytes) {
-            return NULL;
-        }
-    }
-    const void *data =
-        tsi_chunk_origin(&array->grid, chunk, array->memory.data, array->memory.stride);
-    return (uintptr_t)data % item_bytes == 0 ? tsi_shared_memory_view(data, (size_t)bytes) : NULL;
-}
-
-struct tsi_buf *
-tsi_remote_foreign(struct tsi_remote *remote, tsi_key key, const struct tsi_chunk_op *op,
-                   const struct tess_array *array, const char **text)
-{
-    const int64_t index = tsi_key_task(key) - op->task_base;
-    const uint64_t bytes = tsi_chunk_op_bytes(op, index);
-    struct tsi_buf *view = bytes >= TSI_PAGES_SHARED_MIN ? view_of(array, index) : NULL;
-    if (view != NULL) {
-        return view;
-    }
     if (bytes >= TSI_MAKER_BYTES_MIN) {
-        return large_copy(remote, key, bytes, array, index, text);
+        return large_copy(remote, key, bytes, source, text);
     }
     const struct tsi_remote_copy *copy = find_copy(remote, key);
     if (copy != NULL) {
         return tsi_buf_ref(copy->chunk);
     }
     struct tsi_buf *chunk = make_copy(remote, key, (size_t)bytes);
+    const struct tess_array *array = source->array;
     if (chunk == NULL) {
         return NULL;
     }
-    tsi_gather_chunk(&array->grid, index, tess_dtype_bytes(array->dtype), array->memory.data,
-                     array->memory.stride, chunk->data, tsi_remote_helper(remote, chunk->bytes));
+    if (array != NULL) {
+        tsi_gather_chunk(&array->grid, source->chunk, tess_dtype_bytes(array->dtype),
+                         array->memory.data, array->memory.stride, chunk->data,
+                         tsi_remote_helper(remote, chunk->bytes));
+    } else if (bytes > 0) {
+        (void)tsi_stash_get(source->stash, source->chunk, chunk->data);
+    }
     return tsi_buf_ref(chunk);
+}
+
+// The chunk where it lies in shared memory; NULL if it has to be copied.
+static struct tsi_buf *
+view_of(const struct tess_array *array, int64_t chunk, uint64_t bytes)
+{
+    const size_t item_bytes = tess_dtype_bytes(array->dtype);
+    const void *data =
+        tsi_gather_span(&array->grid, chunk, item_bytes, array->memory.data, array->memory.stride);
+    return data != NULL && (uintptr_t)data % item_bytes == 0
+               ? tsi_shared_memory_view(data, (size_t)bytes)
+               : NULL;
+}
+
+struct tsi_buf *
+tsi_remote_foreign(struct tsi_remote *remote, tsi_key key, const struct tsi_chunk_op *op,
+                   const struct tess_array *array, const char **text)
+{
+    const struct source source = {.array = array, .chunk = tsi_key_task(key) - op->task_base};
+    const uint64_t bytes = tsi_chunk_op_bytes(op, source.chunk);
+    struct tsi_buf *view =
+        bytes >= TSI_PAGES_SHARED_MIN ? view_of(array, source.chunk, bytes) : NULL;
+    return view != NULL ? view : copy_of(remote, key, bytes, &source, text);
+}
+
+// A read that fails seals the stash, so no copy that was made of it is given out.
+struct tsi_buf *
+tsi_remote_stashed(struct tsi_remote *remote, tsi_key key, struct tsi_stash *stash,
+                   const char **text)
+{
+    const struct source source = {.stash = stash, .chunk = tsi_key_task(key)};
+    struct tsi_buf *chunk = NULL;
+    *text = "the client is out of memory";
+    if (tsi_stash_status(stash) == TESS_OK) {
+        chunk = copy_of(remote, key, tsi_stash_bytes(stash, source.chunk), &source, text);
+    } else {
+        *text = tsi_server_later;
+    }
+    const tess_status status = tsi_stash_status(stash);
+    if (status != TESS_OK && status != TESS_RUNNING) {
+        *text = "the client's disk has failed to keep its copy of this chunk";
+        tsi_buf_unref(chunk);
+        return NULL;
+    }
+    return chunk;
 }

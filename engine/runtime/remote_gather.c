@@ -11,6 +11,7 @@
 #include "engine/base/memory.h"
 #include "engine/runtime/remote.h"
 #include "engine/runtime/scatter.h"
+#include "engine/runtime/stash.h"
 
 // Bytes of target chunks that may be under way at once; one chunk may be larger.
 #define FETCHING_BYTES_MAX ((uint64_t)256 << 20)
@@ -35,6 +36,23 @@ tsi_remote_helper(struct tsi_remote *remote, uint64_t bytes)
     return remote->helper;
 }
 
+// A stash that fails is sealed. The rest is taken all the same, and the job ends in that failure.
+static bool
+deliver_to_stash(struct tess_future *future, int op, uint32_t task, const void *data,
+                 uint64_t bytes)
+{
+    const struct tsi_chunk_op *made = &future->plan.program->ops[op];
+    const uint32_t chunk = task - made->task_base;
+    struct tsi_stash *stash = future->checkpoint;
+    if (op != future->plan.target_ops[0] || bytes != tsi_chunk_op_bytes(made, chunk)) {
+        return false;
+    }
+    if (tsi_stash_status(stash) == TESS_RUNNING) {
+        (void)tsi_stash_put(stash, tsi_stash_base(stash) + chunk, data);
+    }
+    return true;
+}
+
 static bool
 deliver(struct tsi_remote *remote, struct tsi_remote_job *job, uint32_t task, const void *data,
         uint64_t bytes)
@@ -44,6 +62,9 @@ deliver(struct tsi_remote *remote, struct tsi_remote_job *job, uint32_t task, co
         return false;
     }
     const int op = tsi_program_op_of(program, task);
+    if (job->future->checkpoint != NULL) {
+        return deliver_to_stash(job->future, op, task, data, bytes);
+    }
     return tsi_future_deliver(job->future, op, task - program->ops[op].task_base, data,
                               (size_t)bytes, tsi_remote_helper(remote, bytes));
 }
@@ -340,7 +361,16 @@ tsi_remote_lookup(void *context, tsi_key key, const char **text)
     struct tsi_remote *remote = context;
     const struct tsi_remote_job *job = tsi_remote_job(remote, tsi_key_job(key));
     const uint32_t task = tsi_key_task(key);
+    struct tsi_stash *stash = job == NULL ? tsi_remote_find_stash(remote, key) : NULL;
+    if (stash != NULL) {
+        return tsi_remote_stashed(remote, key, stash, text);
+    }
     *text = "the client does not hold this chunk";
+    if (job == NULL && tsi_remote_keeps(remote, tsi_key_job(key))) {
+        *text = "a persisted chunk was lost, and the client has no copy of the memory that it was "
+                "made from, which may have changed";
+        return NULL;
+    }
     // A worker may hear of a job before its client does, and ask for what belongs to it.
     if (job == NULL && tsi_remote_awaits_number(remote)) {
         *text = tsi_server_later;

@@ -266,8 +266,11 @@ tsi_remote_welcomed(struct tsi_remote *remote, const struct tsi_message *message
         return true;
     }
     remote->parted_ns = 0;
+    tsi_remote_amend_again(remote);
     for (size_t i = 0; i < remote->kept.count; i++) {
-        claim(remote, remote->kept.items[i].token);
+        if (!remote->kept.items[i].is_released) {
+            claim(remote, remote->kept.items[i].token);
+        }
     }
     tsi_remote_attach_again(remote);
     for (size_t i = 0; i < remote->jobs.count; i++) {

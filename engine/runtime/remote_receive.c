@@ -118,6 +118,9 @@ tsi_remote_end_job(struct tsi_remote *remote, struct tsi_remote_job *job, tess_s
         tsi_remote_drop_copies(remote, job->number);
         tsi_remote_give_up_fetches(remote, job->number);
     }
+    if (status == TESS_OK && job->future->checkpoint != NULL) {
+        tsi_remote_saved(remote, job->future);
+    }
     tsi_future_end(job->future, status, text);
     tsi_future_unref(job->future);
     tsi_vec_fini(&job->wanted);
@@ -162,20 +165,6 @@ settle(struct tsi_remote *remote, tess_status status, const char *text)
         pthread_cond_broadcast(&remote->settled_cond);
     }
     pthread_mutex_unlock(&remote->lock);
-}
-
-// Chunks that stay with the workers after the end of the job. Without memory for the note, they are
-// given back if the scheduler dies.
-static void
-note_kept(struct tsi_remote *remote, const struct tsi_remote_job *job)
-{
-    const struct tsi_program *program = job->future->plan.program;
-    for (int i = 0; i < program->target_count; i++) {
-        if (program->targets[i].mode == TSI_TARGET_KEEP) {
-            (void)tsi_remote_keep(remote, job->number, job->token);
-            return;
-        }
-    }
 }
 
 static void
@@ -233,9 +222,12 @@ job_ended(struct tsi_remote *remote, const struct tsi_message *message)
     tsi_future_set_costs(job->future, &message->job_ended.costs);
     tess_status status = message->job_ended.status;
     const char *text = message->job_ended.text;
-    if (status == TESS_OK) {
-        note_kept(remote, job);
-    } else if (status != TESS_ECANCELLED) {
+    if (status == TESS_OK && tsi_program_keeps(job->future->plan.program) &&
+        !tsi_remote_persisted(remote, job)) {
+        tsi_remote_release(remote, tsi_remote_name_job(remote, job->number));
+        status = TESS_ENOMEM;
+        text = "persist: out of memory";
+    } else if (status != TESS_OK && status != TESS_ECANCELLED) {
         // It may have been submitted before it was heard that what it uses is not to be had.
         const struct tsi_error *error =
             job->life != 0 && job->life != atomic_load(&remote->life)
@@ -300,6 +292,9 @@ take_message(struct tsi_remote *remote, const struct tsi_message *message)
         break;
     case TSI_MESSAGE_JOB_ENDED:
         job_ended(remote, message);
+        break;
+    case TSI_MESSAGE_GONE:
+        tsi_remote_gone(remote, message);
         break;
     case TSI_MESSAGE_PEER:
         take_news(remote, &message->news);

@@ -112,8 +112,6 @@ cancel(struct tsi_remote *remote, const struct tess_future *future)
 static void
 obey(struct tsi_remote *remote, struct tsi_remote_command *command)
 {
-    struct tsi_message message = {.type = TSI_MESSAGE_RELEASE,
-                                  .job = {.job = (uint32_t)command->job}};
     switch (command->wish) {
     case TSI_REMOTE_SUBMIT:
         submit(remote, command);
@@ -125,10 +123,10 @@ obey(struct tsi_remote *remote, struct tsi_remote_command *command)
         cancel(remote, command->future);
         break;
     case TSI_REMOTE_RELEASE:
-        if (command->job == tsi_remote_name_job(remote, message.job.job)) {
-            tsi_remote_forget(remote, message.job.job);
-            tsi_remote_send(remote, &message);
-        }
+        tsi_remote_release(remote, command->job);
+        break;
+    case TSI_REMOTE_RELEASE_PART:
+        tsi_remote_release_part(remote, command->job, command->base);
         break;
     case TSI_REMOTE_CLOSE:
         remote->closing = true;

@@ -293,3 +293,19 @@ tsi_gather_chunk_until(const struct tsi_grid *grid, int64_t chunk, size_t item_b
         copy_pieces(&box, stop);
     }
 }
+
+const void *
+tsi_gather_span(const struct tsi_grid *grid, int64_t chunk, size_t item_bytes, const void *in,
+                const int64_t *strides)
+{
+    int64_t start[TESS_NDIM_MAX];
+    int64_t size[TESS_NDIM_MAX];
+    int64_t bytes = (int64_t)item_bytes;
+    tsi_grid_box(grid, chunk, start, size);
+    for (int axis = grid->ndim; axis-- > 0; bytes *= size[axis]) {
+        if (size[axis] > 1 && strides[axis] != bytes) {
+            return NULL;
+        }
+    }
+    return tsi_chunk_origin(grid, chunk, in, strides);
+}

@@ -27,6 +27,10 @@ void tsi_gather_chunk_until(const struct tsi_grid *grid, int64_t chunk, size_t i
                             const void *in, const int64_t *strides, void *out,
                             const atomic_bool *stop);
 
+// The chunk where it lies in the array at `in`, if it is one span in C order there; else NULL.
+const void *tsi_gather_span(const struct tsi_grid *grid, int64_t chunk, size_t item_bytes,
+                            const void *in, const int64_t *strides);
+
 // Bytes of a chunk from which on a helper pays.
 #define TSI_SCATTER_HELPED_BYTES ((uint64_t)4 << 20)
 

@@ -27,6 +27,12 @@ forget(struct tess_session *session, uint64_t job)
 }
 
 static void
+forget_part(struct tess_session *session, uint64_t job, uint32_t base)
+{
+    session->backend->release_part(session->backend, job, base);
+}
+
+static void
 open_backend(struct tess_session *session, const char *where)
 {
     struct tsi_error error = {.status = TESS_OK};
@@ -49,6 +55,7 @@ open_backend(struct tess_session *session, const char *where)
     tsi_outputs_guard(session->backend);
     session->is_local = session->backend->is_local;
     session->forget = forget;
+    session->forget_part = forget_part;
 }
 
 tess_session *
@@ -84,6 +91,7 @@ tess_session_close(tess_session *session)
         session->backend->close(session->backend);
         session->backend = NULL;
         session->forget = NULL;
+        session->forget_part = NULL;
         session->status = TESS_ECLOSED;
     }
     tsi_future_orphan_all(session);

@@ -84,6 +84,12 @@ TESS_API void tess_session_watch(tess_session *session,
 // Computes `x` and keeps its chunks in the session's process or in the cluster. Later computes that
 // use `x` start from them. Waits until all are there. If `x` is made of memory, a file or a
 // function, an equal expression that you build afterwards is another array, and reads them again.
+//
+// On a cluster the array survives the loss of workers, and never comes back with other values: if a
+// file, store or function gives other elements the second time, computes that need them fail with
+// TESS_ELOST. For this the session copies the memory that `x` is made of, and saves a checkpoint
+// every 128 steps of a loop. Such copies take up to 64 MiB of memory, and beyond that the session's
+// `spill_directory`, up to `spill_limit_bytes`. See docs/persist.md.
 TESS_NODISCARD TESS_API tess_status tess_persist(tess_array *x);
 
 // Persists `count` arrays of one session in one compute, so that what they share is computed once.

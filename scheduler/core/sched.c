@@ -5,6 +5,7 @@
 
 #include "scheduler/core/sched.h"
 
+#include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_state.h"
 
 // Rounds of activating and assigning for one action asked for.
@@ -125,6 +126,7 @@ dispatch(struct tsi_sched *sched, const struct tsi_sched_event *event)
         [TSI_SCHED_DROPPED] = tsi_sched_on_dropped,
         [TSI_SCHED_TICK] = NULL,
         [TSI_SCHED_WORKER_LIMITED] = tsi_sched_on_worker_limited,
+        [TSI_SCHED_JOB_AMENDED] = tsi_sched_on_job_amended,
     };
     if ((unsigned)event->kind < sizeof handlers / sizeof handlers[0] &&
         handlers[event->kind] != NULL) {
@@ -148,6 +150,7 @@ run_policy(struct tsi_sched *sched)
 {
     for (int i = 0; i < POLICY_ROUNDS_MAX; i++) {
         sched->policy_due = false;
+        tsi_sched_lineage_run(sched);
         tsi_sched_drain_run(sched);
         const bool activated = tsi_sched_turn_run(sched);
         const bool assigned = tsi_sched_assign_run(sched);

@@ -43,6 +43,9 @@ struct tsi_sched_config {
     // all of them may take together; beyond that the oldest are given up.
     uint64_t result_lease_ns;
     uint64_t result_bytes_max;
+    // How many released jobs of one client stay for lost chunks to be made again from. 0: any
+    // number, since clients end lineages by saving arrays.
+    uint32_t lineage_max;
 };
 
 struct tsi_sched_config tsi_sched_config_default(void);
@@ -74,6 +77,7 @@ enum tsi_sched_event_kind {
     TSI_SCHED_DROPPED,        // a worker has chunks no more, through nobody's fault
     TSI_SCHED_TICK,           // only the time
     TSI_SCHED_WORKER_LIMITED, // chunks may take another amount of its memory than before
+    TSI_SCHED_JOB_AMENDED,    // a client says what has become of a job with kept chunks
 };
 
 struct tsi_sched_event {
@@ -123,6 +127,10 @@ struct tsi_sched_event {
         } job; // JOB_CANCELLED, JOB_RELEASED, JOB_CLAIMED
         struct {
             uint32_t job;
+            struct tsi_amendment amendment;
+        } job_amended;
+        struct {
+            uint32_t job;
             const uint32_t *tasks;
             size_t count;
         } targets_taken;
@@ -167,6 +175,7 @@ struct tsi_sched_action {
             tess_status status; // of JOB_DROPPED: how the job ended, if its client did not hear;
                                 // TESS_ETIMEOUT, TESS_ELIMIT: its result was given up
             uint64_t tasks_run; // of JOB_DROPPED
+            const char *text;   // likewise: what goes with the status; may be NULL
         } program;              // SEND_PROGRAM, JOB_DROPPED
         struct tsi_assignments assign;
         struct tsi_sequences retract;

@@ -165,8 +165,8 @@ tell_active(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t user_op
 static bool
 is_worth_now(struct tsi_sched_job *job, uint32_t user_op, uint32_t user)
 {
-    if (!job->ops[user_op].shrinks || tsi_sched_job_is_retired(job, user) ||
-        !tsi_sched_want(job, user_op, user)) {
+    if (!job->ops[user_op].shrinks || job->ops[user_op].is_saved ||
+        tsi_sched_job_is_retired(job, user) || !tsi_sched_want(job, user_op, user)) {
         return false;
     }
     struct tsi_sched_walk walk;
@@ -180,9 +180,10 @@ is_worth_now(struct tsi_sched_job *job, uint32_t user_op, uint32_t user)
     return true;
 }
 
-void
-tsi_sched_activate_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
-                         uint32_t task, uint32_t rank)
+// Tells the users that wait for a chunk that it is there; with `visits`, begins others too.
+static void
+tell_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
+           uint32_t rank, bool visits)
 {
     if (job->tasks[task].users_left > USERS_WALKED_MAX) {
         const struct tsi_sched_op *info = &job->ops[op];
@@ -203,11 +204,18 @@ tsi_sched_activate_users(struct tsi_sched *sched, struct tsi_sched_job *job, uin
         const enum tsi_task_state state = tsi_sched_task_state(&job->tasks[user]);
         if (state == TSI_TASK_WAITING) {
             input_came(sched, job, walk.op, user, rank);
-        } else if (state == TSI_TASK_RELEASED && is_worth_now(job, walk.op, user)) {
+        } else if (visits && state == TSI_TASK_RELEASED && is_worth_now(job, walk.op, user)) {
             const struct tsi_sched_visit item = {user, rank, true};
             visit(sched, job, &item, false);
         }
     }
+}
+
+void
+tsi_sched_activate_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
+                         uint32_t task, uint32_t rank)
+{
+    tell_users(sched, job, op, task, rank, true);
 }
 
 // A task that does not run is there.
@@ -275,16 +283,16 @@ visit_parts(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uin
 static void
 visit_kept(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
-    if (tsi_sched_lineage_sleeps(sched, job, op, task)) {
-        tsi_sched_lineage_wake(sched, job);
-        if (job->doomed) {
-            return;
-        }
+    if (!tsi_sched_replay_input(sched, job, op, task)) {
+        return;
     }
     const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, op, task);
     if (tsi_sched_task_is_there(chunk.record)) {
         const uint32_t rank = job->tasks[task].where;
         provide(sched, job, op, task);
+        if (job->disturbed) { // it may have been lost, and be back before this visit
+            tell_users(sched, job, op, task, rank, false);
+        }
         visit_parts(sched, job, op, task, rank);
         return;
     }
@@ -298,6 +306,17 @@ visit_kept(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
     if (tsi_sched_task_state(chunk.record) == TSI_TASK_RELEASED) {
         tsi_sched_activate_demand(sched, chunk.job, chunk.task, job->tasks[task].where, true);
     }
+}
+
+// A chunk that a client has saved is there without its inputs.
+static void
+visit_saved(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
+{
+    const uint32_t rank = job->tasks[task].where;
+    job->tasks_done++;
+    provide(sched, job, op, task);
+    tsi_sched_hold_drop_inputs(sched, job, op, task);
+    tsi_sched_activate_users(sched, job, op, task, rank);
 }
 
 // Counts the inputs of a task that are not there, and pushes those that nobody demanded yet, the
@@ -458,6 +477,10 @@ visit(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_sched
     }
     if (job->ops[op].work == TSI_WORK_KEPT) {
         visit_kept(sched, job, op, task);
+        return;
+    }
+    if (job->ops[op].is_saved) {
+        visit_saved(sched, job, op, task);
         return;
     }
     if (job->ops[op].by_inner && !is_loose) {

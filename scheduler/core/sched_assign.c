@@ -84,7 +84,9 @@ source_of(const struct tsi_sched *sched, const struct tsi_sched_chunk *chunk, ui
     if (holder != TSI_SLOT_NONE) {
         return sched->workers.items[holder]->peer;
     }
-    return chunk->job->ops[chunk->op].work == TSI_WORK_FOREIGN ? chunk->job->client : TSI_PEER_NONE;
+    return tsi_sched_op_is_served(&chunk->job->ops[chunk->op])
+               ? tsi_sched_job_server(sched, chunk->job)
+               : TSI_PEER_NONE;
 }
 
 // Bytes of inputs that a worker does not have, and of those of them that the assignment brings.

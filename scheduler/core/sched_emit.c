@@ -8,6 +8,8 @@
 // again, and since the memory is promised to the new task; and a job's end comes after everything
 // that its program is needed for, and before the next run of the policy.
 
+#include <string.h>
+
 #include "engine/base/check.h"
 #include "scheduler/core/sched_state.h"
 
@@ -191,7 +193,7 @@ emit_targets(struct tsi_sched *sched, struct tsi_sched_job *job, struct tsi_sche
         struct tsi_sched_ready item = {.task = task};
         item.data = tsi_sched_chunk_data(sched, chunk.record, &bytes);
         item.peer = holder != TSI_SLOT_NONE ? sched->workers.items[holder]->peer : TSI_PEER_NONE;
-        if (holder == TSI_SLOT_NONE && chunk.job->ops[chunk.op].work == TSI_WORK_FOREIGN) {
+        if (holder == TSI_SLOT_NONE && tsi_sched_op_is_served(&chunk.job->ops[chunk.op])) {
             item.peer = job->client;
         }
         item.bytes = tsi_chunk_op_bytes(&job->program->ops[op], task - job->ops[op].base);
@@ -258,6 +260,9 @@ emit_dropped(struct tsi_sched *sched, struct tsi_sched_job *job, struct tsi_sche
     action->program.program = job->program;
     action->program.status = job->status;
     action->program.tasks_run = job->tasks_run;
+    if (job->status != TESS_OK) {
+        action->program.text = memcpy(sched->dropped_text, job->text, sizeof job->text);
+    }
     tsi_map_remove(&sched->job_slots, job->id);
     sched->jobs.items[job->slot] = NULL;
     tsi_sched_job_free(job);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "engine/base/check.h"
+#include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_state.h"
 
 // Takes the job's attempts from a worker.
@@ -52,30 +53,13 @@ drop_chunks(struct tsi_sched *sched, struct tsi_sched_job *job)
     }
 }
 
-static void
-drop_waiters(struct tsi_sched_job *maker, uint32_t job)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < maker->waiters.count; i++) {
-        if (maker->waiters.items[i].job != job) {
-            maker->waiters.items[kept++] = maker->waiters.items[i];
-        }
-    }
-    maker->waiters.count = kept;
-}
-
 // Gives up the kept chunks of other jobs that this one used.
 static void
 drop_refs(struct tsi_sched *sched, struct tsi_sched_job *job)
 {
     for (int i = 0; i < job->program->op_count; i++) {
-        const uint32_t slot = job->ops[i].kept_slot;
-        if (slot != TSI_SLOT_NONE) {
-            struct tsi_sched_job *maker = sched->jobs.items[slot];
-            drop_waiters(maker, job->id);
-            maker->refs--;
-            job->ops[i].kept_slot = TSI_SLOT_NONE;
-            sched->settle_due = true;
+        if (job->ops[i].kept_slot != TSI_SLOT_NONE) {
+            tsi_sched_lineage_unlink(sched, job, (uint32_t)i);
         }
     }
 }
@@ -92,15 +76,23 @@ drop_retries(struct tsi_sched *sched, uint32_t job)
     sched->retries.count = kept;
 }
 
-static bool
-uses(const struct tsi_sched_job *job, uint32_t slot)
+// The job fails that `user` reads by operation `op`. If that is for a changed chunk, what was made
+// from the original is as good as ever. A failure goes along a chain of any length as it is.
+static void
+lose_input(struct tsi_sched *sched, struct tsi_sched_job *user, uint32_t op,
+           const struct tsi_sched_job *job)
 {
-    for (int i = 0; i < job->program->op_count; i++) {
-        if (job->ops[i].kept_slot == slot) {
-            return true;
-        }
+    static const char gone[] = "an input kept by job";
+    if (job->has_changed && tsi_sched_job_is_done(user)) {
+        tsi_sched_lineage_unlink(sched, user, op);
+        return;
     }
-    return false;
+    user->has_changed = user->doomed ? user->has_changed : job->has_changed;
+    if (job->has_changed || strncmp(job->text, gone, sizeof gone - 1) == 0) {
+        tsi_sched_job_doom(sched, user, job->status, "%s", job->text);
+    } else {
+        tsi_sched_job_doom(sched, user, job->status, "%s %u is gone: %s", gone, job->id, job->text);
+    }
 }
 
 // Dooms the jobs that use kept chunks of this one.
@@ -109,9 +101,10 @@ doom_users(struct tsi_sched *sched, const struct tsi_sched_job *job)
 {
     for (size_t i = 0; i < sched->jobs.count && job->refs > 0; i++) {
         struct tsi_sched_job *user = sched->jobs.items[i];
-        if (user != NULL && !user->dropping && uses(user, job->slot)) {
-            tsi_sched_job_doom(sched, user, job->status, "an input kept by job %u is gone: %s",
-                               job->id, job->text);
+        for (int op = 0; user != NULL && !user->dropping && op < user->program->op_count; op++) {
+            if (user->ops[op].kept_slot == job->slot) {
+                lose_input(sched, user, (uint32_t)op, job);
+            }
         }
     }
 }
@@ -139,17 +132,6 @@ drop(struct tsi_sched *sched, struct tsi_sched_job *job)
     sched->drain_due = true;
 }
 
-static bool
-keeps(const struct tsi_sched_job *job)
-{
-    for (int i = 0; i < job->program->target_count; i++) {
-        if (job->program->targets[i].mode == TSI_TARGET_KEEP) {
-            return true;
-        }
-    }
-    return false;
-}
-
 // One look at a job; true if something changed.
 static bool
 settle_one(struct tsi_sched *sched, struct tsi_sched_job *job)
@@ -174,7 +156,8 @@ settle_one(struct tsi_sched *sched, struct tsi_sched_job *job)
         job->ended = true;
         job->end_due = true;
         sched->emit_due = true;
-        if (!keeps(job)) {
+        sched->policy_due = sched->policy_due || sched->lineage_due; // its inputs may rest
+        if (!tsi_program_keeps(job->program)) {
             job->released = true;
         }
         tsi_sched_result_wait(sched, job);

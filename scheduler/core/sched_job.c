@@ -186,6 +186,7 @@ describe_targets(struct tsi_sched_job *job)
         const struct tsi_target *target = &job->program->targets[i];
         struct tsi_sched_op *op = &job->ops[target->op];
         op->target_mode = target->mode;
+        op->is_checked = tsi_program_is_checked(job->program, target->op);
         if (op->count > 0) {
             job->cursors[job->cursor_count++] =
                 (struct tsi_sched_cursor){.op = target->op, .next = 0, .count = op->count};
@@ -288,6 +289,7 @@ tsi_sched_job_free(struct tsi_sched_job *job)
     }
     tsi_sched_peak_forget(job);
     tsi_vec_fini(&job->deaths);
+    tsi_map_fini(&job->checksums);
     tsi_map_fini(&job->attempts);
     tsi_map_fini(&job->fetch_failures);
     tsi_free(job);

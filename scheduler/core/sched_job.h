@@ -48,6 +48,14 @@ struct tsi_sched_op {
     bool is_measured;     // duration_us is not only from the cost model
     uint32_t duration_us; // of its tasks, averaged; from the cost model at first
     uint32_t kept_slot;   // of the job that made the chunks, if KEPT
+    uint32_t kept_op;     // and its operation
+    // Of a kept target (sched_lineage.h).
+    bool is_checked;    // its chunks might be others if they were made again
+    bool is_released;   // by itself; all are if the job is
+    bool is_saved;      // the job's server has its chunks
+    bool rests;         // all of them were given back
+    uint32_t readers;   // KEPT operations of other jobs
+    uint64_t needed_at; // the last look at which one of those was at work
     uint64_t bytes_max;
     uint64_t workspace;
     struct tsi_mirror mirror; // none if its tasks do not shrink
@@ -96,6 +104,13 @@ struct tsi_sched_job {
     bool detached;
     bool restored; // from the journal of a scheduler before
     bool away;     // its client is gone and may come back: nothing is opened, and it does not end
+    // Of sched_lineage.h. They lie together, since every job is asked for them.
+    bool lineage_due;  // something of it may rest or be cut
+    bool wake_due;     // what its missing targets are made from may rest
+    bool is_replayed;  // it was woken, and is not done
+    bool is_held_back; // an older job of its client is replayed first
+    bool has_changed;  // it is doomed since a chunk came out differently
+    uint32_t server;   // the client that said that it serves its chunks; TSI_PEER_NONE
     const struct tsi_program *program;
 
     struct tsi_sched_op *ops;
@@ -129,6 +144,7 @@ struct tsi_sched_job {
     TSI_VEC(uint32_t) ready; // targets to report
     size_t ready_sent;
 
+    struct tsi_map checksums;      // of the chunks of checked operations, by task
     struct tsi_map attempts;       // trouble of tasks
     struct tsi_map fetch_failures; // by task and slot of the holder: reports
     TSI_VEC(struct tsi_sched_death) deaths;
@@ -185,6 +201,28 @@ static inline bool
 tsi_sched_op_runs(const struct tsi_sched_op *op)
 {
     return op->work != TSI_WORK_FOREIGN && op->work != TSI_WORK_KEPT;
+}
+
+// Whether a chunk that no worker has is to be had from a client.
+static inline bool
+tsi_sched_op_is_served(const struct tsi_sched_op *op)
+{
+    return op->work == TSI_WORK_FOREIGN || op->is_saved;
+}
+
+// That client; the job's own unless the commons have it, and its server is still there.
+uint32_t tsi_sched_job_server(const struct tsi_sched *sched, const struct tsi_sched_job *job);
+
+// The kept operation whose first task is `base`; −1 if there is none.
+int tsi_sched_job_kept_op(const struct tsi_sched_job *job, uint32_t base);
+
+// Whether the job has all that it was asked for, and is at work on nothing.
+static inline bool
+tsi_sched_job_is_done(const struct tsi_sched_job *job)
+{
+    const uint64_t pending = job->counts[TSI_TASK_WAITING] + job->counts[TSI_TASK_QUEUED] +
+                             job->counts[TSI_TASK_ASSIGNED];
+    return job->ended && job->targets_done == job->targets_total && pending == 0;
 }
 
 static inline bool

@@ -82,7 +82,7 @@ reaches(const struct tsi_sched *sched, const struct tsi_sched_chunk *chunk, uint
         return true;
     }
     if (slot == TSI_SLOT_NONE) {
-        return !tsi_sched_link_is_cut(sched, peer, chunk->job->client);
+        return !tsi_sched_link_is_cut(sched, peer, tsi_sched_job_server(sched, chunk->job));
     }
     for (; slot != TSI_SLOT_NONE; slot = tsi_sched_chunk_holder(sched, chunk->record, slot + 1)) {
         if (!tsi_sched_link_is_cut(sched, peer, sched->workers.items[slot]->peer)) {

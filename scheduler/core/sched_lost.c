@@ -93,13 +93,15 @@ lose(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t t
         job->ops[op].target_mode != TSI_SCHED_NO_TARGET && !tsi_sched_job_is_satisfied(job, task);
     job->disturbed = true;
     sched->policy_due = true;
-    tsi_sched_lineage_wake(sched, job);
+    if (job->ended) {
+        tsi_sched_replay_note(sched, job);
+    }
     tsi_sched_job_move(job, op, task, TSI_TASK_RELEASED);
     job->tasks_done -= tsi_sched_op_runs(&job->ops[op]) ? 1 : 0;
     if (!TSI_PLANTED(early_free)) {
         tsi_sched_hold_restore_inputs(job, op, task);
     }
-    if (job->ops[op].target_mode == TSI_TARGET_KEEP) {
+    if (job->ops[op].target_mode == TSI_TARGET_KEEP && wanted) {
         job->targets_done--;
     }
     uint32_t rank = job->next_rank;

@@ -72,8 +72,8 @@ leave_job(struct tsi_sched *sched, struct tsi_sched_job *job, bool lease_over)
     } else if (job->ended && lease_over) {
         job->released = true;
         job->away = false; // a published array may be made of it
-        sched->policy_due = true;
         sched->settle_due = true;
+        tsi_sched_lineage_note(sched, job);
     } else if (lease_over || (reads_foreign(job) && !has_users(job))) {
         tsi_sched_job_doom(sched, job, TESS_ECANCELLED, "the client of the job left");
     } else {
@@ -112,6 +112,5 @@ void
 tsi_sched_on_lease_over(struct tsi_sched *sched, uint32_t peer)
 {
     leave_jobs(sched, peer, true);
-    tsi_sched_lineage_rest(sched, peer);
     tsi_sched_peer_remove_client(sched, peer);
 }

@@ -23,19 +23,32 @@ free_job_slot(struct tsi_sched *sched)
     return (uint32_t)(sched->jobs.count - 1);
 }
 
-// The operation of `maker` that has the chunks from task `base` on; −1 if there is none.
-static int
-kept_op(const struct tsi_sched_job *maker, uint32_t base, uint32_t count)
+int
+tsi_sched_job_kept_op(const struct tsi_sched_job *job, uint32_t base)
 {
-    for (int i = 0; i < maker->program->target_count; i++) {
-        const struct tsi_target *target = &maker->program->targets[i];
-        const struct tsi_sched_op *op = &maker->ops[target->op];
-        if (target->mode == TSI_TARGET_KEEP && op->base == base && op->count == count &&
-            tsi_sched_op_runs(op)) {
-            return target->op;
+    for (uint32_t i = 0; i < job->cursor_count; i++) {
+        const struct tsi_sched_op *op = &job->ops[job->cursors[i].op];
+        if (op->target_mode == TSI_TARGET_KEEP && op->base == base && tsi_sched_op_runs(op)) {
+            return (int)job->cursors[i].op;
         }
     }
     return -1;
+}
+
+uint32_t
+tsi_sched_job_server(const struct tsi_sched *sched, const struct tsi_sched_job *job)
+{
+    const struct tsi_sched_client *server =
+        job->client == TSI_SCHED_COMMONS ? tsi_sched_peer_client(sched, job->server) : NULL;
+    return server != NULL && !server->left ? job->server : job->client;
+}
+
+// A job that has just failed for a changed chunk, of which its client has not heard; or NULL.
+static const struct tsi_sched_job *
+find_changed(const struct tsi_sched *sched, uint64_t id)
+{
+    const uint64_t *slot = id <= UINT32_MAX ? tsi_map_get(&sched->job_slots, id) : NULL;
+    return slot != NULL && sched->jobs.items[*slot]->has_changed ? sched->jobs.items[*slot] : NULL;
 }
 
 // Finds the job that made the chunks of a KEPT operation.
@@ -48,6 +61,11 @@ join_kept(struct tsi_sched *sched, struct tsi_sched_job *job, int i)
     if (maker == NULL && job->restored && job->ended) {
         return; // what was made from it may be there all the same (sched_lineage.h)
     }
+    const struct tsi_sched_job *changed = find_changed(sched, op->kept.job);
+    if (changed != NULL) {
+        tsi_sched_job_doom(sched, job, changed->status, "%s", changed->text);
+        return;
+    }
     if (maker == NULL || (maker->client != job->client && maker->client != TSI_SCHED_COMMONS) ||
         maker->released) {
         tsi_sched_job_doom(sched, job, TESS_EINVAL,
@@ -56,13 +74,16 @@ join_kept(struct tsi_sched *sched, struct tsi_sched_job *job, int i)
                            (unsigned long long)op->kept.job);
         return;
     }
-    if (kept_op(maker, op->kept.base, op->task_count) < 0) {
+    const int made = tsi_sched_job_kept_op(maker, op->kept.base);
+    if (made < 0 || maker->ops[made].count != op->task_count || maker->ops[made].is_released) {
         tsi_sched_job_doom(sched, job, TESS_EINVAL,
                            "an input of %u chunks from task %u on is not what job %u keeps",
                            op->task_count, op->kept.base, maker->id);
         return;
     }
     job->ops[i].kept_slot = maker->slot;
+    job->ops[i].kept_op = (uint32_t)made;
+    maker->ops[made].readers++;
     maker->refs++;
 }
 
@@ -158,8 +179,36 @@ tsi_sched_on_job_released(struct tsi_sched *sched, const struct tsi_sched_event 
     if (job != NULL) {
         job->released = true;
         sched->settle_due = true;
-        tsi_sched_lineage_rest(sched, event->peer);
+        tsi_sched_lineage_note(sched, job);
     }
+}
+
+// After a restart a client amends its jobs before it claims any, so that nothing is computed that
+// it has saved or released. It may serve what it has published, but not take it from others.
+void
+tsi_sched_on_job_amended(struct tsi_sched *sched, const struct tsi_sched_event *event)
+{
+    const struct tsi_amendment amendment = event->job_amended.amendment;
+    struct tsi_sched_job *job = tsi_sched_job_find(sched, event->job_amended.job);
+    const struct tsi_sched_client *sender = tsi_sched_peer_client(sched, event->peer);
+    const bool serves = amendment.what == TSI_AMEND_SERVED || amendment.what == TSI_AMEND_SAVED;
+    if (job == NULL || sender == NULL || sender->left || job->detached ||
+        !(job->client == event->peer || job->away ||
+          (job->client == TSI_SCHED_COMMONS && serves))) {
+        sched->stale_reports++;
+        return;
+    }
+    const int op = tsi_sched_job_kept_op(job, amendment.base);
+    job->server = serves ? event->peer : job->server;
+    if (amendment.what == TSI_AMEND_RELEASED_ALL) {
+        job->released = true;
+        sched->settle_due = true;
+    } else if (amendment.what == TSI_AMEND_SAVED && op >= 0) {
+        job->ops[op].is_saved = true;
+    } else if (amendment.what == TSI_AMEND_RELEASED && op >= 0) {
+        job->ops[op].is_released = true;
+    }
+    tsi_sched_lineage_note(sched, job);
 }
 
 void

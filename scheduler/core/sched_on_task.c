@@ -10,6 +10,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/planted.h"
+#include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_state.h"
 #include "scheduler/core/sched_trouble.h"
 
@@ -160,6 +161,9 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         note_delay(sched, worker, completion->duration_us);
     }
     tsi_sched_peak_measured(worker, job, completion->peak_bytes);
+    if (job->ops[op].is_checked) {
+        tsi_sched_replay_check(sched, job, task, completion->checksum);
+    }
     store_output(sched, worker, job, op, completion);
     if (tsi_sched_walk_has_deps(job, op)) {
         adopt_inputs(sched, worker, job, op, task);
@@ -370,8 +374,10 @@ static bool
 is_of_nobody(const struct tsi_sched *sched, const struct tsi_sched_job *job,
              const struct tsi_attempt *end)
 {
-    return end->peer == job->client &&
-           (job->client == TSI_SCHED_COMMONS || tsi_sched_peer_client(sched, job->client) == NULL);
+    const struct tsi_sched_job *maker = tsi_sched_job_find(sched, tsi_key_job(end->input));
+    const uint32_t client = maker != NULL ? maker->client : job->client;
+    return end->peer == client &&
+           (client == TSI_SCHED_COMMONS || tsi_sched_peer_client(sched, client) == NULL);
 }
 
 // That is counted against the task, but for an input that somebody has told to be lost.

@@ -103,6 +103,7 @@ struct tsi_sched_client {
     uint32_t peer;
     bool left;
     uint64_t lease_ns; // when its jobs are cancelled, once it left
+    uint32_t replayed; // the job of its that is replayed now
 };
 
 // The worker or client of a peer; NULL if it is none.

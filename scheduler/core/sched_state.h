@@ -116,6 +116,11 @@ struct tsi_sched {
     uint32_t turn;  // the client whose jobs were activated last
     bool restoring; // workers still tell what they hold: nothing is activated
     bool policy_due;
+    bool lineage_due;  // of some job
+    bool wake_due;     // likewise
+    bool is_replaying; // some job may be
+    uint64_t lineage_looks;
+    char dropped_text[TSI_ERROR_TEXT_MAX]; // of the last JOB_DROPPED
     bool settle_due;
     bool drain_due;
     bool emit_due; // some job or worker has something to tell
@@ -264,6 +269,7 @@ void tsi_sched_on_client_left(struct tsi_sched *sched, const struct tsi_sched_ev
 void tsi_sched_on_lease_over(struct tsi_sched *sched, uint32_t peer);
 void tsi_sched_on_job_submitted(struct tsi_sched *sched, const struct tsi_sched_event *event);
 void tsi_sched_on_job_cancelled(struct tsi_sched *sched, const struct tsi_sched_event *event);
+void tsi_sched_on_job_amended(struct tsi_sched *sched, const struct tsi_sched_event *event);
 void tsi_sched_on_job_released(struct tsi_sched *sched, const struct tsi_sched_event *event);
 void tsi_sched_on_targets_taken(struct tsi_sched *sched, const struct tsi_sched_event *event);
 void tsi_sched_on_tasks_done(struct tsi_sched *sched, const struct tsi_sched_event *event);

@@ -154,7 +154,7 @@ run_job(struct tsi_sched *sched, struct tsi_sched_job *job, uint64_t queued_max,
 static bool
 may_want(const struct tsi_sched_job *job)
 {
-    return job != NULL && !job->doomed && !job->dropping && !job->away &&
+    return job != NULL && !job->doomed && !job->dropping && !job->away && !job->is_held_back &&
            (job->stack.count > 0 || job->cursors_open > 0);
 }
 

@@ -118,7 +118,7 @@ check_holders(struct tsi_verify *verify, struct tsi_sched_job *job, uint32_t op,
         holders++;
     }
     const bool has_data = tsi_sched_chunk_data(sched, record, &bytes) != NULL;
-    tsi_verify_that(verify, holders > 0 || has_data || job->ops[op].work == TSI_WORK_FOREIGN,
+    tsi_verify_that(verify, holders > 0 || has_data || tsi_sched_op_is_served(&job->ops[op]),
                     "I3: memory has a holder");
     tsi_verify_that(verify, record->link == 0 || holders > 1, "I5: sets are in use once");
     verify->sets += record->link != 0 ? 1 : 0;

@@ -412,21 +412,10 @@ tsi_journal_note_ended(struct tsi_loop *loop, const struct tsi_daemon_job *job)
     write_one(loop, &(struct tsi_journal_record){.type = TSI_JOURNAL_ENDED, .number = job->number});
 }
 
-static bool
-keeps(const struct tsi_program *program)
-{
-    for (int i = 0; i < program->target_count; i++) {
-        if (program->targets[i].mode == TSI_TARGET_KEEP) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void
 tsi_journal_note_dropped(struct tsi_loop *loop, struct tsi_daemon_job *job, tess_status status)
 {
-    const bool kept = status == TESS_OK && keeps(job->program);
+    const bool kept = status == TESS_OK && tsi_program_keeps(job->program);
     remember(loop, job->number, job->token, status, kept, job->end_text);
     job->end_text = NULL;
     write_one(loop, &(struct tsi_journal_record){

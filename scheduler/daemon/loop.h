@@ -65,6 +65,7 @@ struct tsi_daemon_job {
     uint32_t number;
     uint64_t start_ns; // when it came, or was read from the journal
     bool detached;
+    uint32_t keeper;   // the client that submitted or amended it, and hears when it is gone
     uint32_t attached; // the client that it was given to; 0: nobody
     char *end_text;    // of a detached one that failed
     bool pending;      // the core does not have it yet: first it goes into the journal

@@ -126,6 +126,7 @@ claim(struct tsi_loop *loop, struct tsi_member *member, uint64_t token, bool is_
     }
     tsi_log(TSI_LOG_INFO, "job claimed", "job=%u client=%u", job->number, member->peer);
     job->client = member->peer;
+    job->keeper = member->peer;
     job->attached = is_attached ? member->peer : 0;
     struct tsi_sched_event event = {.kind = TSI_SCHED_JOB_CLAIMED, .peer = member->peer};
     event.job.job = job->number;
@@ -179,6 +180,7 @@ submit(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_messag
     }
     job->program = program;
     job->client = member->peer;
+    job->keeper = member->peer;
     job->number = loop->next_job++;
     job->pending = loop->has_journal;
     if (!job->pending) {
@@ -213,6 +215,23 @@ release(struct tsi_loop *loop, const struct tsi_member *member, uint32_t number)
     }
 }
 
+static void
+amend(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_message *message)
+{
+    struct tsi_daemon_job *job = tsi_loop_job_by_token(loop, message->amend.token);
+    if (job == NULL || job->pending) {
+        struct tsi_message gone = {.type = TSI_MESSAGE_GONE,
+                                   .job_ended = {.token = message->amend.token, .text = ""}};
+        tsi_loop_send(loop, member, &gone);
+        return;
+    }
+    struct tsi_sched_event event = {.kind = TSI_SCHED_JOB_AMENDED, .peer = member->peer};
+    event.job_amended.job = job->number;
+    event.job_amended.amendment = message->amend.amendment;
+    job->keeper = member->peer;
+    tsi_loop_event(loop, &event);
+}
+
 // False if a client may not send this.
 static bool
 from_client(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_message *message)
@@ -234,6 +253,9 @@ from_client(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_m
         break;
     case TSI_MESSAGE_RELEASE:
         release(loop, member, message->job.job);
+        return true;
+    case TSI_MESSAGE_AMEND:
+        amend(loop, member, message);
         return true;
     case TSI_MESSAGE_TAKEN:
         taken(loop, member, message);

@@ -377,6 +377,24 @@ follow_job(struct tsi_loop *loop, const struct tsi_sched_action *action)
     }
 }
 
+// Its client holds on to copies for a job that kept chunks, until it hears this.
+static void
+send_gone(struct tsi_loop *loop, const struct tsi_daemon_job *job,
+          const struct tsi_sched_action *action)
+{
+    struct tsi_member *member = tsi_members_by_peer(loop, job->keeper);
+    if (member == NULL || !job->ended || job->detached || !tsi_program_keeps(job->program)) {
+        return;
+    }
+    struct tsi_message message = {
+        .type = TSI_MESSAGE_GONE,
+        .job_ended = {.job = job->number,
+                      .token = job->token,
+                      .status = action->program.status,
+                      .text = action->program.text != NULL ? action->program.text : ""}};
+    tsi_loop_send_later(loop, member, &message);
+}
+
 static void
 act(struct tsi_loop *loop, const struct tsi_sched_action *action)
 {
@@ -397,6 +415,7 @@ act(struct tsi_loop *loop, const struct tsi_sched_action *action)
                                       "chunks of the array were lost with a worker, and what they "
                                       "were made of is gone");
             }
+            send_gone(loop, job, action);
             tsi_journal_note_dropped(loop, job, action->program.status);
             tsi_loop_free_job(loop, job);
         }

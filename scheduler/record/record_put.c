@@ -43,6 +43,7 @@ put_config(struct tsi_put *put, const struct tsi_sched_config *config)
     tsi_put_u64(put, config->client_lease_ns);
     tsi_put_u64(put, config->result_lease_ns);
     tsi_put_u64(put, config->result_bytes_max);
+    tsi_put_u32(put, config->lineage_max);
 }
 
 void
@@ -71,6 +72,7 @@ put_done(struct tsi_put *put, const struct tsi_sched_event *event)
         tsi_put_u32(put, item->duration_us);
         tsi_put_u64(put, item->bytes);
         tsi_put_u64(put, item->peak_bytes);
+        tsi_put_u64(put, item->checksum);
         tsi_put_u8(put, item->data != NULL);
         tsi_put_blob(put, item->data, item->data != NULL ? (size_t)item->bytes : 0);
     }
@@ -140,6 +142,14 @@ put_joined(struct tsi_put *put, const struct tsi_sched_event *event)
 }
 
 static void
+put_amended(struct tsi_put *put, const struct tsi_sched_event *event)
+{
+    tsi_put_u32(put, event->job_amended.job);
+    tsi_put_u8(put, event->job_amended.amendment.what);
+    tsi_put_u32(put, event->job_amended.amendment.base);
+}
+
+static void
 put_event(struct tsi_put *put, const struct tsi_sched_event *event)
 {
     tsi_put_u8(put, (uint8_t)event->kind);
@@ -188,6 +198,9 @@ put_event(struct tsi_put *put, const struct tsi_sched_event *event)
         break;
     case TSI_SCHED_DROPPED:
         tsi_record_put_keys(put, event->dropped.keys, event->dropped.count);
+        break;
+    case TSI_SCHED_JOB_AMENDED:
+        put_amended(put, event);
         break;
     case TSI_SCHED_WORKER_LIMITED:
         tsi_put_u64(put, event->worker_limited.memory_bytes);

@@ -11,7 +11,7 @@
 #include "scheduler/record/record_parts.h"
 
 // Bytes of one completion without its data, and of other items of lists.
-enum { COMPLETION_BYTES = 37, TASK_BYTES = 4, KEY_BYTES = 8, RANGE_BYTES = 8 };
+enum { COMPLETION_BYTES = 45, TASK_BYTES = 4, KEY_BYTES = 8, RANGE_BYTES = 8 };
 
 tess_status
 tsi_record_open(struct tsi_record_reader *reader, const unsigned char *bytes, size_t count,
@@ -61,6 +61,7 @@ take_config(struct tsi_take *take, struct tsi_sched_config *config)
     config->client_lease_ns = tsi_take_u64(take);
     config->result_lease_ns = tsi_take_u64(take);
     config->result_bytes_max = tsi_take_u64(take);
+    config->lineage_max = tsi_take_u32(take);
 }
 
 const struct tsi_program *
@@ -112,6 +113,7 @@ take_done(struct tsi_take *take, struct tsi_sched_event *event)
         items[i].duration_us = tsi_take_u32(take);
         items[i].bytes = tsi_take_u64(take);
         items[i].peak_bytes = tsi_take_u64(take);
+        items[i].checksum = tsi_take_u64(take);
         const bool has_data = tsi_take_u8(take) != 0;
         size_t bytes = 0;
         const unsigned char *data = tsi_take_blob(take, &bytes);
@@ -171,6 +173,21 @@ take_joined(struct tsi_take *take, struct tsi_sched_event *event)
 }
 
 static void
+take_amended(struct tsi_take *take, struct tsi_sched_event *event)
+{
+    event->job_amended.job = tsi_take_u32(take);
+    event->job_amended.amendment.what = tsi_take_u8(take);
+    event->job_amended.amendment.base = tsi_take_u32(take);
+}
+
+static void
+take_holds(struct tsi_take *take, struct tsi_sched_event *event)
+{
+    event->holds.job = tsi_take_u32(take);
+    event->holds.ranges = take_ranges(take, &event->holds.count);
+}
+
+static void
 take_event(struct tsi_take *take, struct tsi_sched_event *event)
 {
     event->kind = (enum tsi_sched_event_kind)tsi_take_u8(take);
@@ -197,8 +214,7 @@ take_event(struct tsi_take *take, struct tsi_sched_event *event)
         take_restored(take, event);
         return;
     case TSI_SCHED_WORKER_HOLDS:
-        event->holds.job = tsi_take_u32(take);
-        event->holds.ranges = take_ranges(take, &event->holds.count);
+        take_holds(take, event);
         return;
     case TSI_SCHED_JOB_CANCELLED:
     case TSI_SCHED_JOB_RELEASED:
@@ -219,6 +235,9 @@ take_event(struct tsi_take *take, struct tsi_sched_event *event)
         return;
     case TSI_SCHED_DROPPED:
         event->dropped.keys = tsi_record_take_keys(take, &event->dropped.count);
+        return;
+    case TSI_SCHED_JOB_AMENDED:
+        take_amended(take, event);
         return;
     case TSI_SCHED_WORKER_LIMITED:
         event->worker_limited.memory_bytes = tsi_take_u64(take);

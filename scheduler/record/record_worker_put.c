@@ -63,6 +63,7 @@ put_executed(struct tsi_put *put, const struct tsi_worker_event *event)
     put_pointer(put, event->executed.handle);
     tsi_put_u64(put, event->executed.bytes);
     tsi_put_u32(put, event->executed.duration_us);
+    tsi_put_u64(put, event->executed.checksum);
     tsi_record_put_text(put, event->executed.text);
 }
 

@@ -77,6 +77,7 @@ take_executed(struct tsi_take *take, struct tsi_worker_event *event)
     event->executed.handle = take_pointer(take);
     event->executed.bytes = tsi_take_u64(take);
     event->executed.duration_us = tsi_take_u32(take);
+    event->executed.checksum = tsi_take_u64(take);
     event->executed.text = tsi_record_take_text(take);
 }
 

@@ -25,7 +25,7 @@
 // The version that this library speaks. A peer of another version is refused with a readable text;
 // the layout of the header, HELLO's first fields and REFUSE never change, so that refusals can be
 // read.
-#define TSI_WIRE_VERSION 5
+#define TSI_WIRE_VERSION 6
 
 // Bytes of a control message at most, and of the part of a chunk in one SEGMENT.
 #define TSI_WIRE_MESSAGE_MAX ((size_t)80 << 20)
@@ -88,6 +88,9 @@ enum tsi_message_type {
     TSI_MESSAGE_VITALS, // and back
     // guest → scheduler, and back
     TSI_MESSAGE_QUEUE, // records of the task queue
+    // of jobs with kept chunks, after their end
+    TSI_MESSAGE_AMEND, // client → scheduler
+    TSI_MESSAGE_GONE,  // and back: nothing is left of the job; has the fields of JOB_ENDED
     TSI_MESSAGE_TYPE_COUNT
 };
 
@@ -190,6 +193,10 @@ struct tsi_message {
         struct {
             uint64_t token;
         } claim; // CLAIM, ATTACH
+        struct {
+            uint64_t token;
+            struct tsi_amendment amendment;
+        } amend;
         struct {
             uint64_t memory_bytes;
         } limited;

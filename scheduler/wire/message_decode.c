@@ -140,7 +140,8 @@ take_done(struct tsi_take *take, struct tsi_message *message)
                                            .sequence = tsi_load_u32(at + 8),
                                            .duration_us = tsi_load_u32(at + 12),
                                            .bytes = tsi_load_u64(at + 16),
-                                           .peak_bytes = tsi_load_u64(at + 24)};
+                                           .peak_bytes = tsi_load_u64(at + 24),
+                                           .checksum = tsi_load_u64(at + 36)};
         tsi_take_check(take, has_data <= 1);
         items[i].data = has_data == 1 ? take_data(take, message, items[i].bytes) : NULL;
     }
@@ -318,6 +319,24 @@ take_guest_body(struct tsi_take *take, struct tsi_message *message)
 }
 
 static void
+take_amend(struct tsi_take *take, struct tsi_message *message)
+{
+    message->amend.token = tsi_take_u64(take);
+    message->amend.amendment.what = tsi_take_u8(take);
+    message->amend.amendment.base = tsi_take_u32(take);
+    tsi_take_check(take, message->amend.amendment.what < TSI_AMEND_COUNT);
+}
+
+static void
+take_get(struct tsi_take *take, struct tsi_message *message)
+{
+    message->get.key = tsi_take_u64(take);
+    message->get.offset = tsi_take_u64(take);
+    message->get.length = tsi_take_u64(take);
+    tsi_take_check(take, message->get.length <= UINT64_MAX - message->get.offset);
+}
+
+static void
 take_client_body(struct tsi_take *take, struct tsi_message *message)
 {
     switch (message->type) {
@@ -344,13 +363,11 @@ take_client_body(struct tsi_take *take, struct tsi_message *message)
         message->progress.workers = tsi_take_u32(take);
         break;
     case TSI_MESSAGE_JOB_ENDED:
+    case TSI_MESSAGE_GONE:
         take_job_ended(take, message);
         break;
     case TSI_MESSAGE_GET:
-        message->get.key = tsi_take_u64(take);
-        message->get.offset = tsi_take_u64(take);
-        message->get.length = tsi_take_u64(take);
-        tsi_take_check(take, message->get.length <= UINT64_MAX - message->get.offset);
+        take_get(take, message);
         break;
     case TSI_MESSAGE_SEGMENT:
         take_segment(take, message);
@@ -365,6 +382,9 @@ take_client_body(struct tsi_take *take, struct tsi_message *message)
     case TSI_MESSAGE_CLAIM:
     case TSI_MESSAGE_ATTACH:
         message->claim.token = tsi_take_u64(take);
+        break;
+    case TSI_MESSAGE_AMEND:
+        take_amend(take, message);
         break;
     case TSI_MESSAGE_LIMITED:
         message->limited.memory_bytes = tsi_take_u64(take);

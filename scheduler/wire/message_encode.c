@@ -100,6 +100,7 @@ put_done(struct tsi_put *put, const struct tsi_message *message)
         tsi_store_u64(at + 16, item->bytes);
         tsi_store_u64(at + 24, item->peak_bytes);
         tsi_store_u32(at + 32, item->data != NULL ? 1 : 0);
+        tsi_store_u64(at + 36, item->checksum);
     }
     for (size_t i = 0; i < count; i++) {
         const struct tsi_completion *item = &message->done.items[i];
@@ -230,6 +231,14 @@ put_guest_body(struct tsi_put *put, const struct tsi_message *message)
 }
 
 static void
+put_amend(struct tsi_put *put, const struct tsi_message *message)
+{
+    tsi_put_u64(put, message->amend.token);
+    tsi_put_u8(put, message->amend.amendment.what);
+    tsi_put_u32(put, message->amend.amendment.base);
+}
+
+static void
 put_client_body(struct tsi_put *put, const struct tsi_message *message)
 {
     switch (message->type) {
@@ -256,6 +265,7 @@ put_client_body(struct tsi_put *put, const struct tsi_message *message)
         tsi_put_u32(put, message->progress.workers);
         break;
     case TSI_MESSAGE_JOB_ENDED:
+    case TSI_MESSAGE_GONE:
         put_job_ended(put, message);
         break;
     case TSI_MESSAGE_GET:
@@ -280,6 +290,9 @@ put_client_body(struct tsi_put *put, const struct tsi_message *message)
     case TSI_MESSAGE_CLAIM:
     case TSI_MESSAGE_ATTACH:
         tsi_put_u64(put, message->claim.token);
+        break;
+    case TSI_MESSAGE_AMEND:
+        put_amend(put, message);
         break;
     case TSI_MESSAGE_LIMITED:
         tsi_put_u64(put, message->limited.memory_bytes);

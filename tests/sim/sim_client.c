@@ -38,6 +38,7 @@ join(struct sim_client *client)
     struct sim_mail *mail = sim_mail_new(client->world, SIM_MAIL_TO_SCHED, client->peer);
     mail->to_sched.kind = TSI_SCHED_CLIENT_JOINED;
     sim_mail_send(client->world, mail);
+    sim_loop_amend_again(client);
     for (size_t i = 0; i < client->world->jobs.count; i++) {
         struct sim_job *job = client->world->jobs.items[i];
         const bool is_kept =
@@ -92,6 +93,24 @@ make_program(struct sim_world *world, const struct sim_program_shape *shape)
     return sim_program_random(&world->random, shape);
 }
 
+struct sim_job *
+sim_client_submit(struct sim_client *client, struct sim_job *job)
+{
+    struct sim_world *world = client->world;
+    const struct tsi_program *program = job->program;
+    client->jobs_open++;
+    job->refs++;
+    sim_trace(world, "client %d submits a program of %d operations, %u tasks", client->id,
+              program->op_count, program->task_count);
+    struct sim_mail *mail = sim_mail_new(world, SIM_MAIL_TO_SCHED, client->peer);
+    mail->to_sched.kind = TSI_SCHED_JOB_SUBMITTED;
+    mail->to_sched.job_submitted.token = job->token;
+    mail->to_sched.job_submitted.program = program;
+    mail->to_sched.job_submitted.detached = job->detached;
+    sim_mail_send(world, mail);
+    return job;
+}
+
 static void
 submit(struct sim_client *client)
 {
@@ -113,16 +132,7 @@ submit(struct sim_client *client)
         sim_detached_submit(world, job);
     }
     client->jobs_left--;
-    client->jobs_open++;
-    job->refs++;
-    sim_trace(world, "client %d submits a program of %d operations, %u tasks", client->id,
-              program->op_count, program->task_count);
-    struct sim_mail *mail = sim_mail_new(world, SIM_MAIL_TO_SCHED, client->peer);
-    mail->to_sched.kind = TSI_SCHED_JOB_SUBMITTED;
-    mail->to_sched.job_submitted.token = job->token;
-    mail->to_sched.job_submitted.program = program;
-    mail->to_sched.job_submitted.detached = job->detached;
-    sim_mail_send(world, mail);
+    sim_client_submit(client, job);
 }
 
 static void
@@ -185,6 +195,10 @@ sim_client_act(struct sim_client *client)
     }
     if (!client->joined) {
         join(client);
+    }
+    if (world->config.is_loop && sim_loop_act(client)) {
+        act_later(client, 5 * TSI_MILLISECOND);
+        return;
     }
     const int most = world->config.big_workers > 0 ? 1 : 3;
     if (client->jobs_left > 0 && client->jobs_open < most &&
@@ -458,7 +472,7 @@ is_cut_off(const struct sim_world *world)
 bool
 sim_client_explains(const struct sim_world *world, const struct sim_job *job, tess_status status)
 {
-    switch (status) {
+    switch (world->config.is_loop ? TESS_OK : status) {
     case TESS_ECANCELLED:
         return job->cancelled;
     case TESS_EFORMAT:

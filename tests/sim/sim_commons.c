@@ -17,8 +17,9 @@ sim_commons_draw(struct sim_world *world)
 {
     // A stream of its own, so that all other draws are as without.
     world->commons_random.state = sim_hash(world->config.seed, 2222);
-    world->publishes = !world->config.is_tiny && world->config.big_workers == 0 &&
-                       !world->detaches && sim_chance(&world->commons_random, 400);
+    world->publishes = !world->config.is_tiny && !world->config.is_loop &&
+                       world->config.big_workers == 0 && !world->detaches &&
+                       sim_chance(&world->commons_random, 400);
     if (world->publishes) {
         sim_at(world, TURN_NS, SIM_COMMONS);
     }

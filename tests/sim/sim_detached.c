@@ -26,7 +26,7 @@ sim_detached_draw(struct sim_world *world)
 {
     // A stream of its own, so that all other draws are as without.
     world->detach_random.state = sim_hash(world->config.seed, 2121);
-    if (world->config.is_tiny || world->config.big_workers > 0 ||
+    if (world->config.is_tiny || world->config.is_loop || world->config.big_workers > 0 ||
         !sim_chance(&world->detach_random, 400)) {
         return;
     }

@@ -122,7 +122,8 @@ print_trace(const struct sim_world *world)
         puts(world->trace[i % SIM_TRACE_LINES]);
     }
     if (world->config.big_workers == 0 && !world->config.is_tiny) {
-        printf("again: sim_main --verbose --seed %" PRIu64 "\n", world->config.seed);
+        printf("again: sim_main --verbose%s --seed %" PRIu64 "\n",
+               world->config.is_loop ? " --loops" : "", world->config.seed);
     }
     printf("seed %" PRIu64 ", step %" PRIu64 ": ", world->config.seed, world->step);
 }
@@ -178,8 +179,9 @@ sim_watch(const struct sim_world *world)
 {
     watched = world;
     watched_chars = (size_t)snprintf(watched_seed, sizeof watched_seed,
-                                     "again: sim_main --verbose --seed %" PRIu64 "\n"
+                                     "again: sim_main --verbose%s --seed %" PRIu64 "\n"
                                      "seed %" PRIu64 ": a core aborted\n",
-                                     world->config.seed, world->config.seed);
+                                     world->config.is_loop ? " --loops" : "", world->config.seed,
+                                     world->config.seed);
     signal(SIGABRT, on_abort);
 }

@@ -69,7 +69,8 @@ has_chunk(struct sim_world *world, const struct sim_link *link, tsi_key key)
         world->early = world->early || job == NULL;
         const int op = job != NULL ? tsi_program_op_of(job->program, tsi_key_task(key)) : 0;
         return job != NULL && job->client == link->client &&
-               job->program->ops[op].work == TSI_WORK_FOREIGN;
+               (job->program->ops[op].work == TSI_WORK_FOREIGN ||
+                sim_loop_has_saved(job, job->program->ops[op].task_base));
     }
     uint64_t bytes = UINT64_MAX;
     const struct sim_handle *handle = tsi_worker_chunk(link->worker->core, key, &bytes);

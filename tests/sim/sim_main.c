@@ -4,6 +4,7 @@
 //
 //     sim_main [--seeds FROM COUNT]          random runs; 1,000 from 1 when nothing is said
 //     sim_main [--verbose] --seed S          one of them
+//     sim_main --loops …                     either of these with a loop of persists
 //     sim_main --big WORKERS TASKS           a large cluster without faults, and its time
 //     sim_main --exhaustive                  all interleavings of a tiny case
 //     sim_main [--verbose] --choices LIST    one of them
@@ -23,18 +24,18 @@
 enum { SEEDS_DEFAULT = 1000, TWICE_EVERY = 10 };
 
 static uint64_t
-run_seed(uint64_t seed, bool verbose)
+run_seed(uint64_t seed, struct sim_config config)
 {
-    const struct sim_config config = {.seed = seed, .verbose = verbose};
+    config.seed = seed;
     return sim_run(&config);
 }
 
 static void
-run_seeds(uint64_t from, uint64_t count, bool verbose)
+run_seeds(uint64_t from, uint64_t count, struct sim_config config)
 {
     for (uint64_t seed = from; seed < from + count; seed++) {
-        const uint64_t digest = run_seed(seed, verbose);
-        if (seed % TWICE_EVERY == 0 && run_seed(seed, verbose) != digest) {
+        const uint64_t digest = run_seed(seed, config);
+        if (seed % TWICE_EVERY == 0 && run_seed(seed, config) != digest) {
             printf("seed %" PRIu64 ": two runs differ\n", seed);
             exit(1);
         }
@@ -59,10 +60,11 @@ number(int argc, char **argv, int at)
     char *end = NULL;
     const uint64_t value = at < argc ? strtoull(argv[at], &end, 10) : 0;
     if (at >= argc || end == argv[at] || *end != '\0') {
-        fprintf(stderr,
-                "usage: %s [--verbose] [--seeds FROM COUNT | --seed S | --big WORKERS TASKS |"
-                " --exhaustive | --choices LIST | --replay FILE]\n",
-                argv[0]);
+        fprintf(
+            stderr,
+            "usage: %s [--verbose] [--loops] [--seeds FROM COUNT | --seed S | --big WORKERS TASKS |"
+            " --exhaustive | --choices LIST | --replay FILE]\n",
+            argv[0]);
         exit(2);
     }
     return value;
@@ -74,9 +76,12 @@ main(int argc, char **argv)
     uint64_t from = 1;
     uint64_t count = SEEDS_DEFAULT;
     bool verbose = false;
+    bool is_loop = false;
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--verbose") == 0) {
             verbose = true;
+        } else if (strcmp(argv[i], "--loops") == 0) {
+            is_loop = true;
         } else if (strcmp(argv[i], "--seed") == 0) {
             from = number(argc, argv, ++i);
             count = 1;
@@ -99,6 +104,6 @@ main(int argc, char **argv)
             number(argc, argv, argc);
         }
     }
-    run_seeds(from, count, verbose);
+    run_seeds(from, count, (struct sim_config){.verbose = verbose, .is_loop = is_loop});
     return 0;
 }

@@ -42,7 +42,9 @@ run_all(enum tsi_planted planted, int output)
         // A crash says nothing by itself.
         printf("seed %llu crashed\n", (unsigned long long)seed);
         fflush(stdout);
-        const struct sim_config config = {.seed = seed};
+        const struct sim_config config = {.seed = seed,
+                                          .is_loop = planted == TSI_PLANTED_early_cut ||
+                                                     planted == TSI_PLANTED_unordered_replay};
         sim_run(&config);
     }
     _exit(0);

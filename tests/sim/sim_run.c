@@ -29,6 +29,9 @@ draw_config(struct sim_world *world)
     static const uint64_t net_us[] = {5, 100, 1000, 5000};
     world->task_ns = task_us[is_big ? 1 : sim_below(random, 4)] * 1000;
     world->net_ns = net_us[is_big ? 1 : sim_below(random, 4)] * 1000;
+    if (world->config.is_loop) {
+        world->sched_config.kills_max = 1000; // no task is the cause of a death there
+    }
     if (world->config.is_tiny) {
         world->sched_config.suspect_ns = 0;
         world->sched_config.lost_ns = 0;
@@ -63,6 +66,10 @@ populate(struct sim_world *world)
         sim_at(world, time, SIM_JOIN)->worker = worker;
     }
     sim_at(world, world->fault_end, SIM_HEAL);
+    if (world->config.is_loop) {
+        sim_client_new(world, 0);
+        return;
+    }
     const int clients = is_big ? 1 : (int)sim_between(random, 1, 3);
     for (int i = 0; i < clients; i++) {
         sim_client_new(world, is_big ? 1 : (int)sim_between(random, 1, 8));
@@ -357,6 +364,9 @@ sim_open(const struct sim_config *config)
     world->sched = tsi_sched_new(&world->sched_config);
     TSI_CHECK(world->sched != NULL);
     sim_fault_draw(world);
+    if (config->is_loop) {
+        sim_loop_draw(world);
+    }
     sim_restart_draw(world);
     populate(world);
     sim_commons_draw(world);

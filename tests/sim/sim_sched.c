@@ -17,6 +17,7 @@ static const char *const event_names[] = {
     "client left",   "job submitted", "job cancelled",   "job released", "targets taken",
     "tasks done",    "attempt ended", "job restored",    "restored",     "job claimed",
     "worker holds",  "copied",        "dropped",         "tick",         "worker limited",
+    "job amended",
 };
 
 static const char *
@@ -252,9 +253,13 @@ check(struct sim_world *world)
     if (world->is_replay) {
         return;
     }
-    const bool deep = world->config.is_tiny || world->steps_sched % DEEP_EVERY == 0;
+    const bool deep =
+        world->config.is_tiny || world->config.verbose || world->steps_sched % DEEP_EVERY == 0;
     if (world->config.big_workers == 0 && !tsi_sched_verify(world->sched, deep, &broken)) {
         sim_fail(world, "the scheduler's invariant is broken: %s", broken);
+    }
+    if (world->config.is_loop) {
+        sim_loop_check(world);
     }
     if (world->steps_sched % DIGEST_EVERY == 0 && world->config.big_workers == 0) {
         world->digest = sim_hash(world->digest, tsi_sched_digest(world->sched));

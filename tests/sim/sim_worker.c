@@ -253,6 +253,7 @@ execute(struct sim_worker *worker, const struct tsi_worker_action *action)
     *run = (struct sim_run){.busy = true, .job = job, .task = task};
     run->value = run_inputs(worker, job, action);
     run->bytes = action->execute.output_bytes;
+    run->is_checked = action->execute.is_checked;
     run->started = world->links.items[worker->peer].dead ? 0 : world->step;
     if (run->value != job->values[task]) {
         sim_fail(world, "I11: task %u:%u makes a wrong value", action->execute.job, task);
@@ -292,6 +293,7 @@ sim_worker_run_end(struct sim_worker *worker, const struct sim_event *event)
     ended.executed.run = event->run;
     ended.executed.status = run->cancelled ? TESS_ECANCELLED : run->status;
     ended.executed.duration_us = 10;
+    ended.executed.checksum = run->is_checked ? run->value | 1 : 0;
     ended.executed.text = "as drawn";
     if (ended.executed.status == TESS_OK) {
         sim_book_executed(worker->world, run->job, run->task);

@@ -20,6 +20,7 @@
 #include "engine/base/vec.h"
 #include "scheduler/core/sched.h"
 #include "scheduler/wire/journal.h"
+#include "tests/sim/sim_loop.h"
 #include "tests/sim/sim_program.h"
 #include "tests/sim/sim_random.h"
 #include "worker/core/worker.h"
@@ -60,6 +61,7 @@ struct sim_faults {
 struct sim_config {
     uint64_t seed;
     bool verbose;
+    bool is_loop;    // one client with a loop of persists (sim_loop.c)
     int big_workers; // 0: a random run
     int64_t big_tasks;
     // Two workers, one client, four tasks; `search` makes the choices.
@@ -104,6 +106,8 @@ struct sim_job {
     bool lacked_input; // when it was dropped; its client may have that again when it hears of it
     bool keeps;
     tess_status status;
+    struct tsi_amendment amendments[SIM_AMENDMENTS_MAX]; // that its client has sent
+    int amendment_count;
     bool is_published; // `client` has it no more, and `released` is the word of the commons
     bool detached;
     bool named; // it is detached, and accepted, so others may have heard of it
@@ -242,6 +246,7 @@ struct sim_run {
     bool busy;
     bool cancelled;
     bool kills;
+    bool is_checked;
     struct sim_job *job;
     uint32_t task;
     uint64_t value;
@@ -294,6 +299,7 @@ struct sim_world {
     struct sim_config config;
     struct sim_random random;
     struct sim_faults faults;
+    struct sim_loop loop;
     uint64_t now;
     uint64_t step;
     uint64_t digest;
@@ -465,6 +471,7 @@ void sim_fetch_answer(struct sim_world *world, const struct sim_event *event);
 // sim_client.c
 
 struct sim_client *sim_client_new(struct sim_world *world, int jobs);
+struct sim_job *sim_client_submit(struct sim_client *client, struct sim_job *job);
 void sim_client_act(struct sim_client *client);
 void sim_client_receive(struct sim_client *client, const struct tsi_sched_action *action);
 void sim_client_fetched(struct sim_world *world, const struct sim_event *event);

@@ -122,7 +122,7 @@ fill_done(struct test_random *random, struct tsi_arena *arena, struct tsi_messag
     for (size_t i = 0; items != NULL && i < count; i++) {
         items[i] =
             (struct tsi_completion){any32(random), any32(random), any32(random), any32(random),
-                                    any(random),   any(random),   NULL};
+                                    any(random),   any(random),   NULL,          any(random)};
         if (test_random_one_in(random, 2)) {
             items[i].bytes = any_count(random, TSI_INLINE_BYTES_MAX);
             items[i].data = any_bytes(random, arena, (size_t)items[i].bytes);
@@ -303,6 +303,7 @@ fill_client(struct test_random *random, struct tsi_arena *arena, struct tsi_mess
         message->progress.workers = any32(random);
         break;
     case TSI_MESSAGE_JOB_ENDED:
+    case TSI_MESSAGE_GONE:
         fill_job_ended(random, arena, message);
         break;
     case TSI_MESSAGE_HOLDS:
@@ -311,6 +312,11 @@ fill_client(struct test_random *random, struct tsi_arena *arena, struct tsi_mess
     case TSI_MESSAGE_CLAIM:
     case TSI_MESSAGE_ATTACH:
         message->claim.token = any(random);
+        break;
+    case TSI_MESSAGE_AMEND:
+        message->amend.token = any(random);
+        message->amend.amendment.what = (uint8_t)(any32(random) % TSI_AMEND_COUNT);
+        message->amend.amendment.base = any32(random);
         break;
     case TSI_MESSAGE_LIMITED:
         message->limited.memory_bytes = any(random);

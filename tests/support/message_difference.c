@@ -70,7 +70,8 @@ done_difference(const struct tsi_message *a, const struct tsi_message *b)
         const struct tsi_completion *y = &b->done.items[i];
         if (x->job != y->job || x->task != y->task || x->sequence != y->sequence ||
             x->duration_us != y->duration_us || x->bytes != y->bytes ||
-            x->peak_bytes != y->peak_bytes || !same_bytes(x->data, y->data, x->bytes)) {
+            x->peak_bytes != y->peak_bytes || x->checksum != y->checksum ||
+            !same_bytes(x->data, y->data, x->bytes)) {
             return "a completion";
         }
     }
@@ -175,6 +176,7 @@ client_difference(const struct tsi_message *a, const struct tsi_message *b)
                a->progress.total == b->progress.total && a->progress.workers == b->progress.workers;
         break;
     case TSI_MESSAGE_JOB_ENDED:
+    case TSI_MESSAGE_GONE:
         same = same_job_ended(a, b);
         break;
     case TSI_MESSAGE_HOLDS:
@@ -182,6 +184,11 @@ client_difference(const struct tsi_message *a, const struct tsi_message *b)
     case TSI_MESSAGE_CLAIM:
     case TSI_MESSAGE_ATTACH:
         same = a->claim.token == b->claim.token;
+        break;
+    case TSI_MESSAGE_AMEND:
+        same = a->amend.token == b->amend.token &&
+               a->amend.amendment.what == b->amend.amendment.what &&
+               a->amend.amendment.base == b->amend.amendment.base;
         break;
     case TSI_MESSAGE_LIMITED:
         same = a->limited.memory_bytes == b->limited.memory_bytes;

@@ -309,6 +309,7 @@ sched_case_done_with(struct sched_case *c, uint32_t worker, const struct tsi_ass
         .duration_us = c->duration_us,
         .bytes = bytes,
         .data = data,
+        .checksum = c->checksum,
     };
     sched_case_feed(c, (struct tsi_sched_event){
                            .kind = TSI_SCHED_TASKS_DONE, .peer = worker, .done = {&done, 1}});

@@ -60,6 +60,7 @@ struct sched_case {
     bool had_losses;      // a worker left
     bool inline_data;     // the crew sends small outputs with its reports
     uint32_t duration_us; // of every task
+    uint64_t checksum;    // likewise
     struct tsi_map runs;  // how often each key was run
     uint64_t run_count;
     struct tsi_map delivered; // how often each key was reported ready

@@ -17,7 +17,7 @@
 #include "tests/support/sched_programs.h"
 
 // TICK is the last kind.
-enum { KINDS = TSI_SCHED_WORKER_LIMITED + 1 };
+enum { KINDS = TSI_SCHED_JOB_AMENDED + 1 };
 
 static const unsigned char data[] = {1, 2, 3, 4, 5, 6, 7, 8};
 static const uint32_t tasks[] = {3, 9, UINT32_MAX};
@@ -32,9 +32,24 @@ static const struct tsi_completion completions[] = {
      .duration_us = 4,
      .bytes = 8,
      .peak_bytes = 5,
-     .data = data},
+     .data = data,
+     .checksum = 9},
     {.job = 6, .task = 7, .sequence = 8, .duration_us = UINT32_MAX, .bytes = UINT64_MAX},
 };
+
+static void
+amend(struct tsi_sched_event *event)
+{
+    event->job_amended.job = 5;
+    event->job_amended.amendment = (struct tsi_amendment){TSI_AMEND_SAVED, 77};
+}
+
+static bool
+is_amended(const struct tsi_sched_event *event)
+{
+    return event->job_amended.job == 5 && event->job_amended.amendment.base == 77 &&
+           event->job_amended.amendment.what == TSI_AMEND_SAVED;
+}
 
 static void
 restore(struct tsi_sched_event *event)
@@ -107,6 +122,9 @@ example(enum tsi_sched_event_kind kind)
         event.copied.keys = keys;
         event.copied.count = sizeof keys / sizeof *keys;
         break;
+    case TSI_SCHED_JOB_AMENDED:
+        amend(&event);
+        break;
     case TSI_SCHED_WORKER_LIMITED:
         event.worker_limited.memory_bytes = 0x123456789abc;
         break;
@@ -159,7 +177,7 @@ is_same_completion(const struct tsi_completion *a, const struct tsi_completion *
                         : b->data != NULL && memcmp(a->data, b->data, (size_t)a->bytes) == 0;
     return a->job == b->job && a->task == b->task && a->sequence == b->sequence &&
            a->duration_us == b->duration_us && a->bytes == b->bytes &&
-           a->peak_bytes == b->peak_bytes && is_same_data;
+           a->peak_bytes == b->peak_bytes && a->checksum == b->checksum && is_same_data;
 }
 
 static bool
@@ -217,12 +235,12 @@ is_same(const struct tsi_sched_event *a, const struct tsi_sched_event *b)
                a->attempt.sequence == b->attempt.sequence && a->attempt.end == b->attempt.end &&
                a->attempt.status == b->attempt.status && a->attempt.input == b->attempt.input &&
                a->attempt.peer == b->attempt.peer && is_same_text(a->attempt.text, b->attempt.text);
-    case TSI_SCHED_COPIED:
-        return same && a->copied.count == b->copied.count &&
-               memcmp(a->copied.keys, b->copied.keys, sizeof keys) == 0;
+    case TSI_SCHED_COPIED: // its keys are in the same place
     case TSI_SCHED_DROPPED:
         return same && a->dropped.count == b->dropped.count &&
                memcmp(a->dropped.keys, b->dropped.keys, sizeof keys) == 0;
+    case TSI_SCHED_JOB_AMENDED:
+        return same && is_amended(b);
     case TSI_SCHED_WORKER_LIMITED:
         return same && a->worker_limited.memory_bytes == b->worker_limited.memory_bytes;
     case TSI_SCHED_WORKER_HEARD:

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Arrays that are made one from the other, each kept and the one before given back: only the last
-// takes memory, it can be made again for a while, and the scheduler does not remember all of them.
+// takes memory, it can be made again from the last one that was saved, and never with other values.
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "scheduler/core/sched_lineage.h"
+#include "tests/support/program_build.h"
 #include "tests/support/sched_case.h"
 #include "tests/support/sched_programs.h"
 
@@ -116,20 +116,129 @@ Test(sched_lineage, chunks_stay_while_a_user_needs_them)
     sched_case_fini(&c, 0);
 }
 
-Test(sched_lineage, a_long_loop_leaves_few_jobs)
+static void
+amend(uint32_t job, enum tsi_amend what, uint32_t base)
+{
+    struct tsi_sched_event event = {.kind = TSI_SCHED_JOB_AMENDED, .peer = client};
+    event.job_amended.job = job;
+    event.job_amended.amendment = (struct tsi_amendment){(uint8_t)what, base};
+    sched_case_feed(&c, event);
+    sched_case_play(&c);
+}
+
+// The only worker is replaced.
+static uint32_t
+lose_all(uint32_t worker)
+{
+    const uint32_t next = sched_case_worker(&c, 1, 0);
+    sched_case_leave(&c, worker, false, "gone");
+    return next;
+}
+
+Test(sched_lineage, a_configured_bound_leaves_few_jobs)
+{
+    struct tsi_sched_config config = tsi_sched_config_default();
+    config.suspect_ns = config.lost_ns = 0;
+    config.lineage_max = 8;
+    sched_case_fini(&c, 0);
+    sched_case_init(&c, &config);
+    client = sched_case_client(&c);
+    const uint32_t worker = sched_case_worker(&c, 1, 0);
+    uint32_t job = first_step();
+    for (int i = 0; i < 30; i++) {
+        job = next_step(job);
+        cr_assert(tsi_sched_stats(c.sched).jobs <= 10);
+    }
+    cr_assert_eq(read_all(job), TESS_OK);
+    lose_all(worker);
+    sched_case_play(&c);
+    cr_assert_neq(read_all(job), TESS_OK, "what it was made from is not known any more");
+    sched_case_play(&c);
+    cr_assert_eq(tsi_sched_stats(c.sched).jobs, 0);
+    sched_case_fini(&c, 0);
+}
+
+Test(sched_lineage, a_long_lineage_is_replayed_in_the_memory_of_two_steps)
 {
     c.shallow = true;
     const uint32_t worker = sched_case_worker(&c, 1, 0);
     uint32_t job = first_step();
-    for (int i = 0; i < 3 * TSI_SCHED_LINEAGE_MAX; i++) {
+    for (int i = 0; i < 100; i++) {
         job = next_step(job);
-        cr_assert(tsi_sched_stats(c.sched).jobs <= TSI_SCHED_LINEAGE_MAX + 2);
     }
-    cr_assert_eq(read_all(job), TESS_OK);
-    sched_case_worker(&c, 1, 0);
-    sched_case_leave(&c, worker, false, "gone");
+    lose_all(worker);
+    while (sched_case_work(&c, 1, true)) {
+        cr_assert_leq(tsi_sched_stats(c.sched).bytes_held, 2 * CHUNKS * SCHED_CHUNK_BYTES);
+    }
+    cr_assert_eq(sched_case_runs(&c, job, CHUNKS), 2);
+    cr_assert_eq(tsi_sched_stats(c.sched).bytes_held, CHUNKS * SCHED_CHUNK_BYTES);
+    cr_assert_eq(read_all(job), TESS_OK, "%s", c.ended_text);
+    sched_case_fini(&c, 101);
+}
+
+Test(sched_lineage, a_saved_array_ends_the_lineage_and_is_fetched_from_its_client)
+{
+    const uint32_t worker = sched_case_worker(&c, 1, 0);
+    const uint32_t saved = next_step(next_step(first_step()));
+    amend(saved, TSI_AMEND_SAVED, CHUNKS);
+    cr_assert_eq(tsi_sched_stats(c.sched).jobs, 1);
+    const uint32_t last = next_step(saved);
+    const uint32_t next = lose_all(worker);
+    sched_case_poll(&c);
+    const struct tsi_location *from =
+        sched_case_location(&c, next, CHUNKS, tsi_key_of(saved, CHUNKS));
+    cr_assert(from != NULL && from->peer == client);
+    cr_assert_eq(sched_case_assignment(&c, next, CHUNKS)->job, last);
+    sched_case_fini(&c, 2);
+}
+
+// Tasks 0 … CHUNKS−1 call a function, and the next read one of them each. Both are kept.
+static uint32_t
+keep_two(void)
+{
+    struct test_build build = test_build_start();
+    const struct tsi_grid grid = {1, {tsi_axis_regular(CHUNKS * 10, 10)}};
+    const struct tsi_index_map map = tsi_index_map_identity(&grid);
+    const int call = test_build_op(&build, TSI_WORK_CALL, TESS_F64, &grid, &grid);
+    test_build_at(&build, call)->call.function = "noise";
+    test_build_target(&build, call, TSI_TARGET_KEEP);
+    test_build_target(&build, test_build_sum(&build, &grid, 1, &call, &map), TSI_TARGET_KEEP);
+    const uint32_t job = sched_case_submit(&c, client, test_build_finish(&build));
     sched_case_play(&c);
-    cr_assert_neq(read_all(job), TESS_OK, "what it was made from is not known any more");
+    return job;
+}
+
+Test(sched_lineage, one_array_of_a_job_is_released_by_itself)
+{
+    c.checksum = 5;
+    const uint32_t worker = sched_case_worker(&c, 1, 0);
+    const uint32_t job = keep_two();
+    cr_assert_eq(tsi_sched_stats(c.sched).bytes_held, 2 * CHUNKS * SCHED_CHUNK_BYTES);
+    amend(job, TSI_AMEND_RELEASED, 0);
+    cr_assert_eq(tsi_sched_stats(c.sched).bytes_held, CHUNKS * SCHED_CHUNK_BYTES);
+    lose_all(worker);
+    sched_case_play(&c);
+    cr_assert_eq(read_all(job), TESS_OK, "%s", c.ended_text);
+    sched_case_play(&c);
+    cr_assert_eq(tsi_sched_stats(c.sched).bytes_held, CHUNKS * SCHED_CHUNK_BYTES);
+    sched_case_submit(&c, client, sched_program_kept(CHUNKS, job, 0, TSI_TARGET_DELIVER));
+    sched_case_play(&c);
+    cr_assert_eq(c.ended, TESS_EINVAL);
+    sched_case_fini(&c, 1);
+}
+
+Test(sched_lineage, a_chunk_that_comes_out_differently_fails_those_that_need_it)
+{
+    c.checksum = 5;
+    const uint32_t worker = sched_case_worker(&c, 1, 0);
+    uint32_t job = keep_two();
+    for (int i = 0; i < 40; i++) {
+        job = next_step(job);
+    }
+    c.checksum = 7;
+    lose_all(worker);
+    cr_assert_eq(read_all(job), TESS_ELOST);
+    cr_assert(strstr(c.ended_text, "has changed") != NULL, "%s", c.ended_text);
     sched_case_play(&c);
     cr_assert_eq(tsi_sched_stats(c.sched).jobs, 0);
     sched_case_fini(&c, 0);

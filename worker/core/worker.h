@@ -109,7 +109,8 @@ struct tsi_worker_event {
             void *handle; // of the output, if TESS_OK
             uint64_t bytes;
             uint32_t duration_us;
-            const char *text; // if not TESS_OK
+            const char *text;  // if not TESS_OK
+            uint64_t checksum; // of the output, if EXECUTE asked for it
         } executed;
         struct {
             uint32_t request;
@@ -177,6 +178,7 @@ struct tsi_worker_action {
             // It reads what the task of the EXECUTE before reads: a thread that takes both executes
             // them best at once. They end as any other two.
             bool is_along;
+            bool is_checked; // the scheduler wants the checksum of the output
         } execute;
         struct {
             uint32_t run;

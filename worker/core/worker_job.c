@@ -92,6 +92,10 @@ drop_tasks(struct tsi_worker *worker, struct tsi_worker_job *job)
             worker->bytes_counted -= task->orphan ? 0 : task->reserved;
             worker->cancels[task->run] = true;
             worker->cancel_count++;
+            for (size_t i = 0; i < task->inputs.count; i++) {
+                task->inputs.items[i].chunk->dropped_pins++;
+                tsi_worker_chunk_count(worker, task->inputs.items[i].chunk);
+            }
         } else if (task->state == TSI_WORKER_NEEDS_INPUTS || task->state == TSI_WORKER_READY) {
             tsi_worker_task_drop(worker, task);
         }
@@ -160,6 +164,7 @@ tsi_worker_job_needs(struct tsi_worker_job *job, int op)
         needs->cost_ns = tsi_chunk_op_cost_ns(job->program, chunk_op);
         needs->even_bytes = even_bytes(chunk_op);
         needs->is_short = needs->cost_ns <= SHORT_NS;
+        needs->is_checked = tsi_program_is_checked(job->program, op);
         needs->mirror = tsi_mirror_find(chunk_op);
     }
     return needs;

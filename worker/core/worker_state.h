@@ -40,6 +40,7 @@ struct tsi_worker_needs {
     int64_t frontier;    // no task of this chunk number or a higher one was assigned here
     struct tsi_mirror mirror;
     bool is_short;
+    bool is_checked;
 };
 
 // `detached`: dropped, and not known by its number any more; what is left of it are running tasks
@@ -99,6 +100,7 @@ struct tsi_worker_chunk {
     uint64_t bytes;          // what is expected, until it is held
     uint64_t counted;        // of them, in the worker's bytes_counted
     uint32_t pins;           // uses by tasks, and by completions not reported yet
+    uint32_t dropped_pins;   // of those, by runs of jobs that were dropped
     uint32_t peer;           // to fetch it from
     uint32_t tries;          // fetches that failed since a task last named a peer
     // Another job, whose completions alone tell that this chunk is here; TSI_JOB_NONE: none.

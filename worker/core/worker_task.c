@@ -88,6 +88,7 @@ release_inputs(struct tsi_worker *worker, struct tsi_worker_task *task, bool kno
             tsi_worker_chunk_know(chunk, task->job);
         }
         chunk->locks -= ran ? 1 : 0;
+        chunk->dropped_pins -= ran && task->job->detached ? 1 : 0;
         tsi_worker_chunk_unpin(worker, chunk);
     }
     tsi_vec_clear(&task->inputs);
@@ -318,6 +319,7 @@ finish(struct tsi_worker *worker, struct tsi_worker_task *task, struct tsi_worke
         .sequence = task->sequence,
         .duration_us = event->executed.duration_us,
         .bytes = output->bytes,
+        .checksum = event->executed.checksum,
     };
     push_report(&worker->done, task);
 }

@@ -146,7 +146,9 @@ tell_execute(struct tsi_worker *worker, struct tsi_worker_action *action)
     action->execute.input_keys = worker->input_keys.items;
     action->execute.input_count = count;
     action->execute.output_bytes = task->output_bytes;
-    action->execute.cost_ns = tsi_worker_job_needs(task->job, task->op)->cost_ns;
+    const struct tsi_worker_needs *needs = tsi_worker_job_needs(task->job, task->op);
+    action->execute.cost_ns = needs->cost_ns;
+    action->execute.is_checked = needs->is_checked;
     action->execute.is_along = task->is_along;
     return true;
 }

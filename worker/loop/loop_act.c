@@ -55,6 +55,7 @@ execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
     slot->chunk = action->execute.chunk;
     slot->output_bytes = (size_t)action->execute.output_bytes;
     const struct tsi_chunk_op *op = &slot->program->ops[slot->op];
+    *tsi_pool_checksum(loop->pool, run) = action->execute.is_checked ? 1 : 0;
     tsi_pool_start(loop->pool, run,
                    touches_files(slot->program, op) ? UINT64_MAX : action->execute.cost_ns,
                    action->execute.is_along);
@@ -94,6 +95,7 @@ tsi_worker_loop_collect(struct tsi_worker_loop *loop)
         event.executed.handle = slot->output;
         event.executed.bytes = slot->output != NULL ? slot->output->bytes : 0;
         event.executed.duration_us = slot->duration_us;
+        event.executed.checksum = *tsi_pool_checksum(loop->pool, runs[i]);
         event.executed.text = slot->error.status != TESS_OK ? slot->error.text : NULL;
         tsi_worker_loop_event(loop, &event);
     }

@@ -13,6 +13,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
@@ -32,6 +33,10 @@ struct tsi_pool {
     int fd;
     atomic_int idle; // threads that wait for work; changed under the lock
 
+    // By run, and the same thread's as its slot: not 0 if the checksum of the output is wanted, and
+    // after the run that checksum.
+    uint64_t checksums[TSI_ATTEMPT_SLOTS];
+
     pthread_mutex_t lock; // of all that follows
     pthread_cond_t work;
     uint32_t ended[TSI_ATTEMPT_SLOTS];
@@ -47,6 +52,22 @@ add_ended(struct tsi_pool *pool, const struct tsi_attempt_batch *batch)
     pool->ended_count += batch->count;
 }
 
+// Executes the next task, and takes the checksum while the output is still in the caches.
+static bool
+run_next(struct tsi_pool *pool, struct tsi_attempt_batch *batch)
+{
+    const size_t first = batch->count;
+    const bool has_run = tsi_attempt_batch_next(batch, &pool->attempts);
+    for (size_t i = first; i < batch->count; i++) {
+        const uint32_t run = batch->runs[i];
+        const struct tsi_buf *output = pool->attempts.slots[run].output;
+        if (pool->checksums[run] != 0 && output != NULL) {
+            pool->checksums[run] = tsi_checksum(output->data, output->bytes) | 1; // 0 is none
+        }
+    }
+    return has_run;
+}
+
 // Executes tasks, without the lock, and hands their ends over.
 static void
 run_some(struct tsi_pool *pool)
@@ -55,8 +76,7 @@ run_some(struct tsi_pool *pool)
     pthread_mutex_unlock(&pool->lock);
     tsi_attempt_batch_begin(&batch);
     // Somebody who has nothing to do may get something when the loop hears of an end.
-    while (tsi_attempt_batch_next(&batch, &pool->attempts) &&
-           atomic_load_explicit(&pool->idle, memory_order_relaxed) == 0) {
+    while (run_next(pool, &batch) && atomic_load_explicit(&pool->idle, memory_order_relaxed) == 0) {
     }
     tsi_attempt_batch_end(&batch, &pool->attempts);
     pthread_mutex_lock(&pool->lock);
@@ -140,6 +160,12 @@ tsi_pool_attempts(struct tsi_pool *pool)
     return &pool->attempts;
 }
 
+uint64_t *
+tsi_pool_checksum(struct tsi_pool *pool, uint32_t run)
+{
+    return &pool->checksums[run];
+}
+
 void
 tsi_pool_start(struct tsi_pool *pool, uint32_t run, uint64_t cost_ns, bool is_along)
 {
@@ -160,7 +186,7 @@ tsi_pool_run_here(struct tsi_pool *pool)
     if (batch.first_ns < pool->here_from_ns) {
         return false;
     }
-    while (tsi_attempt_batch_next(&batch, &pool->attempts)) {
+    while (run_next(pool, &batch)) {
     }
     tsi_attempt_batch_end(&batch, &pool->attempts);
     if (batch.last_ns - batch.first_ns > HERE_TOOK_NS_MAX) {
