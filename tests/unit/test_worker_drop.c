@@ -349,3 +349,36 @@ Test(worker_drop, chunks_that_the_scheduler_knows_are_not_told_again)
     cr_assert_eq(worker_case_count(&c, TSI_WORKER_REPORT_COPIED), 0);
     worker_case_fini(&c);
 }
+
+// The scheduler takes a dropped job off its books at once, with what was fetched for it. A run that
+// has not stopped yet still pins that, but it is not counted against the next job.
+Test(worker_drop, a_kept_input_of_a_dropped_run_is_not_measured_for_the_next_job)
+{
+    uint64_t peaks[2];
+    for (int is_dropped = 0; is_dropped < 2; is_dropped++) {
+        struct worker_case c;
+        worker_case_init(&c, 2, no_limit);
+        if (is_dropped) {
+            assign_both(&c, 0, 0);
+            worker_case_poll(&c);
+            worker_case_fetched(&c, own(12));
+            worker_case_fetched(&c, kept(0));
+            worker_case_poll(&c);
+            cr_assert_eq(worker_case_count(&c, TSI_WORKER_EXECUTE), 1);
+            drop_job(&c, CASE_JOB);
+        }
+        struct tsi_worker_event next = {.kind = TSI_WORKER_PROGRAM};
+        next.program.job = CASE_JOB + 1;
+        next.program.program = c.program;
+        worker_case_feed(&c, next);
+        const struct tsi_assignment task = {.job = CASE_JOB + 1, .sequence = ++c.sequence};
+        worker_case_feed(&c, (struct tsi_worker_event){.kind = TSI_WORKER_ASSIGNED,
+                                                       .assigned = {.items = &task, .count = 1}});
+        worker_case_run(&c, 0);
+        peaks[is_dropped] =
+            worker_case_first(&c, TSI_WORKER_REPORT_DONE)->done[0].completion.peak_bytes;
+        c.programs_released = -1; // it comes back for both jobs
+        worker_case_fini(&c);
+    }
+    cr_assert_eq(peaks[1], peaks[0], "%zu bytes more", (size_t)(peaks[1] - peaks[0]));
+}

@@ -25,11 +25,14 @@ tsi_worker_chunk_find(const struct tsi_worker *worker, tsi_key key)
 }
 
 // What the scheduler's books do not have is not counted: what is left of a dropped job, what was
-// freed while a task uses it, what comes and is not wanted any more.
+// freed while a task uses it, what comes and is not wanted any more, and a kept chunk of another
+// job that was fetched for a run of a dropped one.
 void
 tsi_worker_chunk_count(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
 {
-    bool is_taken = chunk->state == TSI_WORKER_HELD;
+    const bool is_abandoned =
+        chunk->dropped_pins > 0 && chunk->pins == chunk->dropped_pins && !chunk->known;
+    bool is_taken = chunk->state == TSI_WORKER_HELD && !is_abandoned;
     if (chunk->state == TSI_WORKER_FETCHING) {
         is_taken = chunk->pins > 0 || chunk->copying || (chunk->known && chunk->extent != NULL);
     }
