@@ -6,10 +6,9 @@ import threading
 
 import numpy as np
 import pytest
-from daemons import PATIENCE, Daemons
-
 import tessera
 import tessera.array as da
+from daemons import PATIENCE, Daemons
 from tessera.distributed import Client
 from tessera.messages import lookup, publish, unpublish
 
@@ -24,7 +23,8 @@ class Site:
         self.worker = self.start_worker()
 
     def start_worker(self, *flags):
-        return self.daemons.start("tessera-worker", "--nthreads", 1, *flags, start_new_session=True)
+        flags = ("--nthreads", 1, "--no-nanny", *flags)
+        return self.daemons.start("tessera-worker", *flags, start_new_session=True)
 
     def replace_worker(self, *flags):
         os.killpg(self.worker.pid, 9)
