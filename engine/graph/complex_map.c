@@ -9,6 +9,7 @@
 #include "engine/graph/cast.h"
 #include "engine/graph/complex.h"
 #include "engine/graph/elementwise.h"
+#include "engine/graph/power.h"
 #include "engine/graph/view.h"
 
 static struct tess_array *
@@ -98,6 +99,20 @@ power(struct tess_array *x, struct tess_array *y)
                              (struct tess_array *[]){tsi_complex_cast(x, TESS_BOOL), raised, none});
 }
 
+// NULL unless `y` is a real constant for which there is a cheaper way than power().
+static struct tess_array *
+power_by_constant(struct tess_array *x, struct tess_array *y)
+{
+    struct tsi_grid grid;
+    struct tsi_error error;
+    if (tsi_complex_is(y) ||
+        tsi_broadcast_grid((struct tess_array *[]){x, y}, 2, 0, &grid, &error) != TESS_OK) {
+        return NULL;
+    }
+    return tsi_power_by_constant(tsi_view_repeat(x, &grid, "broadcast_to"),
+                                 tsi_cast_to(y, tsi_dtype_part(x->dtype)));
+}
+
 static struct tess_array *
 map_two(enum tsi_op op, struct tess_array *const *operands, tess_dtype met)
 {
@@ -122,8 +137,10 @@ map_two(enum tsi_op op, struct tess_array *const *operands, tess_dtype met)
         return tsi_complex_of(multiply(x, y), "multiply");
     case TSI_OP_DIVIDE:
         return join(tsi_complex_divide(a, b), op);
-    case TSI_OP_POWER:
-        return power(x, y);
+    case TSI_OP_POWER: {
+        struct tess_array *cheaper = power_by_constant(x, operands[1]);
+        return cheaper != NULL ? cheaper : power(x, y);
+    }
     case TSI_OP_EQUAL:
         return of_two(TSI_OP_LOGICAL_AND, of_two(op, a.x, b.x), of_two(op, a.y, b.y));
     default:

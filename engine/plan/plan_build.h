@@ -3,11 +3,10 @@
 // What the planner's files share: the program under construction, and what is known of each node.
 //
 // Planning has four steps. plan_settle.c puts views of views together. plan_order.c lists the nodes
-// that the targets need, operands first, and in place of a node the simpler one that
-// plan_simplify.c knows for it. plan_choose.c decides which of them become arrays of their own; all
-// others are computed inside the tile program of whoever needs them. plan.c then emits operations
-// for the chosen nodes in order: regions (plan_region.c), reductions (plan_reduce.c), matrix
-// products (plan_matmul.c), calls (plan_call.c), files (plan_write.c, plan_cut.c). At last
+// that the targets need, operands first. plan_choose.c decides which of them become arrays of their
+// own; all others are computed inside the tile program of whoever needs them. plan.c then emits
+// operations for the chosen nodes in order: regions (plan_region.c), reductions (plan_reduce.c),
+// matrix products (plan_matmul.c), calls (plan_call.c), files (plan_write.c, plan_cut.c). At last
 // plan_sweep.c joins reductions of the same elements, and plan_part.c puts moves where chunks would
 // be read in part.
 
@@ -20,7 +19,7 @@
 
 // One node of the order.
 struct tsi_plan_node {
-    struct tess_array *array;           // in the program's arena if it is a simpler one
+    struct tess_array *array;
     int operand_count;                  // that it is computed from
     int32_t operand[TSI_OP_INPUTS_MAX]; // places of its operands in the order
     bool is_target;                     // delivered or kept
@@ -48,16 +47,12 @@ struct tsi_plan_node *tsi_plan_node(struct tsi_plan_builder *builder,
 // Whether `array` is read where it is: memory, file, or kept chunks.
 bool tsi_plan_is_leaf(const struct tess_array *array);
 
-// plan_simplify.c: whether another node has the elements of `array` but for rounding, and costs
-// less; it is in `*simpler` then.
-bool tsi_plan_simplify(const struct tess_array *array, struct tess_array *simpler);
-
 // plan_settle.c: replaces each array by one that has the same elements and no views of views. What
 // it makes is fresh (owner.h).
 tess_status tsi_plan_settle(struct tsi_plan_builder *builder, struct tsi_plan_target *targets,
                             int count);
 
-// plan_order.c: fills `nodes` with what `targets` need, simplified.
+// plan_order.c: fills `nodes` with what `targets` need.
 tess_status tsi_plan_order(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets,
                            int count);
 

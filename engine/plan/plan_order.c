@@ -6,9 +6,8 @@
 #include "engine/plan/plan_build.h"
 
 struct visit {
-    const struct tess_array *asked; // what the targets or a user know it by
-    struct tess_array *array;       // the same, or a simpler one
-    int next;                       // operand to look at
+    struct tess_array *array;
+    int next; // operand to look at
 };
 
 struct visit_stack {
@@ -42,49 +41,42 @@ operands_needed(const struct tess_array *array)
 }
 
 static bool
-append_node(struct tsi_plan_builder *builder, const struct visit *visit)
+append_node(struct tsi_plan_builder *builder, struct tess_array *array)
 {
-    struct tess_array *array = visit->array;
     struct tsi_plan_node node = {.array = array, .operand_count = operands_needed(array), .op = -1};
     for (int i = 0; i < node.operand_count; i++) {
         const struct tsi_plan_node *operand = tsi_plan_node(builder, array->operand[i]);
         node.operand[i] = (int32_t)(operand - builder->nodes.items);
     }
     const uint64_t place = builder->nodes.count;
-    return tsi_map_put(&builder->places, (uint64_t)(uintptr_t)visit->asked, place) &&
-           (array == visit->asked ||
-            tsi_map_put(&builder->places, (uint64_t)(uintptr_t)array, place)) &&
+    return tsi_map_put(&builder->places, (uint64_t)(uintptr_t)array, place) &&
            tsi_vec_push(&builder->nodes, node);
 }
 
 static bool
-push_visit(struct tsi_plan_builder *builder, struct visit_stack *stack, struct tess_array *array)
+push_visit(struct visit_stack *stack, struct tess_array *array)
 {
-    struct visit visit = {array, array, 0};
-    struct tess_array simpler;
-    if (!tsi_plan_is_leaf(array) && tsi_plan_simplify(array, &simpler)) {
-        visit.array = tsi_arena_copy(&builder->program->arena, &simpler, sizeof simpler);
-    }
-    return visit.array != NULL && tsi_vec_push(stack, visit);
+    const struct visit visit = {array, 0};
+    return tsi_vec_push(stack, visit);
 }
 
 static bool
 walk_from(struct tsi_plan_builder *builder, struct visit_stack *stack, struct tess_array *root)
 {
-    if (!push_visit(builder, stack, root)) {
+    if (!push_visit(stack, root)) {
         return false;
     }
     while (stack->count > 0) {
         struct visit *top = &tsi_vec_last(stack);
-        if (tsi_plan_node(builder, top->asked) != NULL) {
+        if (tsi_plan_node(builder, top->array) != NULL) {
             stack->count--;
         } else if (top->next < operands_needed(top->array)) {
             struct tess_array *operand = top->array->operand[top->next++];
-            if (!push_visit(builder, stack, operand)) {
+            if (!push_visit(stack, operand)) {
                 return false;
             }
         } else {
-            if (!append_node(builder, top)) {
+            if (!append_node(builder, top->array)) {
                 return false;
             }
             stack->count--;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Variances of what is centred, which fold the elements themselves (plan_simplify.c), against the
-// oracle, which subtracts the mean.
+// Variances of centred arrays, against the oracle.
 
 #include "tests/support/api.h"
 
@@ -75,7 +74,7 @@ Test(api_centred, nothing_and_one_element)
     tess_session_close(session);
 }
 
-// A mean of a million deviations: the result has the error that a rounding of the elements makes.
+// The mean is a million standard deviations.
 Test(api_centred, far_from_zero)
 {
     tess_session *session = open_embedded(2);
@@ -103,5 +102,23 @@ Test(api_centred, beside_the_centred_array)
     for (int i = 0; i < 4; i++) {
         cr_assert(agrees_with_oracle("beside", arrays[i], outs[i], (struct tolerance){64, 64, 64}));
     }
+    tess_session_close(session);
+}
+
+// Near 1e15 a mean is rounded to an eighth, but subtracting it from the elements is exact.
+Test(api_centred, centring_keeps_the_digits_of_a_variance)
+{
+    enum { COUNT = 4000 };
+    static double values[COUNT];
+    for (int i = 0; i < COUNT; i++) {
+        values[i] = 1e15 + i * 7 % 10;
+    }
+    tess_session *session = open_embedded(2);
+    tess_array *x =
+        tess_from_memory(session, values, TESS_F64, TESS_SHAPE(COUNT), NULL, TESS_CHUNKS(333));
+    tess_array *centred = tess_subtract(x, tess_mean(x, TESS_AXES_ALL));
+    double got;
+    cr_assert_eq(tess_compute(tess_var(centred, TESS_AXES_ALL, 0), &got, sizeof got), TESS_OK);
+    cr_assert(fabs(got - 8.25) < 1e-12, "%.17g", got);
     tess_session_close(session);
 }

@@ -114,7 +114,8 @@ Test(graph_elementwise, dtypes_of_binary_operations)
             for (int j = 0; j < DTYPES; j++) {
                 tess_array *x = tess_ones(&session, TESS_SHAPE(3, 3), TESS_CHUNKS(1, 2), dtypes[i]);
                 tess_array *y = tess_ones(&session, TESS_SHAPE(3, 3), TESS_CHUNKS(2, 1), dtypes[j]);
-                tess_array *z = rows[r].call(x, y);
+                // A constant exponent would turn a power into another operation.
+                tess_array *z = rows[r].call(x, tess_maximum(y, y));
                 const tess_dtype expected = expected_dtype(rows[r].rule, dtypes[i], dtypes[j]);
                 cr_assert_eq(tess_array_dtype(z), expected, "%s of %s and %s", rows[r].name,
                              tess_dtype_name(dtypes[i]), tess_dtype_name(dtypes[j]));
