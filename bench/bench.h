@@ -70,7 +70,8 @@ struct bench {
     // Runs once; the measured number in `unit`, negative on failure, after bench_fail().
     double (*run)(void *state);
     void (*close)(void *state);
-    const char *python_job; // in place of these three: the own side is a job of python_jobs.py
+    const char *python_job;     // in place of these three: the own side is a job of python_jobs.py
+    const char *python_program; // the script that has `python_job`, if not python_jobs.py
     struct bench_rival rivals[BENCH_RIVALS_MAX];
     struct bench_target targets[BENCH_TARGETS_MAX];
 };

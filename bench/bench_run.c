@@ -72,8 +72,10 @@ static void
 make_command(const struct contest *contest, const struct bench_rival *rival,
              struct command *command)
 {
-    const struct bench_rival in_python = {
-        .kind = BENCH_PEER, .program = "python_jobs.py", .job = contest->bench->python_job};
+    const char *script = contest->bench->python_program;
+    const struct bench_rival in_python = {.kind = BENCH_PEER,
+                                          .program = script != NULL ? script : "python_jobs.py",
+                                          .job = contest->bench->python_job};
     char home[PATH_MAX];
     rival = rival == NULL && in_python.job != NULL ? &in_python : rival;
     const int threads = rival != NULL && rival->threads > 0 ? rival->threads : contest->threads;

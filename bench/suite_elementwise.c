@@ -30,9 +30,9 @@ expression(struct bench_job *job, tess_array *a, tess_array *b)
                                  tess_multiply(tess_scalar(session, 3.0), b)),
                         TESS_AXES_ALL);
     case MEAN_WAVES: {
-        tess_array *s = tess_sin(a);
-        tess_array *c = tess_cos(b);
-        return tess_mean(tess_add(tess_multiply(s, s), tess_multiply(c, c)), TESS_AXES_ALL);
+        tess_array *two = tess_scalar_int(session, 2);
+        return tess_mean(tess_add(tess_power(tess_sin(a), two), tess_power(tess_cos(b), two)),
+                         TESS_AXES_ALL);
     }
     case ADD:
         return tess_add(a, b);

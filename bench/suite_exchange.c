@@ -469,14 +469,14 @@ run_exchange(void *state)
 
 #define MOVED(title, workers, which)                                                               \
     {                                                                                              \
-        ROW(title, "the same on " workers " workers that share no memory", which, 8192, 512),      \
+        ROW(title, "sum-columns on " workers " workers that share no memory", which, 8192, 512),   \
             .targets = {{BENCH_NOTED, "moved", 1.1 * ARRAY_BYTES(8192), 0}},                       \
     }
 
 #define LOSS(title, share, which)                                                                  \
     {                                                                                              \
-        ROW(title, "the same on 3 workers, one killed after " share " of the time", which, 16384,  \
-            2048),                                                                                 \
+        ROW(title, "sum-columns on 3 workers, one killed after " share " of the time", which,      \
+            16384, 2048),                                                                          \
             .targets = {MEMORY(WORKER_BYTES)},                                                     \
     }
 
@@ -487,7 +487,7 @@ static const struct bench benches[] = {
         .rivals = {{BENCH_SELF, "roomy", "sum-columns-roomy", NULL, 0}},
         .targets = {{BENCH_TIMES, "roomy", 3, 0}, MEMORY(WORKER_BYTES)},
     },
-    {ROW("sum-columns-roomy", "the same with memory for all", SUM_COLUMNS_ROOMY, 16384, 512)},
+    {ROW("sum-columns-roomy", "sum-columns with memory for all", SUM_COLUMNS_ROOMY, 16384, 512)},
     MOVED("moved-by-2", "2", MOVED_2),
     MOVED("moved-by-4", "4", MOVED_4),
     MOVED("moved-by-8", "8", MOVED_8),
@@ -497,11 +497,11 @@ static const struct bench benches[] = {
         .targets = {MEMORY(LARGE_WORKER_BYTES)},
     },
     {
-        ROW("sum-long-random", "the same of random numbers", LONG_RANDOM, 12500000, 10000),
+        ROW("sum-long-random", "sum-long-zeros with random numbers", LONG_RANDOM, 12500000, 10000),
         .rivals = {{BENCH_SELF, "half", "sum-long-half", NULL, 0}},
         .targets = {{BENCH_TIMES, "half", 2.5, 0}, MEMORY(LARGE_WORKER_BYTES)},
     },
-    {ROW("sum-long-half", "the same of 40 columns", LONG_HALF, 12500000, 10000)},
+    {ROW("sum-long-half", "sum-long-random with 40 columns", LONG_HALF, 12500000, 10000)},
     {ROW("sum-long-zeros-embedded", "80 columns of zeros in this process, with 1 GB for chunks",
          LONG_ZEROS_EMBEDDED, 12500000, 10000)},
     {ROW("sum-long-embedded", "80 columns of random numbers in this process, with 1 GB for chunks",
@@ -531,8 +531,8 @@ static const struct bench benches[] = {
     {ROW("sweep-random-std", "std alone", SWEEP_RANDOM_STD, 20000, 500)},
     {ROW("sweep-random-max", "max alone", SWEEP_RANDOM_MAX, 20000, 500)},
     {
-        ROW("sweep-file", "the same of an n x n file that is in the page cache", SWEEP_FILE, 20000,
-            500),
+        ROW("sweep-file", "mean, std and max at once of an n x n file that is in the page cache",
+            SWEEP_FILE, 20000, 500),
         .rivals = ALONE("sweep-file"),
         .targets = {{BENCH_TIMES, "std", 1.2, 0}},
     },

@@ -74,7 +74,7 @@ static const struct bench benches[] = {
     },
     {
         .name = "main-core",
-        .work = "the same by one thread, for each normal",
+        .work = "normal(n x n, 10 x 10 chunks).mean(axis 0) by one thread, per element",
         .unit = "s/element",
         .size = 10000,
         .quick_size = 1000,
@@ -89,7 +89,8 @@ static const struct bench benches[] = {
     },
     {
         .name = "main-cluster",
-        .work = "the same on a scheduler and 2 workers of one thread",
+        .work =
+            "normal(n x n, 10 x 10 chunks).mean(axis 0) on a scheduler and 2 workers of one thread",
         .unit = "s",
         .size = 10000,
         .quick_size = 1000,

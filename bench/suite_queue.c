@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The task queue beside Celery: add(i, 1) by two runners, called one by one. And what it costs a
-// scheduler to be looked at.
+// The task queue: add(i, 1) by two runners, called one by one. Only calls from Python to Python are
+// compared with Celery and Dask. Also what it costs a scheduler to be watched.
 
 #include <limits.h>
 #include <stdio.h>
@@ -187,22 +187,50 @@ static const struct bench benches[] = {
         .open = open_state,
         .run = run_rate,
         .close = close_state,
-        .rivals = {{BENCH_PEER, "celery", "celery_tasks.py", "tasks", 0},
-                   {BENCH_PEER, "tessera-python", "tessera_tasks.py", "tasks", 0}},
-        .targets = {{BENCH_RATIO, "celery", 50, 0}},
     },
     {
         .name = "queue-latency",
-        .work = "one such call and its result, the median of n",
+        .work = "one call of add() in C and its result, the median of n",
         .unit = "s",
         .size = 1000,
         .quick_size = 10,
         .open = open_state,
         .run = run_latency,
         .close = close_state,
-        .rivals = {{BENCH_PEER, "celery", "celery_tasks.py", "latency_p50", 0},
-                   {BENCH_PEER, "tessera-python", "tessera_tasks.py", "latency_p50", 0}},
+    },
+    {
+        .name = "python-tasks",
+        .work = "n calls of add.delay(i, 1) in Python by 2 processes, and their results",
+        .unit = "tasks/s",
+        .more_is_better = true,
+        .size = 2000,
+        .quick_size = 20,
+        .python_program = "tessera_tasks.py",
+        .python_job = "tasks",
+        .rivals = {{BENCH_PEER, "celery", "celery_tasks.py", "tasks", 0}},
+        .targets = {{BENCH_RATIO, "celery", 50, 0}},
+    },
+    {
+        .name = "python-task-latency",
+        .work = "add.delay(2, 3).get() in Python: median of n",
+        .unit = "s",
+        .size = 200,
+        .quick_size = 20,
+        .python_program = "tessera_tasks.py",
+        .python_job = "latency_p50",
+        .rivals = {{BENCH_PEER, "celery", "celery_tasks.py", "latency_p50", 0}},
         .targets = {{BENCH_RATIO, "celery", 2, 0}},
+    },
+    {
+        .name = "python-map",
+        .work = "client.gather(client.map(add, ...)) of n calls in Python by 2 processes",
+        .unit = "tasks/s",
+        .more_is_better = true,
+        .size = 2000,
+        .quick_size = 20,
+        .python_program = "tessera_tasks.py",
+        .python_job = "map",
+        .rivals = {{BENCH_PEER, "dask-distributed", "dask_distributed.py", "map", 0}},
     },
     {
         .name = "watch-cost",
@@ -219,7 +247,7 @@ static const struct bench benches[] = {
     },
     {
         .name = "watch-busy",
-        .work = "its loop's time in a second for a status a second, while 5000 n tasks run",
+        .work = "the scheduler's time in a second for a status a second, while 5000 n tasks run",
         .unit = "s",
         .once = true,
         .size = 200,

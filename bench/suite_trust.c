@@ -79,7 +79,7 @@ static const struct bench benches[] = {
     },
     {
         .name = "main-curve",
-        .work = "the same with CURVE, as is the default",
+        .work = "main-cluster over tcp with CURVE, the default",
         .unit = "s",
         .size = 10000,
         .quick_size = 1000,
@@ -104,7 +104,7 @@ static const struct bench benches[] = {
     },
     {
         .name = "tasks-curve",
-        .work = "the same with CURVE",
+        .work = "tasks-cluster over tcp with CURVE",
         .unit = "tasks/s",
         .more_is_better = true,
         .size = 200000,

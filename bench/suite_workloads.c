@@ -207,9 +207,10 @@ quadratic_means(struct data data)
     const tess_chunks chunks = TESS_CHUNKS(16, TESS_WHOLE_AXIS, TESS_WHOLE_AXIS);
     tess_array *u = uniform(data, shape, chunks);
     tess_array *v = uniform(data, shape, chunks);
-    return tess_add(
-        tess_add(tess_mean(tess_square(u), TESS_AXIS(0)), tess_mean(tess_square(v), TESS_AXIS(0))),
-        tess_mean(tess_multiply(u, v), TESS_AXIS(0)));
+    tess_array *two = tess_scalar_int(data.session, 2);
+    return tess_add(tess_add(tess_mean(tess_power(u, two), TESS_AXIS(0)),
+                             tess_mean(tess_power(v, two), TESS_AXIS(0))),
+                    tess_mean(tess_multiply(u, v), TESS_AXIS(0)));
 }
 
 static tess_array *
@@ -243,7 +244,7 @@ image_median(struct data data)
     W(tiles_to_rows, "tiles-to-rows", 0.5, "16 x 16 tiles cut into 256 rows")                      \
     W(adjacent_groups, "adjacent-groups", 0.5, "each four upright chunks cut into four flat")      \
     W(healing, "healing", 0.5, "4,096 small chunks joined to 256")                                 \
-    W(quadratic_means, "quadratic-means", 11.0 / 12, "means over time of u*u, v*v and u*v")        \
+    W(quadratic_means, "quadratic-means", 11.0 / 12, "means over time of u**2, v**2 and u*v")      \
     W(percentile, "percentile", 0.9, "90th percentile over 1,024 days in 4 chunks")                \
     W(image_median, "image-median", 0.5, "median of a stack of 64 images in 4 chunks")
 

@@ -1,21 +1,23 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Puts the tables of what was measured into README.md and docs/PERFORMANCE.md, between their marks,
-# from a document that tessera-bench wrote; so no number in them is typed by hand:
+# Adds runs of tessera-bench to bench/results/avx2.json, where they replace older measurements of
+# the same rows, and writes the tables of README.md and docs/PERFORMANCE.md from that file:
 #
-#   tessera-bench run all --peers --json bench/results/NAME.json
-#   sh scripts/bench-tables.sh bench/results/NAME.json [TESSERA-BENCH [MORE.json...]]
+#   tessera-bench run all --peers --json run.json
+#   sh scripts/bench-tables.sh [run.json...]
 #
-# README.md has five of them, docs/PERFORMANCE.md has all, and a profile of the main job that is taken
-# now (scripts/bench-profile.sh), unless perf is missing. Further documents get tables behind the first.
+# TESSERA_BENCH names the program. Adding a run also profiles the main job, if perf is installed.
 
 set -eu
 
-cd "$(dirname "$0")/.."
-document=${1:?'bench-tables.sh: name the document of a run'}
-program=${2:-build/release/bin/tessera-bench}
-[ -x "$program" ] || program=build/test/bin/tessera-bench
+top=$(cd "$(dirname "$0")/.." && pwd)
+document=$top/bench/results/avx2.json
+program=${TESSERA_BENCH:-$top/build/release/bin/tessera-bench}
+[ -x "$program" ] || program=$top/build/test/bin/tessera-bench
+program=$(realpath "$program")
+python3 "$top/scripts/bench-results.py" "$program" "$document" "$@"
+cd "$top"
 
 # fill FILE NAME: puts the table between the marks of this name.
 fill()
@@ -37,28 +39,24 @@ fill()
 table=$(mktemp)
 filled=$(mktemp)
 trap 'rm -f "$table" "$table.first" "$filled"' EXIT
-"$program" report "$document" --table "$table" --all
-cp "$table" "$table.first"
+"$program" report "$document" --table "$table.first" --all
+# docs/messages.md and docs/stores.md have the rows of the suites `collectives` and `stores`.
+grep -Ev '^[|] `(mpi-|zarr-|hdf5-|stack-open)' "$table.first" >"$table"
 python3 -c '
 import json, sys
 versions = json.load(open(sys.argv[1]))["versions"]
 print("\nVersions:", "; ".join(f"{name} {text}" for name, text in versions.items()) + ".")' \
     "$document" | fold -s -w 120 | sed 's/ *$//' >>"$table"
-shift $(($# < 2 ? $# : 2))
-for more in "$@"; do
-    echo >>"$table"
-    "$program" report "$more" --table - --all >>"$table"
-done
 fill docs/PERFORMANCE.md bench
 
 # The table without its columns of names and targets: lines 3 and 4 are its head.
-headlines='main-embedded|main-cluster|sum-linear|tasks-cluster|gather-1GB'
+headlines='main-embedded|main-cluster|sum-linear|tasks-array|python-tasks|python-map|gather-1GB'
 awk -F ' [|] ' -v names="^[|] \`($headlines)\`$" '
-    NR <= 2 { sub(/medians of .*/, "medians of one run of `tessera-bench`, peers in turn with it."); print }
+    NR <= 2 { print }
     NR == 3 { print "| Work | Tessera | Beside it |\n|---|---|---|" }
     $1 ~ names { printf "| %s | %s | %s |\n", $2, $3, $4 }' "$table.first" >"$table"
 fill README.md bench
-if command -v perf >/dev/null; then
+if [ $# -gt 0 ] && command -v perf >/dev/null; then
     sh scripts/bench-profile.sh "$program" >"$table"
     fill docs/PERFORMANCE.md profile
 fi

@@ -14,8 +14,6 @@ import time
 from peer import SIZE, need, percentile, serve_job, tell, timed
 
 PROCESSES = 2
-TASKS_MAX = 2000
-ROUND_TRIPS_MAX = 200
 START_TIMEOUT_S = 30
 
 celery, _ = need("celery", "redis")
@@ -57,19 +55,16 @@ def start_worker():
 
 
 def tasks():
-    count = min(SIZE, TASKS_MAX)
-
     def work():
-        for result in [add.delay(i, 1) for i in range(count)]:
+        for result in [add.delay(i, 1) for i in range(SIZE)]:
             result.get(timeout=60)
 
-    return lambda: count / timed(work)
+    return lambda: SIZE / timed(work)
 
 
-def latency(share):
-    count = min(SIZE, ROUND_TRIPS_MAX)
+def latency():
     return lambda: percentile(
-        [timed(lambda: add.delay(2, 3).get(timeout=60)) for _ in range(count)], share)
+        [timed(lambda: add.delay(2, 3).get(timeout=60)) for _ in range(SIZE)], 0.5)
 
 
 def main():
@@ -77,11 +72,7 @@ def main():
     worker = start_worker()
     try:
         add.delay(2, 3).get(timeout=START_TIMEOUT_S)
-        serve_job({
-            "tasks": tasks,
-            "latency_p50": lambda: latency(0.50),
-            "latency_p99": lambda: latency(0.99),
-        })
+        serve_job({"tasks": tasks, "latency_p50": latency})
     except celery.exceptions.TimeoutError:
         tell("failed", "the worker did not answer")
     finally:

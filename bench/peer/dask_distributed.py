@@ -5,16 +5,10 @@
 
 from peer import JOB, SIZE, need, percentile, serve_job, timed
 
-TASKS_MAX = 2000
-ROUND_TRIPS_MAX = 100
 CUTS = 8
 RECHUNK_CUTS = 32
 CHUNKS = 16
 TLS = "_tls"
-
-
-def inc(x):
-    return x + 1
 
 
 def add(x, y):
@@ -36,18 +30,17 @@ def jobs_of(client):
         wait(x)
         return lambda: timed(lambda: build(x).compute())
 
-    def tasks():
-        count = min(SIZE, TASKS_MAX)
-        return lambda: count / timed(lambda: wait(client.map(inc, range(count), pure=False)))
+    def tiny_chunks():
+        source = da.random.default_rng(1)
+        return lambda: SIZE / timed(lambda: wait(source.random(SIZE, chunks=1).persist()))
+
+    def mapped():
+        return lambda: SIZE / timed(
+            lambda: client.gather(client.map(add, range(SIZE), [1] * SIZE, pure=False)))
 
     def latency(share):
-        def measure():
-            return percentile([
-                timed(lambda: client.submit(add, 2, 3, pure=False).result())
-                for _ in range(min(SIZE, ROUND_TRIPS_MAX))
-            ], share)
-
-        return measure
+        return lambda: percentile(
+            [timed(lambda i=i: da.full(1, float(i)).sum().compute()) for i in range(SIZE)], share)
 
     def vector_add():
         a = np.random.default_rng(1).random(SIZE)
@@ -89,7 +82,8 @@ def jobs_of(client):
         "transpose_add": lambda: kept(False, lambda x: (x + x.T).mean(axis=1)),
         "rechunk_sum": lambda: kept(
             True, lambda x: x.rechunk((SIZE // RECHUNK_CUTS, SIZE)).sum(axis=1)),
-        "tasks": tasks,
+        "tiny_chunks": tiny_chunks,
+        "map": mapped,
         "latency_p50": lambda: latency(0.50),
         "latency_p99": lambda: latency(0.99),
         "vector_add": vector_add,

@@ -67,22 +67,6 @@ def centred_std(x):
     return (x - x.mean(axis=0)).std(axis=0)
 
 
-def inc(x):
-    return x + 1
-
-
-def tasks():
-    """Tasks a second of a graph of independent calls."""
-    count = min(SIZE, 20000)
-
-    def work():
-        keys = [("inc", i) for i in range(count)]
-        graph = {key: (inc, i) for i, key in enumerate(keys)}
-        dask.threaded.get(graph, keys, num_workers=THREADS)
-
-    return lambda: count / timed(work)
-
-
 class Mapped:
     """A mapped file that Dask slices. An array of NumPy's it would copy as a whole first."""
 
@@ -93,13 +77,13 @@ class Mapped:
         return self.array[index]
 
 
-def npy_sum():
+def npy_sum(chunks):
     path = scratch_file()
     np.save(path, np.random.default_rng(1).random((SIZE, SIZE)))
 
     def work():
         mapped = Mapped(np.load(path, mmap_mode="r"))
-        return da.from_array(mapped, name=False, meta=np.empty((0, 0))).sum(axis=1).compute()
+        return da.from_array(mapped, chunks, name=False, meta=np.empty((0, 0))).sum(axis=1).compute()
 
     return lambda: timed(work)
 
@@ -119,12 +103,12 @@ serve_job({
     "sum_short_columns": of_matrix(lambda x: x.sum(axis=0), (SHORT, -1)),
     "var_down": of_matrix(lambda x: x.var(axis=0)),
     "min_all": of_matrix(lambda x: x.min()),
-    "argmin_all": of_matrix(lambda x: da.argmin(x.ravel())),
+    "argmin_all": of_matrix(lambda x: x.argmin()),
     "matmul_f64": product(np.float64),
     "matmul_f32": product(np.float32),
     "transpose_add": of_square(lambda x: (x + x.T).mean(axis=1)),
     "rechunk_sum": of_square(lambda x: x.rechunk((SIZE // RECHUNK_CUTS, SIZE)).sum(axis=1), True),
     "strided_sum": of_square(lambda x: x[::2, ::3].sum(axis=1)),
-    "npy_sum": npy_sum,
-    "tasks": tasks,
+    "npy_sum": lambda: npy_sum("auto"),
+    "npy_sum_square": lambda: npy_sum(SIZE // CUTS),
 })

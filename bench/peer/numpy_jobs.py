@@ -33,12 +33,12 @@ def of_vectors(work):
     return prepare
 
 
-def into_memory(work):
+def into_memory(work, dtype=np.float64):
     """The result goes to memory that is there, as Tessera's does."""
 
     def prepare():
         a, b = vectors()
-        out = np.zeros(SIZE)
+        out = np.zeros(SIZE, dtype)
         return lambda: timed(lambda: work(a, b, out))
 
     return prepare
@@ -163,8 +163,8 @@ serve_job({
     "mean_waves": of_vectors(lambda a, b: (np.sin(a)**2 + np.cos(b)**2).mean()),
     "add": into_memory(lambda a, b, out: np.add(a, b, out=out)),
     "exp": into_memory(lambda a, b, out: np.exp(a, out=out)),
-    "where": into_memory(lambda a, b, out: np.copyto(out, np.where(a < b, a, b))),
-    "cast": of_vectors(lambda a, b: a.astype(np.float32)),
+    "where": of_vectors(lambda a, b: np.where(a < b, a, b)),
+    "cast": into_memory(lambda a, b, out: np.copyto(out, a), np.float32),
     "numexpr_sum_linear": by_numexpr("sum(2*a + 3*b)"),
     "numexpr_mean_waves": numexpr_mean("sum(sin(a)**2 + cos(b)**2)"),
     "numexpr_add": by_numexpr("a + b", True),

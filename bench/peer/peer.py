@@ -41,6 +41,23 @@ def scratch_file():
     return os.path.join(room, "x.npy")
 
 
+def find_built_package():
+    """Makes the package of the build tree that has this script importable, if there is one."""
+    extension = os.path.abspath(os.path.join(sys.argv[0], "../../../../lib/_core.abi3.so"))
+    sources = os.path.abspath(os.path.join(os.path.realpath(__file__), "../../../python/tessera"))
+    if not os.path.exists(extension) or not os.path.isdir(sources):
+        return
+    room = os.path.dirname(scratch_file())
+    package = shutil.copytree(sources, os.path.join(room, "tessera"))
+    for name in os.listdir(os.path.dirname(extension)):
+        if ".so" in name:
+            os.symlink(os.path.join(os.path.dirname(extension), name), os.path.join(package, name))
+    os.symlink(os.path.join(os.path.dirname(extension), "../bin"), os.path.join(package, "bin"))
+    need("compileall").compile_dir(package, quiet=1)  # as pip does
+    sys.path.insert(0, room)
+    os.environ["PYTHONPATH"] = room
+
+
 def side():
     """The rows of a matrix of SIZE elements, a power of two, that is as square as can be."""
     n = 1

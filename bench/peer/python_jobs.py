@@ -7,26 +7,10 @@ import os
 import subprocess
 import sys
 
-from peer import JOB, SIZE, THREADS, need, percentile, scratch_file, serve_job, timed
+from peer import JOB, SIZE, THREADS, find_built_package, need, percentile, serve_job, timed
 
 LIBRARY = JOB.partition(".")[0]
 MODULE = "jax.numpy" if LIBRARY == "jax" else f"{LIBRARY}.array"
-
-
-def find_built_package():
-    extension = os.path.abspath(os.path.join(sys.argv[0], "../../../../lib/_core.abi3.so"))
-    sources = os.path.abspath(os.path.join(os.path.realpath(__file__), "../../../python/tessera"))
-    if not os.path.exists(extension) or not os.path.isdir(sources):
-        return
-    room = os.path.dirname(scratch_file())
-    package = need("shutil").copytree(sources, os.path.join(room, "tessera"))
-    for name in os.listdir(os.path.dirname(extension)):
-        if ".so" in name:
-            os.symlink(os.path.join(os.path.dirname(extension), name), os.path.join(package, name))
-    need("compileall").compile_dir(package, quiet=1)  # as pip does
-    sys.path.insert(0, room)
-    os.environ["PYTHONPATH"] = room
-
 
 if LIBRARY == "tessera":
     find_built_package()

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The jobs of celery_tasks.py by the Python package of Tessera, with two runners in Python. The
-# package has to be installed where the peers are, or be on PYTHONPATH.
+# Tessera's side of the jobs of celery_tasks.py and of `map` in dask_distributed.py, with two runners
+# in Python.
 
 import os
 import subprocess
 import sys
 
-from peer import SIZE, need, percentile, scratch_file, serve_job, timed
+from peer import SIZE, find_built_package, need, percentile, scratch_file, serve_job, timed
 
+if __name__ == "__main__":
+    find_built_package()
 tessera = need("tessera")
 
 
@@ -18,13 +20,17 @@ def add(x, y):
 
 
 def tasks():
-    count = min(SIZE, 20000)
-
     def work():
-        for result in [add.delay(i, 1) for i in range(count)]:
+        for result in [add.delay(i, 1) for i in range(SIZE)]:
             result.get(timeout=60)
 
-    return lambda: count / timed(work)
+    return lambda: SIZE / timed(work)
+
+
+def mapped():
+    client = need("tessera.distributed").Client(os.environ["TESSERA_SCHEDULER"])
+    return lambda: SIZE / timed(
+        lambda: client.gather(client.map(add, range(SIZE), [1] * SIZE, pure=False)))
 
 
 def latency():
@@ -41,7 +47,7 @@ def main():
     daemons = [subprocess.Popen([*command, "--scheduler-file", file], stdout=subprocess.DEVNULL)
                for command in commands]
     try:
-        serve_job({"tasks": tasks, "latency_p50": latency})
+        serve_job({"tasks": tasks, "map": mapped, "latency_p50": latency})
     finally:
         for daemon in daemons:
             daemon.terminate()
