@@ -229,7 +229,7 @@ tess_status(tess_persisted)(tess_array *const *arrays, tess_array **results, int
         status = status == TESS_OK ? persist(arrays, keepers, count, COVER_CHEAPEST) : status;
     }
     for (int i = 0; i < count && results != NULL; i++) {
-        results[i] = status == TESS_OK ? keepers[i] : NULL;
+        results[i] = status == TESS_OK && keepers != NULL ? keepers[i] : NULL;
         if (status != TESS_OK && keepers != NULL) {
             tess_array_free(keepers[i]);
         }

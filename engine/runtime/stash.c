@@ -17,14 +17,14 @@
 #include "engine/base/text.h"
 #include "engine/io/slab.h"
 
-// A file of up to so many bytes keeps its length while there are stashes in memory.
+// A file of up to so many bytes keeps its length while there are stashes.
 #define FILE_KEPT_BYTES ((uint64_t)1 << 30)
 
 struct tsi_stash_room {
     char *directory;
     uint64_t limit_bytes;    // of the file
     pthread_mutex_t lock;    // of what follows
-    unsigned char *memory;   // TSI_STASH_MEMORY_BYTES; NULL while no stash is in it
+    unsigned char *memory;   // TSI_STASH_MEMORY_BYTES; NULL while there are no stashes
     struct tsi_extents free; // of that
     struct tsi_slab *slab;   // NULL until it is needed
     uint64_t file_bytes;     // the longest that it was since it was shortened
@@ -97,12 +97,18 @@ take_file(struct tsi_stash_room *room, struct tsi_stash *stash, struct tsi_error
 }
 
 static void
-trim_memory(struct tsi_stash_room *room)
+trim(struct tsi_stash_room *room)
 {
-    if (room->memory != NULL && room->free.taken == 0) {
+    const uint64_t needed = room->slab != NULL ? tsi_slab_file_bytes(room->slab) : 0;
+    const bool is_empty = needed == 0 && room->free.taken == 0;
+    if (room->memory != NULL && is_empty) {
         tsi_extents_fini(&room->free);
         tsi_free_pages(room->memory, TSI_STASH_MEMORY_BYTES);
         room->memory = NULL;
+    }
+    if (needed < room->file_bytes / 4 && (is_empty || room->file_bytes > FILE_KEPT_BYTES)) {
+        room->file_bytes = needed;
+        tsi_slab_shorten(room->slab, needed);
     }
 }
 
@@ -119,7 +125,6 @@ take_memory(struct tsi_stash_room *room, struct tsi_stash *stash)
     if (room->memory != NULL && tsi_extents_take(&room->free, stash->bytes, &offset)) {
         stash->memory = room->memory + offset;
     }
-    trim_memory(room);
     return stash->memory != NULL;
 }
 
@@ -177,16 +182,11 @@ tsi_stash_unref(struct tsi_stash *stash)
     pthread_mutex_lock(&room->lock);
     if (stash->memory != NULL) {
         tsi_extents_give(&room->free, (uint64_t)(stash->memory - room->memory), stash->bytes);
-        trim_memory(room);
     }
     for (uint32_t i = 0; i < stash->taken; i++) {
         tsi_slab_give(room->slab, &stash->extents[i]);
     }
-    if (stash->taken > 0 && tsi_slab_file_bytes(room->slab) < room->file_bytes / 4 &&
-        (room->file_bytes > FILE_KEPT_BYTES || room->memory == NULL)) {
-        room->file_bytes = tsi_slab_file_bytes(room->slab);
-        tsi_slab_shorten(room->slab, room->file_bytes);
-    }
+    trim(room);
     pthread_mutex_unlock(&room->lock);
     tsi_free(stash->error);
     tsi_free(stash);

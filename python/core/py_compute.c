@@ -229,7 +229,10 @@ persist(PyObject *module, PyObject *args)
     }
     struct tsi_py_array **handles = PyMem_Calloc((size_t)count, sizeof(struct tsi_py_array *));
     tess_array **arrays = PyMem_Calloc(2 * (size_t)count, sizeof(tess_array *));
-    bool is_ready = (handles != NULL && arrays != NULL) || PyErr_NoMemory() != NULL;
+    bool is_ready = handles != NULL && arrays != NULL;
+    if (!is_ready) {
+        PyErr_NoMemory();
+    }
     for (int i = 0; i < count && is_ready; i++) {
         is_ready = tsi_py_handle(PyTuple_GetItem(tuple, i), &handles[i]) != 0;
     }
