@@ -65,13 +65,25 @@ needs_inputs(const struct tsi_sched_job *job)
     return false;
 }
 
+// How many kept operations of a job are neither saved nor resting.
+static uint32_t
+count_awake(const struct tsi_sched_job *job)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < job->cursor_count; i++) {
+        const struct tsi_sched_op *op = &job->ops[job->cursors[i].op];
+        count += op->is_saved || op->rests ? 0 : 1;
+    }
+    return count;
+}
+
 // Whether a job is at work with the chunks of KEPT operation `op`. One that only waits for its
 // saved chunks is not: after a restart it reads again what it had let go of, whose own inputs may
 // be gone.
 static bool
 is_at_work_with(const struct tsi_sched_job *job, const struct tsi_sched_op *op)
 {
-    bool is_at_work = !job->ended || needs_inputs(job);
+    bool is_at_work = !job->ended || count_awake(job) > 0;
     for (uint32_t i = 0; i < op->count && !is_at_work; i++) {
         is_at_work = tsi_sched_task_state(&job->tasks[op->base + i]) != TSI_TASK_RELEASED;
     }
@@ -213,9 +225,9 @@ look_at_all(struct tsi_sched *sched)
         if (job == NULL || !job->lineage_due || !is_present(job)) {
             continue;
         }
-        const bool was_done = tsi_sched_job_is_done(job);
+        const uint32_t awake = tsi_sched_job_is_done(job) ? 0 : count_awake(job);
         job->lineage_due = !look_at(sched, job);
-        has_freed = has_freed || (!was_done && tsi_sched_job_is_done(job));
+        has_freed = has_freed || count_awake(job) < awake;
         sched->lineage_due = sched->lineage_due || job->lineage_due;
         if (!job->lineage_due && job->released && job->refs > 0) {
             keep_bound(sched, job->client);

@@ -458,6 +458,22 @@ reads_lost_job(const struct sim_world *world, const struct sim_job *job)
     return false;
 }
 
+// Whether the job is made of chunks whose checksums a scheduler forgets when it dies.
+static bool
+needs_checksums(const struct sim_world *world, const struct sim_job *job)
+{
+    for (int i = 0; i < job->program->op_count; i++) {
+        const struct tsi_chunk_op *op = &job->program->ops[i];
+        const struct sim_job *maker =
+            op->work == TSI_WORK_KEPT ? sim_job_by_number(world, (uint32_t)op->kept.job) : NULL;
+        if ((!job->detached && tsi_program_is_checked(job->program, i)) ||
+            (maker != NULL && needs_checksums(world, maker))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // Whether there may have been no way around a firewall: several, or workers that get nothing.
 static bool
 is_cut_off(const struct sim_world *world)
@@ -480,6 +496,7 @@ sim_client_explains(const struct sim_world *world, const struct sim_job *job, te
     case TESS_ELOST:
         // One that was given back, as a way to cancel it, may have ended well just before.
         return sim_commons_lacks_source(world, job) ||
+               (world->rebirths > 0 && needs_checksums(world, job)) ||
                world->losses >= (uint64_t)world->sched_config.kills_max ||
                (job->detached && job->cancelled && world->rebirths > 0);
     case TESS_ENOMEM:
