@@ -459,11 +459,9 @@ TESSERA_MAP(isnan) TESSERA_MAP(isfinite) TESSERA_MAP(real) TESSERA_MAP(imag) TES
 TESSERA_MAP(matmul)
 TESSERA_FOLD(sum) TESSERA_FOLD(prod) TESSERA_FOLD(mean) TESSERA_FOLD(min) TESSERA_FOLD(max)
 TESSERA_FOLD(argmin) TESSERA_FOLD(argmax) TESSERA_FOLD(any) TESSERA_FOLD(all)
-    // clang-format on
 
-    // What array::at() returns. Only the temporary can be assigned to, so it never outlives its
-    // array.
-    class detail::place
+// What array::at() returns. Only the temporary can be assigned to, so it never outlives its array.
+class detail::place
 {
   public:
     place(array &x, const tess_indices &indices) : x_(x), indices_(indices)
@@ -484,12 +482,10 @@ TESSERA_FOLD(argmin) TESSERA_FOLD(argmax) TESSERA_FOLD(any) TESSERA_FOLD(all)
     {                                                                                              \
         std::move(*this) = read() symbol y;                                                        \
     }
-    // clang-format off
     TESSERA_UPDATE(+) TESSERA_UPDATE(-) TESSERA_UPDATE(*) TESSERA_UPDATE(/) TESSERA_UPDATE(%)
 
   private:
-        // clang-format on
-        array read() const
+    array read() const
     {
         return call(tess_slice, x_, indices_);
     }
@@ -497,6 +493,7 @@ TESSERA_FOLD(argmin) TESSERA_FOLD(argmax) TESSERA_FOLD(any) TESSERA_FOLD(all)
     array &x_;
     tess_indices indices_;
 };
+// clang-format on
 
 template <class... Index>
 auto
