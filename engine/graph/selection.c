@@ -51,6 +51,17 @@ tsi_selection_is(const struct tess_array *x)
     return !tess_array_is_settled(x) && x->session->status == TESS_OK;
 }
 
+int
+tess_selection_operands(tess_array *x, tess_array *operands[2])
+{
+    if (operands == NULL || !tsi_selection_is(x)) {
+        return -1;
+    }
+    operands[0] = tsi_owner_give(x->operand[0]);
+    operands[1] = tsi_owner_give(x->operand[1]);
+    return x->selection.axis;
+}
+
 struct tess_array *
 tsi_selection_settle(struct tess_array *x)
 {

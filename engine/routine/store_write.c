@@ -4,13 +4,29 @@
 // a task that runs twice writes the same bytes twice. That would not hold of an array that is
 // computed from the one that it is written into; such an array is first stored on its own.
 
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/map.h"
 #include "engine/format/storing.h"
+#include "engine/graph/walk.h"
 #include "engine/routine/store.h"
 
-// Whether a call or a file that `x` is made of names `path`. When memory is out it is taken to.
+// Whether `node` is a file or a call that names `path`, followed by the character `next`.
+static bool
+names(const tess_array *node, const char *path, char next)
+{
+    char text[TSI_PATH_MAX + 1];
+    const size_t count = (size_t)snprintf(text, sizeof text, "%s%c", path, next);
+    if (node->kind == TSI_NODE_FILE) {
+        return strncmp(node->file.path, text, count) == 0;
+    }
+    return node->kind == TSI_NODE_CALL &&
+           memmem(node->call.words, node->call.word_count * sizeof(int64_t), text, count) != NULL;
+}
+
+// Whether `x` is made of what is at `path`, even by way of a persisted array, whose chunks may be
+// made again. When memory is out it is taken to.
 static bool
 reads_from(const tess_array *x, const char *path)
 {
@@ -19,10 +35,7 @@ reads_from(const tess_array *x, const char *path)
     bool reads = !tsi_vec_push(&stack, x);
     while (!reads && stack.count > 0) {
         const tess_array *node = tsi_vec_pop(&stack);
-        reads = node->kind == TSI_NODE_CALL &&
-                memmem(node->call.words, node->call.word_count * sizeof(int64_t), path,
-                       strlen(path) + 1) != NULL;
-        reads |= node->kind == TSI_NODE_FILE && strcmp(node->file.path, path) == 0;
+        reads = names(node, path, '\0');
         for (int i = 0; i < node->operand_count && !reads; i++) {
             const uint64_t key = (uintptr_t)node->operand[i];
             reads = tsi_map_get(&seen, key) == NULL &&
@@ -34,20 +47,33 @@ reads_from(const tess_array *x, const char *path)
     return reads;
 }
 
+struct search {
+    char path[TSI_PATH_MAX];
+    bool is_found;
+};
+
+static void
+look_for_path(void *context, const tess_array *node)
+{
+    struct search *search = context;
+    const bool may_read = node->kind == TSI_NODE_FILE || node->kind == TSI_NODE_CALL;
+    if (may_read && (names(node, search->path, '\0') || names(node, search->path, '/'))) {
+        search->is_found = true;
+    }
+}
+
 bool
 tess_store_is_source(tess_array *const *arrays, int count, const char *location)
 {
     struct tsi_location found;
-    char path[TSI_PATH_MAX];
-    if (arrays == NULL || tsi_dataset_locate(&found, path, location, &(tess_server_options){0},
-                                             NULL, NULL) != TESS_OK) {
-        return false;
+    struct search search = {.is_found = false};
+    bool is_valid =
+        arrays != NULL && tsi_dataset_locate(&found, search.path, location,
+                                             &(tess_server_options){0}, NULL, NULL) == TESS_OK;
+    for (int i = 0; i < count && is_valid; i++) {
+        is_valid = tess_array_status(arrays[i]) == TESS_OK;
     }
-    bool reads = false;
-    for (int i = 0; i < count && !reads; i++) {
-        reads = tess_array_status(arrays[i]) == TESS_OK && reads_from(arrays[i], path);
-    }
-    return reads;
+    return is_valid && (!tsi_walk_nodes(arrays, count, look_for_path, &search) || search.is_found);
 }
 
 // Names a temporary array inside of the one that is written into.

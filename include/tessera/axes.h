@@ -36,7 +36,11 @@ typedef uint64_t tess_axes;
 
 #define TESS_AXES_ALL (TESS_AXES_BITS(0xFFFF))
 #define TESS_AXES_NONE (TESS_AXES_BITS(0))
+#ifdef __cplusplus
 #define TESS_KEEPDIMS (TESS_AXES_BITS(1) << 63)
+#else
+#define TESS_KEEPDIMS (UINT64_C(1) << 63) // whose type tells 1 | TESS_KEEPDIMS from a set
+#endif
 #define TESS_AXES_BAD (TESS_AXES_BITS(1) << 62)
 #define TESS_AXIS(i)                                                                               \
     ((i) >= TESS_NDIM_MAX || (i) < -TESS_NDIM_MAX                                                  \
@@ -71,9 +75,14 @@ struct tess_axes_given {
 #elif defined(__GNUC__)
 TESS_WARNING(tess_number_given, TESS_AXES_ADVICE)
 // clang-format off
+// A constant such as 1 | TESS_KEEPDIMS. Only a constant, times 0, makes a null pointer constant.
+#define TESS_AXES_IS_KEPT_NUMBER(axes)                                                             \
+    _Generic(1 ? (void *)((uint64_t)(axes) * 0) : (int *)0, /* NOLINT */                           \
+             int *: (uint64_t)(axes) >> 63, default: 0)
 #define TESS_GIVEN_AXES(axes)                                                                      \
     ((void)TESS_WARN_IF(tess_number_given,                                                         \
-                        _Generic((axes), unsigned long: 0, unsigned long long: 0, default: 1)),    \
+                        _Generic((axes), unsigned long: TESS_AXES_IS_KEPT_NUMBER(axes),            \
+                                 unsigned long long: 0, default: 1)),                              \
      axes)
 // clang-format on
 #else

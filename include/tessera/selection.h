@@ -52,6 +52,10 @@ TESS_API tess_array *tess_repeat_each(tess_array *x, tess_array *times, int axis
 // of that: they answer as for a failed array then.
 TESS_API tess_status tess_settle(tess_array *x);
 
+// Gives the elements and the mask of a selection that is still to be counted, and returns the axis
+// that tess_compress() would take with them. Free both arrays. Returns −1 for any other array.
+TESS_API int tess_selection_operands(tess_array *x, tess_array *operands[2]);
+
 // False for a selection that is still to be counted.
 TESS_API bool tess_array_is_settled(const tess_array *x);
 

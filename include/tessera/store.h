@@ -185,8 +185,8 @@ TESS_NODISCARD TESS_API tess_status tess_store_commit(tess_session *session, tes
 // Frees `storing`, and removes a new array that was not committed. Accepts NULL.
 TESS_API void tess_storing_free(tess_storing *storing);
 
-// Whether one of the arrays is computed from the file, or from the array of Zarr, at `location`.
-// What your own functions on chunks read is not known.
+// Whether a compute of the arrays reads the file or the store at `location`, or one below it.
+// Persisted arrays read nothing, and what your own functions on chunks read is not known.
 TESS_API bool tess_store_is_source(tess_array *const *arrays, int count, const char *location);
 
 // Makes a group of Zarr if it is not there, and gives it the options' `attributes` if there are

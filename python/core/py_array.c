@@ -259,7 +259,29 @@ alias(PyObject *module, PyObject *args)
                                          : tsi_py_copy_to(home->session, x->array));
 }
 
+static PyObject *
+selection_operands(PyObject *module, PyObject *handle)
+{
+    struct tsi_py_array *x = NULL;
+    tess_array *operands[2];
+    (void)module;
+    struct tsi_py_session *home = tsi_py_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
+    if (home == NULL) {
+        return NULL;
+    }
+    const int axis = tess_selection_operands(x->array, operands);
+    Py_INCREF((PyObject *)home);
+    tsi_py_leave(home);
+    PyObject *found = axis < 0 ? Py_NewRef(Py_None)
+                               : Py_BuildValue("NNi", tsi_py_wrap(home, operands[0]),
+                                               tsi_py_wrap(home, operands[1]), axis);
+    Py_DECREF((PyObject *)home);
+    return found;
+}
+
 PyMethodDef tsi_py_array_methods[] = {
+    {"selection_operands", selection_operands, METH_O,
+     "selection_operands(x, /)\n--\n\nElements, mask and axis of an uncounted selection, or None."},
     {"alias", alias, METH_VARARGS,
      "alias(x, counts_anew=False, /)\n--\n\nA new handle of the expression of `x`. With "
      "`counts_anew`, counting the handle of a selection leaves `x` uncounted."},

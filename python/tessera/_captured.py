@@ -99,6 +99,12 @@ class Captured:
             self._original = _originals.setdefault(id(value), _Original(value))
             self._original.newest = self.snapshot
 
+    def __deepcopy__(self, memo: Any) -> Captured:
+        return self
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Captured, (self.snapshot, self._original is None)
+
     @property
     def original(self) -> Any:
         """The object that was passed."""

@@ -10,6 +10,7 @@ import importlib
 import operator
 import os
 import sys
+import threading
 from collections.abc import Iterator
 from types import FrameType
 from typing import Any
@@ -36,9 +37,12 @@ class _Request:
 
     def __init__(self, *objects: Any) -> None:
         self.objects, self._token = objects, os.urandom(16).hex()
+        self._thread = threading.get_ident()
 
     def __call__(self) -> tuple[Any, ...]:
-        return tessera.compute(*self.objects)
+        # Only Dask's synchronous scheduler runs a task on the thread that built the graph.
+        is_synchronous = self._thread == threading.get_ident()
+        return tessera.compute(*self.objects, scheduler="sync" if is_synchronous else None)
 
     def __dask_tokenize__(self) -> tuple[str, ...]:
         return (self._token,)
@@ -51,14 +55,14 @@ class _Single(_Request):
         return super().__call__()[0]
 
 
+def _is_ours(task: Any) -> bool:
+    return type(task) is tuple and len(task) == 1 and type(task[0]) is _Single
+
+
 def _merge(graph: Any, keys: Any, **options: Any) -> dict[Any, Any]:
     """Replace the tasks of our objects by one, so that they share their input."""
     tasks = dict(graph)
-    ours = {
-        key: task[0]
-        for key, task in tasks.items()
-        if type(task) is tuple and task and type(task[0]) is _Single
-    }
+    ours = {key: task[0] for key, task in tasks.items() if _is_ours(task)}
     name = f"tessera-{os.urandom(16).hex()}"
     tasks[name] = (_Request(*(one.objects[0] for one in ours.values())),)
     return tasks | {key: (operator.itemgetter(i), name) for i, key in enumerate(ours)}
@@ -104,7 +108,13 @@ class DaskCollection:
         return _first, ()
 
     def __dask_postpersist__(self) -> Any:
-        return lambda graph: self._holding(*graph.values()), ()
+        return self._rebuilt, ()
+
+    def _rebuilt(self, graph: Any, **unused: Any) -> Any:
+        """`dask.persist` passes the result, and `dask.optimize` the tasks that would make it."""
+        values = list(graph.values())
+        is_computed = len(values) == 1 and not _is_ours(values[0])
+        return self._holding(values[0]) if is_computed else getattr(self, "_array", self)
 
     def _holding(self, value: Any) -> Any:
         """Return an object like this one whose result is `value`."""

@@ -78,9 +78,9 @@ class Delayed(Deferred, DaskCollection):
         """Give this call the key of all equal calls."""
         import hashlib
 
-        self._held: list[Any] = []
+        self._held = Captured([], by_reference=True)
         with contextlib.suppress(RecursionError):  # of a list that holds itself
-            identity = marshal.dumps(_identity(self._call, self._held), 2)
+            identity = marshal.dumps(_identity(self._call, self._held.snapshot), 2)
             self._key = hashlib.blake2b(identity, digest_size=16).hexdigest()
         return self
 

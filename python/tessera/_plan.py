@@ -16,9 +16,11 @@ import numpy as np
 from tessera import _core, _progress, _session
 from tessera._keywords import warn
 from tessera._results import Results
-from tessera._scheduling import CallingThread, Gate, Scheduling, limited
+from tessera._scheduling import CallingThread, Gate, Scheduling, limited, scheduling_of
 from tessera._sources import Sources
 from tessera._writes import Write
+
+PINNED_BYTES_MAX = 2**28  # of selections, as in the engine
 
 
 def _keepers(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
@@ -81,9 +83,10 @@ def _run(
         return start(_progress.current())
 
 
-def sharing_delayed(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:
-    """Call a routine that computes `arrays` by itself, with their delayed calls run once."""
-    how = Scheduling(arrays[0].session if not arrays[0].session.closed else _session.current())
+def run_routine(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:
+    """Call a routine that computes `arrays` by itself, as a compute without options would run."""
+    own = arrays[0].session
+    how = scheduling_of({})._replace(session=_session.current() if own.closed else own)
     return _run(lambda _: routine(), arrays, how, None)
 
 
@@ -96,11 +99,33 @@ def _private(x: Any, how: Scheduling) -> Any:
     return x if x.session is how.session or not how.is_chosen else _core.alias(x)
 
 
+def _prepared(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> tuple[Any, ...]:
+    """Return private, counted handles of the arrays.
+
+    Counting a selection is a compute of its own. So that it does not run a Python function a second
+    time, what the selection reads is first persisted together with all other arrays.
+    """
+    if len(arrays) > 1 and not all(x._is_counted for x in arrays):
+        found = [_core.selection_operands(x) for x in arrays]
+        read = [x for operands in found if operands for x in operands[:2]]
+        is_small = sum(x.nbytes for x in read[::2]) <= PINNED_BYTES_MAX
+        if is_small and any(hasattr(x, "kernel") for x in _core.lenders(how.session, tuple(read))):
+            parts = [
+                part for x, own in zip(arrays, found, strict=True) for part in (own or [x])[:2]
+            ]
+            held = iter(persisted(parts, how, results))
+            select = _core.routines.compress
+            arrays = [
+                select(next(held), next(held), own[2]) if own else next(held) for own in found
+            ]
+    return tuple([_private(x, how) for x in arrays])
+
+
 def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
     """Compute arrays, and return NumPy arrays, or scalars for those without axes."""
     if not arrays:
         return []
-    own = tuple([_private(x, how) for x in arrays])
+    own = _prepared(arrays, how, results)
     outs = tuple([np.empty(x.shape, x.dtype) for x in own])
     _run(lambda progress: _core.compute(how.session, own, outs, progress), own, how, results)
     return [out if out.ndim > 0 else out[()] for out in outs]
@@ -108,7 +133,7 @@ def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = N
 
 def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
     """Compute arrays, and return new arrays that keep their chunks."""
-    own = tuple([_private(x, how) for x in arrays])
+    own = _prepared(arrays, how, results)
     return list(_run(lambda progress: _core.persist(how.session, own, progress), own, how, results))
 
 

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import contextlib
-import itertools
+import os
 from collections.abc import Hashable, Sequence
 from typing import Any
 
@@ -36,8 +36,6 @@ class Step(Gap):
 
 Call = tuple[Any, tuple[Any, ...], dict[str, Any]]  # a function, its arguments and keywords
 
-_numbers = itertools.count()
-
 
 class Deferred:
     """A call that is put off. Calls with equal keys run once in a compute."""
@@ -46,7 +44,7 @@ class Deferred:
 
     def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
         self._call: Call = snapshot_of_call((function, args, keywords))
-        self._key: Hashable = next(_numbers)
+        self._key: Hashable = os.urandom(12).hex()  # which no pickle from elsewhere has
 
 
 LAZY = (_core.Array, Deferred, Gap, Captured)

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from itertools import accumulate, pairwise, product
 from typing import Any
@@ -34,15 +35,29 @@ def _block(obj: Any, chunks: Chunks, place: Place) -> Any:
     return obj.isel({dim: slice(*spans[dim][place[dim]]) for dim in spans if dim in obj.dims})
 
 
-def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
-    """Return a template for the result, from a call on empty inputs."""
-
+def _on_empty(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
     def empty(obj: Any) -> Any:
         none = obj.isel(dict.fromkeys(obj.dims, slice(0)))
         return with_arrays_changed(lambda x: np.zeros(x.shape, x.dtype), none)
 
+    return func(*(empty(x) if isinstance(x, LABELLED) else x for x in inputs), **kwargs)
+
+
+def _widened(template: Any, sample: Callable[[], Any]) -> Any:
+    """Dask does not hold a result to the dtypes of the template, so integers may become floats."""
+    frame = _dataset(template).copy(deep=False)
+    exact = [name for name, one in frame.items() if one.dtype.kind in "biu"]
+    with contextlib.suppress(Exception):  # a function that needs a template may refuse the sample
+        made = _dataset(sample()) if exact else {}
+        for name in exact:
+            frame[name] = frame[name].astype(np.result_type(frame[name].dtype, made[name].dtype))
+    return frame
+
+
+def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
+    """Return a template for the result, from a call on empty inputs."""
     try:
-        made = func(*(empty(x) if isinstance(x, LABELLED) else x for x in inputs), **kwargs)
+        made = _on_empty(func, inputs, kwargs)
     except Exception as error:
         raise ValueError(
             "map_blocks: cannot infer the result from a call on empty blocks; pass `template`"
@@ -144,8 +159,10 @@ def map_blocks(
     kwargs, inputs = dict(kwargs or {}), [obj, *args]
     chunks = _input_chunks(inputs)
     out_chunks = chunks if template is None else _output_chunks(template, chunks)
-    template = _inferred(func, inputs, kwargs) if template is None else template
-    frame = _dataset(template)
+    if template is None:
+        frame = _dataset(template := _inferred(func, inputs, kwargs))
+    else:
+        frame = _widened(template, lambda: _on_empty(func, inputs, kwargs))
     if dropped := [dim for dim in chunks if len(chunks[dim]) > 1 and dim not in frame.dims]:
         raise ValueError(f"map_blocks: the result lacks the chunked dimensions {dropped}")
     others = {name: one for name, one in frame.variables.items() if name not in frame.xindexes}

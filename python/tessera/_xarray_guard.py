@@ -12,7 +12,6 @@ import weakref
 from typing import Any
 
 from tessera import _core
-from tessera._collections import lazy_variables
 from tessera._sources import Sources
 
 # The files, and the directories of Zarr arrays, that were opened; and the objects that read each.
@@ -24,34 +23,38 @@ def watch(path: str, reader: Any) -> None:
     _readers.setdefault(os.path.realpath(path), weakref.WeakSet()).add(reader)
 
 
-def _reads(variable: Any, path: str) -> bool:
+def _reads(variable: Any, target: str, opened: list[str]) -> bool:
+    """Whether a variable reads `target`, at or below which the engine opened the paths `opened`."""
     data = variable._data
     if isinstance(data, _core.Array):
-        return Sources([data]).include_path(path)
+        read = Sources([data])
+        return read.opened(target) or any(f"{x}/".startswith(f"{target}/") for x in read.paths)
     if variable._in_memory:
         return False
     while hasattr(data, "get_duck_array") and hasattr(data, "array"):
         data = data.array
+    readers = [reader for path in opened for reader in _readers[path]]
     # What a chunked array of another library reads is not known.
-    readers = list(_readers.get(path, ()))
-    return bool(readers) if variable.chunks is not None else data in readers
+    return bool(readers) if variable.chunks is not None else any(x is data for x in readers)
 
 
 def check_target(name: str, arguments: dict[str, Any]) -> None:
     """Raise if the writer `name` would empty a source of the dataset among its `arguments`."""
     dataset, target = list(arguments.values())[:2]
     target = getattr(target, "root", None) if type(target).__name__ == "LocalStore" else target
+    is_tree, name = name.startswith("_datatree_"), name.removeprefix("_datatree_")
     is_kept = name == "to_zarr" and arguments.get("mode") != "w"
     if is_kept or not isinstance(target, (str, os.PathLike)):
         return
     group = (arguments.get("group") or "") if name == "to_zarr" else ""
-    target = os.path.realpath(os.path.join(os.path.expanduser(target), group.strip("/")))
-    ours = [one._data for one in lazy_variables(dataset) if isinstance(one._data, _core.Array)]
-    known = {*_readers, *(Sources(ours).paths if ours else ())}
-    for path in [path for path in known if f"{path}/".startswith(f"{target}/")]:
-        for key, variable in dataset.variables.items():
-            if _reads(variable, path):
-                raise PermissionError(
-                    f"{name}: the variable {key!r} is still to be read from {target}. Call load() "
-                    "first, or write to another path"
-                )
+    target = os.path.realpath(
+        os.path.join(os.path.expanduser(target).removeprefix("file://"), group.strip("/"))
+    )
+    opened = [path for path in list(_readers) if f"{path}/".startswith(f"{target}/")]
+    nodes = dataset.subtree if is_tree else [dataset]
+    for key, variable in (item for node in nodes for item in node.variables.items()):
+        if _reads(variable, target, opened):
+            raise PermissionError(
+                f"{name}: the variable {key!r} is still to be read from {target}. Call load() "
+                "first, or write to another path"
+            )

@@ -74,7 +74,7 @@ def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
     return Delayed(_close, writes, Captured(store, by_reference=True))
 
 
-@_wraps(f"{WRITERS}:to_netcdf", f"{WRITERS}:to_zarr")
+@_wraps(*(f"{WRITERS}:{kind}to_{end}" for kind in ("", "_datatree_") for end in ("netcdf", "zarr")))
 def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     """xarray empties its target before it reads the first variable."""
     check_target(usual.__name__, inspect.signature(usual).bind(*args, **keywords).arguments)
@@ -120,8 +120,10 @@ def _reduce_groups(
     if not lazy_variables(groups._original_obj) or groups._by_chunked:
         return usual(groups, dim=dim, keep_attrs=keep_attrs, **keywords)
     options = {name: value for name, value in keywords.items() if name not in FLOX_OPTIONS}
-    name = options.pop("func")
+    name, fill_value = options.pop("func"), options.pop("fill_value", None)
     is_end = name in ("first", "last")
     options = {"skipna": options["skipna"]} if is_end else options | {"dim": dim}
     with xarray.set_options(use_flox=False):
-        return getattr(groups, name)(keep_attrs=keep_attrs, **options)
+        made = getattr(groups, name)(keep_attrs=keep_attrs, **options)
+        is_filled = fill_value is not None and not is_end
+        return made.where(groups.count(dim) > 0, fill_value) if is_filled else made

@@ -27,7 +27,7 @@ from tessera import _core, _modules, _session, _submit, _tickets
 from tessera._collections import with_arrays_changed
 from tessera._errors import NOT_ON_WORKERS
 from tessera._futures import FUTURES, Future, as_completed, futures_of, wait
-from tessera._keywords import warn_unknown
+from tessera._keywords import warn, warn_unknown
 from tessera._local_cluster import LocalCluster
 from tessera._nested import mapped
 from tessera._runner import OwnRunners
@@ -56,6 +56,14 @@ def _seconds(timeout: float | str | datetime.timedelta) -> float:
 def _snapshot(leaf: Any) -> Any:
     """A handle that later assignments to the array do not change."""
     return with_arrays_changed(copy.copy, leaf)
+
+
+def _warn_of_unfinished(cluster: LocalCluster) -> None:
+    with contextlib.suppress(OSError, ValueError):  # the scheduler may be gone already
+        with contextlib.closing(_core.Session(cluster.scheduler_file, timeout_ms=1000)) as session:
+            functions = json.loads(_core.cluster(session))["functions"]
+        if count := sum(one["waiting"] + one["running"] for one in functions):
+            warn(f"Client: its cluster ends with {count} unfinished tasks; wait for their results")
 
 
 class Client:
@@ -264,8 +272,11 @@ class Client:
         if self._runners is not None:
             runners, self._runners = self._runners, None
             runners.close()
+        has_called = self.session in _tickets._calling and not self.session.closed
         self.session.close()
         if self._own and self.cluster is not None:
+            if has_called:
+                _warn_of_unfinished(self.cluster)
             self.cluster.close()
 
     def __enter__(self) -> Client:

@@ -54,6 +54,11 @@ END
 cp "$work/sums.c" "$work/sums.cc"
 wanted=$(grep -c '// number$' "$work/sums.c")
 
+cat >"$work/kept.c" <<'END'
+#include <tessera.h>
+tess_array *kept(tess_array *x) { return tess_sum(x, 1 | TESS_KEEPDIMS); }
+END
+
 # check COMPILER LANGUAGE OPTION…
 check() {
     compiler=$1
@@ -104,5 +109,9 @@ case $($cc --version) in
 esac
 if command -v "$other" >/dev/null 2>&1; then
     check_all "$other" "$others"
+fi
+if ! "$cc" -I"$include" -fsyntax-only "$work/kept.c" 2>&1 | grep -q 'warning:.*TESS_AXIS(1)'; then
+    echo "FAILED: $cc does not warn of 1 | TESS_KEEPDIMS"
+    failures=$((failures + 1))
 fi
 exit $((failures > 0))

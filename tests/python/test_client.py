@@ -102,3 +102,8 @@ def test_the_exit_of_a_forked_child_leaves_the_cluster_alone():
         [sys.executable, "-c", code], capture_output=True, check=True, timeout=PATIENCE
     )
     assert done.stdout == b"True 7\n"
+
+
+def test_a_client_warns_if_its_cluster_ends_with_unfinished_tasks():
+    with pytest.warns(UserWarning, match="2 unfinished tasks"), Client(n_workers=0) as client:
+        client.map("nobody.offers_this", [1, 2])

@@ -2,9 +2,11 @@
 """One call of compute, persist or store is one plan, and finds everything that it is given."""
 
 import collections
+import copy
 import dataclasses
 import io
 import itertools
+import pickle
 import weakref
 
 import chunk_functions as mine
@@ -163,6 +165,22 @@ def test_a_selection_by_a_varying_function_is_consistent(anywhere):
     x = random_blocks(500, 50)
     for chosen in (x[x > 0.5], x[x > 0.5][::-1], x[x > 0.5].persist()):
         assert chosen.compute().min() > 0.5
+
+
+def test_a_selection_shares_its_input_with_the_rest_of_a_request(anywhere):
+    x, target = random_blocks(), np.zeros(12)
+    for run in (tessera.compute, lambda *given: tessera.compute(*tessera.persist(*given))):
+        whole, large, places, _ = run(
+            x, x[x > 0.5], da.flatnonzero(x < 0.5), x.store(target, compute=False)
+        )
+        same(large, whole[whole > 0.5])
+        same(places, np.flatnonzero(whole < 0.5))
+        same(target, whole)
+
+
+def test_a_delayed_value_can_be_copied_and_pickled():
+    call = delayed(np.dot, pure=True)([1, 2], np.array([3, 4]))
+    assert tessera.compute(copy.deepcopy(call), pickle.loads(pickle.dumps(call))) == (11, 11)
 
 
 def test_bincount_reads_once_if_minlength_is_enough():

@@ -150,3 +150,16 @@ def test_a_store_between_different_objects_streams():
 
     da.from_array(source, 2).store(Target(SQUARE.copy()))
     assert len(seen) == 100 and seen[0] < SQUARE.size
+
+
+def test_a_deferred_overwrite_keeps_the_old_array_until_it_succeeds(tmp_path, anywhere):
+    paths = [tmp_path / name for name in ("a.zarr", "b.zarr")]
+    for k, path in enumerate(paths):
+        zarr.create_array(path, data=DATA + k, chunks=(2, 2))
+    a, b = map(da.from_zarr, paths)
+    with pytest.raises(ValueError, match="nothing is selected"):
+        a[a < 0].max().to_zarr(paths[1], overwrite=True, compute=False).compute()
+    tessera.compute(
+        [x.to_zarr(p, overwrite=True, compute=False) for x, p in zip((b, a), paths, strict=True)]
+    )
+    same([zarr.open_array(path)[...] for path in paths], [DATA + 1, DATA])

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Dask computes our objects, and we compute Dask's."""
 
+import threading
+
 import dask
 import dask.array
 import numpy as np
@@ -84,3 +86,21 @@ def test_map_blocks_gives_what_it_does_with_dask(function, template, anywhere):
     if "b" in want:  # Dask takes it from the last block along x, and we from the first
         found, want = found.drop_vars("b"), want.drop_vars("b")
     xr.testing.assert_identical(found, want)
+
+
+def test_options_and_other_calls_of_dask_work():
+    x = da.zeros(4, chunks=1).map_blocks(lambda b: np.full(1, threading.get_ident()), dtype="u8")
+    same(dask.compute(x, scheduler="synchronous")[0], threading.get_ident())
+    with tessera.config.set(scheduler="synchronous"):
+        same(da.unique(x).compute(), [threading.get_ident()])
+    optimized = dask.optimize(da.arange(3), tessera.delayed(abs)(-1))
+    assert (optimized[0].compute().tolist(), optimized[1].compute()) == ([0, 1, 2], 1)
+
+
+def test_the_fill_value_of_flox_is_honoured():
+    plain = xr.DataArray([1.0, 2, 3], {"x": [0.5, 0.6, 2.5]}, name="v")
+    found, want = (
+        x.groupby_bins("x", [0, 1, 2, 3]).sum(fill_value=-1)
+        for x in (plain.chunk(2, chunked_array_type=kind) for kind in ("tessera", "dask"))
+    )
+    xr.testing.assert_identical(found.compute(), want.compute())

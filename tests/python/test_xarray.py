@@ -154,3 +154,21 @@ def test_xarray_may_be_imported_after_tessera():
         "print(xr.DataArray(x).map_blocks(lambda block: block - block.sum()).values)"
     )
     assert subprocess.check_output([sys.executable, "-c", program]) == b"[-1  0 -3 -2]\n"
+
+
+@pytest.mark.filterwarnings("ignore:Consolidated metadata")
+def test_a_store_is_not_emptied_while_it_is_a_source(tmp_path):
+    want, path = xr.Dataset({"t": ("x", np.arange(6.0))}), tmp_path / "a.zarr"
+    want.to_zarr(path)
+    direct = xr.Dataset({"t": ("x", da.from_zarr(path, "t"))})
+    for ds in (direct, xr.open_dataset(path, engine="tessera")):
+        for obj, target in [(ds, path), (ds, f"file://{path}"), (xr.DataTree(ds), path)]:
+            with pytest.raises(PermissionError, match="still to be read"):
+                obj.to_zarr(target, mode="w")
+    (direct + 1).persist().to_zarr(path, mode="w")
+    xr.testing.assert_equal(xr.open_zarr(path, chunks=None), want + 1)
+
+
+def test_a_template_of_integers_takes_floats(anywhere):
+    x = xr.DataArray(da.arange(4, chunks=3))
+    np.testing.assert_array_equal(x.map_blocks(lambda b: b / 2, template=x), np.arange(4) / 2)

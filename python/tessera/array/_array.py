@@ -12,7 +12,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._dask import attribute_of_array
-from tessera._plan import elements, sharing_delayed
+from tessera._plan import elements, run_routine
 from tessera._scheduling import scheduling_of
 from tessera._session import current
 from tessera.array import _compute, _convert, _display, _index, _linalg, _protocol, _reduce, _shape
@@ -280,7 +280,7 @@ class Array(_core.Array):
 
         The file is on the disk afterwards. `quick` leaves that to the system, as `np.save` does.
         """
-        sharing_delayed([self], lambda: _core.routines.save_npy(self, path, quick))
+        run_routine([self], lambda: _core.routines.save_npy(self, path, quick))
 
     if TYPE_CHECKING:
         # By the loops below.

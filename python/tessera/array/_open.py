@@ -221,9 +221,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     partials = [f"{prefix}.{name}.partial" for name in names]
     try:
         for path, size in zip(partials, sizes, strict=False):
-            _core.routines.save_npy(
-                x[(slice(None),) * axis + (slice(start, start + size),)], path, True
-            )
+            x[(slice(None),) * axis + (slice(start, start + size),)].to_npy(path, quick=True)
             start += size
         with open(partials[-1], "wb") as file:
             pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)

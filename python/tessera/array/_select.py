@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._plan import sharing_delayed
+from tessera._plan import run_routine
 from tessera.array._call import make, number_of
 from tessera.array._chunks import shape_of
 from tessera.array._convert import asarray
@@ -43,7 +43,7 @@ __all__ = [
 @method
 def compute_chunk_sizes(x: Array) -> Array:
     """Counts a selection now; asking for its shape does so too."""
-    sharing_delayed([x], lambda: _core.routines.settle(x))
+    run_routine([x], lambda: _core.routines.settle(x))
     return x
 
 

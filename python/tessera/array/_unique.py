@@ -7,6 +7,7 @@ import math
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from tessera import _core
+from tessera._plan import run_routine
 from tessera.array._call import make
 from tessera.array._convert import asarray
 from tessera.array._reduce import FUNCTIONS_OF_TABLE, axes_of
@@ -53,7 +54,12 @@ class UniqueInverse(NamedTuple):
 
 
 def _of_elements(x: Any, equal_nan: bool) -> UniqueAll:
-    return UniqueAll(*_core.routines.unique_all(asarray(x), equal_nan, len(UniqueAll._fields)))
+    a, count = asarray(x), len(UniqueAll._fields)
+    return UniqueAll(*run_routine([a], lambda: _core.routines.unique_all(a, equal_nan, count)))
+
+
+def _values(x: Array, equal_nan: bool) -> Array:
+    return asarray(run_routine([x], lambda: make.unique(x, equal_nan)))
 
 
 def _of_slices(x: Array, axis: int) -> UniqueAll:
@@ -90,14 +96,14 @@ def unique(
     elif any(wanted):
         found = _of_elements(x, equal_nan)
     else:
-        return make.unique(x, equal_nan)
+        return _values(x, equal_nan)
     more = [part for part, is_wanted in zip(found[1:], wanted, strict=True) if is_wanted]
     return (found.values, *more) if more else found.values
 
 
 def unique_values(x: Any, /) -> Array:
     """The different elements in order; no NaN equals another."""
-    return make.unique(asarray(x), False)
+    return _values(asarray(x), False)
 
 
 def unique_all(x: Any, /) -> UniqueAll:

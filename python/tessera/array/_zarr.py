@@ -275,11 +275,7 @@ class _ZarrWrite(Write):
         """Validate a write that is deferred, and create its array if it is a new one."""
         is_new = self.options.mode in (CREATE, REPLACE)
         is_there = _is_address(self.place) or os.path.exists(self.place)
-        is_needed = (
-            is_there
-            and (self.is_zip or self.options.mode == REPLACE)
-            and Sources([self.x]).may_include_path(self.place)
-        )
+        is_needed = is_there and (self.is_zip or self.options.mode == REPLACE)
         try:
             # A region that is computed from its own array would be computed by this step.
             self._start(self.x if is_new else zeros_like(self.x), self.options)
@@ -338,7 +334,7 @@ def to_zarr(
     as the store has it.
 
     With `compute=False` it returns a delayed write. As in Dask, a new array is created at once and
-    is empty until then. An array that `arr` may be computed from is replaced only by the delayed write.
+    is empty until then. An array that exists is replaced only when the delayed write succeeds.
     """
     x, location = asarray(arr, copy=None if compute else True), _location_of(url)
     if mode not in ("a", "w", "w-", "r+"):
