@@ -2,20 +2,49 @@
 //
 // An expression in another session: the same nodes made there anew, operands before users. An
 // expression may be a chain of any length, so there is no recursion.
+//
+// A persisted array is copied by value where its expression is forgotten or may give other values.
+
+#include <stdatomic.h>
 
 #include "engine/base/map.h"
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
+#include "engine/graph/create.h"
 #include "engine/graph/node.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 
+#define VALUES_BYTES_MAX ((size_t)256 << 20)
+
+// The elements of a persisted array, shared by its copies in all sessions.
+struct values {
+    atomic_int readers;
+    max_align_t elements[];
+};
+
 struct copying {
     struct tess_session *session;
     void (*keep)(void *user);
+    bool is_forgotten;     // a part of the expression is
     struct tsi_map copies; // node → its copy
-    TSI_VEC(const struct tess_array *) waiting;
+    TSI_VEC(struct tess_array *) waiting;
 };
+
+static void
+keep_values(void *user)
+{
+    atomic_fetch_add_explicit(&((struct values *)user)->readers, 1, memory_order_relaxed);
+}
+
+static void
+release_values(void *user)
+{
+    struct values *values = user;
+    if (atomic_fetch_sub_explicit(&values->readers, 1, memory_order_acq_rel) == 1) {
+        tsi_free(values);
+    }
+}
 
 static struct tess_array *
 find_copy(const struct copying *copying, const struct tess_array *node)
@@ -46,9 +75,9 @@ find_hindrance(const struct copying *copying, const struct tess_array *node)
     case TSI_NODE_ATTACHED:
         return "what was attached to belongs to its session alone";
     case TSI_NODE_FORGOTTEN:
-        return "it is not known any more what a kept array was made of";
+        return "the values of a persisted array cannot be moved, and its expression is forgotten";
     case TSI_NODE_MEMORY:
-        return node->memory.lease != NULL && copying->keep == NULL
+        return node->memory.lease != NULL && !node->memory.lease->is_own && copying->keep == NULL
                    ? "nobody was named to keep the memory that it reads"
                    : NULL;
     default:
@@ -65,9 +94,8 @@ copy_lease(const struct copying *copying, const struct tess_array *node, struct 
     }
     struct tsi_node_lease *lease = tsi_alloc(sizeof *lease);
     if (lease != NULL) {
-        *lease = (struct tsi_node_lease){.release = node->memory.lease->release,
-                                         .user = node->memory.lease->user};
-        copying->keep(lease->user);
+        *lease = *node->memory.lease;
+        (lease->is_own ? keep_values : copying->keep)(lease->user);
         draft->memory.lease = lease;
     }
     return lease != NULL;
@@ -101,20 +129,60 @@ copy_node(const struct copying *copying, const struct tess_array *node)
     return copy;
 }
 
+// Closing a client moves all of its arrays, so a cluster is asked only if there is no other way.
+static bool
+moves_by_value(const struct copying *copying, const struct tess_array *node)
+{
+    return node->kept && tsi_dtype_is_real((int)node->dtype) && node->session->read_kept != NULL &&
+           node->kind != TSI_NODE_ATTACHED && tess_array_bytes(node) <= VALUES_BYTES_MAX &&
+           (copying->is_forgotten || (node->may_change && node->session->is_local));
+}
+
+// An array in memory with the elements of the persisted `node`; NULL if they cannot be read.
+static struct tess_array *
+copy_values(const struct copying *copying, struct tess_array *node)
+{
+    const size_t bytes = tess_array_bytes(node);
+    struct values *values = tsi_alloc(sizeof *values + bytes);
+    if (values == NULL) {
+        return NULL;
+    }
+    atomic_init(&values->readers, 1);
+    struct tsi_node_lease lease = {.release = release_values, .user = values, .is_own = true};
+    struct tess_array held = {
+        .name = "persist",
+        .site = node->site,
+        .kind = TSI_NODE_MEMORY,
+        .dtype = node->dtype,
+        .grid = node->grid,
+        .memory = {.data = (const unsigned char *)values->elements, .lease = &lease}};
+    tsi_create_steps(&held.grid, (int64_t)tess_dtype_bytes(held.dtype), held.memory.stride);
+    struct tess_array *copy =
+        node->session->read_kept(node, values->elements, bytes) ? copy_node(copying, &held) : NULL;
+    release_values(values);
+    return copy;
+}
+
 // The copy of `x`, or the failed array of the first node that could not be copied.
 static struct tess_array *
-copy_all(struct copying *copying, const struct tess_array *x)
+copy_all(struct copying *copying, struct tess_array *x)
 {
     struct tess_array *copy = NULL;
     bool in_memory = tsi_vec_push(&copying->waiting, x);
     while (in_memory && copying->waiting.count > 0) {
-        const struct tess_array *node = tsi_vec_last(&copying->waiting);
-        copy = find_copy(copying, node);
-        if (copy == NULL && !is_ready(copying, node, &in_memory)) {
+        struct tess_array *node = tsi_vec_last(&copying->waiting);
+        if (node->kind == TSI_NODE_FORGOTTEN && !copying->is_forgotten) {
+            copying->is_forgotten = true;
+            copying->waiting.count = 1; // start again, and stop at persisted arrays
             continue;
         }
+        copy = find_copy(copying, node);
         if (copy == NULL) {
-            copy = copy_node(copying, node);
+            copy = moves_by_value(copying, node) ? copy_values(copying, node) : NULL;
+            if (copy == NULL && !is_ready(copying, node, &in_memory)) {
+                continue;
+            }
+            copy = copy != NULL ? copy : copy_node(copying, node);
             in_memory =
                 tsi_map_put(&copying->copies, (uint64_t)(uintptr_t)node, (uint64_t)(uintptr_t)copy);
         }

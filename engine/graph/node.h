@@ -65,6 +65,7 @@ struct tsi_node_source {
 struct tsi_node_lease {
     void (*release)(void *user);
     void *user;
+    bool is_own;                 // the library allocated it (copy_to.c)
     struct tsi_node_lease *next; // of those to be told, in the session
 };
 

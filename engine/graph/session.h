@@ -38,6 +38,8 @@ struct tess_session {
     // operation that begins with task `base`.
     void (*forget)(struct tess_session *session, uint64_t job);
     void (*forget_part)(struct tess_session *session, uint64_t job, uint32_t base);
+    // Copies the elements of a kept node to `out`, and reports whether it could.
+    bool (*read_kept)(struct tess_array *x, void *out, size_t bytes);
     uint64_t stashed_bytes; // of the caller's memory that were ever copied for persisted arrays
     struct tess_session_options options;
     int (*watch)(void *user, const tess_progress *progress); // of tess_session_watch()

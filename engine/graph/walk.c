@@ -52,7 +52,8 @@ static void
 visit_lender(void *context, const struct tess_array *node)
 {
     const struct lenders *lenders = context;
-    if (node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL) {
+    if (node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL &&
+        !node->memory.lease->is_own) {
         lenders->visit(lenders->context, node->memory.lease->user);
     }
 }

@@ -87,6 +87,7 @@ in_child(void)
         session->backend = NULL;
         session->forget = NULL;
         session->forget_part = NULL;
+        session->read_kept = NULL;
         for (struct tess_future *future = session->futures; future != NULL; future = future->next) {
             end_future(future);
         }

@@ -32,6 +32,21 @@ forget_part(struct tess_session *session, uint64_t job, uint32_t base)
     session->backend->release_part(session->backend, job, base);
 }
 
+// A cluster may be gone when its arrays are moved, so the wait is bounded and is not repeated.
+static bool
+read_kept(struct tess_array *x, void *out, size_t bytes)
+{
+    enum { CLUSTER_WAIT_MS = 5000 };
+    struct tess_session *session = x->session;
+    tess_future *future = (tess_submit)(&x, &out, &bytes, 1);
+    const tess_status status = tess_future_wait(future, session->is_local ? -1 : CLUSTER_WAIT_MS);
+    tess_future_free(future);
+    if (status == TESS_RUNNING) {
+        session->read_kept = NULL;
+    }
+    return status == TESS_OK;
+}
+
 static void
 open_backend(struct tess_session *session, const char *where)
 {
@@ -56,6 +71,7 @@ open_backend(struct tess_session *session, const char *where)
     session->is_local = session->backend->is_local;
     session->forget = forget;
     session->forget_part = forget_part;
+    session->read_kept = read_kept;
 }
 
 tess_session *

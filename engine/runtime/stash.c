@@ -2,14 +2,15 @@
 //
 // All room of a stash is taken when it is made, so that a limit shows before anything is copied.
 // A loop takes the same room again and again, and fresh pages cost more than the copy into them; so
-// memory and file are given back to the system only when little of them is in use. The lock is for
-// the books alone: different chunks are written and read without it.
+// the memory stays until the session is closed, and the file is shortened only when little of it is
+// in use. The lock is for the books alone: different chunks are written and read without it.
 
 #include "engine/runtime/stash.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/statvfs.h>
 
 #include "engine/base/extents.h"
@@ -24,7 +25,7 @@ struct tsi_stash_room {
     char *directory;
     uint64_t limit_bytes;    // of the file
     pthread_mutex_t lock;    // of what follows
-    unsigned char *memory;   // TSI_STASH_MEMORY_BYTES; NULL while there are no stashes
+    unsigned char *memory;   // TSI_STASH_MEMORY_BYTES; NULL until it is needed
     struct tsi_extents free; // of that
     struct tsi_slab *slab;   // NULL until it is needed
     uint64_t file_bytes;     // the longest that it was since it was shortened
@@ -63,6 +64,10 @@ tsi_stash_room_new(const char *directory, int64_t limit_bytes)
 void
 tsi_stash_room_free(struct tsi_stash_room *room)
 {
+    if (room != NULL && room->memory != NULL) {
+        tsi_extents_fini(&room->free);
+        tsi_free_pages(room->memory, TSI_STASH_MEMORY_BYTES);
+    }
     if (room != NULL) {
         tsi_slab_close(room->slab);
         pthread_mutex_destroy(&room->lock);
@@ -101,11 +106,6 @@ trim(struct tsi_stash_room *room)
 {
     const uint64_t needed = room->slab != NULL ? tsi_slab_file_bytes(room->slab) : 0;
     const bool is_empty = needed == 0 && room->free.taken == 0;
-    if (room->memory != NULL && is_empty) {
-        tsi_extents_fini(&room->free);
-        tsi_free_pages(room->memory, TSI_STASH_MEMORY_BYTES);
-        room->memory = NULL;
-    }
     if (needed < room->file_bytes / 4 && (is_empty || room->file_bytes > FILE_KEPT_BYTES)) {
         room->file_bytes = needed;
         tsi_slab_shorten(room->slab, needed);
@@ -120,6 +120,8 @@ take_memory(struct tsi_stash_room *room, struct tsi_stash *stash)
         room->memory = tsi_alloc_pages(TSI_STASH_MEMORY_BYTES);
         if (room->memory == NULL) {
             tsi_extents_fini(&room->free);
+        } else {
+            (void)madvise(room->memory, TSI_STASH_MEMORY_BYTES, MADV_HUGEPAGE);
         }
     }
     if (room->memory != NULL && tsi_extents_take(&room->free, stash->bytes, &offset)) {

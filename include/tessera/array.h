@@ -52,14 +52,19 @@ TESS_API void tess_scope_keep(tess_array *x);
 TESS_API void tess_scope_end(tess_session *session);
 
 // The same expression in another session: its elements have the same bits there, random ones too.
-// An array of `session` is given back itself. What tess_persist() keeps of it is computed again.
+// An array of `session` is given back itself.
+//
+// Persisted arrays in the expression are not persisted in `session`. One of up to 256 MiB is copied
+// by value if its expression is forgotten, or if it is in this process and was made from memory,
+// files or functions. Any other is computed again.
 //
 // Memory of tess_from_memory_with() that the expression reads is read by the copy too: `keep` is
 // called with its `user`, and `release` will be called once more for that. `keep` may be NULL if
 // there is no such memory.
 //
 // Neither session may be in use by another thread. Fails with TESS_EINVAL if the array was made by
-// tess_attach(), or of what it was made is not known any more, or `keep` is missing.
+// tess_attach(), or has a forgotten expression that cannot be copied by value, or `keep` is
+// missing.
 TESS_API tess_array *tess_array_copy_to(tess_session *session, tess_array *x,
                                         void (*keep)(void *user));
 

@@ -103,7 +103,7 @@ TESS_NODISCARD TESS_API tess_status tess_persist_many(tess_array *const *arrays,
 //
 // In a loop, the results let go of the memory of tess_from_memory_with() that earlier steps read,
 // once more than 4 steps hold more than 4 MiB. Such a result cannot be computed again after
-// tess_release(), nor be copied to another session.
+// tess_release().
 TESS_NODISCARD TESS_API tess_status tess_persisted(tess_array *const *arrays, tess_array **results,
                                                    int count);
 

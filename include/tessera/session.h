@@ -65,6 +65,7 @@ typedef struct tess_session_options {
     // Where chunks of the embedded runtime go that its memory has no room for, in a file without a
     // name that is gone when the session is closed. NULL: the directory that the environment
     // variable TMPDIR names, else /var/tmp. The string is not needed after the call.
+    // The client of a cluster puts its checkpoints there (docs/persist.md).
     const char *spill_directory;
 
     // Bytes that they may take there. 0: no limit but the disk's. Negative: none go there, and what

@@ -153,7 +153,9 @@ static PyObject *
 array_dtype_name(PyObject *self, void *unused)
 {
     (void)unused;
-    return PyUnicode_FromString(tess_dtype_name(tess_array_dtype(array_of(self))));
+    const tess_array *array = array_of(self);
+    return array != NULL ? PyUnicode_FromString(tess_dtype_name(tess_array_dtype(array)))
+                         : tsi_py_raise(TESS_ECLOSED, "the session of this array is closed");
 }
 
 static PyObject *

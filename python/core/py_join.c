@@ -66,7 +66,10 @@ move(struct tsi_py_array *handle, struct tsi_py_session *home)
     // Another thread may have moved it while this one waited.
     const bool is_there = handle->home == source;
     if (is_there && source->session != NULL && home->session != NULL) {
+        // Reading a persisted array waits for threads that may be in a Python function.
+        PyThreadState *thread = PyEval_SaveThread();
         tess_array *copy = tsi_py_copy_to(home->session, handle->array);
+        PyEval_RestoreThread(thread);
         status = tess_array_status(copy);
         snprintf(text, sizeof text, "%s", tess_array_error(copy));
         if (status == TESS_OK) {
