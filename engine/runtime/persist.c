@@ -4,6 +4,9 @@
 // that can be released by itself. The chunks belong to a *keeper*: the array that was named, or an
 // alias of it if that is to stay lazy.
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "engine/base/memory.h"
 #include "engine/graph/cast.h"
 #include "engine/graph/half.h"
@@ -58,6 +61,13 @@ struct keeper {
 // How the caller's memory is made up for if a worker is lost (checkpoint.h).
 enum cover { COVER_CHEAPEST, COVER_SNAPSHOTS, COVER_NONE };
 
+static bool
+wants_snapshots(void)
+{
+    const char *setting = getenv("TESSERA_SNAPSHOTS");
+    return setting == NULL || strcmp(setting, "0") != 0;
+}
+
 // What is known of the results of a job before it starts. An embedded session frees the plan then.
 struct outcome {
     bool is_alone; // it has one target
@@ -106,6 +116,7 @@ run_remote(struct tess_future *future, enum cover cover, struct tsi_node_lineage
     if (status != TESS_OK) {
         return status;
     }
+    cover = wants_snapshots() ? cover : COVER_NONE;
     const bool saves_results = cover == COVER_CHEAPEST && tsi_checkpoint_prefers_results(future);
     if (!saves_results && cover != COVER_NONE) {
         tsi_checkpoint_plan_snapshots(future);

@@ -89,6 +89,15 @@ def test_numpy_arrays_may_change_after_persist(site, dtype):
     same(empty, wanted[:0])
 
 
+def test_without_snapshots_a_loss_is_an_error(site, monkeypatch):
+    monkeypatch.setenv("TESSERA_SNAPSHOTS", "0")
+    kept = da.from_array(np.arange(100), 30).persist()
+    same(kept, np.arange(100))
+    site.replace_worker()
+    with pytest.raises(RuntimeError, match="has no copy"):
+        kept.compute()
+
+
 def test_a_small_result_of_a_large_array_survives(site):
     source = np.arange(2000 * 1000.0).reshape(2000, 1000)
     wanted = source.sum(axis=0)
