@@ -91,10 +91,12 @@ def test_numpy_arrays_may_change_after_persist(site, dtype):
 
 def test_without_snapshots_a_loss_is_an_error(site, monkeypatch):
     monkeypatch.setenv("TESSERA_SNAPSHOTS", "0")
-    kept = da.from_array(np.arange(100), 30).persist()
-    same(kept, np.arange(100))
+    source = np.arange(100_000)
+    kept = da.from_array(source, 30_000).persist()
+    same(kept, source)
+    source[:] = 0
     site.replace_worker()
-    with pytest.raises(RuntimeError, match="has no copy"):
+    with pytest.raises(OSError, match="has no copy"):
         kept.compute()
 
 
