@@ -6,7 +6,6 @@
 from peer import JOB, SIZE, need, serve, timed
 
 np, da, distributed = need("numpy", "dask.array", "distributed")
-flox = need("flox") if JOB in ("anomaly", "climatology") else None
 
 WORKERS = 2
 CHUNKS = 256
@@ -29,9 +28,9 @@ def months(days):
 
 
 def monthly_means(x, axis):
-    """A grouped mean as xarray computes it: by flox, which groups along the last axis."""
-    means, _ = flox.groupby_reduce(da.moveaxis(x, axis, -1), months(x.shape[axis]), func="mean")
-    return da.moveaxis(means, -1, axis)
+    month = months(x.shape[axis])
+    means = [da.take(x, np.flatnonzero(month == m), axis).mean(axis) for m in range(12)]
+    return da.stack(means, axis)
 
 
 def anomaly():
@@ -116,8 +115,6 @@ def main():
           distributed.Client(cluster) as client):
         client.wait_for_workers(WORKERS)
         uniform(8, 1).sum().compute()  # so that the workers have loaded their modules
-        if flox:
-            monthly_means(uniform(360, 16), 0).compute()
         serve(measure)
 
 

@@ -13,7 +13,7 @@ import subprocess
 versions = {"Python": platform.python_version()}
 for title, name in (("NumPy", "numpy"), ("numexpr", "numexpr"), ("Dask", "dask"),
                     ("Dask distributed", "distributed"), ("mpi4py", "mpi4py"),
-                    ("pyFFTW", "pyfftw"), ("SciPy", "scipy"), ("flox", "flox"),
+                    ("pyFFTW", "pyfftw"), ("SciPy", "scipy"),
                     ("zarr-python", "zarr"), ("h5py", "h5py"), ("TensorStore", "tensorstore"),
                     ("Celery", "celery"), ("redis (Python)", "redis"),
                     ("cryptography", "cryptography"), ("python-blosc2", "blosc2"), ("JAX", "jax")):
