@@ -120,7 +120,10 @@ tsi_py_join_tuple(struct tsi_py_session *home, PyObject *tuple)
     const int count = (int)PyTuple_Size(tuple);
     struct tsi_py_array **handles = PyMem_Calloc((size_t)count, sizeof(struct tsi_py_array *));
     tess_array **arrays = PyMem_Calloc((size_t)count, sizeof(tess_array *));
-    bool is_good = (handles != NULL && arrays != NULL) || PyErr_NoMemory() != NULL;
+    bool is_good = handles != NULL && arrays != NULL;
+    if (!is_good) {
+        PyErr_NoMemory();
+    }
     for (int i = 0; is_good && i < count; i++) {
         is_good = tsi_py_handle(PyTuple_GetItem(tuple, i), &handles[i]) != 0;
     }
