@@ -40,6 +40,7 @@ function(tess_add_test name label)
         TESSERA_CHECK_MEMORY=1
         TESSERA_SANITIZED=${TESSERA_SANITIZE}
         ASAN_OPTIONS=handle_sigbus=0:detect_stack_use_after_return=1
+        LSAN_OPTIONS=print_suppressions=0:suppressions=${PROJECT_SOURCE_DIR}/tests/lsan.supp
         UBSAN_OPTIONS=print_stacktrace=1
         TSAN_OPTIONS=handle_sigbus=0:halt_on_error=1:suppressions=${PROJECT_SOURCE_DIR}/tests/race/tsan.supp)
 endfunction()

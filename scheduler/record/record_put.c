@@ -150,6 +150,15 @@ put_amended(struct tsi_put *put, const struct tsi_sched_event *event)
 }
 
 static void
+put_submitted(struct tsi_put *put, const struct tsi_sched_event *event)
+{
+    tsi_put_u64(put, event->job_submitted.token);
+    tsi_put_u8(put, event->job_submitted.detached);
+    tsi_put_u32(put, event->job_submitted.job);
+    tsi_record_put_program(put, event->job_submitted.program);
+}
+
+static void
 put_event(struct tsi_put *put, const struct tsi_sched_event *event)
 {
     tsi_put_u8(put, (uint8_t)event->kind);
@@ -167,10 +176,7 @@ put_event(struct tsi_put *put, const struct tsi_sched_event *event)
         tsi_put_u8(put, event->client_left.clean);
         break;
     case TSI_SCHED_JOB_SUBMITTED:
-        tsi_put_u64(put, event->job_submitted.token);
-        tsi_put_u8(put, event->job_submitted.detached);
-        tsi_put_u32(put, event->job_submitted.job);
-        tsi_record_put_program(put, event->job_submitted.program);
+        put_submitted(put, event);
         break;
     case TSI_SCHED_JOB_RESTORED:
         put_restored(put, event);

@@ -188,6 +188,15 @@ take_holds(struct tsi_take *take, struct tsi_sched_event *event)
 }
 
 static void
+take_submitted(struct tsi_take *take, struct tsi_sched_event *event)
+{
+    event->job_submitted.token = tsi_take_u64(take);
+    event->job_submitted.detached = tsi_take_u8(take) != 0;
+    event->job_submitted.job = tsi_take_u32(take);
+    event->job_submitted.program = tsi_record_take_program(take);
+}
+
+static void
 take_event(struct tsi_take *take, struct tsi_sched_event *event)
 {
     event->kind = (enum tsi_sched_event_kind)tsi_take_u8(take);
@@ -205,10 +214,7 @@ take_event(struct tsi_take *take, struct tsi_sched_event *event)
         event->client_left.clean = tsi_take_u8(take) != 0;
         return;
     case TSI_SCHED_JOB_SUBMITTED:
-        event->job_submitted.token = tsi_take_u64(take);
-        event->job_submitted.detached = tsi_take_u8(take) != 0;
-        event->job_submitted.job = tsi_take_u32(take);
-        event->job_submitted.program = tsi_record_take_program(take);
+        take_submitted(take, event);
         return;
     case TSI_SCHED_JOB_RESTORED:
         take_restored(take, event);

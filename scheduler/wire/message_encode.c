@@ -239,6 +239,16 @@ put_amend(struct tsi_put *put, const struct tsi_message *message)
 }
 
 static void
+put_segment(struct tsi_put *put, const struct tsi_message *message)
+{
+    tsi_put_u64(put, message->segment.key);
+    tsi_put_u64(put, message->segment.offset);
+    tsi_put_u64(put, message->segment.total);
+    tsi_put_u64(put, message->segment.count);
+    tsi_put_u64(put, message->segment.checksum);
+}
+
+static void
 put_client_body(struct tsi_put *put, const struct tsi_message *message)
 {
     switch (message->type) {
@@ -274,11 +284,7 @@ put_client_body(struct tsi_put *put, const struct tsi_message *message)
         tsi_put_u64(put, message->get.length);
         break;
     case TSI_MESSAGE_SEGMENT: // its bytes are a frame of their own
-        tsi_put_u64(put, message->segment.key);
-        tsi_put_u64(put, message->segment.offset);
-        tsi_put_u64(put, message->segment.total);
-        tsi_put_u64(put, message->segment.count);
-        tsi_put_u64(put, message->segment.checksum);
+        put_segment(put, message);
         break;
     case TSI_MESSAGE_MISSING:
         tsi_put_u64(put, message->missing.key);

@@ -140,7 +140,8 @@ Test(statistics, a_reduction_of_ones_own_gets_states_in_order)
     expect_same("both", tess_reduction(x, TESS_AXIS(1) | TESS_KEEPDIMS, &reducer),
                 tess_slice(x, TESS_INDEX(TESS_WHOLE, TESS_RANGE(0, 40, 39))));
     cr_assert_eq(tess_array_status(tess_reduction(x, TESS_AXIS(1), &reducer)), TESS_EINVAL);
-    cr_assert_eq(tess_array_status(tess_reduction(x, TESS_KEEPDIMS, &reducer)), TESS_EINVAL);
+    cr_assert_eq(tess_array_status(tess_reduction(x, TESS_AXES_NONE | TESS_KEEPDIMS, &reducer)),
+                 TESS_EINVAL);
     cr_assert_eq(tess_array_status(tess_reduction(x, TESS_AXIS(1), NULL)), TESS_EINVAL);
     tess_session_close(session);
 }

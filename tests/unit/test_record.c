@@ -72,6 +72,15 @@ join(struct tsi_sched_event *event)
     event->worker_joined.delay_us = 12345;
 }
 
+static void
+submit(struct tsi_sched_event *event)
+{
+    event->job_submitted.token = 99;
+    event->job_submitted.detached = true;
+    event->job_submitted.job = 12;
+    event->job_submitted.program = sched_program_chain(4, 3, TSI_TARGET_DELIVER);
+}
+
 // An event of the kind with something in every field. The switch has no default: a new kind stops
 // the compiler here.
 static struct tsi_sched_event
@@ -87,10 +96,7 @@ example(enum tsi_sched_event_kind kind)
         event.worker_left.text = "signal 9";
         break;
     case TSI_SCHED_JOB_SUBMITTED:
-        event.job_submitted.token = 99;
-        event.job_submitted.detached = true;
-        event.job_submitted.job = 12;
-        event.job_submitted.program = sched_program_chain(4, 3, TSI_TARGET_DELIVER);
+        submit(&event);
         break;
     case TSI_SCHED_JOB_RESTORED:
         restore(&event);
