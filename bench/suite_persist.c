@@ -64,12 +64,13 @@ run_loop(void *state)
 
 static const struct bench benches[] = {
     {LOOP("persist-loop", "n steps of x = persist(x + 1) on 2 workers, 32 kB in 8 chunks", 0)},
-    {LOOP("persist-loop-killed", "the same, and a worker is killed halfway", IS_KILLED),
+    {LOOP("persist-loop-killed", "persist-loop with a worker killed halfway", IS_KILLED),
      .rivals = {{BENCH_SELF, "unharmed", "persist-loop", NULL, 0}},
      .targets = {{BENCH_TIMES, "unharmed", 1.1, 0}}},
     {LOOP("persist-large", "n steps of x = persist(x + 1) on 2 workers, 8 MiB in 8 chunks",
           IS_LARGE)},
-    {LOOP("persist-large-killed", "the same, and a worker is killed halfway", IS_LARGE | IS_KILLED),
+    {LOOP("persist-large-killed", "persist-large with a worker killed halfway",
+          IS_LARGE | IS_KILLED),
      .rivals = {{BENCH_SELF, "unharmed", "persist-large", NULL, 0}},
      .targets = {{BENCH_TIMES, "unharmed", 1.1, 0}}},
     {0},

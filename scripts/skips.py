@@ -4,21 +4,31 @@
 
 A report is the JUnit file of a run of ctest. It has the entries that ctest skipped, and in their
 output the cases that Criterion and pytest skipped. A skip whose reason mentions a sanitizer is
-expected in a build that has one.
+expected in a build that has one. The tests of several hosts are expected to skip where network
+namespaces cannot be made, as in a chroot or most containers.
 """
 
 import argparse
 import re
+import subprocess
 import sys
 from collections.abc import Iterator
 from xml.etree import ElementTree
 
 CASE = re.compile(r"^(?:ok - .* # SKIP.*|SKIPPED .*)$", re.MULTILINE)
+NEED_NAMESPACES = ("cluster.test_addresses", "cluster.test_hosts")
+
+
+def has_namespaces() -> bool:
+    probe = "unshare --net --mount sh -c 'ip link add type veth && ip link add type bridge'"
+    return subprocess.run(["sh", "-c", probe], capture_output=True, check=False).returncode == 0
 
 
 def skips(report: str, is_sanitized: bool) -> Iterator[str]:
     for test in ElementTree.parse(report).iter("testcase"):
-        if test.find("skipped") is not None:
+        if test.find("skipped") is not None and (
+            test.get("name") not in NEED_NAMESPACES or has_namespaces()
+        ):
             yield f"{test.get('name')}: skipped as a whole"
         for line in CASE.findall(test.findtext("system-out", "")):
             if not (is_sanitized and "sanitizer" in line.lower()):

@@ -10,7 +10,7 @@ changed after it was opened would be refused.
 import ctypes
 import json
 import pathlib
-import shutil
+import subprocess
 from concurrent.futures import CancelledError
 
 import numpy as np
@@ -39,7 +39,7 @@ DTYPES = {
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     room = tmp_path_factory.mktemp("released")
-    shutil.unpack_archive(ARCHIVE, room, filter="data")
+    subprocess.run(["tar", "-xf", ARCHIVE, "--no-same-owner", "-C", room], check=True)
     with Daemons(room) as daemons:
         daemons.ids = json.loads((room / "ids.json").read_text())
         daemons.scheduler("--journal", room)

@@ -84,7 +84,6 @@ def test_a_forked_child_computes():
     assert float(x.sum()) == want
 
 
-@pytest.mark.skip(reason="results of element-wise operations stay as long as their session")
 def test_memory_is_given_back_when_nobody_reads_it():
     class Data(np.ndarray):
         pass
