@@ -137,6 +137,11 @@ def _variable(location: str, entry: Entry, is_decoded: bool) -> Any:
     names = [name or f"dim_{a}_{entry.shape[a]}" for a, name in enumerate(entry.dimensions)]
     encoding = {name: attrs.pop(name) for name in CF_ATTRIBUTES if is_decoded and name in attrs}
     encoding["dtype"] = entry.dtype
+    # No integer is NaN. Such a mask would be saved as 0, and hide the elements that are 0.
+    for name in ("_FillValue", "missing_value"):
+        mask = np.asarray(encoding.get(name, 0))
+        if np.dtype(entry.dtype).kind in "iu" and mask.dtype.kind == "f" and np.isnan(mask).all():
+            del encoding[name]
     if entry.chunks and stored.lazy.size:
         encoding["preferred_chunks"] = dict(zip(names, entry.chunks, strict=True))
         encoding["chunks" if "zarr" in entry.format else "chunksizes"] = entry.chunks

@@ -9,6 +9,7 @@ import netCDF4
 import numcodecs
 import numpy as np
 import pytest
+import scipy.io
 import tessera.array as da
 import xarray as xr
 import zarr
@@ -357,6 +358,22 @@ def test_xarray_keeps_order_text_and_the_dtypes_of_attributes(tmp_path, kind):
     assert list(got) == ["red", "blue"] and got.red.dtype == np.float32
     assert (repr(got.attrs), repr(got.red.attrs)) == (repr(want.attrs), repr(want.red.attrs))
     assert got.blue.encoding.get("zlib") == want.blue.encoding.get("zlib")
+
+
+@pytest.mark.filterwarnings("ignore::xarray.SerializationWarning")
+@pytest.mark.parametrize("name", ["_FillValue", "missing_value"])
+def test_a_mask_of_nan_hides_no_packed_zero_in_a_copy(tmp_path, name):
+    with scipy.io.netcdf_file(tmp_path / "a.nc", "w") as file:
+        file.createDimension("x", 5)
+        packed = file.createVariable("v", "i2", ("x",))
+        packed[:] = np.arange(-2, 3)
+        packed.scale_factor = np.float64(0.5)
+        setattr(packed, name, np.float64("nan"))
+    opened = xr.open_dataset(
+        tmp_path / "a.nc", engine="tessera", chunks={"x": 2}, chunked_array_type="tessera"
+    )
+    opened.to_netcdf(tmp_path / "b.nc", compute=False).compute()
+    assert xr.load_dataset(tmp_path / "b.nc").v.values.tolist() == [-1, -0.5, 0, 0.5, 1]
 
 
 def test_xarray_does_not_leave_out_a_coordinate(tmp_path, monkeypatch):
