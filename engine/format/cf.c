@@ -161,6 +161,11 @@ move_mask(const struct tsi_entry *entry, struct tsi_cf_copy *copy, json_t *attri
     if (entry->fill_is_mask) {
         memcpy(mask, entry->layout.fill, sizeof mask);
     } else if (!read_mask(entry->attributes, entry->told.dtype, mask)) {
+        double real = 0;
+        // NaN masks no integer, and xarray cannot open an array of Zarr 3 that has such a mask.
+        if (tsi_json_real(json_object_get(attributes, "_FillValue"), &real) && isnan(real)) {
+            json_object_del(attributes, "_FillValue");
+        }
         copy->has_fill &= copy->format == 3;
         return true;
     }

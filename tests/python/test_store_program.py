@@ -11,6 +11,7 @@ import h5py
 import numcodecs
 import numpy as np
 import pytest
+import scipy.io
 import tessera.array as da
 import xarray
 import zarr
@@ -56,6 +57,17 @@ def test_a_copy_means_to_xarray_what_the_original_does(kind):
         run(f"copy from {i}.zarr {flags}")
         copy = xarray.open_zarr(f"{i}.zarr", consolidated=True, chunks=None)
         xarray.testing.assert_identical(copy, climate())
+
+
+def test_a_copy_of_integers_with_a_mask_of_nan_opens_in_xarray():
+    with scipy.io.netcdf_file("from.nc", "w") as file:
+        file.createDimension("x", 3)
+        variable = file.createVariable("v", "i2", ("x",))
+        variable[:] = [-1, 0, 1]
+        variable._FillValue = np.float64("nan")
+    for kind in (2, 3):
+        run(f"copy from.nc {kind}.zarr --format {kind}")
+        assert xarray.open_zarr(f"{kind}.zarr", chunks=None).v.values.tolist() == [-1, 0, 1]
 
 
 def test_chunks_by_name_or_place_are_listed():
