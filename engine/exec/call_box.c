@@ -75,15 +75,41 @@ find_part(const tess_box *box, const int64_t *box_stride, const struct tsi_grid 
 }
 
 static bool
-is_the_box(const struct part *part, const tess_box *box, const int64_t *box_stride)
+has_strides(const struct part *part, const tess_box *box, const int64_t *box_stride)
 {
     for (int a = 0; a < box->ndim; a++) {
-        if (part->size[a] != box->size[a] ||
-            (box->size[a] > 1 && part->stride[a] != box_stride[a])) {
+        if (box->size[a] > 1 && part->stride[a] != box_stride[a]) {
             return false;
         }
     }
     return (uintptr_t)part->data % tess_dtype_bytes(box->dtype) == 0;
+}
+
+// Finds the box in its chunks if together they hold it as one span, and then takes them. Several
+// chunks do so only as parts of one array of the caller's.
+static bool
+see_in_place(struct tsi_run *run, struct tsi_chunk_set set, const struct tsi_grid *grid,
+             const int64_t *stride, tess_box *box)
+{
+    const struct tsi_exec_chunk *const chunks = run->task->chunks + run->next_chunk;
+    const size_t left = run->task->chunk_count - run->next_chunk;
+    uintptr_t first = 0;
+    size_t count = 0;
+    for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk); count++) {
+        struct part part;
+        if (count == left || (count > 0 && chunks[count].strides == NULL)) {
+            return false;
+        }
+        find_part(box, stride, grid, chunk, &chunks[count], &part);
+        const uintptr_t start = (uintptr_t)part.data - (uintptr_t)part.offset;
+        if (!has_strides(&part, box, stride) || (count > 0 && start != first)) {
+            return false;
+        }
+        first = start;
+    }
+    run->next_chunk += count;
+    box->data = (void *)first;
+    return true;
 }
 
 // Gives a box its elements: in `out`, or anywhere if that is NULL.
@@ -100,16 +126,15 @@ fill(struct tsi_run *run, int input, void *out, tess_box *box)
     tsi_box_strides(box->ndim, box->size, bytes, stride);
     struct tsi_chunk_set set =
         tsi_index_map_deps(&from->map, &run->op->loop, grid, run->task->chunk);
+    if (out == NULL && see_in_place(run, set, grid, stride, box)) {
+        return TESS_OK;
+    }
     for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk);) {
         struct part part;
         if (run->next_chunk == run->task->chunk_count) {
             return tsi_run_internal(run, "a chunk that it reads is missing");
         }
         find_part(box, stride, grid, chunk, &run->task->chunks[run->next_chunk++], &part);
-        if (out == NULL && is_the_box(&part, box, stride)) {
-            box->data = (void *)part.data;
-            return TESS_OK;
-        }
         const tess_status status =
             out == NULL ? tsi_run_take(run, bytes_of(box), &out) : tsi_run_check(run);
         if (status != TESS_OK) {

@@ -5,6 +5,8 @@
 
 #include "engine/exec/exec.h"
 
+#include <string.h>
+
 #include "engine/base/buf.h"
 #include "engine/base/check.h"
 #include "engine/base/text.h"
@@ -141,6 +143,15 @@ is_identity(const struct tsi_index_map *map, int loop_ndim)
         is_same = map->axis[i].axis == i && map->axis[i].stride == 1 && map->axis[i].extent == 1;
     }
     return is_same;
+}
+
+bool
+tsi_exec_makes_in_place(const struct tsi_chunk_op *op)
+{
+    static const char own[] = "tessera.";
+    const bool is_foreign = op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_NONE &&
+                            strncmp(op->call.function, own, sizeof own - 1) != 0;
+    return !op->is_planes && op->result_count == 0 && !is_foreign;
 }
 
 bool

@@ -33,8 +33,8 @@ struct tsi_exec_task {
     // that are files have none here.
     const struct tsi_exec_chunk *chunks;
     size_t chunk_count;
-    // tsi_chunk_op_bytes(op, chunk) bytes, aligned as chunk memory is; what a tile program stores
-    // may be aligned to its elements only.
+    // tsi_chunk_op_bytes(op, chunk) bytes, aligned as chunk memory is, or only to their elements
+    // if tsi_exec_makes_in_place().
     void *out;
     // In bytes for each axis of the array, if the chunk is not to be in C order: it lies in a
     // larger array. Only for operations that tsi_exec_takes_strides(). NULL else.
@@ -57,6 +57,10 @@ tess_status tsi_exec_fail_lacking(const struct tsi_program *program, struct tsi_
 // Runs `task` on the calling thread. Fails with TESS_ENOMEM, TESS_EIO, TESS_EFORMAT,
 // TESS_ECANCELLED; the message names the operation, its place and the chunk.
 tess_status tsi_exec_run(const struct tsi_exec_task *task, struct tsi_error *error);
+
+// Whether tasks of `op` may make their chunk in the caller's result: it consists of plain elements,
+// and no code of the user's runs.
+bool tsi_exec_makes_in_place(const struct tsi_chunk_op *op);
 
 // Whether tasks of `op` can put their output's elements anywhere: those that store what they make
 // of elements one by one, and those that only move them, if it is not from a file.

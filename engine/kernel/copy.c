@@ -17,19 +17,11 @@
 
 #define LINE 64
 
-// One row; the case of one element that is repeated by itself, as its loop needs no loads.
 #define COPY_ROW(bits)                                                                             \
     static void copy_row_##bits(int64_t columns, uint8_t *out, int64_t out_step,                   \
                                 const uint8_t *in, int64_t in_step)                                \
     {                                                                                              \
         uint##bits##_t x;                                                                          \
-        if (in_step == 0 && out_step == bits / 8 && columns > 0) {                                 \
-            memcpy(&x, in, sizeof(x));                                                             \
-            for (int64_t j = 0; j < columns; j++) {                                                \
-                memcpy(out + j * (bits / 8), &x, sizeof(x));                                       \
-            }                                                                                      \
-            return;                                                                                \
-        }                                                                                          \
         for (int64_t j = 0; j < columns; j++) {                                                    \
             memcpy(&x, in + j * in_step, sizeof(x));                                               \
             memcpy(out + j * out_step, &x, sizeof(x));                                             \
@@ -98,6 +90,61 @@ transpose_of(size_t bytes)
     return tsi_kernel()->transpose[__builtin_ctzll(bytes)];
 }
 
+// Rows of `size` to twice as many bytes, by two moves that may overlap.
+static inline __attribute__((always_inline)) void
+move_twice(size_t size, int64_t rows, size_t bytes, uint8_t *out, int64_t out_step,
+           const uint8_t *in, int64_t in_step)
+{
+    for (int64_t i = 0; i < rows; i++) {
+        memcpy(out + i * out_step, in + i * in_step, size);
+        memcpy(out + i * out_step + bytes - size, in + i * in_step + bytes - size, size);
+    }
+}
+
+// Rows of at least two bytes that are dense on both sides.
+static void
+copy_spans(int64_t rows, size_t bytes, uint8_t *out, int64_t out_step, const uint8_t *in,
+           int64_t in_step)
+{
+    if (bytes > 64) {
+        for (int64_t i = 0; i < rows; i++) {
+            memcpy(out + i * out_step, in + i * in_step, bytes);
+        }
+    } else if (bytes > 32) {
+        move_twice(32, rows, bytes, out, out_step, in, in_step);
+    } else if (bytes >= 16) {
+        move_twice(16, rows, bytes, out, out_step, in, in_step);
+    } else if (bytes >= 8) {
+        move_twice(8, rows, bytes, out, out_step, in, in_step);
+    } else if (bytes >= 4) {
+        move_twice(4, rows, bytes, out, out_step, in, in_step);
+    } else {
+        move_twice(2, rows, bytes, out, out_step, in, in_step);
+    }
+}
+
+// Copies to dense rows by the kernels for short axes; false if they do not have this arrangement.
+static bool
+copy_narrow(int64_t rows, int64_t columns, size_t bytes, uint8_t *out, int64_t out_row_step,
+            const uint8_t *in, int64_t in_row_step, int64_t in_column_step)
+{
+    const int shift = __builtin_ctzll(bytes);
+    tsi_kernel_narrow *const narrow = tsi_kernel()->narrow[shift];
+    if (((in_row_step | in_column_step) & ((int64_t)bytes - 1)) != 0) {
+        return false;
+    }
+    if (columns < SHORT) {
+        return out_row_step == columns << shift &&
+               narrow(rows, columns, out, in, in_row_step >> shift, in_column_step >> shift);
+    }
+    bool is_done = true;
+    for (int64_t i = 0; i < rows && is_done; i++) {
+        is_done = narrow(columns, 1, out + i * out_row_step, in + i * in_row_step,
+                         in_column_step >> shift, 0);
+    }
+    return is_done;
+}
+
 void
 tsi_kernel_copy(int64_t rows, int64_t columns, size_t bytes, void *out, int64_t out_row_step,
                 int64_t out_column_step, const void *in, int64_t in_row_step,
@@ -107,6 +154,14 @@ tsi_kernel_copy(int64_t rows, int64_t columns, size_t bytes, void *out, int64_t 
     const uint8_t *from = in;
     const int64_t step = (int64_t)bytes;
     if (rows <= 0 || columns <= 0) {
+        return;
+    }
+    if (columns > 1 && out_column_step == step && in_column_step == step) {
+        copy_spans(rows, (size_t)columns * bytes, to, out_row_step, from, in_row_step);
+        return;
+    }
+    if (out_column_step == step &&
+        copy_narrow(rows, columns, bytes, to, out_row_step, from, in_row_step, in_column_step)) {
         return;
     }
     if (rows > 1 && columns > 1 && in_row_step == step && out_column_step == step) {
@@ -220,6 +275,9 @@ tsi_kernel_load(int64_t rows, int64_t columns, size_t bytes, void *out, const vo
 {
     const int64_t step = (int64_t)bytes;
     const int64_t out_step = columns * step;
+    if (copy_narrow(rows, columns, bytes, out, out_step, in, in_row_step, in_column_step)) {
+        return;
+    }
     if (rows > 1 && columns > 1 && in_row_step == step) {
         transpose_of(bytes)(rows, columns, out, out_step, in, in_column_step, ahead);
         return;
@@ -242,7 +300,7 @@ tsi_kernel_fill(int64_t count, void *out, size_t bytes, struct tsi_scalar scalar
     if (count > 0) {
         uint8_t value[8];
         memcpy(value, &scalar.bits, sizeof(value));
-        copy_row_of(bytes)(count, out, (int64_t)bytes, value, 0);
+        tsi_kernel()->narrow[__builtin_ctzll(bytes)](count, 1, out, value, 0, 0);
     }
 }
 

@@ -124,6 +124,11 @@ typedef void tsi_kernel_product(int64_t m, int64_t n, int64_t k, const struct ts
 typedef void tsi_kernel_transpose(int64_t rows, int64_t columns, void *out, int64_t out_step,
                                   const void *in, int64_t in_step, int64_t ahead);
 
+// out[i·columns + j] = in[i·row + j·column], for rows of at most four elements in one of the
+// common arrangements. Returns false, and does nothing, for any other. The two do not overlap.
+typedef bool tsi_kernel_narrow(int64_t rows, int64_t columns, void *out, const void *in,
+                               int64_t row, int64_t column);
+
 struct tsi_kernel_table {
     const char *isa; // "baseline", "avx2", "avx512"
     // By the type that tsi_op_compute_dtype() gives; NULL where the operation is not defined.
@@ -136,6 +141,7 @@ struct tsi_kernel_table {
     tsi_kernel_fold_drawn *drawn[TSI_SOURCE_COUNT];    // NULL but for normals and uniforms
     tsi_kernel_product *product[TESS_DTYPE_COUNT];
     tsi_kernel_transpose *transpose[4]; // of elements of 1, 2, 4, 8 bytes
+    tsi_kernel_narrow *narrow[4];       // likewise
 };
 
 // The best table that the processor supports, or the one that the environment variable TESSERA_ISA

@@ -29,6 +29,12 @@
 #define UNEVEN_ROWS 16
 #define UNEVEN_BYTES 1024
 
+// Below this there is nothing to gain.
+#define BYTES_MIN (16 * LINE)
+
+// Axes of up to this many elements have kernels of their own.
+#define NARROW_MAX 4
+
 #if defined(__SSE2__)
 
 #include <emmintrin.h>
@@ -38,9 +44,6 @@
 // their way to memory by non-temporal stores. That makes some processors five times as slow.
 #define WALKS 4
 #define APART ((size_t)80 * LINE)
-
-// Below this there is nothing to gain.
-#define BYTES_MIN (16 * LINE)
 
 // `out` is the start of a line.
 static inline void
@@ -176,9 +179,9 @@ tsi_kernel_copy_nontemporal(int64_t rows, int64_t columns, size_t bytes, void *o
     uint8_t *const to = out;
     const uint8_t *const from = in;
     const int64_t item = (int64_t)bytes;
-    if (rows > 1 && columns > 1 && in_row_step == item) {
+    if (rows > NARROW_MAX && columns > NARROW_MAX && in_row_step == item) {
         transpose_nontemporal(rows, columns, bytes, to, out_row_step, from, in_column_step);
-    } else if (in_column_step == item) {
+    } else if (in_column_step == item && (size_t)(columns * item) >= BYTES_MIN) {
         for (int64_t i = 0; i < rows; i++) {
             tsi_kernel_stream((size_t)(columns * item), to + i * out_row_step,
                               from + i * in_row_step);

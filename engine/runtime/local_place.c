@@ -3,8 +3,8 @@
 // Chunks that tasks make in the caller's memory, where they go, instead of in memory of their own
 // from which they are copied. The caller's memory is ours until the future ends. So such a chunk
 // pins its job: the future ends only when nobody has the chunk any more, be it a task that runs, a
-// user of the chunk, or a thread that writes it to disk. Tasks that cannot be stopped between tiles
-// do not do so, for a cancelled job would wait for them.
+// user of the chunk, or a thread that writes it to disk. Users' functions do not do so, because a
+// cancelled job would wait for them.
 //
 // A chunk that is a span there is as any other. One that lies in parts of rows is made there only
 // by tasks that store elements one by one (tsi_exec_takes_strides()), and only if no task reads it;
@@ -86,7 +86,7 @@ tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot)
     const struct tsi_chunk_op *made = &program->ops[slot->op];
     const size_t bytes = slot->output_bytes;
     if (bytes < PLACED_BYTES_MIN || job->future == NULL || job->ends ||
-        made->work != TSI_WORK_TILE || made->is_planes) {
+        !tsi_exec_makes_in_place(made)) {
         return;
     }
     void *array = tsi_future_place(job->future, slot->op);

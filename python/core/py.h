@@ -70,6 +70,7 @@ extern PyMethodDef tsi_py_serve_methods[];
 extern PyMethodDef tsi_py_worker_methods[];
 extern PyMethodDef tsi_py_profile_methods[];
 extern PyMethodDef tsi_py_compute_methods[];
+extern PyMethodDef tsi_py_result_methods[];
 extern PyMethodDef tsi_py_optimize_methods[];
 extern PyMethodDef tsi_py_store_methods[];
 extern PyMethodDef tsi_py_apply_methods[];

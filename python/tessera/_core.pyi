@@ -77,6 +77,7 @@ def full(session: Session, shape: _Shape, chunks: _Chunks, dtype: str, value: fl
 def arange(
     session: Session, start: float, stop: float, step: float, chunks: _Chunks, dtype: str, /
 ) -> Any: ...
+def use_result_memory(numpy_api: object, /) -> object: ...
 def compute(
     session: Session,
     arrays: tuple[Array, ...],

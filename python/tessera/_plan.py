@@ -4,13 +4,15 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import functools
+import math
 import os
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 
@@ -31,6 +33,8 @@ from tessera._sources import Sources
 from tessera._writes import Write
 
 PINNED_BYTES_MAX = 2**28  # of selections, as in the engine
+REUSED_BYTES_MIN = 2**23
+_NUMPY_API = cast("Any", np.empty).__self__._ARRAY_API
 
 
 def keepers_of(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
@@ -195,9 +199,20 @@ def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = N
     return computed(lambda real: _elements(real, how, results), arrays, how)
 
 
+def _empty_result(x: Any) -> Any:
+    """Return memory for the elements of `x`. A large result may get that of one that was freed."""
+    shape, dtype = x.shape, x.dtype
+    is_small = math.prod(shape) * dtype.itemsize < REUSED_BYTES_MIN
+    if is_small or os.environ.get("TESSERA_REUSE_RESULTS") == "0":
+        return np.empty(shape, dtype)
+    context = contextvars.Context()
+    context.run(_core.use_result_memory, _NUMPY_API)
+    return context.run(np.empty, shape, dtype)
+
+
 def _elements(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> list[Any]:
     own = _prepared(arrays, how, results)
-    outs = tuple([np.empty(x.shape, x.dtype) for x in own])
+    outs = tuple([_empty_result(x) for x in own])
     with _sharing_context(own, how):
         _run(lambda progress: _core.compute(how.session, own, outs, progress), own, how, results)
     return [out if out.ndim > 0 else out[()] for out in outs]

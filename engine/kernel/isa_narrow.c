@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Copies in which one axis has only a few elements: the channels of pixels, the coordinates of
+// points, the parts of complex numbers. Each common arrangement has a loop with constant steps,
+// which the compiler turns into permutations of whole vectors.
+
+#include "engine/kernel/isa.h"
+
+#define INLINE static inline __attribute__((always_inline))
+
+// Steps count elements. Rows of `out` follow each other without gaps.
+#define NARROW(bits)                                                                               \
+    typedef uint##bits##_t element_##bits __attribute__((aligned(1), may_alias));                  \
+    INLINE bool move_##bits(int64_t rows, int64_t columns, element_##bits *restrict out,           \
+                            const element_##bits *restrict in, int64_t row, int64_t column)        \
+    {                                                                                              \
+        for (int64_t i = 0; i < rows; i++) {                                                       \
+            for (int64_t j = 0; j < columns; j++) {                                                \
+                out[i * columns + j] = in[i * row + j * column];                                   \
+            }                                                                                      \
+        }                                                                                          \
+        return true;                                                                               \
+    }                                                                                              \
+    INLINE bool arrange_##bits(int64_t rows, int64_t columns, void *out, const void *in,           \
+                               int64_t row, int64_t column)                                        \
+    {                                                                                              \
+        return row == 1 && column == 0          ? move_##bits(rows, columns, out, in, 1, 0)        \
+               : row == 1                       ? move_##bits(rows, columns, out, in, 1, column)   \
+               : row == columns && column == 0  ? move_##bits(rows, columns, out, in, columns, 0)  \
+               : row == columns && column == -1 ? move_##bits(rows, columns, out, in, columns, -1) \
+                                                : false;                                           \
+    }                                                                                              \
+    static bool narrow_##bits(int64_t rows, int64_t columns, void *out, const void *in,            \
+                              int64_t row, int64_t column)                                         \
+    {                                                                                              \
+        return columns == 2   ? arrange_##bits(rows, 2, out, in, row, column)                      \
+               : columns == 3 ? arrange_##bits(rows, 3, out, in, row, column)                      \
+               : columns == 4 ? arrange_##bits(rows, 4, out, in, row, column)                      \
+               : columns != 1 ? false                                                              \
+               : row == -1    ? move_##bits(rows, 1, out, in, -1, 0)                               \
+               : row == 0     ? move_##bits(rows, 1, out, in, 0, 0)                                \
+               : row == 2     ? move_##bits(rows, 1, out, in, 2, 0)                                \
+               : row == 3     ? move_##bits(rows, 1, out, in, 3, 0)                                \
+               : row == 4     ? move_##bits(rows, 1, out, in, 4, 0)                                \
+                              : false;                                                                 \
+    }
+
+NARROW(8)
+NARROW(16)
+NARROW(32)
+NARROW(64)
+
+void
+TSI_ISA_NAME(tsi_isa_fill_narrow)(struct tsi_kernel_table *table)
+{
+    table->narrow[0] = narrow_8;
+    table->narrow[1] = narrow_16;
+    table->narrow[2] = narrow_32;
+    table->narrow[3] = narrow_64;
+}
