@@ -151,39 +151,84 @@ take_part(struct tsi_run *run, struct factor *factor)
     return status;
 }
 
-// Multiplies batch after batch into `out`, adding to what is there if `add`.
-static tess_status
-multiply(struct tsi_run *run, const struct factor factors[2], bool add, unsigned char *out)
+// Whether the right operand is the transpose of the left one, and the block is on the diagonal.
+// The program decides this, not the addresses, since it changes the order of additions.
+static bool
+is_symmetric(const struct tsi_run *run)
 {
-    const struct factor *const a = &factors[0];
-    const struct factor *const b = &factors[1];
-    const int batch = run->op->loop.ndim - 3;
-    const int64_t *const size = run->size;
-    const size_t product = (size_t)(size[batch] * size[batch + 1]) * a->part.bytes;
-    struct tsi_kernel_matrix x = a->matrix;
-    struct tsi_kernel_matrix y = b->matrix;
-    int64_t place[TESS_NDIM_MAX] = {0};
-    for (;;) {
+    const struct tsi_input *const inputs = run->op->inputs;
+    const int i = run->op->loop.ndim - 3;
+    bool is_same = inputs[0].op == inputs[1].op && run->start[i] == run->start[i + 1] &&
+                   run->size[i] == run->size[i + 1];
+    for (int a = 0; is_same && a < inputs[0].map.ndim; a++) {
+        const struct tsi_map_axis *const left = &inputs[0].map.axis[a];
+        const struct tsi_map_axis *const right = &inputs[1].map.axis[a];
+        is_same = right->axis == (left->axis == i ? i + 1 : left->axis) &&
+                  left->offset == right->offset && left->stride == right->stride;
+    }
+    return is_same;
+}
+
+// Multiplies a stack in pieces, between which the task may be cancelled.
+static tess_status
+multiply_stack(struct tsi_run *run, const struct tsi_kernel_stack *stack, int64_t product_bytes)
+{
+    enum { PIECE_ELEMENTS = 1 << 20 };
+    const int64_t most = PIECE_ELEMENTS / stack->m / stack->n / (stack->k + 1) + 1;
+    struct tsi_kernel_stack piece = *stack;
+    for (int64_t first = 0; first < stack->count; first += most) {
         const tess_status status = tsi_run_check(run);
         if (status != TESS_OK) {
             return status;
         }
-        tsi_kernel_matmul((tess_dtype)run->op->dtype, size[batch], size[batch + 1], size[batch + 2],
-                          x, y, add, out);
-        out += product;
-        int i = batch - 1;
+        piece.count = stack->count - first < most ? stack->count - first : most;
+        piece.a.data = (const char *)stack->a.data + first * stack->a_stride_bytes;
+        piece.b.data = (const char *)stack->b.data + first * stack->b_stride_bytes;
+        piece.c = (char *)stack->c + first * product_bytes;
+        tsi_kernel_matmul_stack(&piece);
+    }
+    return TESS_OK;
+}
+
+// Multiplies into `out`, adding to what is there if `add`. The last batch axis is one stack.
+static tess_status
+multiply(struct tsi_run *run, const struct factor factors[2], bool add, void *out)
+{
+    const struct tsi_operand *const a = &factors[0].part;
+    const struct tsi_operand *const b = &factors[1].part;
+    const int batch = run->op->loop.ndim - 3;
+    const int64_t *const size = run->size;
+    const int64_t product_bytes = size[batch] * size[batch + 1] * (int64_t)a->bytes;
+    struct tsi_kernel_stack stack = {
+        .dtype = (tess_dtype)run->op->dtype,
+        .count = batch > 0 ? size[batch - 1] : 1,
+        .m = size[batch],
+        .n = size[batch + 1],
+        .k = size[batch + 2],
+        .a = factors[0].matrix,
+        .b = factors[1].matrix,
+        .a_stride_bytes = batch > 0 ? a->stride[batch - 1] : 0,
+        .b_stride_bytes = batch > 0 ? b->stride[batch - 1] : 0,
+        .add = add,
+        .is_symmetric = is_symmetric(run),
+        .c = out,
+    };
+    int64_t place[TESS_NDIM_MAX] = {0};
+    for (;;) {
+        const tess_status status = multiply_stack(run, &stack, product_bytes);
+        stack.c = (char *)stack.c + stack.count * product_bytes;
+        int i = batch - 2;
         for (; i >= 0; i--) {
-            x.data = (const unsigned char *)x.data + a->part.stride[i];
-            y.data = (const unsigned char *)y.data + b->part.stride[i];
-            if (++place[i] < size[i]) {
+            const int64_t moved = ++place[i] < size[i] ? 1 : 1 - size[i];
+            stack.a.data = (const char *)stack.a.data + moved * a->stride[i];
+            stack.b.data = (const char *)stack.b.data + moved * b->stride[i];
+            if (moved == 1) {
                 break;
             }
-            x.data = (const unsigned char *)x.data - a->part.stride[i] * size[i];
-            y.data = (const unsigned char *)y.data - b->part.stride[i] * size[i];
             place[i] = 0;
         }
-        if (i < 0) {
-            return TESS_OK;
+        if (status != TESS_OK || i < 0) {
+            return status;
         }
     }
 }

@@ -52,24 +52,22 @@
 // Sizes of one call of OpenBLAS: a round number well below what 32 bits hold.
 #define SIZE_MAX_BLAS (INT64_C(1) << 30)
 
+// Below this size, half the work of a symmetric product does not pay for mirroring it.
+#define SYMMETRIC_MIN 64
+
 // What loading it takes, and the least limit of addresses under which it is tried.
 #define LIBRARY_BYTES ((size_t)48 << 20)
 #define ADDRESSES_MIN ((uint64_t)256 << 20)
-
-typedef void multiply_f64(enum CBLAS_ORDER, enum CBLAS_TRANSPOSE, enum CBLAS_TRANSPOSE, blasint,
-                          blasint, blasint, double, const double *, blasint, const double *,
-                          blasint, double, double *, blasint);
-typedef void multiply_f32(enum CBLAS_ORDER, enum CBLAS_TRANSPOSE, enum CBLAS_TRANSPOSE, blasint,
-                          blasint, blasint, float, const float *, blasint, const float *, blasint,
-                          float, float *, blasint);
 
 // Written once, before anybody reads them.
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static bool is_loaded;
 static void *loaded;
 static bool is_limited_by_thread;
-static multiply_f64 *dgemm;
-static multiply_f32 *sgemm;
+static __typeof__(cblas_dgemm) *dgemm;
+static __typeof__(cblas_sgemm) *sgemm;
+static __typeof__(cblas_dsyrk) *dsyrk;
+static __typeof__(cblas_ssyrk) *ssyrk;
 static void (*set_num_threads)(int);
 
 // The type of core to ask for, which OpenBLAS chooses itself for the processors of AMD that it has
@@ -164,6 +162,8 @@ find_functions(void *library)
     } wanted[] = {
         {"cblas_dgemm", &dgemm},
         {"cblas_sgemm", &sgemm},
+        {"cblas_dsyrk", &dsyrk},
+        {"cblas_ssyrk", &ssyrk},
         {"openblas_set_num_threads", &set_num_threads},
     };
     for (size_t i = 0; i < sizeof(wanted) / sizeof(*wanted); i++) {
@@ -333,21 +333,55 @@ at_most(int64_t left)
     return left < SIZE_MAX_BLAS ? left : SIZE_MAX_BLAS;
 }
 
-bool
-tsi_blas_multiply(tess_dtype dtype, int64_t m, int64_t n, int64_t k,
-                  const struct tsi_kernel_matrix *a, const struct tsi_kernel_matrix *b, bool add,
-                  void *c)
+// The lower triangle of a·aᵀ, which is then mirrored in strips.
+static void
+multiply_symmetric(const struct tsi_kernel_stack *one)
 {
-    if (!takes_step(a->transposed ? m : k, a->step) ||
-        !takes_step(b->transposed ? k : n, b->step) || n > INT_MAX || !is_ready()) {
+    enum { STRIP = 16 };
+    const enum CBLAS_TRANSPOSE turn = one->a.transposed ? CblasTrans : CblasNoTrans;
+    const blasint n = (blasint)one->n;
+    const blasint k = (blasint)one->k;
+    if (one->dtype == TESS_F64) {
+        dsyrk(CblasRowMajor, CblasLower, turn, n, k, 1.0, one->a.data, (blasint)one->a.step,
+              one->add ? 1.0 : 0.0, one->c, n);
+    } else {
+        ssyrk(CblasRowMajor, CblasLower, turn, n, k, 1.0F, one->a.data, (blasint)one->a.step,
+              one->add ? 1.0F : 0.0F, one->c, n);
+    }
+    for (int64_t first = 0; first < n; first += STRIP) {
+        for (int64_t j = first + 1; j < n; j++) {
+            for (int64_t i = first; i < first + STRIP && i < j; i++) {
+                if (one->dtype == TESS_F64) {
+                    ((double *)one->c)[i * n + j] = ((double *)one->c)[j * n + i];
+                } else {
+                    ((float *)one->c)[i * n + j] = ((float *)one->c)[j * n + i];
+                }
+            }
+        }
+    }
+}
+
+bool
+tsi_blas_multiply(const struct tsi_kernel_stack *one)
+{
+    const int64_t m = one->m;
+    const int64_t n = one->n;
+    const int64_t k = one->k;
+    if (!takes_step(one->a.transposed ? m : k, one->a.step) ||
+        !takes_step(one->b.transposed ? k : n, one->b.step) || n > INT_MAX || !is_ready()) {
         return false;
+    }
+    if (one->is_symmetric && n >= SYMMETRIC_MIN && k >= SYMMETRIC_MIN && k <= SIZE_MAX_BLAS) {
+        multiply_symmetric(one);
+        return true;
     }
     for (int64_t i = 0; i < m; i += SIZE_MAX_BLAS) {
         for (int64_t j = 0; j < n; j += SIZE_MAX_BLAS) {
             for (int64_t l = 0; l < k; l += SIZE_MAX_BLAS) {
                 const int64_t at[3] = {i, j, l};
                 const int64_t size[3] = {at_most(m - i), at_most(n - j), at_most(k - l)};
-                multiply_block(dtype, at, size, a, b, add || l > 0, c, n);
+                multiply_block(one->dtype, at, size, &one->a, &one->b, one->add || l > 0, one->c,
+                               n);
             }
         }
     }

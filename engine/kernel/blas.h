@@ -9,22 +9,20 @@
 #include <stdint.h>
 
 #include "engine/base/error.h"
-#include "engine/kernel/kernel.h"
+#include "engine/kernel/matmul.h"
 
 // To be called around products of floats, on the thread that makes them. Fails with TESS_ENOMEM
 // where the process has no addresses left for what OpenBLAS needs; then nothing is to be ended.
 tess_status tsi_blas_begin(struct tsi_error *error);
 void tsi_blas_end(void);
 
-// c[m][n] = a · b, or c + a · b, of TESS_F32 or TESS_F64, k at least 1, on the calling thread
-// alone; the arguments are those of tsi_kernel_matmul(). False, and nothing done, if OpenBLAS
-// cannot be loaded or does not take the steps of the matrices. Thread-safe.
+// The first product of a stack of TESS_F32 or TESS_F64, k at least 1, on the calling thread alone.
+// False, and nothing done, if OpenBLAS cannot be loaded or does not take the steps of the matrices.
+// Thread-safe.
 //
 // It would hang without room for its buffers, so it is called between tsi_blas_begin() and
 // tsi_blas_end() where that can be.
-bool tsi_blas_multiply(tess_dtype dtype, int64_t m, int64_t n, int64_t k,
-                       const struct tsi_kernel_matrix *a, const struct tsi_kernel_matrix *b,
-                       bool add, void *c);
+bool tsi_blas_multiply(const struct tsi_kernel_stack *one);
 
 // The function of OpenBLAS or its LAPACK that is called `name`, to be cast to its type and called
 // between tsi_blas_begin() and tsi_blas_end(); NULL if it is not there.

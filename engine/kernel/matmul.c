@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The matrix product: by OpenBLAS if it takes it, else by the loops of the table.
+// The matrix product. Vectors and small or narrow matrices have loops of their own. Other
+// products are made by OpenBLAS if it takes them, else by the loops of the table.
 
 #include "engine/kernel/matmul.h"
 
+#include "engine/base/number.h"
 #include "engine/kernel/blas.h"
+#include "engine/kernel/chosen.h"
 
 // A matrix stored as a single row has no step; it gets the least that OpenBLAS takes.
 static void
@@ -37,16 +40,75 @@ tsi_kernel_matmul_end(tess_dtype dtype)
     }
 }
 
+// Our loops for small and narrow products fuse each multiplication with its addition, as OpenBLAS
+// does. That is slow on a processor that has no instruction for it.
+static bool
+can_fuse(void)
+{
+#if defined(__x86_64__)
+    return __builtin_cpu_supports("fma");
+#else
+    return true;
+#endif
+}
+
+static bool
+is_small(const struct tsi_kernel_stack *stack)
+{
+    return stack->n <= TSI_MATMUL_SMALL_MAX && stack->k <= TSI_MATMUL_SMALL_MAX && stack->k > 0 &&
+           tess_dtype_bytes(stack->dtype) >= sizeof(uint32_t) &&
+           (!is_float(stack->dtype) || can_fuse());
+}
+
+static bool
+is_narrow(const struct tsi_kernel_stack *stack)
+{
+    enum { LONG_MIN_SIZE = 1024 };
+    return is_float(stack->dtype) && can_fuse() && stack->n <= TSI_MATMUL_NARROW_MAX &&
+           stack->k > 0 && tsi_number_smaller(stack->m, stack->k) <= TSI_MATMUL_NARROW_MAX &&
+           tsi_number_larger(stack->m, stack->k) >= LONG_MIN_SIZE;
+}
+
+static void
+multiply_each(struct tsi_kernel_stack one)
+{
+    const int64_t c_bytes = one.m * one.n * (int64_t)tess_dtype_bytes(one.dtype);
+    const char *const a = one.a.data;
+    const char *const b = one.b.data;
+    char *const c = one.c;
+    set_step_of_one_row(&one.a, one.m, one.k);
+    set_step_of_one_row(&one.b, one.k, one.n);
+    for (int64_t i = 0; i < one.count; i++) {
+        one.a.data = a + i * one.a_stride_bytes;
+        one.b.data = b + i * one.b_stride_bytes;
+        one.c = c + i * c_bytes;
+        if (is_narrow(&one)) {
+            TSI_CHOSEN(tsi_isa_matmul_narrow)(&one);
+        } else if (!is_float(one.dtype) || one.k == 0 || !tsi_blas_multiply(&one)) {
+            tsi_kernel()->product[one.dtype](one.m, one.n, one.k, &one.a, &one.b, one.add, one.c);
+        }
+    }
+}
+
+void
+tsi_kernel_matmul_stack(const struct tsi_kernel_stack *stack)
+{
+    if (stack->m <= 0 || stack->n <= 0) {
+        return;
+    }
+    if (is_small(stack)) {
+        TSI_CHOSEN(tsi_isa_matmul_small)(stack);
+    } else if (is_float(stack->dtype) && (stack->m == 1 || stack->n == 1)) {
+        TSI_CHOSEN(tsi_isa_matmul_vector)(stack);
+    } else {
+        multiply_each(*stack);
+    }
+}
+
 void
 tsi_kernel_matmul(tess_dtype dtype, int64_t m, int64_t n, int64_t k, struct tsi_kernel_matrix a,
                   struct tsi_kernel_matrix b, bool add, void *c)
 {
-    if (m <= 0 || n <= 0) {
-        return;
-    }
-    set_step_of_one_row(&a, m, k);
-    set_step_of_one_row(&b, k, n);
-    if (!is_float(dtype) || k == 0 || !tsi_blas_multiply(dtype, m, n, k, &a, &b, add, c)) {
-        tsi_kernel()->product[dtype](m, n, k, &a, &b, add, c);
-    }
+    tsi_kernel_matmul_stack(&(struct tsi_kernel_stack){
+        .dtype = dtype, .count = 1, .m = m, .n = n, .k = k, .a = a, .b = b, .add = add, .c = c});
 }

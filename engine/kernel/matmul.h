@@ -1,17 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What surrounds calls of tsi_kernel_matmul() (kernel.h): the library that makes products of floats
-// may need room first.
+// Stacks of matrix products, and what surrounds them and calls of tsi_kernel_matmul() (kernel.h):
+// the library that makes products of floats may need room first.
 
 #ifndef TSI_KERNEL_MATMUL_H
 #define TSI_KERNEL_MATMUL_H
 
 #include "engine/base/error.h"
-#include "tessera/dtype.h"
+#include "engine/kernel/kernel.h"
 
 // To be called before products of `dtype`, on the thread that makes them. Fails with TESS_ENOMEM;
 // then there is nothing to end.
 tess_status tsi_kernel_matmul_begin(tess_dtype dtype, struct tsi_error *error);
 void tsi_kernel_matmul_end(tess_dtype dtype);
+
+// `count` products with the arguments of tsi_kernel_matmul(). The results follow each other in `c`.
+struct tsi_kernel_stack {
+    tess_dtype dtype;
+    int64_t count;
+    int64_t m;
+    int64_t n;
+    int64_t k;
+    struct tsi_kernel_matrix a;
+    struct tsi_kernel_matrix b;
+    int64_t a_stride_bytes; // from one matrix to the next
+    int64_t b_stride_bytes;
+    bool add;
+    bool is_symmetric; // b is the transpose of a, and what is added to is symmetric
+    void *c;
+};
+
+typedef void tsi_kernel_stack_loop(const struct tsi_kernel_stack *stack);
+tsi_kernel_stack_loop tsi_kernel_matmul_stack;
+
+// For floats, where m or n is 1.
+tsi_kernel_stack_loop tsi_isa_matmul_vector_baseline, tsi_isa_matmul_vector_avx2,
+    tsi_isa_matmul_vector_avx512;
+
+// For elements of 4 or 8 bytes, where n and k are from 1 to TSI_MATMUL_SMALL_MAX.
+enum { TSI_MATMUL_SMALL_MAX = 4 };
+tsi_kernel_stack_loop tsi_isa_matmul_small_baseline, tsi_isa_matmul_small_avx2,
+    tsi_isa_matmul_small_avx512;
+
+// For one product of floats, where n and one of m and k are from 1 to TSI_MATMUL_NARROW_MAX.
+enum { TSI_MATMUL_NARROW_MAX = 64 };
+tsi_kernel_stack_loop tsi_isa_matmul_narrow_baseline, tsi_isa_matmul_narrow_avx2,
+    tsi_isa_matmul_narrow_avx512;
 
 #endif

@@ -10,6 +10,7 @@
 // as in the right operand where that has more chunks. Batch axes of one element are left out of the
 // loop.
 
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/plan/plan_build.h"
 
@@ -20,6 +21,11 @@
 // Blocks are not put together if there are fewer of them then, since they are what runs side by
 // side.
 #define BLOCKS_MIN 4
+
+// A partial product costs next to nothing if its operands are this many times its size. More blocks
+// are kept then, which spread more evenly over the threads.
+#define SLIGHT_RATIO 256
+#define SLIGHT_BLOCKS_MIN 16
 
 struct product {
     struct tsi_grid loop;
@@ -142,10 +148,14 @@ choose_group(const struct tsi_grid *loop, tess_dtype dtype)
     for (int i = 0; i < k; i++) {
         beside = tsi_saturate_multiply_i64(beside, loop->axis[i].count);
     }
+    const int64_t side = tsi_number_smaller(tsi_axis_chunk_size_max(&loop->axis[k - 2]),
+                                            tsi_axis_chunk_size_max(&loop->axis[k - 1]));
+    const bool is_slight = tsi_axis_chunk_size_max(&loop->axis[k]) / SLIGHT_RATIO >= side;
+    const int64_t least = is_slight ? SLIGHT_BLOCKS_MIN : BLOCKS_MIN;
     int64_t group = 1;
     while (group < count && 2 * group <= TSI_MATMUL_GROUP_MAX &&
            tsi_saturate_multiply_i64(2 * group, bytes) <= GROUP_BYTES_MAX &&
-           tsi_saturate_multiply_i64(beside, (count - 1) / (2 * group) + 1) >= BLOCKS_MIN) {
+           tsi_saturate_multiply_i64(beside, (count - 1) / (2 * group) + 1) >= least) {
         group *= 2;
     }
     return group;

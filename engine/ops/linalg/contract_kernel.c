@@ -58,11 +58,18 @@ tsi_function_contract(tess_task *task)
         return status;
     }
     const int64_t bytes = (int64_t)tess_dtype_bytes(dtype);
-    for (int64_t i = 0; i < stacked; i++) {
-        const struct tsi_kernel_matrix a = {.data = (char *)x->data + i * m * k * bytes, .step = k};
-        const struct tsi_kernel_matrix b = {.data = (char *)y->data + i * k * n * bytes, .step = n};
-        tsi_kernel_matmul(dtype, m, n, k, a, b, false, (char *)result->data + i * m * n * bytes);
-    }
+    tsi_kernel_matmul_stack(&(struct tsi_kernel_stack){
+        .dtype = dtype,
+        .count = stacked,
+        .m = m,
+        .n = n,
+        .k = k,
+        .a = {.data = x->data, .step = k},
+        .b = {.data = y->data, .step = n},
+        .a_stride_bytes = m * k * bytes,
+        .b_stride_bytes = k * n * bytes,
+        .c = result->data,
+    });
     tsi_kernel_matmul_end(dtype);
     return TESS_OK;
 }

@@ -12,6 +12,7 @@
 
 #include "engine/base/saturate.h"
 #include "engine/graph/complex.h"
+#include "engine/kernel/matmul.h"
 
 enum kind { STACK, ROWS, SUMMED, COLUMNS, KIND_COUNT };
 
@@ -216,6 +217,28 @@ multiply_elements(const struct product *product, const struct tsi_term *x, const
     return tsi_term_reduce(all, product->result.labels);
 }
 
+// Whether the product is one of matrices and vectors so short that tess_matmul() is faster than an
+// element-wise product and its sum.
+static bool
+has_short_vectors(const struct product *product)
+{
+    const int *count = product->count;
+    const tess_array *x = product->left.x;
+    return count[SUMMED] == 1 && count[ROWS] + count[COLUMNS] == 1 &&
+           (x->dtype == TESS_F32 || x->dtype == TESS_F64) && product->right.x->dtype == x->dtype &&
+           count[STACK] <= TESS_NDIM_MAX - 3 && tsi_array_size(x, -1) <= TSI_MATMUL_SMALL_MAX;
+}
+
+static tess_array *
+multiply_vectors(const struct product *product)
+{
+    const bool is_left = product->count[ROWS] == 0;
+    tess_array *matrices = is_left ? tess_swapaxes(product->right.x, -1, -2) : product->left.x;
+    tess_array *vectors = is_left ? product->left.x : product->right.x;
+    return tess_squeeze(tess_matmul(matrices, tess_expand_dims(vectors, TESS_AXIS(-1))),
+                        TESS_AXIS(-1));
+}
+
 static struct tsi_term
 reduce_beside(struct tsi_term term, const char *kept, const struct tsi_term *other)
 {
@@ -239,6 +262,10 @@ tsi_term_multiply(struct tsi_term x, struct tsi_term y, const char *kept)
             tsi_array_fail_shapes(x.x, y.x, "a product over more than 16 axes"), ""};
     }
     cut_terms(&product, &x, &y);
+    if (has_short_vectors(&product)) {
+        product.result.x = multiply_vectors(&product);
+        return product.result;
+    }
     if (count[ROWS] == 0 || count[SUMMED] == 0 || count[COLUMNS] == 0 ||
         tess_array_count(x.x) == 0) {
         return multiply_elements(&product, &x, &y);
