@@ -146,6 +146,30 @@ def test_eigenvalues():
         close(linalg.eigvals(x), values)
 
 
+@pytest.mark.parametrize("dtype", DTYPES)
+def test_spectra_in_phases(dtype):
+    """From 192 rows on, the reduction, the values and blocks of vectors are tasks of their own."""
+    cases = [(matrices((203, 203), dtype, kind), 70) for kind in KINDS]
+    steep = np.geomspace(1, np.finfo(dtype).tiny, 203, dtype=np.finfo(dtype).dtype)
+    cases += [(cases[0][0] * steep, -1), (cases[0][0] * steep[:, None], -1)]
+    cases += [(np.ones((192, 192), dtype), 50), (matrices((2, 193, 193), dtype), (2, 99, 99))]
+    for a, chunks in cases:
+        x = da.from_array(a, chunks=chunks)
+        u, s, vh = da.compute(*linalg.svd(x))
+        close(u * s[..., None, :] @ vh, a)
+        close(linalg.svdvals(x), np.linalg.svdvals(a))
+        whole = a + adjoint(a)
+        half = da.from_array(np.where(np.tri(a.shape[-1]), whole, np.nan), chunks=chunks)
+        values, vectors = da.compute(*linalg.eigh(half))
+        close(vectors * values[..., None, :] @ adjoint(vectors), whole)
+        close(linalg.eigvalsh(half), np.linalg.eigvalsh(whole))
+        for q in (u, vh, vectors):
+            orthonormal(q)
+    for function in (linalg.svdvals, linalg.eigvalsh):
+        with pytest.raises(np.linalg.LinAlgError, match="not finite"):
+            function(1 / da.eye(200, dtype=dtype)).compute()
+
+
 def test_solutions_and_inverses():
     for a, x in each(SQUARE, ("random", "graded", "reversed", "huge", "tiny")):
         n = a.shape[-1]

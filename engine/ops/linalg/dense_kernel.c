@@ -24,9 +24,8 @@ tsi_dense_dtype(const char *form, int box, tess_dtype first)
     return letter == 'I' ? TESS_I64 : letter == 'R' ? tsi_dtype_part(first) : first;
 }
 
-// Sets the first matrices of the job. Returns how many each box has, or 0 if they break the form.
-static int64_t
-match_form(struct tsi_dense_job *job)
+int64_t
+tsi_dense_match(struct tsi_dense_job *job)
 {
     const tess_task *task = job->task;
     const char *form = ((const struct tsi_function_task *)task)->descriptor->form;
@@ -109,7 +108,7 @@ tsi_dense_run(tess_task *task, tsi_dense_kernel *kernel, tsi_dense_scratch *scra
 {
     struct tsi_dense_job job = {.task = task, .dtype = task->inputs[0].dtype};
     const tess_dtype part = tsi_dtype_part(job.dtype);
-    const int64_t stacked = match_form(&job);
+    const int64_t stacked = tsi_dense_match(&job);
     if (stacked == 0 || (part != TESS_F32 && part != TESS_F64)) {
         return tsi_function_refuse(task);
     }
@@ -248,4 +247,18 @@ tsi_dense_is_finite(struct tsi_dense x)
         }
     }
     return true;
+}
+
+tess_status
+tsi_dense_fail_infinite(tess_task *task)
+{
+    return task->fail(task, TESS_EINVAL, "the matrix is not finite");
+}
+
+tess_status
+tsi_dense_converged(tess_task *task, int info)
+{
+    return info == 0 ? TESS_OK
+                     : task->fail(task, TESS_EINVAL,
+                                  "the matrix is one on which LAPACK does not converge");
 }

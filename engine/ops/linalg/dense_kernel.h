@@ -60,6 +60,9 @@ tess_status tsi_dense_run(tess_task *task, tsi_dense_kernel *kernel, tsi_dense_s
 struct tsi_resources tsi_dense_resources(const tess_task *task, tsi_dense_scratch *scratch);
 tess_dtype tsi_dense_dtype(const char *form, int box, tess_dtype first);
 
+// Sets the first matrices of the job. Returns how many each box has, or 0 if they break the form.
+int64_t tsi_dense_match(struct tsi_dense_job *job);
+
 // `count` elements of the scratch, eight times at most.
 void *tsi_dense_take(struct tsi_dense_job *job, int64_t count);
 
@@ -85,5 +88,9 @@ void *tsi_dense_take_columns(struct tsi_dense_job *job, struct tsi_dense x);
 // The magnitude of an element.
 double tsi_dense_magnitude(struct tsi_dense x, int row, int column);
 bool tsi_dense_is_finite(struct tsi_dense x);
+
+// Fail with TESS_EINVAL: always, and if the INFO of an iteration of LAPACK is not 0.
+tess_status tsi_dense_fail_infinite(tess_task *task);
+tess_status tsi_dense_converged(tess_task *task, int info);
 
 #endif

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Eigenvalues: by LAPACK in one task, and of large Hermitian matrices by Jacobi's method.
+// Eigenvalues: by LAPACK in one task. Larger Hermitian matrices go in phases, and those that no
+// task can hold by Jacobi's method.
 
 #include "engine/ops/linalg/jacobi.h"
+#include "engine/ops/linalg/phases.h"
 
 static void
 in_one_task(const struct tsi_descriptor *descriptor, tess_array *x, tess_array *made[2])
@@ -32,6 +34,8 @@ decompose(struct tsi_builder *builder, tess_array *x, enum kind kind)
                     tess_cast(a, tess_dtype_promote(a->dtype, TESS_C64)), builder->results);
     } else if (tsi_jacobi_is_needed(a, has_vectors)) {
         tsi_jacobi_eigh(a, builder->results);
+    } else if (tsi_phases_suit(a)) {
+        tsi_phases_eigh(a, has_vectors, builder->results);
     } else {
         in_one_task(has_vectors ? &tsi_dense_eigh_descriptor : &tsi_dense_eigvalsh_descriptor, a,
                     builder->results);

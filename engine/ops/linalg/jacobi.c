@@ -15,8 +15,8 @@
 #include <math.h>
 
 enum {
-    // LAPACK is ten times as fast, and at this size needs 80 MB.
-    WHOLE_ROWS_MAX = 1024,
+    // LAPACK is ten times as fast, and at this size needs some gigabytes.
+    WHOLE_ROWS_MAX = 8192,
     WHOLE_TILES_MAX = 4,
     // Every round copies the matrix, and a sweep has as many as there are blocks.
     BLOCK_TILES = 2,

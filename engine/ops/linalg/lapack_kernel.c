@@ -22,6 +22,8 @@ typedef void gemm(in *, in *, in *, in *, in *, in *, in *, in *, in *, in *, in
 typedef void herk(in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, size_t, size_t);
 typedef void trsm(in *, in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, size_t,
                   size_t, size_t, size_t);
+typedef void gemv(in *, in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, size_t);
+gemv sgemv_, dgemv_;
 gemm sgemm_, dgemm_, cgemm_, zgemm_;
 herk ssyrk_, dsyrk_, cherk_, zherk_;
 trsm strsm_, dtrsm_, ctrsm_, ztrsm_;
@@ -30,7 +32,9 @@ trsm strsm_, dtrsm_, ctrsm_, ztrsm_;
 #define ALL_TYPES(ROW, name) ROW(s##name) ROW(d##name) ROW(c##name) ROW(z##name)
 #define ROUTINES(ROW) \
     ALL_TYPES(ROW, gemm_) ALL_TYPES(ROW, trsm_) ALL_TYPES(ROW, potrf_) ALL_TYPES(ROW, getrf_) \
-    ALL_TYPES(ROW, geqrt_) ALL_TYPES(ROW, gemqrt_) ALL_TYPES(ROW, gesdd_) \
+    ALL_TYPES(ROW, geqrt_) ALL_TYPES(ROW, gemqrt_) ALL_TYPES(ROW, gesdd_) ALL_TYPES(ROW, larft_) \
+    ROW(sgemv_) ROW(dgemv_) ROW(slarfg_) ROW(dlarfg_) ROW(chetrd_) ROW(zhetrd_) \
+    ROW(cgebrd_) ROW(zgebrd_) ROW(sstedc_) ROW(dstedc_) ROW(sbdsdc_) ROW(dbdsdc_) \
     ROW(ssyrk_) ROW(dsyrk_) ROW(cherk_) ROW(zherk_) \
     ROW(ssyevd_) ROW(dsyevd_) ROW(cheevd_) ROW(zheevd_) ROW(cgeev_) ROW(zgeev_)
 // clang-format on
@@ -154,6 +158,68 @@ tsi_lapack_gemqrt(tess_dtype dtype, int m, int n, int k, int block, const void *
 {
     int info = 0;
     CALL(dtype, gemqrt_, "L", "N", &m, &n, &k, &block, v, &m, t, &block, c, &m, work, &info, 1, 1);
+}
+
+void
+tsi_lapack_gemv(tess_dtype dtype, char how, int m, int n, double alpha, const void *a, int a_step,
+                const void *x, int x_step, double beta, void *y)
+{
+    const union number factors[2] = {number_of(dtype, alpha), number_of(dtype, beta)};
+    const int y_step = 1;
+    CALL_PAIR(dtype, sgemv_, dgemv_, &how, &m, &n, &factors[0], a, &a_step, x, &x_step, &factors[1],
+              y, &y_step, 1);
+}
+
+void
+tsi_lapack_larfg(tess_dtype dtype, int n, void *x, void *tau)
+{
+    const int step = 1;
+    void *rest = (char *)x + tess_dtype_bytes(dtype);
+    CALL_PAIR(dtype, slarfg_, dlarfg_, &n, x, rest, &step, tau);
+}
+
+void
+tsi_lapack_larft(tess_dtype dtype, int n, int k, const void *v, int v_step, const void *tau,
+                 void *t, int t_step)
+{
+    CALL(dtype, larft_, "F", "C", &n, &k, v, &v_step, tau, t, &t_step, 1, 1);
+}
+
+void
+tsi_lapack_hetrd(tess_dtype dtype, int n, void *a, void *d, void *e, void *tau, void *work,
+                 int count)
+{
+    int info = 0;
+    CALL_PAIR(dtype, chetrd_, zhetrd_, "L", &n, a, &n, d, e, tau, work, &count, &info, 1);
+}
+
+void
+tsi_lapack_gebrd(tess_dtype dtype, int n, void *a, void *d, void *e, void *tauq, void *taup,
+                 void *work, int count)
+{
+    int info = 0;
+    CALL_PAIR(dtype, cgebrd_, zgebrd_, &n, &n, a, &n, d, e, tauq, taup, work, &count, &info);
+}
+
+int
+tsi_lapack_stedc(tess_dtype dtype, char job, int n, void *d, void *e, void *z, void *work,
+                 int count, int *integers)
+{
+    const int integer_count = 8 * n;
+    int info = 0;
+    CALL_PAIR(dtype, sstedc_, dstedc_, &job, &n, d, e, z, &n, work, &count, integers,
+              &integer_count, &info, 1);
+    return info;
+}
+
+int
+tsi_lapack_bdsdc(tess_dtype dtype, char job, int n, void *d, void *e, void *u, void *vt, void *work,
+                 int *integers)
+{
+    int info = 0;
+    CALL_PAIR(dtype, sbdsdc_, dbdsdc_, "U", &job, &n, d, e, u, &n, vt, &n, NULL, NULL, work,
+              integers, &info, 1, 1);
+    return info;
 }
 
 // Elements for WORK, RWORK and IWORK: the most that any of the routines asks for, and room for

@@ -37,6 +37,27 @@ void tsi_lapack_geqrt(tess_dtype dtype, int m, int n, int block, void *a, void *
 void tsi_lapack_gemqrt(tess_dtype dtype, int m, int n, int k, int block, const void *v,
                        const void *t, void *c, void *work);
 
+// Of real types. The vectors `y` of gemv and `x` of larfg have no gaps; `x` begins with alpha.
+void tsi_lapack_gemv(tess_dtype dtype, char how, int m, int n, double alpha, const void *a,
+                     int a_step, const void *x, int x_step, double beta, void *y);
+void tsi_lapack_larfg(tess_dtype dtype, int n, void *x, void *tau);
+
+// The triangle of a block of `k` reflections, which are columns and are applied forward.
+void tsi_lapack_larft(tess_dtype dtype, int n, int k, const void *v, int v_step, const void *tau,
+                      void *t, int t_step);
+
+// Of complex types and square matrices, hetrd of the lower triangle. `work` has `count` elements.
+void tsi_lapack_hetrd(tess_dtype dtype, int n, void *a, void *d, void *e, void *tau, void *work,
+                      int count);
+void tsi_lapack_gebrd(tess_dtype dtype, int n, void *a, void *d, void *e, void *tauq, void *taup,
+                      void *work, int count);
+
+// Of real types, bdsdc of an upper bidiagonal matrix. There are 8·n `integers`.
+int tsi_lapack_stedc(tess_dtype dtype, char job, int n, void *d, void *e, void *z, void *work,
+                     int count, int *integers);
+int tsi_lapack_bdsdc(tess_dtype dtype, char job, int n, void *d, void *e, void *u, void *vt,
+                     void *work, int *integers);
+
 // The elements of `work` that the three below need for m × n.
 int64_t tsi_lapack_work(tess_dtype dtype, int64_t m, int64_t n, bool has_vectors);
 

@@ -177,7 +177,7 @@ TSI_BUILD(lu, tess_array *x)
     return permutation(a, factors.pivots);
 }
 
-// A matrix that is repeated for many right sides is factored once.
+// A matrix that is repeated for many right sides is factored once, unless all are small.
 static tess_array *
 solve(tess_array *a, tess_array *b)
 {
@@ -185,6 +185,11 @@ solve(tess_array *a, tess_array *b)
     const bool is_vector = tsi_matrix_system(&repeated, &b);
     if (b->status != TESS_OK) {
         return b;
+    }
+    if (tsi_matrix_is_small(b)) {
+        tess_array *x = tsi_matrix_map(&tsi_small_solve_descriptor, repeated, b, tsi_matrix_rows(b),
+                                       tsi_matrix_columns(b));
+        return is_vector ? tess_squeeze(x, TESS_AXIS(-1)) : x;
     }
     const struct factors factors = factor(tess_cast(a, b->dtype));
     tess_shape shape = tess_array_shape(b);
@@ -205,7 +210,9 @@ TSI_BUILD(solve, tess_array *a, tess_array *b)
 static tess_array *
 invert(tess_array *x)
 {
-    return solve(x, tsi_matrix_eye(x, tsi_matrix_rows(x), tsi_matrix_rows(x)));
+    const int64_t n = tsi_matrix_rows(x);
+    return tsi_matrix_is_small(x) ? tsi_matrix_map(&tsi_small_inv_descriptor, x, NULL, n, n)
+                                  : solve(x, tsi_matrix_eye(x, n, n));
 }
 
 TSI_BUILD(inv, tess_array *x)
@@ -217,6 +224,11 @@ TSI_BUILD(inv, tess_array *x)
 static tess_array *
 signed_pivots(tess_array *x)
 {
+    if (tsi_matrix_is_small(x)) {
+        return tess_squeeze(
+            tsi_matrix_map(&tsi_small_pivots_descriptor, x, NULL, 1, tsi_matrix_rows(x)),
+            TESS_AXIS(-2));
+    }
     const struct factors factors = factor(x);
     tess_array *diagonal = tess_diagonal(factors.triangles, 0, -2, -1);
     tess_array *stayed = tess_equal(tess_squeeze(factors.pivots, TESS_AXIS(-2)), count_rows(x));
@@ -251,7 +263,11 @@ careful_product(tess_array *x)
 
 TSI_BUILD(det, tess_array *x)
 {
-    return careful_product(signed_pivots(tsi_matrix_square(x)));
+    tess_array *a = tsi_matrix_square(x);
+    return tsi_matrix_is_small(a)
+               ? tess_squeeze(tsi_matrix_map(&tsi_small_det_descriptor, a, NULL, 1, 1),
+                              TESS_AXIS(-2) | TESS_AXIS(-1))
+               : careful_product(signed_pivots(a));
 }
 
 TSI_BUILD(slogdet, tess_array *x)

@@ -11,6 +11,7 @@
 
 #include "engine/base/saturate.h"
 #include "engine/graph/broadcast.h"
+#include "engine/ops/linalg/small_kernel.h"
 
 // Small chunks are put together while there would be more steps, up to tiles of this side.
 enum { STEPS_USUAL = 32, GROWN_TILE_MAX = 512 };
@@ -252,4 +253,33 @@ tsi_matrix_make(const struct tsi_matrix_step *step, tess_array **arrays)
     return tsi_step_make(
         (struct tsi_step){descriptor, step->parameters, .results = results, .arrays = arrays},
         inputs, descriptor->inputs[0]);
+}
+
+bool
+tsi_matrix_is_small(const tess_array *x)
+{
+    return x->status == TESS_OK && tsi_dtype_part(x->dtype) == x->dtype &&
+           tess_array_count(x) > 0 && tsi_matrix_rows(x) <= TSI_SMALL_MAX &&
+           tsi_matrix_columns(x) <= TSI_SMALL_MAX;
+}
+
+static struct tsi_matrix_read
+read_whole(tess_array *x)
+{
+    return (struct tsi_matrix_read){x != NULL ? tsi_matrix_cut(x, TESS_WHOLE_AXIS, TESS_WHOLE_AXIS)
+                                              : NULL,
+                                    TSI_SPAN_ALL, TSI_SPAN_ALL};
+}
+
+tess_array *
+tsi_matrix_map(const struct tsi_descriptor *descriptor, tess_array *x, tess_array *y, int64_t rows,
+               int64_t columns)
+{
+    const struct tsi_matrix_step step = {
+        .descriptor = descriptor,
+        .inputs = {read_whole(x), read_whole(y)},
+        .rows = tsi_matrix_whole(rows),
+        .columns = tsi_matrix_whole(columns),
+    };
+    return tsi_matrix_make(&step, NULL);
 }

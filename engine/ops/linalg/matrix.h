@@ -79,6 +79,14 @@ struct tsi_matrix_step {
 // Returns the first result; `results` may be NULL if there is one.
 tess_array *tsi_matrix_make(const struct tsi_matrix_step *step, tess_array **results);
 
+// Whether the primitives of small_kernel.h take the matrices of `x`.
+bool tsi_matrix_is_small(const tess_array *x);
+
+// A primitive with one result of this shape, on whole matrices of `x` and of `y`, which may be
+// NULL.
+tess_array *tsi_matrix_map(const struct tsi_descriptor *descriptor, tess_array *x, tess_array *y,
+                           int64_t rows, int64_t columns);
+
 // An axis in one chunk.
 struct tsi_axis tsi_matrix_whole(int64_t size);
 

@@ -7,20 +7,6 @@
 #include "engine/ops/linalg/dense_kernel.h"
 #include "engine/ops/linalg/lapack_kernel.h"
 
-static tess_status
-fail_infinite(tess_task *task)
-{
-    return task->fail(task, TESS_EINVAL, "the matrix is not finite");
-}
-
-static tess_status
-status_of(tess_task *task, int info)
-{
-    return info == 0 ? TESS_OK
-                     : task->fail(task, TESS_EINVAL,
-                                  "the matrix is one on which LAPACK does not converge");
-}
-
 static int64_t
 for_values(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
 {
@@ -44,12 +30,12 @@ svdvals(struct tsi_dense_job *job)
         return tsi_function_refuse(job->task);
     }
     if (!tsi_dense_is_finite(a)) {
-        return fail_infinite(job->task);
+        return tsi_dense_fail_infinite(job->task);
     }
     void *columns = tsi_dense_take_columns(job, a);
-    return status_of(job->task,
-                     tsi_lapack_gesdd(job->dtype, 'N', a.rows, a.columns, columns,
-                                      job->matrix[1].data, NULL, NULL, take_work(job, false)));
+    return tsi_dense_converged(job->task, tsi_lapack_gesdd(job->dtype, 'N', a.rows, a.columns,
+                                                           columns, job->matrix[1].data, NULL, NULL,
+                                                           take_work(job, false)));
 }
 TSI_DENSE_FUNCTION(svdvals, svdvals, for_values)
 
@@ -71,7 +57,7 @@ svd(struct tsi_dense_job *job)
         return tsi_function_refuse(job->task);
     }
     if (!tsi_dense_is_finite(job->matrix[0])) {
-        return fail_infinite(job->task);
+        return tsi_dense_fail_infinite(job->task);
     }
     void *columns = tsi_dense_take_columns(job, job->matrix[0]);
     void *u = tsi_dense_take(job, (int64_t)m * vectors);
@@ -80,7 +66,7 @@ svd(struct tsi_dense_job *job)
                                       job->matrix[2].data, u, vh, take_work(job, true));
     tsi_dense_from_columns(job->matrix[1], u, m);
     tsi_dense_from_columns(job->matrix[3], vh, n);
-    return status_of(job->task, info);
+    return tsi_dense_converged(job->task, info);
 }
 TSI_DENSE_FUNCTION(svd, svd, for_svd)
 
@@ -100,14 +86,14 @@ eigh(struct tsi_dense_job *job)
     turned.data = tsi_dense_take_columns(job, job->matrix[0]);
     tsi_dense_clear_below(turned);
     if (!tsi_dense_is_finite(turned)) {
-        return fail_infinite(job->task);
+        return tsi_dense_fail_infinite(job->task);
     }
     const int info = tsi_lapack_heevd(job->dtype, has_vectors ? 'V' : 'N', turned.rows, turned.data,
                                       job->matrix[1].data, take_work(job, has_vectors));
     if (has_vectors) {
         tsi_dense_from_columns(job->matrix[2], turned.data, turned.rows);
     }
-    return status_of(job->task, info);
+    return tsi_dense_converged(job->task, info);
 }
 TSI_DENSE_FUNCTION(eigh, eigh, for_eigh)
 TSI_DENSE_FUNCTION(eigvalsh, eigh, for_values)
@@ -128,7 +114,7 @@ eig(struct tsi_dense_job *job)
         return tsi_function_refuse(job->task);
     }
     if (!tsi_dense_is_finite(job->matrix[0])) {
-        return fail_infinite(job->task);
+        return tsi_dense_fail_infinite(job->task);
     }
     void *columns = tsi_dense_take_columns(job, job->matrix[0]);
     void *vectors = tsi_dense_take(job, has_vectors ? (int64_t)n * n : 0);
@@ -137,7 +123,7 @@ eig(struct tsi_dense_job *job)
     if (has_vectors) {
         tsi_dense_from_columns(job->matrix[2], vectors, n);
     }
-    return status_of(job->task, info);
+    return tsi_dense_converged(job->task, info);
 }
 TSI_DENSE_FUNCTION(eig, eig, for_eig)
 TSI_DENSE_FUNCTION(eigvals, eig, for_values)

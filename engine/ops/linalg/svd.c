@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Singular values. A wide matrix is turned, a tall one is brought to its square R first; what then
-// fits one task is LAPACK's, and the rest is Jacobi's.
+// a task can hold goes to LAPACK, at once or in phases, and the rest to Jacobi's method.
 
 #include <inttypes.h>
 
 #include "engine/ops/linalg/jacobi.h"
+#include "engine/ops/linalg/phases.h"
 #include "engine/ops/linalg/tall.h"
 
 enum { U, S, VH, RESULT_COUNT };
@@ -15,8 +16,12 @@ enum vectors { NO_VECTORS, REDUCED, FULL };
 enum { OVERSAMPLES = 10 };
 
 static void
-in_one_task(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
+of_whole(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
 {
+    if (tsi_phases_suit(x)) {
+        tsi_phases_svd(x, vectors != NO_VECTORS, made);
+        return;
+    }
     const int64_t m = tsi_matrix_rows(x);
     const int64_t n = tsi_matrix_columns(x);
     const struct tsi_matrix_step step = {
@@ -38,7 +43,7 @@ of_square(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
     if (tsi_jacobi_is_needed(x, vectors != NO_VECTORS)) {
         tsi_jacobi_svd(x, made);
     } else {
-        in_one_task(x, vectors, made);
+        of_whole(x, vectors, made);
     }
 }
 
@@ -50,7 +55,7 @@ of_tall(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
     if (n <= tile && vectors != FULL) {
         struct tsi_tall tall;
         tsi_tall_factor(x, &tall);
-        in_one_task(tall.r, vectors, made);
+        of_whole(tall.r, vectors, made);
         made[U] = vectors == REDUCED ? tsi_tall_apply(&tall, made[U]) : NULL;
         return;
     }
@@ -81,7 +86,7 @@ decompose(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
         made[S] = tess_squeeze(tsi_matrix_zeros(tess_real(x), 1, 0), TESS_AXIS(-2));
         made[VH] = tsi_matrix_zeros(x, 0, 0);
     } else if (m <= tsi_matrix_tile_elements(x) / (vectors == FULL ? m : n)) {
-        in_one_task(x, vectors, made);
+        of_whole(x, vectors, made);
     } else if (m == n) {
         of_square(x, vectors, made);
     } else {

@@ -46,6 +46,10 @@ cholesky_step(tess_array **rest, int64_t first, int64_t tile)
 static tess_array *
 cholesky(tess_array *x)
 {
+    if (tsi_matrix_is_small(x)) {
+        return tsi_matrix_map(&tsi_small_cholesky_descriptor, x, NULL, tsi_matrix_rows(x),
+                              tsi_matrix_rows(x));
+    }
     const int64_t tile = tsi_matrix_tile(x);
     tess_array *rest = tsi_matrix_cut(x, tile, tile);
     tess_array *columns[TSI_MATRIX_STEPS_MAX];
