@@ -32,6 +32,8 @@ void TSI_ISA_NAME(tsi_isa_fill_wave)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_exp)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_log)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_power)(struct tsi_kernel_table *table);
+void TSI_ISA_NAME(tsi_isa_fill_arc)(struct tsi_kernel_table *table);
+void TSI_ISA_NAME(tsi_isa_fill_single)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_sleef)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_round)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_bits)(struct tsi_kernel_table *table);

@@ -1,76 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// power of floats, by the functions of SLEEF that promise the same bits on every processor (named
-// cinz: they use no fused multiply-add). They work on one register of elements; the end of a span
-// is a register filled up with ones, so that an element's result does not depend on its place in
-// the span.
+// power of floats, as exp(y·log|x|) with a logarithm of about 65 bits. Cubes and fourth powers are
+// products that keep the rounding error of the square.
 //
-// In float64 SLEEF gives infinity from a little below the largest number on. A register with an
-// infinite result is looked at again, element by element and by functions of one element, so that
-// the same is done on every processor.
+// Large exponents, subnormal bases, infinities and results near the limits of float64 are left to
+// the function of SLEEF that gives the same bits on every processor. It overflows a little too
+// early, so its infinite results are computed again.
 
-#include <float.h>
-#include <math.h>
 #include <sleef.h>
 
-#include "engine/kernel/isa_lanes.h"
+#include "engine/kernel/isa_exp.h"
+#include "engine/kernel/isa_log.h"
 
-#if defined(TSI_ISA_avx512)
-typedef __m512d vector_f64;
-typedef __m512 vector_f32;
-#define SLEEF_F64(name) Sleef_cinz_##name##d8_u10avx512fnofma
-#define SLEEF_F32(name) Sleef_cinz_##name##f16_u10avx512fnofma
-#elif defined(TSI_ISA_avx2)
-typedef __m256d vector_f64;
-typedef __m256 vector_f32;
-#define SLEEF_F64(name) Sleef_cinz_##name##d4_u10avx
-#define SLEEF_F32(name) Sleef_cinz_##name##f8_u10avx
-#elif defined(__x86_64__)
-typedef __m128d vector_f64;
-typedef __m128 vector_f32;
-#define SLEEF_F64(name) Sleef_cinz_##name##d2_u10sse2
-#define SLEEF_F32(name) Sleef_cinz_##name##f4_u10sse2
-#else
-typedef double vector_f64;
-typedef float vector_f32;
-#define SLEEF_F64(name) Sleef_cinz_##name##d1_u10purec
-#define SLEEF_F32(name) Sleef_cinz_##name##f1_u10purec
-#endif
-
-#define LANES_MAX 16
-
-// Loads a whole register, or `count` elements filled up with ones.
-#define LOAD(suffix, T)                                                                            \
-    static inline vector_##suffix load_##suffix(const T *from)                                     \
-    {                                                                                              \
-        vector_##suffix x;                                                                         \
-        __builtin_memcpy(&x, from, sizeof(x));                                                     \
-        return x;                                                                                  \
-    }                                                                                              \
-    static inline vector_##suffix load_end_##suffix(const T *from, int64_t count)                  \
-    {                                                                                              \
-        T lane[LANES_MAX];                                                                         \
-        for (int64_t i = 0; i < LANES_MAX; i++) {                                                  \
-            lane[i] = i < count ? from[i] : (T)1;                                                  \
-        }                                                                                          \
-        return load_##suffix(lane);                                                                \
-    }
-
-LOAD(f32, float)
-LOAD(f64, double)
-
-// Makes every NaN the same one: those of SLEEF have signs and low bits that depend on the width of
-// the registers.
-#define SETTLE(suffix, T)                                                                          \
-    static inline void settle_##suffix(int64_t count, T *r)                                        \
-    {                                                                                              \
-        for (int64_t i = 0; i < count; i++) {                                                      \
-            r[i] = r[i] == r[i] ? r[i] : (T)NAN;                                                   \
-        }                                                                                          \
-    }
-
-SETTLE(f32, float)
-SETTLE(f64, double)
+// The error of the logarithm is multiplied by the exponent. Up to this exponent it stays below a
+// fifth of a unit in the last place.
+#define EXPONENT_MAX 256.0
 
 // Powers of whole numbers up to this are halved once for each factor, and doubled again at the end:
 // then x to the power of 1 is x, and what a float64 holds exactly comes out exactly.
@@ -96,79 +40,114 @@ raise_far(double x, double y, double infinite)
     return copysign(power + power * (t + t * t * (0.5 + t / 6)), infinite);
 }
 
-// Whether some lane is infinite; of a NaN it may be either.
-static inline bool
-is_far(vector_f64 x)
+static tsi_vector_f64
+hard_power(tsi_vector_f64 x, tsi_vector_f64 y)
 {
-#if defined(__x86_64__)
-    return tsi_lanes_exceed((tsi_vector_f64)x, (tsi_vector_f64)x, DBL_MAX);
+#if defined(TSI_ISA_avx512)
+    tsi_vector_f64 z = (tsi_vector_f64)Sleef_cinz_powd8_u10avx512fnofma((__m512d)x, (__m512d)y);
+#elif defined(TSI_ISA_avx2)
+    tsi_vector_f64 z = (tsi_vector_f64)Sleef_cinz_powd4_u10avx((__m256d)x, (__m256d)y);
+#elif defined(__x86_64__)
+    tsi_vector_f64 z = (tsi_vector_f64)Sleef_cinz_powd2_u10sse2((__m128d)x, (__m128d)y);
 #else
-    return fabs(x) > DBL_MAX;
+    tsi_vector_f64 z = {Sleef_cinz_powd1_u10purec(x[0], y[0]),
+                        Sleef_cinz_powd1_u10purec(x[1], y[1])};
 #endif
-}
-
-static inline vector_f64
-mend_f64(vector_f64 x, vector_f64 y, vector_f64 z)
-{
-    enum { LANES = sizeof(vector_f64) / sizeof(double) };
-    double base[LANES];
-    double exponent[LANES];
-    double power[LANES];
-    if (__builtin_expect(!is_far(z), 1)) {
-        return z;
-    }
-    __builtin_memcpy(power, &z, sizeof(z));
-    __builtin_memcpy(base, &x, sizeof(x));
-    __builtin_memcpy(exponent, &y, sizeof(y));
-    for (int i = 0; i < LANES; i++) {
-        if (fabs(power[i]) > DBL_MAX) {
-            power[i] = raise_far(base[i], exponent[i], power[i]);
+    if (tsi_math_any(TSI_LESS(DBL_MAX, tsi_math_abs(z)))) {
+        for (int l = 0; l < TSI_VECTOR_F64; l++) {
+            z[l] = fabs(z[l]) > DBL_MAX ? raise_far(x[l], y[l], z[l]) : z[l];
         }
     }
-    __builtin_memcpy(&z, power, sizeof(z));
     return z;
 }
 
-static inline vector_f32
-mend_f32(vector_f32 x, vector_f32 y, vector_f32 z)
+// The terms r and −r²/2 are added without error; the polynomial starts at r³.
+TSI_LANES_INLINE struct tsi_math_pair
+precise_log(struct tsi_log_parts p)
 {
-    (void)x;
-    (void)y;
-    return z;
+    static const double c[] = {0x1.5555555555555p-2,  -0x1.fffffffffffb6p-3, 0x1.999999999b7ecp-3,
+                               -0x1.55555555dc447p-3, 0x1.2492490f8425dp-3,  -0x1.fffff703d90c1p-4,
+                               0x1.c71ceb2a2bfb7p-4,  -0x1.99b7859c1eb8ep-4, 0x1.74761d2602e1ep-4,
+                               -0x1.3385cb4c97817p-4};
+    const struct tsi_math_pair first = tsi_math_add_ordered(p.high, p.r);
+    const tsi_vector_f64 half = p.r * -0.5;
+    const tsi_vector_f64 second = TSI_FMA(half, p.r, first.high);
+    const tsi_vector_f64 lost = TSI_FMA(half, p.r, first.high - second) + (first.low + p.low);
+    return tsi_math_add_ordered(second,
+                                TSI_FMA(p.r * p.r * p.r, tsi_math_series(p.r, 10, c), lost));
 }
 
-#define MATH2(name, kernel, suffix, T, SLEEF)                                                      \
-    static void kernel##_##suffix(int64_t count, void *out, const void *a, const void *b,          \
-                                  const void *c)                                                   \
-    {                                                                                              \
-        const int64_t lanes = (int64_t)(sizeof(vector_##suffix) / sizeof(T));                      \
-        const T *x = a;                                                                            \
-        const T *y = b;                                                                            \
-        T *r = out;                                                                                \
-        int64_t i = 0;                                                                             \
-        (void)c;                                                                                   \
-        for (; i + lanes <= count; i += lanes) {                                                   \
-            const vector_##suffix xs = load_##suffix(x + i);                                       \
-            const vector_##suffix ys = load_##suffix(y + i);                                       \
-            const vector_##suffix z = mend_##suffix(xs, ys, SLEEF(name)(xs, ys));                  \
-            __builtin_memcpy(r + i, &z, sizeof(z));                                                \
-        }                                                                                          \
-        if (i < count) {                                                                           \
-            const vector_##suffix xs = load_end_##suffix(x + i, count - i);                        \
-            const vector_##suffix ys = load_end_##suffix(y + i, count - i);                        \
-            const vector_##suffix z = mend_##suffix(xs, ys, SLEEF(name)(xs, ys));                  \
-            __builtin_memcpy(r + i, &z, (size_t)(count - i) * sizeof(T));                          \
-        }                                                                                          \
-        settle_##suffix(count, r);                                                                 \
+// x^y for x > 0.
+TSI_LANES_INLINE tsi_vector_f64
+positive_power(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+{
+    const struct tsi_log_parts parts = tsi_log_reduce(x, NULL);
+    const struct tsi_math_pair logarithm =
+        is_short ? (struct tsi_math_pair){.high = tsi_log_short(parts)} : precise_log(parts);
+    const tsi_vector_f64 z = y * logarithm.high;
+    const struct tsi_exp_step step = tsi_exp_step(TSI_FMA(z, TSI_EXP_LOG2_E, TSI_EXP_ROUND));
+    *is_hard = tsi_log_is_hard(x) | TSI_LESS(TSI_EXP_MAX, tsi_math_abs(z));
+    if (is_short) {
+        return tsi_exp_finish(step, TSI_FMA(step.k, -TSI_EXP_LOG_2, z), true);
     }
+    const tsi_vector_f64 most = TSI_FMA(y, logarithm.high, step.k * -TSI_EXP_LOG_2_HIGH);
+    const tsi_vector_f64 rest = TSI_FMA(y, logarithm.low, step.k * -TSI_EXP_LOG_2_LOW);
+    return tsi_exp_finish(step, most + rest, false);
+}
 
-MATH2(pow, power, f32, float, SLEEF_F32)
-MATH2(pow, power, f64, double, SLEEF_F64)
+TSI_LANES_INLINE tsi_vector_f64
+general_power(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+{
+    tsi_vector_f64 z = positive_power(tsi_math_abs(x), y, is_short, is_hard);
+    if (tsi_math_any(TSI_LESS(x, DBL_MIN))) {
+        const tsi_vector_f64 rounded = y + TSI_MATH_ROUND;
+        const tsi_math_mask is_whole = TSI_EQUAL(rounded - TSI_MATH_ROUND, y);
+        const tsi_math_mask is_zero = TSI_EQUAL(x, 0.0) & TSI_LESS(0.0, y);
+        const tsi_vector_f64 of_fraction = TSI_WHERE(TSI_LESS(x, 0.0), (double)NAN, z);
+        const tsi_vector_u64 sign = (tsi_vector_u64)x & ((tsi_vector_u64)rounded << 63);
+        z = TSI_WHERE(is_whole, tsi_lanes_flip(TSI_WHERE(is_zero, 0.0, z), sign),
+                      TSI_WHERE(is_zero, 0.0, of_fraction));
+        *is_hard ^= *is_hard & is_zero;
+    }
+    // NaN to the power of 0 and 1 to the power of NaN are 1.
+    *is_hard |= TSI_LESS(EXPONENT_MAX, tsi_math_abs(y));
+    return TSI_WHERE(TSI_EQUAL(y, 0.0) | TSI_EQUAL(x, 1.0), 1.0, z);
+}
 
-#define SET(NAME, suffix, T, U) table->map[TSI_OP_POWER][TESS_##NAME] = power_##suffix;
+// x³ where y is 3, and x⁴ elsewhere.
+TSI_LANES_INLINE tsi_vector_f64
+small_power(tsi_vector_f64 x, tsi_vector_f64 y, tsi_math_mask *is_hard)
+{
+    const tsi_math_mask is_cube = TSI_EQUAL(y, 3.0);
+    const tsi_vector_f64 square = x * x;
+    const tsi_vector_f64 lost = TSI_FMA(x, x, -square);
+    *is_hard = TSI_LESS(0x1p480, square) | (TSI_LESS(square, 0x1p-480) & TSI_UNEQUAL(x, 0.0));
+    return TSI_FMA(square, TSI_WHERE(is_cube, x, square),
+                   lost * TSI_WHERE(is_cube, x, square + square));
+}
+
+TSI_LANES_INLINE tsi_vector_f64
+easy_power(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+{
+    const tsi_math_mask is_general = TSI_UNEQUAL(y, 3.0) & TSI_UNEQUAL(y, 4.0);
+    if (!is_short && !tsi_math_any(is_general)) {
+        return small_power(x, y, is_hard);
+    }
+    const tsi_vector_f64 z = general_power(x, y, is_short, is_hard);
+    const tsi_math_mask is_small = TSI_EQUAL(y, 3.0) | TSI_EQUAL(y, 4.0);
+    if (is_short || !tsi_math_any(is_small)) {
+        return z;
+    }
+    tsi_math_mask is_hard_if_small;
+    const tsi_vector_f64 small = small_power(x, y, &is_hard_if_small);
+    *is_hard = (*is_hard & is_general) | (is_hard_if_small & is_small);
+    return TSI_WHERE(is_small, small, z);
+}
+
+TSI_MATH_KERNELS(power, 2, hard_power)
 
 void
 TSI_ISA_NAME(tsi_isa_fill_power)(struct tsi_kernel_table *table)
 {
-    TSI_FOR_FLOAT(SET)
+    TSI_MATH_SET(POWER, power);
 }

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The functions that are used less than exp, log, sin and cos: by those of SLEEF that promise the
-// same bits on every processor (named cinz: they use no fused multiply-add), in registers of
-// float64 whatever the type, so float32 is off by half a unit of its last place and little more.
-// SLEEF gives up where something that it computes on the way overflows, and rounds what is next to
-// 0 away from itself; both are mended here. Errors in float64 are under 1.02 ulp, but up to 1.5 ulp
-// where the result of atan2 is subnormal; that of logaddexp is in ulps of the larger operand.
+// The less common functions, and the hard forms (isa_math.h) of some others: by those of SLEEF that
+// promise the same bits on every processor (named cinz: they use no fused multiply-add), in
+// registers of float64 whatever the type, so float32 is off by half a unit of its last place and
+// little more. SLEEF gives up where something that it computes on the way overflows, and rounds
+// what is next to 0 away from itself; both are mended here. Errors in float64 are under 1.02 ulp,
+// but up to 1.5 ulp where the result of atan2 is subnormal; that of logaddexp is in ulps of the
+// larger operand.
 
 #include <math.h>
 #include <sleef.h>
 
 #include "engine/kernel/isa_function.h"
+#include "engine/kernel/isa_math.h"
 
 #define magnitude tsi_function_magnitude
 #define choose tsi_function_choose
@@ -56,12 +58,8 @@
 ONE(exp)
 ONE(log)
 ONE(tan)
-ONE(asin)
-ONE(acos)
-ONE(atan)
 ONE(sinh)
 ONE(cosh)
-ONE(tanh)
 ONE(asinh)
 ONE(acosh)
 ONE(atanh)
@@ -122,12 +120,8 @@ mend_root(tsi_vector_f64 x, tsi_vector_f64 y)
     }
 
 PLAIN(tan, mend_small(x, tan_of(x)))
-PLAIN(asin, asin_of(x))
-PLAIN(acos, acos_of(x))
-PLAIN(atan, atan_of(x))
 PLAIN(sinh, mend_growth(x, mend_small(x, sinh_of(x))))
 PLAIN(cosh, mend_growth(x, cosh_of(x)))
-PLAIN(tanh, mend_small(x, tanh_of(x)))
 PLAIN(asinh, mend_root(x, mend_small(x, asinh_of(x))))
 PLAIN(acosh, choose(x < 1.0, mend_root(x, acosh_of(x)), tsi_lanes_all_f64(NAN)))
 PLAIN(atanh, mend_small(x, atanh_of(x)))
@@ -171,27 +165,30 @@ logaddexp2_lanes(tsi_vector_f64 x, tsi_vector_f64 y)
 // The rows of the table of operations that are computed here.
 #define FOR_EACH(X)                                                                                \
     X(TAN, tan)                                                                                    \
-    X(ASIN, asin)                                                                                  \
-    X(ACOS, acos)                                                                                  \
-    X(ATAN, atan)                                                                                  \
-    X(ATAN2, atan2)                                                                                \
-    X(SINH, sinh)                                                                                  \
-    X(COSH, cosh)                                                                                  \
-    X(TANH, tanh)                                                                                  \
     X(ASINH, asinh)                                                                                \
     X(ACOSH, acosh)                                                                                \
     X(ATANH, atanh)                                                                                \
-    X(HYPOT, hypot)                                                                                \
-    X(EXP2, exp2)                                                                                  \
-    X(EXPM1, expm1)                                                                                \
-    X(LOG1P, log1p)                                                                                \
-    X(LOG2, log2)                                                                                  \
-    X(LOG10, log10)                                                                                \
     X(LOGADDEXP, logaddexp)                                                                        \
     X(LOGADDEXP2, logaddexp2)                                                                      \
     X(CBRT, cbrt)
 
 FOR_EACH(TSI_FUNCTION_KERNELS)
+
+#define HARD(name)                                                                                 \
+    tsi_vector_f64 TSI_MATH_SLEEF(name)(tsi_vector_f64 x, tsi_vector_f64 y)                        \
+    {                                                                                              \
+        return name##_lanes(x, y);                                                                 \
+    }
+
+HARD(exp2)
+HARD(expm1)
+HARD(sinh)
+HARD(cosh)
+HARD(log2)
+HARD(log10)
+HARD(log1p)
+HARD(atan2)
+HARD(hypot)
 
 void
 TSI_ISA_NAME(tsi_isa_fill_sleef)(struct tsi_kernel_table *table)

@@ -76,6 +76,8 @@ TSI_ISA_NAME(tsi_isa_fill)(struct tsi_kernel_table *table)
     TSI_ISA_NAME(tsi_isa_fill_exp)(table);
     TSI_ISA_NAME(tsi_isa_fill_log)(table);
     TSI_ISA_NAME(tsi_isa_fill_power)(table);
+    TSI_ISA_NAME(tsi_isa_fill_arc)(table);
+    TSI_ISA_NAME(tsi_isa_fill_single)(table);
     TSI_ISA_NAME(tsi_isa_fill_sleef)(table);
     TSI_ISA_NAME(tsi_isa_fill_round)(table);
     TSI_ISA_NAME(tsi_isa_fill_bits)(table);

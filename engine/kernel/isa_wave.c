@@ -77,16 +77,6 @@ reduce_near(tsi_vector_f64 x, int turn)
     return r;
 }
 
-// x + y = sum + rest, exactly (Knuth).
-TSI_LANES_INLINE tsi_vector_f64
-add_exactly(tsi_vector_f64 x, tsi_vector_f64 y, tsi_vector_f64 *rest)
-{
-    const tsi_vector_f64 sum = x + y;
-    const tsi_vector_f64 of_y = sum - x;
-    *rest = (x - (sum - of_y)) + (y - of_y);
-    return sum;
-}
-
 // Up to 2^38, but not below 1.
 TSI_LANES_INLINE struct reduced
 reduce_middle(tsi_vector_f64 x, int turn)
@@ -100,8 +90,8 @@ reduce_middle(tsi_vector_f64 x, int turn)
     const tsi_vector_f64 k = count_quarters(x, turn, &r.k);
     const tsi_vector_f64 p1 = k * c1;
     const tsi_vector_f64 p2 = k * c2;
-    const tsi_vector_f64 most = add_exactly(x - p1, -tsi_lanes_fma(k, c1, -p1), &rest1);
-    const tsi_vector_f64 high = add_exactly(most, -p2, &rest2);
+    const tsi_vector_f64 most = tsi_math_add_exactly(x - p1, -tsi_lanes_fma(k, c1, -p1), &rest1);
+    const tsi_vector_f64 high = tsi_math_add_exactly(most, -p2, &rest2);
     const tsi_vector_f64 low = tsi_lanes_fma(k, c3, tsi_lanes_fma(k, c2, -p2)) - (rest1 + rest2);
     r.high = high - low;
     r.low = low - (high - r.high);

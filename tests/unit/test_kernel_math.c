@@ -272,5 +272,5 @@ Test(kernel_math, every_processor_gives_the_same_bits)
             digest ^= digest >> 29;
         }
     }
-    cr_assert(digest == UINT64_C(0x98C6CC1F557FE9C5), "0x%016llX", (unsigned long long)digest);
+    cr_assert(digest == UINT64_C(0x0FF427AF102FD728), "0x%016llX", (unsigned long long)digest);
 }
