@@ -176,6 +176,18 @@ tsi_axis_chunk_size_max(const struct tsi_axis *axis)
     return largest;
 }
 
+int64_t
+tsi_axis_chunk_size_min(const struct tsi_axis *axis)
+{
+    const int64_t looked_at = axis->bounds != NULL ? axis->count - 1 : axis->count > 1;
+    int64_t smallest = tsi_axis_chunk_size(axis, axis->count - 1);
+    for (int64_t i = 0; i < looked_at; i++) {
+        const int64_t size = tsi_axis_chunk_size(axis, i);
+        smallest = size < smallest ? size : smallest;
+    }
+    return smallest;
+}
+
 static bool
 is_equal_closed(const struct tsi_axis *a, const struct tsi_axis *b)
 {

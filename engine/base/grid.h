@@ -52,6 +52,7 @@ int64_t tsi_axis_chunk_size(const struct tsi_axis *axis, int64_t index);
 int64_t tsi_axis_find(const struct tsi_axis *axis, int64_t at);
 
 int64_t tsi_axis_chunk_size_max(const struct tsi_axis *axis);
+int64_t tsi_axis_chunk_size_min(const struct tsi_axis *axis);
 bool tsi_axis_equal(const struct tsi_axis *a, const struct tsi_axis *b);
 
 // Whether what is in `axis` keeps the rules above; for grids that came from a peer.

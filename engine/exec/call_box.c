@@ -74,59 +74,74 @@ find_part(const tess_box *box, const int64_t *box_stride, const struct tsi_grid 
     }
 }
 
+// Bytes from which rows with gaps between them are read where they are.
+#define ROW_BYTES_MIN 256
+
+// Whether a box can lie in memory with the strides of `part`: without gaps, or else in long rows.
 static bool
-has_strides(const struct part *part, const tess_box *box, const int64_t *box_stride)
+may_lie(const struct part *part, const tess_box *box, const int64_t *dense, bool may_have_gaps)
 {
-    for (int a = 0; a < box->ndim; a++) {
-        if (box->size[a] > 1 && part->stride[a] != box_stride[a]) {
-            return false;
-        }
+    const int64_t bytes = (int64_t)tess_dtype_bytes(box->dtype);
+    bool may = (uintptr_t)part->data % (uintptr_t)bytes == 0;
+    for (int a = 0; a < box->ndim && may; a++) {
+        may = box->size[a] == 1 || part->stride[a] == dense[a] ||
+              (may_have_gaps && dense[a] >= ROW_BYTES_MIN && part->stride[a] > 0 &&
+               part->stride[a] % bytes == 0);
     }
-    return (uintptr_t)part->data % tess_dtype_bytes(box->dtype) == 0;
+    return may;
 }
 
-// Finds the box in its chunks if together they hold it as one span, and then takes them. Several
-// chunks do so only as parts of one array of the caller's.
+// Finds the box where its chunks hold it, and then takes them. Several chunks hold a box only as
+// parts of one array of the caller's. `strides` is NULL if the box must not have gaps.
 static bool
 see_in_place(struct tsi_run *run, struct tsi_chunk_set set, const struct tsi_grid *grid,
-             const int64_t *stride, tess_box *box)
+             const int64_t *dense, tess_box *box, int64_t *strides)
 {
     const struct tsi_exec_chunk *const chunks = run->task->chunks + run->next_chunk;
     const size_t left = run->task->chunk_count - run->next_chunk;
-    uintptr_t first = 0;
+    struct part first = {.data = NULL};
     size_t count = 0;
     for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk); count++) {
         struct part part;
-        if (count == left || (count > 0 && chunks[count].strides == NULL)) {
+        if (count == left || (count > 0 && (chunks[0].strides == NULL ||
+                                            chunks[count].strides != chunks[0].strides))) {
             return false;
         }
-        find_part(box, stride, grid, chunk, &chunks[count], &part);
-        const uintptr_t start = (uintptr_t)part.data - (uintptr_t)part.offset;
-        if (!has_strides(&part, box, stride) || (count > 0 && start != first)) {
+        find_part(box, count > 0 ? first.stride : dense, grid, chunk, &chunks[count], &part);
+        if (count == 0) {
+            first = part;
+        }
+        if (count > 0 ? (uintptr_t)part.data != (uintptr_t)first.data + (uintptr_t)part.offset
+                      : !may_lie(&part, box, dense, strides != NULL)) {
             return false;
         }
-        first = start;
+    }
+    for (int a = 0; a < box->ndim && strides != NULL; a++) {
+        strides[a] = box->size[a] > 1 ? first.stride[a] : dense[a];
     }
     run->next_chunk += count;
-    box->data = (void *)first;
+    box->data = (void *)first.data;
     return true;
 }
 
 // Gives a box its elements: in `out`, or anywhere if that is NULL.
 static tess_status
-fill(struct tsi_run *run, int input, void *out, tess_box *box)
+fill(struct tsi_run *run, int input, void *out, tess_box *box, int64_t *strides)
 {
     const struct tsi_input *const from = &run->op->inputs[input];
     const struct tsi_grid *const grid = &run->task->program->ops[from->op].array;
     const size_t bytes = tess_dtype_bytes(box->dtype);
     int64_t stride[TESS_NDIM_MAX];
+    if (strides != NULL) {
+        tsi_box_strides(box->ndim, box->size, bytes, strides);
+    }
     if (box->count == 0) {
         return TESS_OK;
     }
     tsi_box_strides(box->ndim, box->size, bytes, stride);
     struct tsi_chunk_set set =
         tsi_index_map_deps(&from->map, &run->op->loop, grid, run->task->chunk);
-    if (out == NULL && see_in_place(run, set, grid, stride, box)) {
+    if (out == NULL && see_in_place(run, set, grid, stride, box, strides)) {
         return TESS_OK;
     }
     for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk);) {
@@ -164,11 +179,11 @@ name_halves(tess_box *box, uint32_t half)
 }
 
 tess_status
-tsi_call_box_input(struct tsi_run *run, int input, tess_box *box)
+tsi_call_box_input(struct tsi_run *run, int input, tess_box *box, int64_t *strides)
 {
     const struct tsi_call_source *const source = &run->op->call.sources[input];
     place_input(run, input, box);
-    const tess_status status = fill(run, input, NULL, box);
+    const tess_status status = fill(run, input, NULL, box, strides);
     for (int a = 0; a < box->ndim; a++) {
         box->start[a] -= source->origin[a];
     }
@@ -205,7 +220,7 @@ tsi_call_box_pass(struct tsi_run *run)
         place_input(run, i, &box);
         fits = bytes_of(&box) <= left && (uintptr_t)out % tess_dtype_bytes(box.dtype) == 0;
         if (fits) {
-            const tess_status status = fill(run, i, out, &box);
+            const tess_status status = fill(run, i, out, &box, NULL);
             if (status != TESS_OK) {
                 return status;
             }

@@ -9,6 +9,7 @@
 
 #include "engine/base/buf.h"
 #include "engine/base/check.h"
+#include "engine/base/reads.h"
 #include "engine/base/text.h"
 #include "engine/exec/files.h"
 #include "engine/exec/operand.h"
@@ -148,9 +149,10 @@ is_identity(const struct tsi_index_map *map, int loop_ndim)
 bool
 tsi_exec_makes_in_place(const struct tsi_chunk_op *op)
 {
-    static const char own[] = "tessera.";
-    const bool is_foreign = op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_NONE &&
-                            strncmp(op->call.function, own, sizeof own - 1) != 0;
+
+    const bool is_foreign =
+        op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_NONE &&
+        strncmp(op->call.function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) != 0;
     return !op->is_planes && op->result_count == 0 && !is_foreign;
 }
 
@@ -158,6 +160,9 @@ bool
 tsi_exec_takes_strides(const struct tsi_program *program, int op)
 {
     const struct tsi_chunk_op *const made = &program->ops[op];
+    if (made->work == TSI_WORK_CALL) {
+        return tsi_run_call_takes_strides(made);
+    }
     if (!tsi_run_is_only_load(made)) {
         return made->work == TSI_WORK_TILE && made->tile.sink == TSI_SINK_STORE;
     }

@@ -63,7 +63,8 @@ tess_status tsi_exec_run(const struct tsi_exec_task *task, struct tsi_error *err
 bool tsi_exec_makes_in_place(const struct tsi_chunk_op *op);
 
 // Whether tasks of `op` can put their output's elements anywhere: those that store what they make
-// of elements one by one, and those that only move them, if it is not from a file.
+// of elements one by one, those that only move them, if it is not from a file, and calls of
+// functions that take strides.
 bool tsi_exec_takes_strides(const struct tsi_program *program, int op);
 
 // The buffer that already is what `task` is to make, since the operation only passes chunks on;

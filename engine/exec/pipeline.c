@@ -12,6 +12,7 @@
 // - A step may do the work of others, which are then left out (pipeline_combine.c).
 // - A load may leave several rows where they are, and a fold may do the last step
 //   (pipeline_open.c). What else loads do is in pipeline_load.c.
+// - A value that does not vary along a short last axis is computed once (pipeline_thin.c).
 //
 // All other steps use the register that the planner gave them.
 
@@ -129,12 +130,49 @@ place_value(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_ste
     return TESS_OK;
 }
 
+// Makes the step of instruction `i`. `writer` has the step that last wrote each register.
+static tess_status
+make_step(struct tsi_run *run, struct tsi_pipeline *pipeline, const struct tsi_operand *views,
+          int i, const int *writer, void **registers)
+{
+    const struct tsi_tile_instruction *const instruction = &run->op->tile.instructions[i];
+    struct tsi_step *const step = &pipeline->steps[i];
+    const int arity = tsi_tile_arity(instruction);
+    step->code = instruction->code;
+    step->bytes = (uint8_t)tess_dtype_bytes(tsi_pipeline_dtype(&run->op->tile, i));
+    step->is_thin = pipeline->thin != NULL && (pipeline->thin->steps >> i & 1) != 0;
+    step->is_kept = false;
+    step->is_filled = false;
+    step->is_absorbed = false;
+    step->is_rows = false;
+    step->in_rows = false;
+    step->widened = -1;
+    step->ahead = 0;
+    step->map = NULL;
+    step->combine = NULL;
+    step->cast = NULL;
+    step->buffer = NULL;
+    for (int k = 0; k < 3; k++) {
+        step->in[k] = k < arity ? writer[instruction->in[k]] : -1;
+    }
+    const struct tsi_tiling *const tiling =
+        step->is_thin ? &pipeline->thin->tiling : pipeline->tiling;
+    const tess_status status = place_piece(run, tiling, views, instruction, step);
+    if (status != TESS_OK) {
+        return status;
+    }
+    return prepare_step(run, tiling, views, instruction, step)
+               ? place_value(run, pipeline->tiling, step, &registers[instruction->out])
+               : tsi_run_internal(run, "there is no such kernel");
+}
+
 tess_status
 tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tiling,
                   const struct tsi_operand *views, bool is_direct, struct tsi_pipeline *pipeline)
 {
     const struct tsi_tile *const tile = &run->op->tile;
-    const size_t count = (size_t)tile->instruction_count;
+    const size_t count = (size_t)tile->instruction_count +
+                         (tsi_chunk_op_may_be_thin(run->op) ? TSI_TILE_WIDENED_MAX : 0);
     void *memory = NULL;
     void *registers[TSI_TILE_REGISTERS_MAX];
     int writer[TSI_TILE_REGISTERS_MAX];
@@ -148,6 +186,7 @@ tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tiling,
         .calls = memory,
         .steps = (void *)((struct tsi_pipeline_call *)memory + count),
         .count = tile->instruction_count,
+        .step_count = tile->instruction_count,
         .dtype = tsi_pipeline_dtype(tile, tile->instruction_count - 1),
         .split = -1,
         .square = {-1, -1},
@@ -156,41 +195,19 @@ tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tiling,
         registers[i] = NULL;
         writer[i] = -1;
     }
-    for (int i = 0; i < tile->instruction_count; i++) {
-        const struct tsi_tile_instruction *const instruction = &tile->instructions[i];
-        struct tsi_step *const step = &pipeline->steps[i];
-        const int arity = tsi_tile_arity(instruction);
-        step->code = instruction->code;
-        step->bytes = (uint8_t)tess_dtype_bytes(tsi_pipeline_dtype(tile, i));
-        step->is_direct = is_direct && i == tile->instruction_count - 1;
-        step->is_kept = false;
-        step->is_filled = false;
-        step->is_absorbed = false;
-        step->is_rows = false;
-        step->in_rows = false;
-        step->ahead = 0;
-        step->map = NULL;
-        step->combine = NULL;
-        step->cast = NULL;
-        step->buffer = NULL;
-        for (int k = 0; k < 3; k++) {
-            step->in[k] = k < arity ? writer[instruction->in[k]] : -1;
-        }
-        status = place_piece(run, tiling, views, instruction, step);
-        if (status != TESS_OK) {
-            return status;
-        }
-        if (!prepare_step(run, tiling, views, instruction, step)) {
-            return tsi_run_internal(run, "there is no such kernel");
-        }
-        status = place_value(run, tiling, step, &registers[instruction->out]);
-        if (status != TESS_OK) {
-            return status;
-        }
-        writer[instruction->out] = i;
+    status = tsi_pipeline_find_thin(run, views, pipeline);
+    for (int i = 0; i < tile->instruction_count && status == TESS_OK; i++) {
+        pipeline->steps[i].is_direct = is_direct && i == tile->instruction_count - 1;
+        status = make_step(run, pipeline, views, i, writer, registers);
+        writer[tile->instructions[i].out] = i;
     }
-    tsi_pipeline_combine(run, pipeline);
-    return TESS_OK;
+    if (status == TESS_OK && pipeline->thin != NULL) {
+        status = tsi_pipeline_add_widening(run, pipeline);
+    }
+    if (status == TESS_OK) {
+        tsi_pipeline_combine(run, pipeline);
+    }
+    return status;
 }
 
 // Makes a tile of a source with several axes: a span for each place on the outer ones.
@@ -340,6 +357,10 @@ tsi_pipeline_step(const struct tsi_pipeline *pipeline, const struct tsi_tile_at 
     case TSI_TILE_JOIN:
         tsi_pipeline_join(pipeline->tiling, at, step, to);
         break;
+    case TSI_STEP_WIDEN:
+    case TSI_STEP_INTERLEAVE:
+        tsi_pipeline_widen(pipeline, step, to);
+        break;
     default:
         map_tile(pipeline, at, step, to);
         break;
@@ -350,6 +371,9 @@ const void *
 tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, void *out)
 {
     const struct tsi_pipeline_call *const end = pipeline->calls + pipeline->call_count;
+    if (pipeline->thin != NULL) {
+        tsi_pipeline_follow(pipeline->thin, at);
+    }
     for (const struct tsi_pipeline_call *call = pipeline->calls; call != end; call++) {
         if (call->map != NULL) {
             void *const to = call->of.map.out != NULL ? call->of.map.out : out;
@@ -358,6 +382,9 @@ tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, vo
         } else if (call->of.step.data != NULL) {
             call->of.step.step->value =
                 call->of.step.data + tsi_tiling_offset(pipeline->tiling, at, call->of.step.stride);
+        } else if (call->of.step.step->is_thin) {
+            tsi_pipeline_step(&pipeline->thin->pipeline, &pipeline->thin->at, call->of.step.step,
+                              NULL);
         } else {
             tsi_pipeline_step(pipeline, at, call->of.step.step, out);
         }

@@ -15,7 +15,9 @@ struct tsi_pipeline_call;
 struct tsi_pipeline {
     const struct tsi_tiling *tiling;
     struct tsi_step *steps;
-    int count;
+    int count;             // of the instructions
+    int step_count;        // with the steps behind them that widen thin values
+    struct tsi_thin *thin; // NULL if no step is thin
     // What each tile needs done: no constants, and nothing that another step does.
     struct tsi_pipeline_call *calls;
     int call_count;

@@ -10,19 +10,12 @@
 
 #include "engine/exec/pipeline_step.h"
 
-static bool
-is_map(const struct tsi_tile *tile, int index, enum tsi_op op)
-{
-    const struct tsi_tile_instruction *const instruction = &tile->instructions[index];
-    return instruction->code == TSI_TILE_MAP && instruction->operand == op;
-}
-
 // How often the value of step `index` is used.
 static int
 count_uses(const struct tsi_pipeline *pipeline, int index)
 {
     int uses = 0;
-    for (int i = index + 1; i < pipeline->count; i++) {
+    for (int i = index + 1; i < pipeline->step_count; i++) {
         for (int k = 0; k < 3; k++) {
             uses += pipeline->steps[i].in[k] == index ? 1 : 0;
         }
@@ -73,7 +66,7 @@ absorb(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, int user, int
     struct tsi_step *const step = &pipeline->steps[user];
     const int product = step->in[k];
     struct tsi_step *const multiply = &pipeline->steps[product];
-    if (!is_map(tile, product, TSI_OP_MULTIPLY) || multiply->combine != NULL) {
+    if (!tsi_pipeline_is_map(tile, product, TSI_OP_MULTIPLY) || multiply->combine != NULL) {
         return false;
     }
     for (int side = 0; side < 2; side++) {
@@ -96,9 +89,9 @@ tsi_pipeline_combine(const struct tsi_run *run, struct tsi_pipeline *pipeline)
     const struct tsi_tile *const tile = &run->op->tile;
     for (int i = 0; i < pipeline->count && tile->constant_count > 0; i++) {
         struct tsi_step *const step = &pipeline->steps[i];
-        const bool is_difference = is_map(tile, i, TSI_OP_SUBTRACT);
+        const bool is_difference = tsi_pipeline_is_map(tile, i, TSI_OP_SUBTRACT);
         tsi_kernel_combine *const kernel = run->kernel->combine[tile->instructions[i].dtype];
-        if (kernel == NULL || (!is_difference && !is_map(tile, i, TSI_OP_ADD))) {
+        if (kernel == NULL || (!is_difference && !tsi_pipeline_is_map(tile, i, TSI_OP_ADD))) {
             continue;
         }
         step->scale[0] = 1.0;

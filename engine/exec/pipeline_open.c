@@ -17,13 +17,6 @@
 // Columns from which a kernel is called for each row.
 #define ROW_MIN 32
 
-static bool
-is_map(const struct tsi_tile *tile, int index, enum tsi_op op)
-{
-    const struct tsi_tile_instruction *const instruction = &tile->instructions[index];
-    return instruction->code == TSI_TILE_MAP && instruction->operand == op;
-}
-
 static void
 open_with(struct tsi_pipeline *pipeline, int a, double scale_a, int b, double scale_b)
 {
@@ -39,8 +32,9 @@ static bool
 is_square(const struct tsi_tile *tile, const struct tsi_pipeline *pipeline, int index, int user)
 {
     const struct tsi_step *const step = &pipeline->steps[index];
-    const bool is_product = is_map(tile, index, TSI_OP_MULTIPLY) && step->in[0] == step->in[1];
-    return (is_product || is_map(tile, index, TSI_OP_SQUARE)) && !step->is_absorbed &&
+    const bool is_product =
+        tsi_pipeline_is_map(tile, index, TSI_OP_MULTIPLY) && step->in[0] == step->in[1];
+    return (is_product || tsi_pipeline_is_map(tile, index, TSI_OP_SQUARE)) && !step->is_absorbed &&
            (index == user || tsi_pipeline_may_absorb(pipeline, index, 0, user));
 }
 
@@ -54,7 +48,7 @@ open_squares(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, int las
     if (is_square(tile, pipeline, last, last)) {
         open_with(pipeline, a, 1.0, -1, 0.0);
         pipeline->square[0] = last;
-    } else if (is_map(tile, last, TSI_OP_ADD) && step->combine == NULL &&
+    } else if (tsi_pipeline_is_map(tile, last, TSI_OP_ADD) && step->combine == NULL &&
                is_square(tile, pipeline, a, last) && is_square(tile, pipeline, b, last)) {
         open_with(pipeline, pipeline->steps[a].in[0], 1.0, pipeline->steps[b].in[0], 1.0);
         pipeline->steps[a].is_absorbed = true;
@@ -78,13 +72,15 @@ open_step(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, int last)
     }
     if (step->combine != NULL) {
         open_with(pipeline, a, step->scale[0], b, step->scale[1]);
-    } else if (is_map(tile, last, TSI_OP_ADD)) {
+    } else if (tsi_pipeline_is_map(tile, last, TSI_OP_ADD)) {
         open_with(pipeline, a, 1.0, b, 1.0);
-    } else if (is_map(tile, last, TSI_OP_SUBTRACT)) {
+    } else if (tsi_pipeline_is_map(tile, last, TSI_OP_SUBTRACT)) {
         open_with(pipeline, a, 1.0, b, -1.0);
-    } else if (is_map(tile, last, TSI_OP_MULTIPLY) && pipeline->steps[b].code == TSI_TILE_CONST) {
+    } else if (tsi_pipeline_is_map(tile, last, TSI_OP_MULTIPLY) &&
+               pipeline->steps[b].code == TSI_TILE_CONST) {
         open_with(pipeline, a, tsi_pipeline_constant(&pipeline->steps[b]), -1, 0.0);
-    } else if (is_map(tile, last, TSI_OP_MULTIPLY) && pipeline->steps[a].code == TSI_TILE_CONST) {
+    } else if (tsi_pipeline_is_map(tile, last, TSI_OP_MULTIPLY) &&
+               pipeline->steps[a].code == TSI_TILE_CONST) {
         open_with(pipeline, b, tsi_pipeline_constant(&pipeline->steps[a]), -1, 0.0);
     } else if (step->code == TSI_TILE_LOAD) {
         open_with(pipeline, last, 1.0, -1, 0.0);
@@ -133,8 +129,8 @@ columns_of(const struct tsi_tiling *tiling, const struct tsi_step *step)
 {
     const struct tsi_reach *const reach = &step->reach;
     int64_t columns = 1;
-    if (step->code != TSI_TILE_LOAD || step->is_kept || step->is_direct || step->view->swapped ||
-        reach->ndim != 2 || reach->step[1] != step->bytes) {
+    if (step->code != TSI_TILE_LOAD || step->is_kept || step->is_thin || step->is_direct ||
+        step->view->swapped || reach->ndim != 2 || reach->step[1] != step->bytes) {
         return 0;
     }
     if (!is_aligned(tiling, step)) {
@@ -191,7 +187,8 @@ static void
 make_call(const struct tsi_pipeline *pipeline, struct tsi_step *step,
           struct tsi_pipeline_call *call)
 {
-    if (step->map != NULL && step->combine == NULL && make_map(pipeline, step, call)) {
+    if (step->map != NULL && step->combine == NULL && !step->is_thin &&
+        make_map(pipeline, step, call)) {
         return;
     }
     *call = (struct tsi_pipeline_call){.of.step.step = step};
@@ -214,6 +211,11 @@ tsi_pipeline_ready(struct tsi_pipeline *pipeline)
         // A constant is in its register already, if it has one.
         if (!step->is_absorbed && (step->code != TSI_TILE_CONST || step->is_direct)) {
             make_call(pipeline, step, &pipeline->calls[pipeline->call_count++]);
+        }
+        if (step->widened >= 0) {
+            struct tsi_step *const wide = &pipeline->steps[step->widened];
+            wide->value = wide->buffer;
+            make_call(pipeline, wide, &pipeline->calls[pipeline->call_count++]);
         }
     }
 }

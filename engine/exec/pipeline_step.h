@@ -9,12 +9,19 @@
 #include "engine/exec/pieces.h"
 #include "engine/exec/pipeline.h"
 
+// Steps that are no instruction's own (pipeline_thin.c).
+enum {
+    TSI_STEP_WIDEN = TSI_TILE_CODE_COUNT, // repeats the thin value in[0] along the last axis
+    TSI_STEP_INTERLEAVE,                  // a `where` that alternates between two thin values
+};
+
 // What each tile needs is in the first two lines of the cache: between two tiles their elements go
 // through it.
 struct tsi_step {
     _Alignas(TSI_BUF_ALIGN) uint8_t code;
     uint8_t bytes; // of one element of the value
     bool is_direct;
+    bool is_thin;     // it has one element for all indices of the last axis
     bool is_kept;     // in a register of its own that may still hold the value of an earlier tile
     bool is_filled;   // it does
     bool is_absorbed; // a later step does its work
@@ -22,6 +29,7 @@ struct tsi_step {
     bool in_rows;     // it did: `value` is rows with the step of the reach
     uint32_t shape;   // of the tile that filled it
     int in[3];        // steps; −1 beyond the arity
+    int widened;      // the step that repeats a thin value; −1 if none does
     void *buffer;
     const void *value;
     tsi_kernel_map *map;         // NULL for all but maps
@@ -61,6 +69,24 @@ struct tsi_pipeline_call {
     } of;
 };
 
+// What the thin steps of a pipeline go by: tiles without the last axis.
+struct tsi_thin {
+    uint64_t steps; // one bit each
+    uint64_t widened;
+    uint64_t interleaving;
+    struct tsi_pipeline pipeline; // has the same steps
+    struct tsi_tiling tiling;
+    struct tsi_tile_at at;
+};
+
+// Whether step `index` is an instruction that is this map.
+static inline bool
+tsi_pipeline_is_map(const struct tsi_tile *tile, int index, enum tsi_op op)
+{
+    return index < tile->instruction_count && tile->instructions[index].code == TSI_TILE_MAP &&
+           tile->instructions[index].operand == op;
+}
+
 // The rows of a tile of a pipeline with a split, and the elements of each.
 static inline int64_t
 tsi_pipeline_rows(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at)
@@ -88,6 +114,19 @@ tess_status tsi_pipeline_join_begin(struct tsi_run *run, const struct tsi_tiling
                                     struct tsi_step *step);
 void tsi_pipeline_join(const struct tsi_tiling *tiling, const struct tsi_tile_at *at,
                        struct tsi_step *step, void *out);
+
+// Sets `thin` of a pipeline, whose steps are not made yet, if some of them are to be thin.
+tess_status tsi_pipeline_find_thin(struct tsi_run *run, const struct tsi_operand *views,
+                                   struct tsi_pipeline *pipeline);
+
+// Once the steps are made, adds those that widen values or turns them into interleaving ones.
+tess_status tsi_pipeline_add_widening(struct tsi_run *run, struct tsi_pipeline *pipeline);
+
+// Moves the thin steps to the tile `at`.
+void tsi_pipeline_follow(struct tsi_thin *thin, const struct tsi_tile_at *at);
+
+// Does a step of the kind TSI_STEP_WIDEN or TSI_STEP_INTERLEAVE.
+void tsi_pipeline_widen(const struct tsi_pipeline *pipeline, struct tsi_step *step, void *out);
 
 // Copies a tile's elements from `data` to the dense span `out`.
 void tsi_pipeline_copy(const struct tsi_tiling *tiling, const struct tsi_tile_at *at,

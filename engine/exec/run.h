@@ -37,6 +37,9 @@ tess_status tsi_run_matmul(struct tsi_run *run);
 tess_status tsi_run_join(struct tsi_run *run);
 tess_status tsi_run_call(struct tsi_run *run);
 
+// Whether the call `op` can write a result that has gaps.
+bool tsi_run_call_takes_strides(const struct tsi_chunk_op *op);
+
 // Whether `op` stores the elements of its one input as they are, at other places.
 bool tsi_run_is_only_load(const struct tsi_chunk_op *op);
 

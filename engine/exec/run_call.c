@@ -91,7 +91,7 @@ place_results(const struct tsi_run *run, void *out, tess_box *results)
 
 // `boxes` has those of the inputs, and room for those of the results behind them.
 static tess_status
-call_into(struct tsi_run *run, tess_box *boxes, void *out)
+call_into(struct tsi_run *run, tess_box *boxes, const int64_t *strides, void *out)
 {
     const struct tsi_chunk_op *const op = run->op;
     struct calling calling = {
@@ -105,7 +105,9 @@ call_into(struct tsi_run *run, tess_box *boxes, void *out)
                               .take = take,
                               .fail = fail,
                               .is_cancelled = is_cancelled},
-                     .error = &calling.error},
+                     .error = &calling.error,
+                     .input_strides = strides,
+                     .result_strides = run->task->out_strides},
         .run = run,
         .left_bytes = op->call.workspace_bytes + TSI_CALL_ROUNDING_BYTES,
     };
@@ -140,7 +142,7 @@ static void __attribute__((constructor)) read_environment(void)
 
 // The second output begins with other bits, so that what is left unwritten shows too.
 static tess_status
-call_again(struct tsi_run *run, tess_box *boxes, size_t bytes)
+call_again(struct tsi_run *run, tess_box *boxes, const int64_t *strides, size_t bytes)
 {
     const unsigned char *const first = run->task->out;
     void *second = NULL;
@@ -151,7 +153,7 @@ call_again(struct tsi_run *run, tess_box *boxes, size_t bytes)
     for (size_t i = 0; i < bytes; i++) {
         ((unsigned char *)second)[i] = (unsigned char)~first[i];
     }
-    status = call_into(run, boxes, second);
+    status = call_into(run, boxes, strides, second);
     if (status == TESS_OK && memcmp(first, second, bytes) != 0) {
         return tsi_error_set(run->error, TESS_EINVAL,
                              "%s gave other results when it ran again (TESSERA_CHECK_CALLS)",
@@ -175,6 +177,21 @@ pick(struct tsi_run *run)
     return TESS_OK;
 }
 
+// Strides count whole elements, which complex numbers in the caller's memory need not do.
+static bool
+takes_strides(const struct tsi_chunk_op *op)
+{
+    return op->call.builtin == TSI_BUILTIN_NONE && op->input_count > 0 &&
+           !op->call.sources[0].is_complex && op->call.complex_results == 0 &&
+           tsi_function_takes_strides(op->call.function);
+}
+
+bool
+tsi_run_call_takes_strides(const struct tsi_chunk_op *op)
+{
+    return !checks_calls && takes_strides(op);
+}
+
 static tess_status
 call_on_boxes(struct tsi_run *run)
 {
@@ -184,12 +201,14 @@ call_on_boxes(struct tsi_run *run)
     const int count = op->input_count + count_results(op);
     tess_status status = tsi_run_take(run, (size_t)count * sizeof(tess_box), &memory);
     tess_box *const boxes = memory;
+    int64_t first_strides[TESS_NDIM_MAX];
+    int64_t *const strides = takes_strides(op) ? first_strides : NULL;
     for (int i = 0; i < op->input_count && status == TESS_OK; i++) {
-        status = tsi_call_box_input(run, i, &boxes[i]);
+        status = tsi_call_box_input(run, i, &boxes[i], i == 0 ? strides : NULL);
     }
     status = status == TESS_OK ? tsi_run_check(run) : status;
-    status = status == TESS_OK ? call_into(run, boxes, run->task->out) : status;
-    return status == TESS_OK && checks_calls ? call_again(run, boxes, bytes) : status;
+    status = status == TESS_OK ? call_into(run, boxes, strides, run->task->out) : status;
+    return status == TESS_OK && checks_calls ? call_again(run, boxes, strides, bytes) : status;
 }
 
 tess_status

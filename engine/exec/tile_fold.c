@@ -8,7 +8,7 @@
 //   otherwise          one row at a time
 //
 // Rows of a few elements would cost more to begin and to end than to fold. They are transposed
-// first, and folded down.
+// first, and folded down. Likewise, a few columns of many rows are transposed and folded across.
 //
 // and the others are looped over. Accumulators of a chunk are in C order of its kept axes, so those
 // of the last kept axis are always consecutive. Every accumulator gets its elements in the C order
@@ -22,6 +22,9 @@
 
 // Columns from which rows are folded across.
 #define LONG_ROW 16
+// Columns up to which, and rows from which, columns are transposed rather than folded down.
+#define FEW_COLUMNS TSI_TILE_THIN_MAX
+#define MANY_ROWS 64
 
 static bool
 tells_index(const struct tsi_tile_reduce *reduce)
@@ -44,13 +47,6 @@ is_folded(const struct tsi_tile_fold *fold, int axis)
 {
     const int box = fold->tiling->box[fold->reach.first[axis]];
     return (fold->axes >> fold->tiling->axis[box] & 1) != 0;
-}
-
-// Whether a tile may have several rows to fold across; an axis of the box has several indices.
-static bool
-may_fold_rows(const struct tsi_tile_fold *fold)
-{
-    return fold->reach.ndim > 1 && is_folded(fold, fold->reach.ndim - 1);
 }
 
 tess_status
@@ -86,7 +82,7 @@ tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *m
     if (tiling != NULL) {
         tsi_reach_make(tiling, step, reduce->axes, &fold->reach);
     }
-    if (tiling != NULL && may_fold_rows(fold)) {
+    if (tiling != NULL && fold->reach.ndim > 1) {
         const size_t bytes = (size_t)(tiling->elements * fold->element_bytes);
         const tess_status status = tsi_run_take(run, bytes, &fold->turned);
         if (status != TESS_OK) {
@@ -119,17 +115,18 @@ fold_rows(const struct tsi_tile_fold *fold, tsi_kernel_fold *kernel, int64_t row
 
 // Rows of few columns, folded as few rows of many columns.
 static void
-fold_turned(const struct tsi_tile_fold *fold, int64_t rows, int64_t columns, const unsigned char *x,
-            int64_t acc, const struct tsi_fold_index *index)
+fold_turned(const struct tsi_tile_fold *fold, const struct tsi_tile_call *call,
+            const unsigned char *x, int64_t acc, const struct tsi_fold_index *index)
 {
     const int64_t bytes = fold->element_bytes;
-    const struct tsi_fold_index turned = {.first = index->first, .row_step = index->column_step};
-    if (columns > 1) {
-        tsi_kernel_copy(columns, rows, (size_t)bytes, fold->turned, rows * bytes, bytes, x, bytes,
-                        columns * bytes);
+    const struct tsi_fold_index turned = {index->first, index->column_step, index->row_step};
+    if (call->columns > 1) {
+        tsi_kernel_copy(call->columns, call->rows, (size_t)bytes, fold->turned, call->rows * bytes,
+                        bytes, x, bytes, call->columns * bytes);
         x = fold->turned;
     }
-    fold_rows(fold, fold->kernel->down, columns, rows, x, acc, &turned);
+    fold_rows(fold, call->is_across ? fold->kernel->down : fold->kernel->across, call->columns,
+              call->rows, x, acc, &turned);
 }
 
 static void
@@ -159,6 +156,7 @@ find_rows(const struct tsi_tile_fold *fold, const struct tsi_tile_at *at,
     if (last > 0 && is_folded(fold, last - 1)) {
         call->rows = tsi_reach_size(fold->tiling, reach, at, last - 1);
         call->row_step = reach->step[last - 1];
+        call->is_turned = call->columns <= FEW_COLUMNS && call->rows >= MANY_ROWS;
         call->outer = (uint8_t)(last - 1);
     }
 }
@@ -206,7 +204,7 @@ tsi_tile_fold_take(struct tsi_tile_fold *fold, const struct tsi_tile_at *at, con
     const int64_t taken = call.rows * call.columns * fold->element_bytes;
     for (;;) {
         if (call.is_turned) {
-            fold_turned(fold, call.rows, call.columns, from, acc, &index);
+            fold_turned(fold, &call, from, acc, &index);
         } else {
             fold_rows(fold, call.kernel, call.rows, call.columns, from, acc, &index);
         }

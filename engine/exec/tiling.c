@@ -25,7 +25,7 @@
 #define DENSE_MIN 16
 // The least elements of a row that is a tile by itself where rows are apart.
 #define APART_ROW_MIN 256
-// The side of a rectangle on the last axis: as long as the one on the dense axis leaves it.
+// The side of a rectangle on the last axis, unless a short dense axis leaves room for more.
 #define RECTANGLE_COLUMNS 64
 // Tiles of long axes begin at multiples of this many elements of the chunk, for the sake of
 // vectors.
@@ -61,7 +61,9 @@ choose_rectangle(struct tsi_tiling *tiling, int rows)
     for (int i = 0; i < tiling->ndim; i++) {
         tiling->block[i] = 1;
     }
-    tiling->block[columns] = even_block(tiling->size[columns], RECTANGLE_COLUMNS);
+    const int64_t widest =
+        tsi_number_larger(RECTANGLE_COLUMNS, TSI_TILE_ELEMENTS / tiling->size[rows]);
+    tiling->block[columns] = even_block(tiling->size[columns], widest);
     tiling->block[rows] =
         even_block(tiling->size[rows], TSI_TILE_ELEMENTS / tiling->block[columns]);
 }

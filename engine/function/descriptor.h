@@ -61,6 +61,7 @@ struct tsi_descriptor {
     tsi_resource_rule *resources; // NULL: no workspace
     enum tsi_crossing crossing;
     bool moves;    // it does not compute with elements, so 16-bit floats are not widened for it
+    bool strided;  // it takes boxes with strides (function.h)
     bool by_chunk; // its loop has one element for each task, so tasks of empty chunks run too
 };
 

@@ -5,6 +5,8 @@
 
 #include "engine/function/function.h"
 
+#include "engine/base/reads.h"
+
 #include <stdatomic.h>
 #include <string.h>
 
@@ -129,4 +131,13 @@ tsi_function_lines_of(const tess_box *box, int64_t axis, struct tsi_function_lin
         }
     }
     return true;
+}
+
+bool
+tsi_function_takes_strides(const char *name)
+{
+    const struct tsi_descriptor *descriptor = tsi_descriptor_find(name);
+    return descriptor != NULL ? descriptor->strided
+                              : strcmp(name, TSI_FUNCTION_PYTHON) == 0 ||
+                                    strcmp(name, TSI_FUNCTION_PYTHON_LOCAL) == 0;
 }

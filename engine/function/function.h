@@ -18,6 +18,11 @@ struct tsi_function_task {
     int allowed_count;
     const struct tsi_descriptor *descriptor; // of a primitive
     const void *parameters;
+    // The strides in bytes of the first input and the first result; NULL means C order. Only
+    // functions that tsi_function_takes_strides() get any, and they are positive multiples of the
+    // size of an element.
+    const int64_t *input_strides;
+    const int64_t *result_strides;
 };
 
 // The parameters of a task of the primitive `name` or of one of its siblings.
@@ -41,6 +46,7 @@ struct tsi_function_lines {
 bool tsi_function_lines_of(const tess_box *box, int64_t axis, struct tsi_function_lines *lines);
 
 bool tsi_function_exists(const char *name);
+bool tsi_function_takes_strides(const char *name);
 
 // Fails with TESS_EINVAL, and says how a function is made known.
 tess_status tsi_function_fail_missing(const char *name, struct tsi_error *error);

@@ -154,15 +154,16 @@ tsi_complex_divide(struct tsi_complex a, struct tsi_complex b)
     const real large = where_of(is_flat, b.x, b.y);
     const real small = where_of(is_flat, b.y, b.x);
     const real ratio = divide_of(small, large);
-    const real scale = divide_of(scalar(ratio, 1), add_of(large, multiply_of(small, ratio)));
-    const real x = where_of(is_flat, add_of(a.x, multiply_of(a.y, ratio)),
-                            add_of(multiply_of(a.x, ratio), a.y));
-    const real y = where_of(is_flat, subtract_of(a.y, multiply_of(a.x, ratio)),
-                            subtract_of(multiply_of(a.y, ratio), a.x));
+    const real one = scalar(ratio, 1);
+    const real of_x = where_of(is_flat, one, ratio);
+    const real of_y = where_of(is_flat, ratio, one);
+    const real x = add_of(multiply_of(a.x, of_x), multiply_of(a.y, of_y));
+    const real y = subtract_of(multiply_of(a.y, of_x), multiply_of(a.x, of_y));
     const real is_none = is_zero(large);
-    const real zero = abs_of(b.x);
-    return (struct tsi_complex){where_of(is_none, divide_of(a.x, zero), multiply_of(x, scale)),
-                                where_of(is_none, divide_of(a.y, zero), multiply_of(y, scale))};
+    const real scale =
+        divide_of(one, where_of(is_none, abs_of(b.x), add_of(large, multiply_of(small, ratio))));
+    return (struct tsi_complex){multiply_of(where_of(is_none, a.x, x), scale),
+                                multiply_of(where_of(is_none, a.y, y), scale)};
 }
 
 // The root whose real part is not negative. Halves keep the sum of magnitudes finite.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The element-wise operations of complex arrays. What treats both parts alike is done to the pairs,
-// and so is multiplication; all others compute the two parts and join them.
+// The element-wise operations of complex arrays. What treats both parts alike is done to the pairs;
+// all others compute the two parts and join them.
 
 #include <math.h>
 
@@ -30,32 +30,14 @@ parts_of(struct tess_array *z)
     return (struct tsi_complex){tsi_complex_part(z, 0, false), tsi_complex_part(z, 1, false)};
 }
 
-// The parts of `z` in the other order.
 static struct tess_array *
-swap(struct tess_array *z)
+multiply(struct tsi_complex a, struct tsi_complex b, const char *name)
 {
-    struct tess_array *pairs = z->operand[0];
-    struct tsi_node_view view = tsi_view_identity(pairs->grid.ndim);
-    view.offset[z->grid.ndim] = 1;
-    view.stride[z->grid.ndim] = -1;
-    return tsi_view_of(pairs, &view, &pairs->grid, "multiply");
-}
-
-// a·b is a.x·(b.x, b.y) + a.y·(−b.y, b.x).
-static struct tess_array *
-multiply(struct tess_array *a, struct tess_array *b)
-{
-    const struct tess_array draft = {
-        .name = "multiply",
-        .kind = TSI_NODE_SOURCE,
-        .dtype = a->operand[0]->dtype,
-        .grid = {.ndim = 1, .axis = {tsi_axis_regular(2, TESS_WHOLE_AXIS)}},
-        .source = {.source = TSI_SOURCE_ARANGE, .step = {1}, .params = {.a = -1.0, .b = 2.0}},
-    };
-    struct tess_array *signs = tsi_node_make(a->session, &draft);
-    struct tess_array *turned = of_two(TSI_OP_MULTIPLY, signs, tsi_complex_part(a, 1, true));
-    return of_two(TSI_OP_ADD, of_two(TSI_OP_MULTIPLY, tsi_complex_part(a, 0, true), b->operand[0]),
-                  of_two(TSI_OP_MULTIPLY, turned, swap(b)));
+    return tsi_complex_join(
+        of_two(TSI_OP_SUBTRACT, of_two(TSI_OP_MULTIPLY, a.x, b.x),
+               of_two(TSI_OP_MULTIPLY, a.y, b.y)),
+        of_two(TSI_OP_ADD, of_two(TSI_OP_MULTIPLY, a.x, b.y), of_two(TSI_OP_MULTIPLY, b.x, a.y)),
+        name);
 }
 
 // A real operand multiplies or divides both parts.
@@ -152,7 +134,7 @@ map_two(enum tsi_op op, struct tess_array *const *operands, tess_dtype met)
     case TSI_OP_SUBTRACT:
         return tsi_complex_of(of_two(op, x->operand[0], y->operand[0]), tsi_op_row(op)->name);
     case TSI_OP_MULTIPLY:
-        return tsi_complex_of(multiply(x, y), "multiply");
+        return multiply(a, b, "multiply");
     case TSI_OP_DIVIDE:
         return join(tsi_complex_divide(a, b), op);
     case TSI_OP_POWER: {
@@ -189,7 +171,7 @@ map_one(enum tsi_op op, struct tess_array *z)
     case TSI_OP_ROUND:
         return tsi_complex_of(of_one(op, z->operand[0]), tsi_op_row(op)->name);
     case TSI_OP_SQUARE:
-        return tsi_complex_of(multiply(z, z), "square");
+        return multiply(parts, parts, "square");
     case TSI_OP_SINC:
         return sinc(z);
     case TSI_OP_REAL:

@@ -21,6 +21,7 @@
 //   again and again, or in another order, costs more than reading them. All other views of these
 //   are nodes of their kind. A VIEW never leaves all as it was. The optimizer merges views of
 //   views (engine/optimize/views.c).
+// - A MEMORY that the optimizer has reshaped has the original as its operand, to keep the lease.
 // - A CAST changes the dtype, and its operand is no CONST.
 // - The operands of a JOIN are VIEWs with its shape. Unlike all other views they may leave their
 //   operands. An element is that of the one view that is inside there, or else the constant.

@@ -181,6 +181,17 @@ same_target_before(const struct tsi_plan_target *targets, int i, const uint16_t 
     return -1;
 }
 
+// Whether operation `op` stores elements that go to the caller's memory and nowhere else.
+static bool
+is_only_delivered(const struct tsi_plan_builder *builder, const struct tsi_plan_target *target,
+                  int op)
+{
+    const struct tsi_chunk_op *made = &builder->ops.items[op];
+    const size_t index = tsi_order_index(&builder->order, target->array);
+    return target->mode == TSI_TARGET_DELIVER && builder->order.entries.items[index].uses == 1 &&
+           made->work == TSI_WORK_TILE && made->tile.sink == TSI_SINK_STORE;
+}
+
 static tess_status
 emit_targets(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, int count,
              uint16_t *target_ops)
@@ -195,6 +206,9 @@ emit_targets(struct tsi_plan_builder *builder, const struct tsi_plan_target *tar
         const tess_status status = op >= 0 ? TESS_OK : emit_target(builder, &targets[i], &op);
         if (status != TESS_OK) {
             return status;
+        }
+        if (is_only_delivered(builder, &targets[i], op)) {
+            tsi_plan_cut_result(builder, targets[i].array, &builder->ops.items[op]);
         }
         target_ops[i] = (uint16_t)op;
         if (!is_target_already(program, op)) {
@@ -273,8 +287,8 @@ build_optimized(struct tsi_plan_builder *builder, const struct tsi_plan_target *
 }
 
 tess_status
-tsi_plan_make(const struct tsi_plan_target *targets, int count, struct tsi_plan *plan,
-              struct tsi_error *error)
+tsi_plan_make_fresh(const struct tsi_plan_target *targets, int count, struct tsi_plan *plan,
+                    struct tsi_error *error)
 {
     struct tsi_plan_builder builder = {.program = tsi_program_new(), .error = error};
     uint16_t *target_ops = tsi_calloc((size_t)count + 1, sizeof *target_ops);
@@ -298,8 +312,14 @@ tsi_plan_make(const struct tsi_plan_target *targets, int count, struct tsi_plan 
     if (status != TESS_OK) {
         tsi_plan_fini(plan);
     }
-    // The program has copies of all that it needs, but for nodes with the caller's memory, which
-    // were there before.
+    return status;
+}
+
+tess_status
+tsi_plan_make(const struct tsi_plan_target *targets, int count, struct tsi_plan *plan,
+              struct tsi_error *error)
+{
+    const tess_status status = tsi_plan_make_fresh(targets, count, plan, error);
     if (count > 0) {
         tsi_owner_sweep(targets[0].array->session);
     }

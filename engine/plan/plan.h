@@ -35,6 +35,11 @@ struct tsi_plan {
 // program exceeds a bound of limits.h; the message names the operation.
 tess_status tsi_plan_make(const struct tsi_plan_target *targets, int count, struct tsi_plan *plan,
                           struct tsi_error *error);
+// The same for a plan that is to read the caller's memory. Nodes in `foreign` may have been made by
+// the optimizer, so the caller holds them and then calls tsi_owner_sweep().
+tess_status tsi_plan_make_fresh(const struct tsi_plan_target *targets, int count,
+                                struct tsi_plan *plan, struct tsi_error *error);
+
 void tsi_plan_fini(struct tsi_plan *plan);
 
 #endif

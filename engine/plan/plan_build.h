@@ -26,7 +26,8 @@ struct tsi_plan_node {
     bool is_written;                    // to a file, by a tile program of its own
     bool chosen;                        // an array of its own
     int32_t op;                         // its operation in the program once there is one, else −1
-    uint32_t weight;                    // instructions if it is computed in place
+    uint32_t weight;                    // instructions at most, if it is computed in place
+    uint32_t depth;                     // of the nodes that are then computed with it
     uint32_t flops;                     // cost of one element if it is computed in place
 };
 
@@ -48,7 +49,11 @@ struct tsi_plan_node *tsi_plan_node(struct tsi_plan_builder *builder,
 tess_status tsi_plan_order(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets,
                            int count);
 
-// plan_choose.c: fills `chosen`, `weight` and `flops`.
+// plan_weigh.c: fills `weight`, `depth` and `flops` of a node from those of its operands, and
+// chooses nodes below it until its tile program is short enough.
+tess_status tsi_plan_weigh(struct tsi_plan_builder *builder, struct tsi_plan_node *node);
+
+// plan_choose.c: fills `chosen`, and weighs all nodes.
 tess_status tsi_plan_choose(struct tsi_plan_builder *builder);
 
 // plan.c: a fresh operation in the list, its number in `*op`; dtype, grids and names filled.
@@ -64,6 +69,12 @@ tess_status tsi_plan_set_inputs(struct tsi_plan_builder *builder, int op,
 // that of `array`), as operation `*op`. The sink is STORE; the caller changes it as it needs.
 tess_status tsi_plan_region(struct tsi_plan_builder *builder, const struct tess_array *array,
                             const struct tsi_grid *loop, int *op);
+
+// The instructions and joined inputs of that tile program, given the nodes that are chosen so far;
+// TSI_PLAN_TOO_MANY if it cannot have that many.
+#define TSI_PLAN_TOO_MANY 256u
+tess_status tsi_plan_count_values(struct tsi_plan_builder *builder, const struct tess_array *array,
+                                  uint32_t *count);
 
 // The map by which a loop over the elements of `array` reads its base in `*base`: the array itself
 // if it is chosen, else what it is a view of. Loop axis of axis i of `array` is axes[i].
@@ -90,6 +101,15 @@ bool tsi_plan_is_in_order(const struct tsi_plan_builder *builder, const struct t
 // plan_sweep.c: makes one sweep of reductions that make or read the same elements, where a task
 // then has no more than `room_bytes`. Operations get other numbers by that; those of nodes follow.
 tess_status tsi_plan_sweep(struct tsi_plan_builder *builder, uint64_t room_bytes);
+
+// plan_cut.c: whether the TILE `op` for `array` reads only memory of the caller's that is in this
+// process, so that a task may read any number of chunks at no cost.
+bool tsi_plan_reads_in_place(const struct tsi_plan_builder *builder, const struct tess_array *array,
+                             const struct tsi_chunk_op *op);
+
+// plan_cut.c: gives such an operation chunks that suit the caller's result, which has none.
+void tsi_plan_cut_result(const struct tsi_plan_builder *builder, const struct tess_array *array,
+                         struct tsi_chunk_op *op);
 
 // plan_cut.c: `axis` cut at every `every`-th of its boundaries.
 tess_status tsi_plan_coarsen(struct tsi_plan_builder *builder, const struct tsi_axis *axis,

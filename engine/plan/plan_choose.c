@@ -6,22 +6,21 @@
 // Everything else is computed in place, in the tile program of whoever reads it, for two
 // exceptions:
 //
-// - a tile program has a bounded number of instructions, so an operand that would make it longer is
-// cut
-//   off;
-// - a node that several tile programs would compute, or one program at different places of the
-// loop, is
-//   computed once if it costs more than writing it to memory and reading it back. What costs less
-//   is computed again: in x − mean(x) with x random, x is made twice and never stored.
+// - a tile program has a bounded number of instructions (plan_weigh.c);
+// - a node whose elements would be computed several times is computed once if that costs more than
+//   writing it to memory and reading it back. What costs less is computed again: in x − mean(x)
+//   with x random, x is made twice and never stored.
 
 #include "engine/plan/plan_build.h"
 
-// Instructions of one tile program, loads included: each has a register in the worst case.
-#define WEIGHT_MAX 60u
-
 // What it may cost to compute an element again, in additions, before it is kept instead. Keeping
-// costs a write and a read of memory, and the memory.
-#define FLOPS_AGAIN_MAX 32u
+// costs a write and a read of memory. If several tile programs read the array it also costs the
+// memory, for as long as one waits for the other.
+#define FLOPS_AGAIN_MAX 32
+#define FLOPS_AGAIN_IN_ONE_MAX 10
+
+// Below this many elements, another operation costs more than any repetition.
+#define REPEATED_ELEMENTS_MIN 32768
 
 // Where a node is computed in place: in the tile program of node `root`, below VIEW `view` (−1:
 // none). Different views of one node are different elements, so they are computed each for itself.
@@ -38,67 +37,12 @@ struct instances {
     struct instance items[INSTANCES_MAX];
 };
 
-static uint32_t
-own_flops(const struct tess_array *array)
-{
-    switch (array->kind) {
-    case TSI_NODE_MAP:
-        return (uint32_t)tsi_op_row(array->op)->flops;
-    case TSI_NODE_SOURCE:
-        return tsi_source_flops(array->source.source);
-    case TSI_NODE_CAST:
-        return TSI_CAST_FLOPS;
-    default:
-        return 0;
-    }
-}
-
 static bool
 must_be_array(const struct tsi_plan_node *node)
 {
     return node->is_target || tsi_node_is_leaf(node->array) ||
            node->array->kind == TSI_NODE_REDUCE || node->array->kind == TSI_NODE_MATMUL ||
            node->array->kind == TSI_NODE_CALL;
-}
-
-static uint32_t
-weight_in_place(const struct tsi_plan_node *node)
-{
-    return node->chosen ? 1 : node->weight;
-}
-
-static uint32_t
-flops_in_place(const struct tsi_plan_node *node)
-{
-    return node->chosen ? 1 : node->flops;
-}
-
-static struct tsi_plan_node *
-heaviest_operand(struct tsi_plan_builder *builder, const struct tsi_plan_node *node)
-{
-    struct tsi_plan_node *heaviest = &builder->nodes.items[node->operand[0]];
-    for (int i = 1; i < node->operand_count; i++) {
-        struct tsi_plan_node *operand = &builder->nodes.items[node->operand[i]];
-        if (weight_in_place(operand) > weight_in_place(heaviest)) {
-            heaviest = operand;
-        }
-    }
-    return heaviest;
-}
-
-static void
-weigh(struct tsi_plan_builder *builder, struct tsi_plan_node *node)
-{
-    // A view needs no instruction. Views of views count, to bound the depth of a region.
-    const bool is_view = node->array->kind == TSI_NODE_VIEW && node->operand_count > 0;
-    const struct tess_array *below = is_view ? node->array->operand[0] : NULL;
-    node->weight = is_view && (below->kind != TSI_NODE_VIEW || below->kept) ? 0 : 1;
-    node->flops = own_flops(node->array);
-    for (int i = 0; i < node->operand_count; i++) {
-        const struct tsi_plan_node *operand = &builder->nodes.items[node->operand[i]];
-        node->weight += weight_in_place(operand);
-        node->flops += flops_in_place(operand);
-    }
 }
 
 // Whether `view` repeats rows or columns: a matrix axis of several elements that no axis of its
@@ -136,30 +80,27 @@ choose_parts(struct tsi_plan_builder *builder, const struct tsi_plan_node *join)
     for (int i = 0; i < join->operand_count; i++) {
         struct tsi_plan_node *view = &builder->nodes.items[join->operand[i]];
         builder->nodes.items[view->operand[0]].chosen = true;
-        weigh(builder, view);
+        view->weight = view->depth = view->flops = 1;
     }
 }
 
 // Operands come first in the order, so one pass upward settles what has to be an array.
-static void
+static tess_status
 choose_by_need(struct tsi_plan_builder *builder)
 {
-    for (size_t i = 0; i < builder->nodes.count; i++) {
+    tess_status status = TESS_OK;
+    for (size_t i = 0; i < builder->nodes.count && status == TESS_OK; i++) {
         struct tsi_plan_node *node = &builder->nodes.items[i];
         node->chosen = must_be_array(node);
         if (node->array->kind == TSI_NODE_JOIN) {
             choose_parts(builder, node);
         }
-        weigh(builder, node);
-        // Each operand of a call has a tile program of its own.
-        while (node->weight > WEIGHT_MAX && node->array->kind != TSI_NODE_CALL) {
-            heaviest_operand(builder, node)->chosen = true;
-            weigh(builder, node);
-        }
+        status = tsi_plan_weigh(builder, node);
         for (int o = 0; o < node->operand_count && node->array->kind == TSI_NODE_MATMUL; o++) {
             choose_matrix(builder, &builder->nodes.items[node->operand[o]]);
         }
     }
+    return status;
 }
 
 static void
@@ -195,17 +136,49 @@ hand_down(const struct tsi_plan_node *node, int32_t place, struct instances *set
     }
 }
 
-static bool
-is_cheaper_kept(const struct tsi_plan_node *node, const struct instances *set)
+// The elements that are computed for a view. A tile program computes only once what is repeated
+// along a short last axis (engine/exec/pipeline_thin.c).
+static double
+count_computed(const struct tess_array *view)
 {
-    return node->array->kind == TSI_NODE_MAP && set->count > 1 &&
-           node->flops * (uint32_t)(set->count - 1) > FLOPS_AGAIN_MAX;
+    const int last = view->grid.ndim - 1;
+    bool is_thin = last >= 0 && view->grid.axis[last].size > 0 &&
+                   view->grid.axis[last].size <= TSI_TILE_THIN_MAX;
+    for (int a = 0; a < view->operand[0]->grid.ndim; a++) {
+        is_thin = is_thin && view->view.axis[a] != last;
+    }
+    return (double)tsi_node_count(view) / (is_thin ? (double)view->grid.axis[last].size : 1);
+}
+
+static bool
+is_cheaper_kept(const struct tsi_plan_builder *builder, const struct tsi_plan_node *node,
+                const struct instances *set)
+{
+    const double own = (double)tsi_node_count(node->array);
+    double computed = 0;
+    bool is_in_one = true;
+    if (node->array->kind != TSI_NODE_MAP) {
+        return false;
+    }
+    for (int i = 0; i < set->count; i++) {
+        const int32_t view = set->items[i].view;
+        computed += view >= 0 ? count_computed(builder->nodes.items[view].array) : own;
+        is_in_one = is_in_one && set->items[i].root == set->items[0].root;
+    }
+    if (computed < REPEATED_ELEMENTS_MIN && is_in_one) {
+        return false;
+    }
+    return node->flops * (computed - own) >
+           own * (is_in_one ? FLOPS_AGAIN_IN_ONE_MAX : FLOPS_AGAIN_MAX);
 }
 
 tess_status
 tsi_plan_choose(struct tsi_plan_builder *builder)
 {
-    choose_by_need(builder);
+    const tess_status status = choose_by_need(builder);
+    if (status != TESS_OK) {
+        return status;
+    }
 
     struct instances *sets = tsi_calloc(builder->nodes.count + 1, sizeof *sets);
     if (sets == NULL) {
@@ -216,7 +189,7 @@ tsi_plan_choose(struct tsi_plan_builder *builder)
         if (node->is_written) {
             add_instance(&sets[i], (struct instance){(int32_t)i, -1});
         }
-        if (!node->chosen && is_cheaper_kept(node, &sets[i])) {
+        if (!node->chosen && is_cheaper_kept(builder, node, &sets[i])) {
             node->chosen = true;
         }
         hand_down(node, (int32_t)i, sets);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How an array is cut for the tasks that write it to a file.
+// How an array is cut for the tasks that write it to a file or to the caller's memory.
 //
 // In a file in C order the rows of a chunk are apart, unless the chunk has all of every axis behind
 // the first. Writing short spans costs several times what the bytes cost, and leaves them in as
@@ -10,7 +10,9 @@
 // or PART_BYTES. Each chunk is then read by several tasks, and a task reads several chunks.
 
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/graph/session.h"
 #include "engine/plan/plan_build.h"
 
 #define SPAN_BYTES ((uint64_t)256 << 10)
@@ -181,4 +183,47 @@ tsi_plan_widen(struct tsi_plan_builder *builder, const struct tsi_grid *own, siz
         cut_outer(wide, element_bytes, first, most);
     }
     return status;
+}
+
+bool
+tsi_plan_reads_in_place(const struct tsi_plan_builder *builder, const struct tess_array *array,
+                        const struct tsi_chunk_op *op)
+{
+    bool does = array->session->is_local;
+    for (int i = 0; i < op->input_count; i++) {
+        does = does && builder->ops.items[op->inputs[i].op].work == TSI_WORK_FOREIGN;
+    }
+    return does;
+}
+
+// A large result is made in bands of whole rows if its own chunks are too few to keep the threads
+// busy, or if they write rows so short that neighbours share cache lines.
+void
+tsi_plan_cut_result(const struct tsi_plan_builder *builder, const struct tess_array *array,
+                    struct tsi_chunk_op *op)
+{
+    enum { BAND_BYTES = 4 << 20, BANDS_MIN = 4, ROW_BYTES_MIN = 1024 };
+    const int64_t bytes = (int64_t)tess_dtype_bytes(array->dtype);
+    const int64_t bands = tsi_node_count(array) * bytes / BAND_BYTES;
+    if (bands < BANDS_MIN || !tsi_plan_reads_in_place(builder, array, op)) {
+        return;
+    }
+    int64_t row_bytes = bytes;
+    for (int a = op->loop.ndim - 1; a >= 0; a--) {
+        row_bytes *= tsi_axis_chunk_size_min(&op->loop.axis[a]);
+        if (op->loop.axis[a].count > 1) {
+            row_bytes = a > 0 ? row_bytes : ROW_BYTES_MIN;
+            break;
+        }
+    }
+    if (row_bytes >= ROW_BYTES_MIN && tsi_grid_chunk_count(&op->loop) >= BANDS_MIN) {
+        return;
+    }
+    int64_t room = BAND_BYTES / bytes;
+    for (int a = op->loop.ndim - 1; a >= 0; a--) {
+        const int64_t size = op->loop.axis[a].size;
+        const int64_t count = (size - 1) / tsi_number_larger(room, 1) + 1;
+        op->loop.axis[a] = op->array.axis[a] = tsi_axis_regular(size, (size - 1) / count + 1);
+        room /= size;
+    }
 }

@@ -100,9 +100,9 @@ first_axis_to_narrow(const struct tsi_plan_builder *builder, const struct tsi_ch
     return 0;
 }
 
-// Cuts each chunk into `pieces` even ones, or fewer: tiles do not see an axis of one element.
+// Cuts each chunk into `pieces` even ones, or into fewer so that each has `least` elements.
 static tess_status
-split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis, int64_t pieces)
+split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis, int64_t pieces, int64_t least)
 {
     int64_t *sizes = tsi_calloc((size_t)(axis->count * pieces), sizeof *sizes);
     int64_t count = 0;
@@ -111,7 +111,7 @@ split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis, int64_t piec
     }
     for (int64_t i = 0; i < axis->count; i++) {
         const int64_t size = tsi_axis_chunk_size(axis, i);
-        const int64_t own = tsi_number_larger(tsi_number_smaller(pieces, size / 2), 1);
+        const int64_t own = tsi_number_larger(tsi_number_smaller(pieces, size / least), 1);
         for (int64_t k = 0; k < own; k++) {
             sizes[count++] = size / own + (k < size % own);
         }
@@ -143,17 +143,50 @@ narrow(struct tsi_plan_builder *builder, struct tsi_chunk_op *op, uint32_t axes,
     const int64_t most = tsi_number_smaller(
         NARROW_BYTES,
         tsi_number_larger((int64_t)(room_bytes / window_of(op, axes)), NARROW_BYTES / 16));
+    // Tiles do not see an axis of one element, and fold a few columns in another order than many.
+    const int64_t least = first > 0 ? TSI_TILE_THIN_MAX + 1 : 2;
     tess_status status = TESS_OK;
     for (int a = first; a < op->loop.ndim && status == TESS_OK; a++) {
         const int64_t pieces =
             tsi_number_smaller(((int64_t)tsi_chunk_op_bytes_max(op) - 1) / most + 1,
                                NARROW_CHUNKS_MAX / op->loop.axis[a].count);
         if ((axes >> a & 1) == 0 && pieces > 1) {
-            status = split_axis(builder, &op->loop.axis[a], pieces);
+            status = split_axis(builder, &op->loop.axis[a], pieces, least);
             op->array.axis[a] = op->loop.axis[a];
         }
     }
     return status;
+}
+
+// Chunks that are one element thick along the folded axis would each become accumulators that are
+// larger than they are. The first level then takes as many of them as a fold would, and adds them
+// in the same order. Variances are merged by another formula, so they do not qualify.
+static void
+take_thin_chunks_together(struct tsi_plan_builder *builder, const struct tess_array *array,
+                          struct tsi_chunk_op *op)
+{
+    enum { ROW_MIN = 4096, FLOPS_MAX = 8 };
+    const struct tsi_node_reduce *reduce = &array->reduce;
+    const struct tsi_plan_node *operand = tsi_plan_node(builder, array->operand[0]);
+    if (__builtin_popcount(reduce->axes) != 1 || reduce->reduction == TSI_REDUCE_VAR ||
+        reduce->reduction == TSI_REDUCE_STD || (!operand->chosen && operand->flops > FLOPS_MAX)) {
+        return;
+    }
+    const int folded = __builtin_ctz(reduce->axes);
+    struct tsi_axis *axis = &op->loop.axis[folded];
+    int64_t row = 1;
+    for (int a = folded + 1; a < op->loop.ndim; a++) {
+        row *= tsi_axis_chunk_size_min(&op->loop.axis[a]);
+    }
+    const uint64_t window_bytes =
+        tsi_saturate_multiply((uint64_t)tsi_grid_chunk_elements_max(&op->loop),
+                              (uint64_t)(TSI_FOLD_FANIN * op->input_count + 1) * sizeof(double));
+    const bool fits =
+        window_bytes <= array->session->whole_bytes || tsi_plan_reads_in_place(builder, array, op);
+    if (fits && row >= ROW_MIN && axis->size > 1 && axis->count == axis->size &&
+        tsi_axis_chunk_size_max(axis) == 1 && tsi_plan_is_in_order(builder, op)) {
+        *axis = tsi_axis_regular(axis->size, tsi_number_smaller(axis->size, TSI_FOLD_FANIN));
+    }
 }
 
 tess_status
@@ -161,7 +194,6 @@ tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array
 {
     const struct tess_array *operand = array->operand[0];
     const struct tsi_node_reduce *reduce = &array->reduce;
-    const bool finish = is_one_chunk(&operand->grid, reduce->axes);
     const double folded = folded_count(&operand->grid, reduce->axes);
     const double ddof = reduce->ddof;
 
@@ -170,6 +202,8 @@ tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array
         return status;
     }
     struct tsi_chunk_op *first = &builder->ops.items[*op];
+    take_thin_chunks_together(builder, array, first);
+    const bool finish = is_one_chunk(&first->loop, reduce->axes);
     struct tsi_tile_reduce *sink = &first->tile.reduce;
     first->tile.sink = TSI_SINK_REDUCE;
     *sink = (struct tsi_tile_reduce){.reduction = (uint8_t)reduce->reduction,
@@ -199,7 +233,7 @@ tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array
     first->plane_reduction = reduce->reduction;
     for (int a = 0; a < operand->grid.ndim; a++) {
         if ((reduce->axes >> a & 1) != 0) {
-            first->array.axis[a] = tsi_axis_regular(operand->grid.axis[a].count, 1);
+            first->array.axis[a] = tsi_axis_regular(first->loop.axis[a].count, 1);
         }
     }
     const uint64_t room_bytes = array->session->whole_bytes;

@@ -44,6 +44,7 @@ struct region {
     int source_count;
     struct tsi_tile_source sources[VALUES_MAX];
     bool overflow; // of one of the tables
+    bool is_trial; // nothing is emitted yet; values are only counted
 };
 
 static int visit(struct region *region, const struct tess_array *array,
@@ -236,17 +237,38 @@ add_cast(struct region *region, const struct tess_array *array, const struct tsi
     return add_value(region, array, frame, instruction);
 }
 
+// The operand that `where` takes throughout this frame, or NULL if that is not known. Complex
+// numbers are joined from their parts by such a `where`, so a view of one part computes only that.
+static const struct tess_array *
+find_taken(const struct tess_array *array, const struct tsi_index_map *frame)
+{
+    const struct tess_array *condition = array->operand[0];
+    if (array->op != TSI_OP_WHERE || condition->kind != TSI_NODE_SOURCE || condition->kept ||
+        condition->source.source != TSI_SOURCE_ARANGE || condition->source.params.a != 0 ||
+        condition->source.params.b != 1) {
+        return NULL;
+    }
+    int64_t index = condition->source.first;
+    for (int a = 0; a < frame->ndim; a++) {
+        if (frame->axis[a].axis >= 0 && condition->source.step[a] != 0) {
+            return NULL;
+        }
+        index = add_scaled(index, condition->source.step[a], frame->axis[a].offset);
+    }
+    return index == 0 || index == 1 ? array->operand[2 - index] : NULL;
+}
+
 // The value of `array` where the loop stands, made if it is not there yet. The depth is bounded by
 // the weight that plan_choose.c allows.
 static int
 visit(struct region *region, const struct tess_array *array, const struct tsi_index_map *frame)
 {
     const int known = find_value(region, array, frame);
-    if (known >= 0) {
-        return known;
+    if (known >= 0 || region->overflow) {
+        return known >= 0 ? known : 0;
     }
     const struct tsi_plan_node *node = tsi_plan_node(region->builder, array);
-    if (node->chosen && node->op >= 0) {
+    if (node->chosen && (region->is_trial ? array != region->root : node->op >= 0)) {
         return add_load(region, array, frame, node->op);
     }
     switch (array->kind) {
@@ -254,14 +276,21 @@ visit(struct region *region, const struct tess_array *array, const struct tsi_in
         return add_constant(region, array, frame);
     case TSI_NODE_SOURCE:
         return add_source(region, array, frame);
-    case TSI_NODE_MAP:
-        return add_map(region, array, frame);
+    case TSI_NODE_MAP: {
+        const struct tess_array *taken = find_taken(array, frame);
+        if (taken == NULL) {
+            return add_map(region, array, frame);
+        }
+
+        return visit(region, taken, frame);
+    }
     case TSI_NODE_CAST:
         return add_cast(region, array, frame);
     case TSI_NODE_JOIN:
         return add_join(region, array, frame);
     case TSI_NODE_VIEW: {
         const struct tsi_index_map below = frame_below_view(region, array, frame);
+
         return visit(region, array->operand[0], &below);
     }
     default:
@@ -385,14 +414,14 @@ finish_region(struct region *region, int op)
     return tsi_plan_set_inputs(builder, op, region->inputs, region->input_count);
 }
 
-tess_status
-tsi_plan_region(struct tsi_plan_builder *builder, const struct tess_array *array,
-                const struct tsi_grid *loop, int *op)
+// Visits `array` with the identity for its frame. NULL when memory is out.
+static struct region *
+explore(struct tsi_plan_builder *builder, const struct tess_array *array,
+        const struct tsi_grid *loop, bool is_trial)
 {
-    tess_status status = tsi_plan_add_op(builder, TSI_WORK_TILE, array, loop, loop, op);
-    struct region *region = status == TESS_OK ? tsi_alloc(sizeof *region) : NULL;
+    struct region *region = tsi_alloc(sizeof *region);
     if (region == NULL) {
-        return status != TESS_OK ? status : tsi_plan_nomem(builder);
+        return NULL;
     }
     // The tables are large, and what is in use of them is written.
     region->builder = builder;
@@ -404,16 +433,43 @@ tsi_plan_region(struct tsi_plan_builder *builder, const struct tess_array *array
     region->constant_count = 0;
     region->source_count = 0;
     region->overflow = false;
+    region->is_trial = is_trial;
 
     struct tsi_index_map frame = tsi_index_map_identity(loop);
     for (int a = 0; a < frame.ndim; a++) {
         simplify_axis(region, &frame.axis[a]);
     }
     visit(region, array, &frame);
+    return region;
+}
+
+tess_status
+tsi_plan_region(struct tsi_plan_builder *builder, const struct tess_array *array,
+                const struct tsi_grid *loop, int *op)
+{
+    tess_status status = tsi_plan_add_op(builder, TSI_WORK_TILE, array, loop, loop, op);
+    struct region *region = status == TESS_OK ? explore(builder, array, loop, false) : NULL;
+    if (region == NULL) {
+        return status != TESS_OK ? status : tsi_plan_nomem(builder);
+    }
     TSI_CHECK(!region->overflow);
     status = finish_region(region, *op);
     tsi_free(region);
     return status;
+}
+
+tess_status
+tsi_plan_count_values(struct tsi_plan_builder *builder, const struct tess_array *array,
+                      uint32_t *count)
+{
+    struct region *region = explore(builder, array, &array->grid, true);
+    if (region == NULL) {
+        return tsi_plan_nomem(builder);
+    }
+    const int values = region->value_count + __builtin_popcountll(region->joined);
+    *count = region->overflow ? TSI_PLAN_TOO_MANY : (uint32_t)values;
+    tsi_free(region);
+    return TESS_OK;
 }
 
 struct tsi_index_map

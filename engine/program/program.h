@@ -238,6 +238,9 @@ size_t tsi_chunk_op_finish_bytes(const struct tsi_chunk_op *op, enum tsi_reducti
 // memory takes longer than their arithmetic.
 bool tsi_chunk_op_is_nontemporal(const struct tsi_chunk_op *op);
 
+// Whether the tile program of `op` may compute values once for all indices of its last axis.
+bool tsi_chunk_op_may_be_thin(const struct tsi_chunk_op *op);
+
 // Bytes that the library which multiplies matrices of floats takes on each thread that runs tasks
 // of `program`, and keeps afterwards, at most; 0 if there is no such product.
 size_t tsi_program_library_bytes(const struct tsi_program *program);

@@ -201,6 +201,15 @@ tsi_chunk_op_is_nontemporal(const struct tsi_chunk_op *op)
            all_bytes(op) >= all_bytes_min && tile_flops(&op->tile) < flops_max;
 }
 
+bool
+tsi_chunk_op_may_be_thin(const struct tsi_chunk_op *op)
+{
+    const int64_t width =
+        op->loop.ndim > 1 ? tsi_axis_chunk_size_max(&op->loop.axis[op->loop.ndim - 1]) : 0;
+    return width > 1 && width <= TSI_TILE_THIN_MAX && op->tile.sink != TSI_SINK_SWEEP &&
+           op->tile.instruction_count > 2 && op->tile.instruction_count <= 64;
+}
+
 // Registers and the notes of instructions and inputs. Constants, and loads and sources that several
 // tiles show, get registers beside those of the program, and so does a tile that is turned before
 // it is folded.
@@ -216,8 +225,9 @@ tile_bytes(const struct tsi_chunk_op *op)
         const uint8_t code = tile->instructions[i].code;
         registers += code == TSI_TILE_MAP || code == TSI_TILE_CAST ? 0 : 1;
     }
-    return registers * tile_elements * sizeof(uint64_t) +
-           (size_t)(tile->instruction_count + op->input_count) * note_bytes;
+    const size_t widened = tsi_chunk_op_may_be_thin(op) ? TSI_TILE_WIDENED_MAX : 0;
+    return (registers + widened) * tile_elements * sizeof(uint64_t) +
+           ((size_t)(tile->instruction_count + op->input_count) + widened) * note_bytes;
 }
 
 bool

@@ -48,12 +48,23 @@ is_linear_sum(const struct tsi_chunk_op *op)
     return is_linear;
 }
 
+static int64_t
+widest_bytes(const struct tsi_tile *tile)
+{
+    size_t widest = 1;
+    for (int i = 0; i < tile->instruction_count; i++) {
+        const size_t bytes = tess_dtype_bytes((tess_dtype)tile->instructions[i].dtype);
+        widest = bytes > widest ? bytes : widest;
+    }
+    return (int64_t)widest;
+}
+
 // Elements of a tile of runs: the registers and what is read for them are to fill half of a cache
 // of 32 KiB, but a tile is not so short that going through the program costs more than its kernels.
 int64_t
 tsi_sweep_tile_elements(const struct tsi_chunk_op *op)
 {
-    const int64_t wanted = 16384 / (int64_t)sizeof(uint64_t);
+    const int64_t wanted = (tsi_chunk_op_may_be_thin(op) ? 32768 : 16384) / widest_bytes(&op->tile);
     const int64_t streams = op->input_count + op->tile.register_count;
     int64_t elements = TSI_TILE_ELEMENTS;
     if (tsi_sweep_is(op)) {

@@ -21,6 +21,10 @@
 #include "engine/base/source.h"
 #include "tessera/geometry.h"
 
+// If the last axis of a loop chunk is at most this long, values that do not vary along it are
+// computed once for all its indices. At most TSI_TILE_WIDENED_MAX of them are then repeated.
+enum { TSI_TILE_THIN_MAX = 4, TSI_TILE_WIDENED_MAX = 8 };
+
 // Numbers travel between processes: append, never move.
 enum tsi_tile_code {
     TSI_TILE_LOAD,   // out = elements of input `operand`, of type `dtype`

@@ -132,10 +132,12 @@ static tess_status
 plan_and_hold(const struct tsi_plan_target *targets, int count, struct tess_future *future,
               struct tsi_error *error)
 {
-    const tess_status status = tsi_plan_make(targets, count, &future->plan, error);
-    return status == TESS_OK && !tsi_future_hold(future)
-               ? tsi_error_set(error, TESS_ENOMEM, "out of memory")
-               : status;
+    tess_status status = tsi_plan_make_fresh(targets, count, &future->plan, error);
+    if (status == TESS_OK && !tsi_future_hold(future)) {
+        status = tsi_error_set(error, TESS_ENOMEM, "out of memory");
+    }
+    tsi_owner_sweep(future->session);
+    return status;
 }
 
 // The same, with the calls that the session replaces for a cluster.

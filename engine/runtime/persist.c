@@ -44,9 +44,11 @@ count_burden(struct tess_array *const *foreign, int count)
 {
     uint64_t bytes = 0;
     for (int i = 0; i < count; i++) {
-        if (foreign[i]->memory.lease != NULL && !foreign[i]->burden.is_counted) {
-            foreign[i]->burden.is_counted = true;
-            bytes += tess_array_bytes(foreign[i]);
+        struct tess_array *memory =
+            foreign[i]->operand_count > 0 ? foreign[i]->operand[0] : foreign[i];
+        if (memory->memory.lease != NULL && !memory->burden.is_counted) {
+            memory->burden.is_counted = true;
+            bytes += tess_array_bytes(memory);
         }
     }
     return bytes;

@@ -8,6 +8,7 @@
 // described without code, and only the process that made the array knows the second.
 
 #include "engine/base/reads.h"
+#include "engine/function/function.h"
 #include "python/core/py.h"
 
 static _Thread_local int calls_back; // that are under way
@@ -48,19 +49,26 @@ tsi_py_call_back(const char *module_name, const char *name, PyObject *args)
     return result;
 }
 
-// Each box as its memory, its dtype, and its start and size as bytes of int64.
+// Each box as its memory, its dtype, and its start, size and strides as bytes of int64. Only the
+// first may have strides, and its memory then reaches from its first element to its last.
 static PyObject *
-describe_boxes(const tess_box *boxes, int count, int access)
+describe_boxes(const tess_box *boxes, int count, const int64_t *first_strides, int access)
 {
     static char nothing;
     PyObject *tuple = PyTuple_New(count);
     for (int i = 0; i < count && tuple != NULL; i++) {
         const tess_box *box = &boxes[i];
-        const Py_ssize_t bytes = box->count * (Py_ssize_t)tess_dtype_bytes(box->dtype);
+        const int64_t *strides = i == 0 && box->count > 0 ? first_strides : NULL;
         const Py_ssize_t axes_bytes = box->ndim * (Py_ssize_t)sizeof(int64_t);
+        Py_ssize_t bytes =
+            (strides != NULL ? 1 : box->count) * (Py_ssize_t)tess_dtype_bytes(box->dtype);
+        for (int a = 0; a < box->ndim && strides != NULL; a++) {
+            bytes += (box->size[a] - 1) * strides[a];
+        }
         PyObject *item = Py_BuildValue(
-            "Nsy#y#", PyMemoryView_FromMemory(bytes > 0 ? box->data : &nothing, bytes, access),
-            tess_dtype_name(box->dtype), box->start, axes_bytes, box->size, axes_bytes);
+            "Nsy#y#y#", PyMemoryView_FromMemory(bytes > 0 ? box->data : &nothing, bytes, access),
+            tess_dtype_name(box->dtype), box->start, axes_bytes, box->size, axes_bytes,
+            strides != NULL ? strides : box->size, strides != NULL ? axes_bytes : 0);
         if (item == NULL || PyTuple_SetItem(tuple, i, item) < 0) {
             Py_CLEAR(tuple);
         }
@@ -120,8 +128,9 @@ run_task(tess_task *task)
         "tessera._kernels", "run_stages",
         Py_BuildValue("sNLNN", task->user, describe_stages(&task->arguments),
                       (long long)task->chunk,
-                      describe_boxes(task->inputs, task->input_count, PyBUF_READ),
-                      describe_boxes(task->results, task->result_count, PyBUF_WRITE)));
+                      describe_boxes(task->inputs, task->input_count,
+                                     ((struct tsi_function_task *)task)->input_strides, PyBUF_READ),
+                      describe_boxes(task->results, task->result_count, NULL, PyBUF_WRITE)));
     calls_back--;
     tess_status status = TESS_OK;
     if (failure != Py_None) {

@@ -27,7 +27,7 @@ from tessera._scheduling import Gate
 from tessera.array._apply import Kernel, Task
 from tessera.array._dtypes import fitted
 
-Box = tuple[memoryview, str, bytes, bytes]  # elements, dtype, start and size as int64
+Box = tuple[memoryview, str, bytes, bytes, bytes]  # elements, dtype, and start, size, strides
 
 _keepers: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
 with_delayed_calls: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
@@ -102,7 +102,7 @@ class _Relay:
 
 
 def _view(box: Box) -> Any:
-    return np.frombuffer(box[0], box[1]).reshape(_numbers(box[3]))
+    return np.ndarray(_numbers(box[3]), box[1], box[0], strides=_numbers(box[4]) or None)
 
 
 def _own_copy(box: Box | _Relay) -> Any:
@@ -135,7 +135,7 @@ def _write(box: Box | _Relay, value: Any) -> None:
 
 
 def _run(kernel: Kernel, number: int, inputs: Sequence[Box], results: Sequence[Box]) -> None:
-    starts, sizes = map(_numbers, results[0][2:])
+    starts, sizes = map(_numbers, results[0][2:4])
     region = tuple(slice(start, start + size) for start, size in zip(starts, sizes, strict=True))
     made = kernel(Task(number, region, list(map(_own_copy, inputs))))
     if len(made) != len(results):

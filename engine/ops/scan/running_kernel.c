@@ -19,6 +19,9 @@ struct tsi_running_loops {
                  const void *seed);
     void (*pair)(void *out, const void *a, int64_t a_step, const void *b, int64_t step,
                  int64_t count);
+    void (*scan_lines)(unsigned char *const *out, const unsigned char *const *in, int64_t count,
+                       const unsigned char *const *seeds);
+    void (*lift)(void *out, const void *seed, int64_t count);
 };
 
 struct c64 {
@@ -47,6 +50,31 @@ struct c128 {
         for (int64_t k = 1; k < count; k++) {                                                      \
             value = name##_of(value, from[k * in_step]);                                           \
             to[k * out_step] = value;                                                              \
+        }                                                                                          \
+    }                                                                                              \
+    static void name##_lines(unsigned char *const *out, const unsigned char *const *in,            \
+                             int64_t count, const unsigned char *const *seeds)                     \
+    {                                                                                              \
+        const name##_element *from[TSI_RUNNING_LINES];                                             \
+        name##_element *to[TSI_RUNNING_LINES];                                                     \
+        name##_element value[TSI_RUNNING_LINES];                                                   \
+        for (int i = 0; i < TSI_RUNNING_LINES; i++) {                                              \
+            from[i] = (const void *)in[i];                                                         \
+            to[i] = (void *)out[i];                                                                \
+            name##_scan(to[i], 1, from[i], 1, 1, seeds != NULL ? seeds[i] : NULL);                 \
+            value[i] = *to[i];                                                                     \
+        }                                                                                          \
+        for (int64_t k = 1; k < count; k++) {                                                      \
+            for (int i = 0; i < TSI_RUNNING_LINES; i++) {                                          \
+                to[i][k] = value[i] = name##_of(value[i], from[i][k]);                             \
+            }                                                                                      \
+        }                                                                                          \
+    }                                                                                              \
+    static void name##_lift(void *out, const void *seed, int64_t count)                            \
+    {                                                                                              \
+        const name##_element before = *(const name##_element *)seed;                               \
+        for (int64_t k = 0; k < count; k++) {                                                      \
+            ((name##_element *)out)[k] = name##_of(before, ((name##_element *)out)[k]);            \
         }                                                                                          \
     }                                                                                              \
     static void name##_pair(void *out, const void *a, int64_t a_step, const void *b, int64_t step, \
@@ -87,7 +115,8 @@ struct c128 {
 
 #define DEFINE(OP, DTYPE, ...) LOOPS(OP##_##DTYPE, __VA_ARGS__)
 #define ROW(OP, DTYPE, ...)                                                                        \
-    [TSI_RUNNING_##OP][TESS_##DTYPE] = {OP##_##DTYPE##_scan, OP##_##DTYPE##_pair},
+    [TSI_RUNNING_##OP][TESS_##DTYPE] = {OP##_##DTYPE##_scan, OP##_##DTYPE##_pair,                  \
+                                        OP##_##DTYPE##_lines, OP##_##DTYPE##_lift},
 
 ALL(DEFINE)
 
@@ -126,35 +155,44 @@ tsi_running_scan(const struct tsi_running *running, unsigned char *out, int64_t 
     const int64_t row = width * running->bytes;
     if (width < WIDE) {
         for (int64_t at = 0; at < row; at += running->bytes) {
-            running->loops->scan(out + at, out_step * width, in + at, in_step * width, count,
-                                 seed != NULL ? seed + at : NULL);
+            running->loops->scan(out + at, out_step / running->bytes, in + at,
+                                 in_step / running->bytes, count, seed != NULL ? seed + at : NULL);
         }
         return;
     }
     for (int64_t k = 0; k < count; k++) {
-        unsigned char *to = out + k * out_step * row;
+        unsigned char *to = out + k * out_step;
         if (k == 0 && seed == NULL) {
             memcpy(to, in, (size_t)row);
         } else {
-            tsi_running_pair(running, to, seed, in + k * in_step * row, width);
+            tsi_running_pair(running, to, seed, in + k * in_step, width);
         }
         seed = to;
     }
 }
 
 void
-tsi_running_lift(const struct tsi_running *running, unsigned char *out, const unsigned char *row,
-                 int64_t count)
+tsi_running_scan_lines(const struct tsi_running *running, unsigned char *const *out,
+                       const unsigned char *const *in, int64_t count,
+                       const unsigned char *const *seeds)
+{
+    running->loops->scan_lines(out, in, count, seeds);
+}
+
+void
+tsi_running_lift(const struct tsi_running *running, unsigned char *out, int64_t step,
+                 const unsigned char *row, int64_t count)
 {
     const int64_t width = running->width;
-    const int64_t row_bytes = width * running->bytes;
-    if (width < WIDE) {
-        for (int64_t at = 0; at < row_bytes; at += running->bytes) {
-            running->loops->pair(out + at, row + at, 0, out + at, width, count);
+    if (width == 1 && step == running->bytes) {
+        running->loops->lift(out, row, count);
+    } else if (width < WIDE) {
+        for (int64_t at = 0; at < width * running->bytes; at += running->bytes) {
+            running->loops->pair(out + at, row + at, 0, out + at, step / running->bytes, count);
         }
-        return;
-    }
-    for (int64_t k = 0; k < count; k++) {
-        tsi_running_pair(running, out + k * row_bytes, row, out + k * row_bytes, width);
+    } else {
+        for (int64_t k = 0; k < count; k++) {
+            tsi_running_pair(running, out + k * step, row, out + k * step, width);
+        }
     }
 }

@@ -42,14 +42,21 @@ bool tsi_running_find(int64_t op, tess_dtype dtype, int64_t width, struct tsi_ru
 void tsi_running_pair(const struct tsi_running *running, void *out, const void *a, const void *b,
                       int64_t count);
 
-// Row k·out_step of `out` becomes `seed`, a row or NULL, combined with rows 0 to k·in_step of `in`,
-// for k below `count`, which is positive. Steps are 1, −1 or 0.
+// Row k of `out` becomes `seed`, a row or NULL, combined with rows 0 to k of `in`, for k below
+// `count`, which is positive. Steps are the distances of rows in bytes, of any sign.
 void tsi_running_scan(const struct tsi_running *running, unsigned char *out, int64_t out_step,
                       const unsigned char *in, int64_t in_step, int64_t count,
                       const unsigned char *seed);
 
-// Each of `count` rows becomes `row` ∘ itself.
-void tsi_running_lift(const struct tsi_running *running, unsigned char *out,
+// The same for TSI_RUNNING_LINES lines of single, consecutive elements; `seeds` may be NULL. Each
+// step of a scan waits for the one before, so several lines together take hardly longer than one.
+enum { TSI_RUNNING_LINES = 4 };
+void tsi_running_scan_lines(const struct tsi_running *running, unsigned char *const *out,
+                            const unsigned char *const *in, int64_t count,
+                            const unsigned char *const *seeds);
+
+// Each of `count` rows, `step` bytes apart, becomes `row` ∘ itself.
+void tsi_running_lift(const struct tsi_running *running, unsigned char *out, int64_t step,
                       const unsigned char *row, int64_t count);
 
 #endif

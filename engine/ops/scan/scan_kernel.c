@@ -1,203 +1,231 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scans and moving windows along the lines of a box.
+// Scans along one axis of a box, which is read and written where it lies. The axes behind it that
+// have no gaps form a row, and each index of all other axes is a line of such rows.
 
 #include <string.h>
 
 #include "engine/base/dtype.h"
 #include "engine/base/number.h"
-#include "engine/base/saturate.h"
 #include "engine/function/rows.h"
 #include "engine/ops/scan/running_kernel.h"
 
-struct lines {
-    bool rounds; // it adds floats
+// The elements that are scanned at a time, while they are in the first cache.
+enum { BLOCK = 1024, ELEMENT_BYTES_MAX = 16 };
+
+enum { IN, OUT, SEED, BOX_COUNT };
+
+struct scan {
     struct tsi_running running;
-    struct tsi_rows in;
-    struct tsi_rows out;
+    int way;
+    int axis;
+    int row_axis; // the first axis of a row
+    int64_t length;
+    int64_t lines;
+    const int64_t *size;
+    unsigned char *data[BOX_COUNT]; // of the seed: its last row, or NULL
+    int64_t stride[BOX_COUNT][TESS_NDIM_MAX];
 };
 
-static bool
-open_lines(const tess_task *task, int op, struct lines *lines)
+static void
+take_box(struct scan *scan, int which, const tess_box *box, const int64_t *strides)
 {
-    const tess_dtype dtype = task->results[0].dtype;
-    lines->rounds =
-        op == TSI_RUNNING_SUM && tsi_dtype_kind(tsi_dtype_part(dtype)) == TSI_KIND_FLOAT;
-    return tsi_rows_of(task, &task->inputs[0], &lines->in) &&
-           tsi_rows_of(task, &task->results[0], &lines->out) &&
-           tsi_running_find(op, dtype, lines->in.bytes / (int64_t)tess_dtype_bytes(dtype),
-                            &lines->running) &&
-           lines->in.length >= lines->out.length;
+    int64_t dense = (int64_t)tess_dtype_bytes(box->dtype);
+    scan->data[which] = box->data;
+    for (int a = box->ndim - 1; a >= 0; a--) {
+        scan->stride[which][a] = strides != NULL && box->size[a] > 1 ? strides[a] : dense;
+        if (scan->stride[which][a] != dense && a > scan->axis && a >= scan->row_axis) {
+            scan->row_axis = a + 1;
+        }
+        dense *= box->size[a];
+    }
+}
+
+static bool
+is_beside(const tess_box *box, const tess_box *result, int axis)
+{
+    bool is = box->dtype == result->dtype && box->ndim == result->ndim;
+    for (int a = 0; a < box->ndim && is; a++) {
+        is = a == axis || box->size[a] == result->size[a];
+    }
+    return is;
+}
+
+static bool
+open_scan(const tess_task *task, struct scan *scan)
+{
+    const struct tsi_function_task *own = (const struct tsi_function_task *)task;
+    const tess_box *in = task->inputs;
+    const tess_box *out = task->results;
+    const bool has_seed = task->input_count > 1 && in[1].count > 0;
+    const int axis = tsi_function_axis(task);
+    if (axis < 0 || axis >= out->ndim || in->count == 0 || !is_beside(in, out, axis) ||
+        (has_seed && !is_beside(&in[1], out, axis))) {
+        return false;
+    }
+    *scan = (struct scan){.way = TSI_PARAMETERS(scan, task)->way,
+                          .axis = axis,
+                          .row_axis = axis + 1,
+                          .length = in->size[axis],
+                          .size = in->size};
+    take_box(scan, IN, in, own->input_strides);
+    take_box(scan, OUT, out, own->result_strides);
+    if (has_seed && scan->way != TSI_RUNNING_TOTAL) {
+        take_box(scan, SEED, &in[1], NULL);
+        scan->data[SEED] += (in[1].size[axis] - 1) * scan->stride[SEED][axis];
+    }
+    int64_t width = 1;
+    for (int a = scan->row_axis; a < in->ndim; a++) {
+        width *= in->size[a];
+    }
+    scan->lines = in->count / (scan->length * width);
+    return out->size[axis] == (scan->way == TSI_RUNNING_TOTAL ? 1 : scan->length) &&
+           tsi_running_find(TSI_PARAMETERS(scan, task)->op, out->dtype, width, &scan->running);
+}
+
+static unsigned char *
+find_line(const struct scan *scan, int which, int64_t line)
+{
+    unsigned char *data = scan->data[which];
+    for (int a = scan->row_axis - 1; a >= 0 && data != NULL; a--) {
+        if (a != scan->axis) {
+            data += line % scan->size[a] * scan->stride[which][a];
+            line /= scan->size[a];
+        }
+    }
+    return data;
+}
+
+// Whether rows are single elements that follow each other. For the input this does not depend on
+// where it lies, because only long rows may have gaps between them.
+static bool
+is_flat(const struct scan *scan, int which)
+{
+    return scan->running.width == 1 && scan->stride[which][scan->axis] == scan->running.bytes;
+}
+
+// A whole block of a flat line is scanned in parts side by side, which are then lifted in turn.
+static void
+scan_flat_block(const struct tsi_running *running, unsigned char *out, const unsigned char *in,
+                int64_t count, const unsigned char *seed)
+{
+    enum { PART = BLOCK / TSI_RUNNING_LINES };
+    const int64_t bytes = running->bytes;
+    unsigned char *outs[TSI_RUNNING_LINES];
+    const unsigned char *ins[TSI_RUNNING_LINES];
+    if (count < BLOCK) {
+        tsi_running_scan(running, out, bytes, in, bytes, count, seed);
+        return;
+    }
+    for (int64_t i = 0; i < TSI_RUNNING_LINES; i++) {
+        outs[i] = out + i * PART * bytes;
+        ins[i] = in + i * PART * bytes;
+    }
+    tsi_running_scan_lines(running, outs, ins, PART, NULL);
+    for (int i = 0; i < TSI_RUNNING_LINES; i++) {
+        if (seed != NULL) {
+            tsi_running_lift(running, outs[i], bytes, seed, PART);
+        }
+        seed = outs[i] + (PART - 1) * bytes;
+    }
+}
+
+// A total is computed exactly as the last element of the line is before it is lifted.
+static void
+scan_flat_line(const struct scan *scan, unsigned char *out, const unsigned char *in,
+               const unsigned char *seed)
+{
+    _Alignas(ELEMENT_BYTES_MAX) unsigned char block[BLOCK * ELEMENT_BYTES_MAX];
+    _Alignas(ELEMENT_BYTES_MAX) unsigned char last[ELEMENT_BYTES_MAX];
+    const int64_t bytes = scan->running.bytes;
+    const int64_t step = scan->stride[OUT][scan->axis];
+    const bool is_total = scan->way == TSI_RUNNING_TOTAL;
+    for (int64_t done = 0; done < scan->length; done += BLOCK) {
+        const int64_t count = tsi_number_smaller(BLOCK, scan->length - done);
+        unsigned char *to = is_total || step != bytes ? block : out + done * bytes;
+        scan_flat_block(&scan->running, to, in + done * bytes, count, done > 0 ? last : NULL);
+        memcpy(is_total && done + count == scan->length ? out : last, to + (count - 1) * bytes,
+               (size_t)bytes);
+        if (seed != NULL) {
+            tsi_running_lift(&scan->running, to, bytes, seed, count);
+        }
+        for (int64_t i = 0; i < count && !is_total && step != bytes; i++) {
+            memcpy(out + (done + i) * step, block + i * bytes, (size_t)bytes);
+        }
+    }
+}
+
+// A block of rows is lifted once the next one has been scanned from its last row.
+static void
+scan_line(const struct scan *scan, unsigned char *out, const unsigned char *in,
+          const unsigned char *seed)
+{
+    const int64_t in_step = scan->stride[IN][scan->axis];
+    const int64_t step = scan->way == TSI_RUNNING_TOTAL ? 0 : scan->stride[OUT][scan->axis];
+    if (scan->way != TSI_RUNNING_LIFTED || seed == NULL) {
+        tsi_running_scan(&scan->running, out, step, in, in_step, scan->length, seed);
+        return;
+    }
+    const int64_t rows = tsi_number_larger(BLOCK / scan->running.width, 1);
+    for (int64_t done = 0; done < scan->length + rows; done += rows) {
+        if (done < scan->length) {
+            tsi_running_scan(&scan->running, out + done * step, step, in + done * in_step, in_step,
+                             tsi_number_smaller(rows, scan->length - done),
+                             done > 0 ? out + (done - 1) * step : NULL);
+        }
+        if (done > 0) {
+            tsi_running_lift(&scan->running, out + (done - rows) * step, step, seed,
+                             tsi_number_smaller(rows, scan->length - (done - rows)));
+        }
+    }
+}
+
+// Scans TSI_RUNNING_LINES flat lines, each element by element.
+static void
+scan_lines(const struct scan *scan, int64_t line)
+{
+    _Alignas(ELEMENT_BYTES_MAX) unsigned char blocks[TSI_RUNNING_LINES][BLOCK * ELEMENT_BYTES_MAX];
+    const int64_t bytes = scan->running.bytes;
+    const bool is_total = scan->way == TSI_RUNNING_TOTAL;
+    unsigned char *outs[TSI_RUNNING_LINES];
+    const unsigned char *ins[TSI_RUNNING_LINES];
+    const unsigned char *seeds[TSI_RUNNING_LINES];
+    for (int i = 0; i < TSI_RUNNING_LINES; i++) {
+        outs[i] = is_total ? blocks[i] : find_line(scan, OUT, line + i);
+        ins[i] = find_line(scan, IN, line + i);
+        seeds[i] = find_line(scan, SEED, line + i);
+    }
+    const bool goes_on = scan->way == TSI_RUNNING_ON && seeds[0] != NULL;
+    tsi_running_scan_lines(&scan->running, outs, ins, scan->length, goes_on ? seeds : NULL);
+    for (int i = 0; i < TSI_RUNNING_LINES; i++) {
+        if (is_total) {
+            memcpy(find_line(scan, OUT, line + i), outs[i] + (scan->length - 1) * bytes,
+                   (size_t)bytes);
+        } else if (!goes_on && seeds[i] != NULL) {
+            tsi_running_lift(&scan->running, outs[i], bytes, seeds[i], scan->length);
+        }
+    }
 }
 
 // Inputs: elements, and perhaps what is before them, whose last row counts.
 tess_status
 tsi_function_scan(tess_task *task)
 {
-    const int way = TSI_PARAMETERS(scan, task)->way;
-    struct lines lines;
-    struct tsi_rows before = {.length = 0};
-    if (!open_lines(task, TSI_PARAMETERS(scan, task)->op, &lines) ||
-        lines.out.length != (way == TSI_RUNNING_TOTAL ? 1 : lines.in.length) ||
-        (task->input_count > 1 && !tsi_rows_of(task, &task->inputs[1], &before))) {
+    struct scan scan;
+    if (!open_scan(task, &scan)) {
         return tsi_function_refuse(task);
     }
-    for (int64_t o = 0; o < lines.out.outer; o++) {
-        const unsigned char *seed =
-            before.length > 0 ? tsi_rows_at(&before, o, before.length - 1) : NULL;
-        unsigned char *out = tsi_rows_at(&lines.out, o, 0);
-        tsi_running_scan(&lines.running, out, way != TSI_RUNNING_TOTAL,
-                         tsi_rows_at(&lines.in, o, 0), 1, lines.in.length,
-                         way == TSI_RUNNING_ON ? seed : NULL);
-        if (way == TSI_RUNNING_LIFTED && seed != NULL) {
-            tsi_running_lift(&lines.running, out, seed, lines.out.length);
-        }
+    const bool is_in_blocks =
+        is_flat(&scan, IN) && scan.way != TSI_RUNNING_ON && scan.length >= BLOCK;
+    const bool is_side_by_side = !is_in_blocks && is_flat(&scan, IN) && is_flat(&scan, OUT);
+    int64_t line = 0;
+    for (; is_side_by_side && line + TSI_RUNNING_LINES <= scan.lines; line += TSI_RUNNING_LINES) {
+        scan_lines(&scan, line);
     }
-    return TESS_OK;
-}
-
-// Shifted copies of the line are combined, a part that fits the first cache at a time.
-static void
-move_short(const struct lines *lines, int64_t line, int64_t window)
-{
-    enum { PART = 1024 };
-    const int64_t count = lines->out.length * lines->running.width;
-    for (int64_t first = 0; first < count; first += PART) {
-        const unsigned char *in = tsi_rows_at(&lines->in, line, 0) + first * lines->running.bytes;
-        unsigned char *out = tsi_rows_at(&lines->out, line, 0) + first * lines->running.bytes;
-        for (int64_t t = 1; t < window; t++) {
-            tsi_running_pair(&lines->running, out, t == 1 ? in : out, in + t * lines->in.bytes,
-                             tsi_number_smaller(PART, count - first));
-        }
-    }
-}
-
-// Scans `count` rows in the direction `step`. Floats are added in nested segments whose sums are
-// then lifted, so that rounding errors grow with the logarithm of the window.
-static void
-scan_block(const struct lines *lines, unsigned char *out, const unsigned char *in, int64_t step,
-           int64_t count)
-{
-    enum { FAN_IN = 32 };
-    if (!lines->rounds || count <= FAN_IN) {
-        tsi_running_scan(&lines->running, out, step, in, step, count, NULL);
-        return;
-    }
-    int64_t segment = FAN_IN;
-    while (segment <= (count - 1) / FAN_IN) {
-        segment *= FAN_IN;
-    }
-    const int64_t row = step * lines->in.bytes;
-    for (int64_t done = 0; done < count; done += segment) {
-        const int64_t rows = tsi_number_smaller(segment, count - done);
-        unsigned char *first = out + done * row;
-        scan_block(lines, first, in + done * row, step, rows);
-        if (done > 0) {
-            tsi_running_lift(&lines->running, step > 0 ? first : first + (rows - 1) * row,
-                             first - row, rows);
-        }
-    }
-}
-
-// By van Herk, and Gil and Werman: in blocks as long as a window, each window is the end of one and
-// the beginning of the next. Nothing is subtracted, so errors and NaN do not outlast their window.
-// The first block begins at row `block`, which is 0 or before it. `work` has two lines of a window.
-static void
-move_long(const struct lines *lines, int64_t line, int64_t block, const struct tsi_rows *work)
-{
-    const struct tsi_running *running = &lines->running;
-    const int64_t window = work->length;
-    for (; block < lines->out.length; block += window) {
-        int64_t first = tsi_number_larger(-block, 0);
-        const int64_t end = tsi_number_smaller(window, lines->out.length - block);
-        scan_block(lines, tsi_rows_at(work, 0, window - 1),
-                   tsi_rows_at(&lines->in, line, block + window - 1), -1, window - first);
-        if (first == 0) {
-            memcpy(tsi_rows_at(&lines->out, line, block), work->data, (size_t)work->bytes);
-            first = 1;
-        }
-        if (first < end) {
-            scan_block(lines, tsi_rows_at(work, 1, 1),
-                       tsi_rows_at(&lines->in, line, block + window), 1, end - 1);
-            tsi_running_pair(running, tsi_rows_at(&lines->out, line, block + first),
-                             tsi_rows_at(work, 0, first), tsi_rows_at(work, 1, first),
-                             (end - first) * running->width);
-        }
-    }
-}
-
-struct tsi_resources
-tsi_resources_moving(const tess_task *task)
-{
-    const tess_box *in = task->inputs;
-    const int axis = tsi_function_axis(task);
-    uint64_t bytes = 2 * tess_dtype_bytes(in->dtype);
-    for (int a = axis; a < in->ndim; a++) {
-        const int64_t size = a > axis ? in->size[a] : in->size[a] - task->results->size[a] + 1;
-        bytes = tsi_saturate_multiply(bytes, (uint64_t)size);
-    }
-    return (struct tsi_resources){.workspace_bytes = bytes};
-}
-
-// A reduction starts at +0, so a sum is never −0.
-static void
-add_zero(double *sums, int64_t count)
-{
-    for (int64_t i = 0; i < count; i++) {
-        sums[i] += 0.0;
-    }
-}
-
-// The input is longer than the result by a window less one. Blocks lie where they do in the array,
-// so sums have the same bits for any cut.
-tess_status
-tsi_function_moving(tess_task *task)
-{
-    enum { SHORT_MAX = 12 };
-    struct lines lines;
-    if (!open_lines(task, TSI_PARAMETERS(moving, task)->op, &lines) ||
-        lines.in.length == lines.out.length) {
-        return tsi_function_refuse(task);
-    }
-    const int64_t window = lines.in.length - lines.out.length + 1;
-    const uint64_t start = (uint64_t)task->results[0].start[tsi_function_axis(task)];
-    const struct tsi_rows work = {task->take(task, (size_t)(2 * window * lines.in.bytes)), 2,
-                                  window, lines.in.bytes};
-    for (int64_t o = 0; o < lines.out.outer && work.data != NULL; o++) {
-        if (window <= SHORT_MAX) {
-            move_short(&lines, o, window);
-        } else {
-            move_long(&lines, o, -(int64_t)(start % (uint64_t)window), &work);
-        }
-        if (TSI_PARAMETERS(moving, task)->op == TSI_RUNNING_SUM &&
-            task->results->dtype == TESS_F64) {
-            add_zero((void *)tsi_rows_at(&lines.out, o, 0), task->results->count / lines.out.outer);
-        }
-    }
-    return TESS_OK;
-}
-
-// The result has one more axis behind `axis`, along which each window of the input lies.
-tess_status
-tsi_function_windows(tess_task *task)
-{
-    const int axis = tsi_function_axis(task);
-    const tess_box *result = &task->results[0];
-    struct tsi_function_lines in;
-    struct tsi_function_lines out;
-    if (!tsi_function_lines_of(&task->inputs[0], axis, &in) ||
-        !tsi_function_lines_of(result, axis, &out) || task->inputs[0].dtype != result->dtype ||
-        in.outer != out.outer || in.length < out.length ||
-        out.inner != (in.length - out.length + 1) * in.inner) {
-        return tsi_function_refuse(task);
-    }
-    const int64_t bytes = (int64_t)tess_dtype_bytes(result->dtype);
-    const struct tsi_rows from = {task->inputs[0].data, in.outer, in.length, in.inner * bytes};
-    const struct tsi_rows to = {result->data, out.outer, out.length, out.inner * bytes};
-    for (int64_t o = 0; o < out.outer; o++) {
-        for (int64_t k = 0; k < out.length; k++) {
-            memcpy(tsi_rows_at(&to, o, k), tsi_rows_at(&from, o, k), (size_t)to.bytes);
-        }
+    for (; line < scan.lines; line++) {
+        (is_in_blocks ? scan_flat_line : scan_line)(&scan, find_line(&scan, OUT, line),
+                                                    find_line(&scan, IN, line),
+                                                    find_line(&scan, SEED, line));
     }
     return TESS_OK;
 }
