@@ -139,8 +139,13 @@ void
 tsi_pipeline_follow(struct tsi_thin *thin, const struct tsi_tile_at *at)
 {
     const int last = thin->tiling.ndim - 1;
-    thin->at = *at;
-    thin->at.elements /= at->count[last];
+    if (thin->at.elements == 0 || thin->at.shape != at->shape) {
+        thin->at = *at;
+        thin->at.elements /= at->count[last];
+    }
+    for (int i = 0; i < last; i++) {
+        thin->at.at[i] = at->at[i];
+    }
     thin->at.count[last] = 1;
 }
 

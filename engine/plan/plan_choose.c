@@ -103,11 +103,31 @@ choose_by_need(struct tsi_plan_builder *builder)
     return status;
 }
 
+// Whether two views, or −1 for none, show their operands in the same way.
+static bool
+is_same_view(const struct tsi_plan_builder *builder, int32_t first, int32_t second)
+{
+    if (first == second || first < 0 || second < 0) {
+        return first == second;
+    }
+    const struct tess_array *a = builder->nodes.items[first].array;
+    const struct tess_array *b = builder->nodes.items[second].array;
+    bool is = a->kind == TSI_NODE_VIEW && b->kind == TSI_NODE_VIEW &&
+              a->grid.ndim == b->grid.ndim && a->operand[0]->grid.ndim == b->operand[0]->grid.ndim;
+    for (int i = 0; is && i < a->operand[0]->grid.ndim; i++) {
+        is = a->view.axis[i] == b->view.axis[i] && a->view.offset[i] == b->view.offset[i] &&
+             a->view.stride[i] == b->view.stride[i];
+    }
+    return is;
+}
+
 static void
-add_instance(struct instances *set, struct instance instance)
+add_instance(const struct tsi_plan_builder *builder, struct instances *set,
+             struct instance instance)
 {
     for (int i = 0; i < set->count; i++) {
-        if (set->items[i].root == instance.root && set->items[i].view == instance.view) {
+        if (set->items[i].root == instance.root &&
+            is_same_view(builder, set->items[i].view, instance.view)) {
             return;
         }
     }
@@ -118,20 +138,21 @@ add_instance(struct instances *set, struct instance instance)
 
 // Tells the operands of node `place` where they are computed if they are computed in place.
 static void
-hand_down(const struct tsi_plan_node *node, int32_t place, struct instances *sets)
+hand_down(const struct tsi_plan_builder *builder, const struct tsi_plan_node *node, int32_t place,
+          struct instances *sets)
 {
     const struct instances own = sets[place];
     const bool is_view = node->array->kind == TSI_NODE_VIEW;
     for (int i = 0; i < node->operand_count; i++) {
         struct instances *operand = &sets[node->operand[i]];
         if (node->array->kind == TSI_NODE_CALL) {
-            add_instance(operand, (struct instance){place, node->operand[i]});
+            add_instance(builder, operand, (struct instance){node->operand[i], -1});
         } else if (node->chosen) {
-            add_instance(operand, (struct instance){place, is_view ? place : -1});
+            add_instance(builder, operand, (struct instance){place, is_view ? place : -1});
         }
         for (int k = 0; k < own.count && !node->chosen; k++) {
             const int32_t view = is_view ? place : own.items[k].view;
-            add_instance(operand, (struct instance){own.items[k].root, view});
+            add_instance(builder, operand, (struct instance){own.items[k].root, view});
         }
     }
 }
@@ -187,12 +208,12 @@ tsi_plan_choose(struct tsi_plan_builder *builder)
     for (size_t i = builder->nodes.count; i-- > 0;) {
         struct tsi_plan_node *node = &builder->nodes.items[i];
         if (node->is_written) {
-            add_instance(&sets[i], (struct instance){(int32_t)i, -1});
+            add_instance(builder, &sets[i], (struct instance){(int32_t)i, -1});
         }
         if (!node->chosen && is_cheaper_kept(builder, node, &sets[i])) {
             node->chosen = true;
         }
-        hand_down(node, (int32_t)i, sets);
+        hand_down(builder, node, (int32_t)i, sets);
     }
     tsi_free(sets);
     return TESS_OK;

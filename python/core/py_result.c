@@ -13,8 +13,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-// A block begins with its size. Sizes are multiples of a huge page.
-enum { HEADER_BYTES = 64, STEP_BYTES = 2 << 20 };
+// A block begins with a page that holds its size, which is a multiple of a huge page. Elements thus
+// start at offset 0 of a page, as do the engine's chunks; a store slightly ahead of a load within
+// their pages would delay that load.
+enum { HEADER_BYTES = 4096, STEP_BYTES = 2 << 20 };
 
 // At most this many blocks are kept, within this fraction of the memory that the process may use.
 enum { KEPT_MAX = 8, MEMORY_FRACTION = 8 };

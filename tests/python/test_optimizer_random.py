@@ -13,7 +13,7 @@ from places import Source
 from tessera.distributed import Client
 
 PASSES = {"views", "constants", "assignments", "appends", "takes", "slices", "windows"}
-PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers"}
+PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes"}
 SEEDS = int(os.environ.get("TESSERA_TEST_SEEDS", "300"))
 
 

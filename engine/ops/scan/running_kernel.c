@@ -65,6 +65,8 @@ struct c128 {
             value[i] = *to[i];                                                                     \
         }                                                                                          \
         for (int64_t k = 1; k < count; k++) {                                                      \
+            __builtin_prefetch((void *)((uintptr_t)in[0] + (size_t)(count + k) * sizeof value), 0, \
+                               2);                                                                 \
             for (int i = 0; i < TSI_RUNNING_LINES; i++) {                                          \
                 to[i][k] = value[i] = name##_of(value[i], from[i][k]);                             \
             }                                                                                      \
