@@ -3,12 +3,13 @@
 // The different elements of a box, as long as they are few: a hash table that stops when it has as
 // many as the result has places. So a full result says that there may be more, and whatever is
 // merged with it is full too. Results are sorted records (records_kernel.h), with zeros behind
-// them.
+// them. As long as the keys stay in a narrow range, they are counted without hashing.
 
 #include <string.h>
 
 #include "engine/base/dtype.h"
 #include "engine/function/function.h"
+#include "engine/ops/sort/keys_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
 #include "engine/ops/sort/records_kernel.h"
 
@@ -73,6 +74,61 @@ find_record(struct table *table, uint64_t key)
     return record;
 }
 
+static void
+note_first(uint64_t *record, const tess_box *x, int64_t at)
+{
+    record[TSI_DISTINCT_FIRST] = tsi_ordinal_place(x, at);
+    tsi_ordinal_read(x, at, 1, 0, &record[TSI_DISTINCT_VALUE], 1);
+}
+
+// Uses the slots as the counts of a range of keys around the first one. Stops at a tile with keys
+// outside of that range, and returns where it starts.
+static int64_t
+count_directly(struct table *table, const tess_box *x, uint64_t *base)
+{
+    const uint64_t size = SPREAD * (uint64_t)table->places;
+    uint64_t *counts = table->slots;
+    tsi_ordinal_read(x, 0, 1, TSI_ORDINAL_ONE_ZERO, base, 1);
+    const uint64_t least = *base > size / 2 ? *base - size / 2 : 0;
+    *base = least;
+    for (int64_t at = 0; at < x->count; at += TSI_ORDINAL_TILE) {
+        uint64_t keys[TSI_ORDINAL_TILE];
+        const int64_t count = tsi_ordinal_tile(x->count - at);
+        tsi_ordinal_read(x, at, count, TSI_ORDINAL_ONE_ZERO, keys, 1);
+        tsi_ordinal_prefetch(x, at + count);
+        const struct tsi_keys_range range = tsi_keys()->range(keys, count);
+        if (range.least < least || range.most - least >= size) {
+            return at;
+        }
+        for (int64_t i = 0; i < count; i++) {
+            if (__builtin_expect(counts[keys[i] - least]++ == 0, 0)) {
+                uint64_t *record = table->found.data + table->found.count++ * TSI_DISTINCT_WORDS;
+                record[TSI_DISTINCT_KEY] = keys[i];
+                note_first(record, x, at + i);
+                if (!has_room(table)) {
+                    return x->count;
+                }
+            }
+        }
+    }
+    return x->count;
+}
+
+// Moves the counts of count_directly() to the records, and makes the slots a hash table of these.
+static void
+start_hashing(struct table *table, uint64_t base)
+{
+    const int64_t count = table->found.count;
+    for (int64_t i = 0; i < count; i++) {
+        uint64_t *record = table->found.data + i * TSI_DISTINCT_WORDS;
+        record[TSI_DISTINCT_COUNT] = table->slots[record[TSI_DISTINCT_KEY] - base];
+        table->slots[record[TSI_DISTINCT_KEY] - base] = 0;
+    }
+    for (table->found.count = 0; table->found.count < count;) {
+        find_record(table, table->found.data[table->found.count * TSI_DISTINCT_WORDS + TSI_DISTINCT_KEY]);
+    }
+}
+
 tess_status
 tsi_function_distinct(tess_task *task)
 {
@@ -85,15 +141,17 @@ tsi_function_distinct(tess_task *task)
     if (status != TESS_OK) {
         return status;
     }
-    for (int64_t at = 0; at < x->count && has_room(&table); at += TSI_ORDINAL_TILE) {
+    uint64_t base = 0;
+    const int64_t counted = x->count > 0 ? count_directly(&table, x, &base) : 0;
+    start_hashing(&table, base);
+    for (int64_t at = counted; at < x->count && has_room(&table); at += TSI_ORDINAL_TILE) {
         uint64_t keys[TSI_ORDINAL_TILE];
         const int64_t count = tsi_ordinal_tile(x->count - at);
         tsi_ordinal_read(x, at, count, TSI_ORDINAL_ONE_ZERO, keys, 1);
         for (int64_t i = 0; i < count && has_room(&table); i++) {
             uint64_t *record = find_record(&table, keys[i]);
             if (record[TSI_DISTINCT_COUNT]++ == 0) {
-                record[TSI_DISTINCT_FIRST] = tsi_ordinal_place(x, at + i);
-                tsi_ordinal_read(x, at + i, 1, 0, &record[TSI_DISTINCT_VALUE], 1);
+                note_first(record, x, at + i);
             }
         }
     }

@@ -4,7 +4,7 @@
 // in Leighton's columnsort. So the plan is made beforehand, and no input is out of balance.
 //
 // 1. Each of its n *runs* is sorted and dealt out like cards to m *piles*.
-// 2. Each pile is sorted: in the same way, if it is still too long.
+// 2. Each pile is merged, or sorted in the same way if it is still too long.
 // 3. Of the records below any value, each run gave all piles as many, or one more. So the record of
 //    rank k lies within n of the height k / m, and a chunk of the result is the middle of a band
 //    through all piles that is 2n higher than its own share.
@@ -103,33 +103,50 @@ cut_runs(struct tsi_grid *grid, int64_t run, int64_t words)
     tsi_chunking_fit(grid, tsi_chunking_axes(0, last), tsi_saturate_multiply_i64(run, words));
 }
 
+// What is sorted: records, or the elements of a single field, which are then never packed.
+struct order {
+    int64_t run;
+    int64_t words;
+    int64_t from; // the ranks that have to be in place
+    int64_t to;
+    bool is_unpacked;
+    int64_t flags; // of that field
+};
+
+// The margins of a band lie within the neighbouring chunks, since the piles are few.
 static tess_array *
-collect(tess_array *piles, const struct tsi_grid *runs, struct dealing dealing, int64_t words)
+collect(tess_array *piles, const tess_array *runs, struct order order)
 {
-    const int last = runs->ndim - 1;
-    const int64_t margin = runs->axis[last].count * words;
-    const int64_t height = dealing.height * words;
-    struct tsi_call_input band = tsi_call_chunks(piles);
-    band.axis[last] = tsi_call_whole(piles).axis[last];
-    band.axis[last + 1] = (struct tsi_map_axis){
-        .axis = last, .offset = -margin, .stride = height, .extent = height + 2 * margin};
-    return tsi_step_make((struct tsi_step){TSI_RUN(records_collect, words), .grid = runs}, &band,
-                         1);
+    const int last = runs->grid.ndim - 1;
+    struct tsi_call_input band[3];
+    for (int i = 0; i < 3; i++) {
+        band[i] = tsi_call_chunks(piles);
+        band[i].axis[last] = tsi_call_whole(piles).axis[last];
+        band[i].axis[last + 1].axis = last;
+    }
+    band[1].axis[last + 1].offset = -1;
+    band[2].axis[last + 1].offset = 1;
+    const struct tsi_step step = {
+        TSI_RUN(piles_collect, order.words, runs->grid.axis[last].count, order.flags),
+        .dtype = runs->dtype, .grid = &runs->grid};
+    return tsi_step_make(step, band, 3);
 }
 
 // `records` are cut by cut_runs().
 static tess_array *
-sort_runs(tess_array *records, int64_t run, int64_t words, int64_t from, int64_t to)
+sort_runs(tess_array *records, struct order order)
 {
     if (records->status != TESS_OK) {
         return records;
     }
     const int last = records->grid.ndim - 1;
+    const int64_t words = order.words;
     const int64_t length = records->grid.axis[last].size / words;
-    const struct dealing dealing = choose_dealing(length, run);
-
+    const struct dealing dealing = choose_dealing(length, order.run);
     if (dealing.piles == 1) {
-        return tsi_step_map((struct tsi_step){TSI_RUN(records_sort, words, from, to)}, records);
+        const struct tsi_step values = {TSI_RUN(values_sort, order.flags)};
+        const struct tsi_step packed = {TSI_RUN(records_sort, words, order.from, order.to)};
+        return tsi_step_map(order.is_unpacked ? values : packed, records);
     }
     tess_array *bad = tsi_array_bad_ndim(records, 1, "sort");
     if (bad != NULL) {
@@ -139,12 +156,17 @@ sort_runs(tess_array *records, int64_t run, int64_t words, int64_t from, int64_t
                                                  tsi_axis_regular(dealing.piles, TESS_WHOLE_AXIS));
     bands.axis[last + 1] = axis_of_records((length - 1) / dealing.piles + 1, dealing.height, words);
     struct tsi_grid by_piles = bands;
-    cut_runs(&by_piles, run, words);
-    const struct tsi_step deal = {TSI_RUN(records_deal, words), .grid = &bands,
-                                  .loop = &records->grid};
-    tess_array *piles = tsi_array_rechunk(tsi_step_map(deal, records), &by_piles);
-    piles = tsi_array_rechunk(sort_runs(piles, run, words, 0, INT64_MAX), &bands);
-    return collect(piles, &records->grid, dealing, words);
+    cut_runs(&by_piles, order.run, words);
+    const struct tsi_step values = {TSI_RUN(values_deal, order.flags), .grid = &bands,
+                                    .loop = &records->grid};
+    const struct tsi_step packed = {TSI_RUN(records_deal, words), .grid = &bands,
+                                    .loop = &records->grid};
+    tess_array *piles =
+        tsi_array_rechunk(tsi_step_map(order.is_unpacked ? values : packed, records), &by_piles);
+    piles = by_piles.axis[last + 1].count == 1
+                ? tsi_step_map((struct tsi_step){TSI_RUN(piles_merge, words, dealing.height)}, piles)
+                : sort_runs(piles, (struct order){order.run, words, .to = INT64_MAX});
+    return collect(tsi_array_rechunk(piles, &bands), records, order);
 }
 
 // Records that one task sorts. A line that the caller has in one chunk stays so, within reason.
@@ -166,7 +188,21 @@ tsi_fields_sort(const struct tsi_fields *table, int64_t from, int64_t to)
     struct tsi_grid grid = table->field[0]->grid;
     const int64_t run = choose_run(table);
     cut_runs(&grid, run, 1);
-    return sort_runs(tsi_fields_pack(table, &grid), run, tsi_fields_words(table), from, to);
+    return sort_runs(tsi_fields_pack(table, &grid), (struct order){run, tsi_fields_words(table), from, .to = to});
+}
+
+tess_array *
+tsi_fields_sort_values(tess_array *x, bool descending)
+{
+    if (x->status != TESS_OK) {
+        return x;
+    }
+    struct tsi_fields table = {0};
+    tsi_fields_add_values(&table, x, descending);
+    const struct order order = {choose_run(&table), 1, .is_unpacked = true, .flags = table.flags[0]};
+    struct tsi_grid grid = x->grid;
+    cut_runs(&grid, order.run, 1);
+    return sort_runs(tsi_array_rechunk(x, &grid), order);
 }
 
 tess_array *
@@ -186,10 +222,11 @@ tsi_fields_least(const struct tsi_fields *table, int64_t count)
     tsi_chunking_cut(&grid, tsi_chunking_axes(last, 1),
                      ((count * TSI_STEP_FANIN - 1) / had + 1) * had);
     tsi_chunking_fit(&grid, UINT32_MAX, run);
-    tess_array *records = tsi_fields_pack(table, &grid);
+    tess_array *records = words == 1 ? tsi_array_rechunk(table->field[0], &grid) : tsi_fields_pack(table, &grid);
+    const struct tsi_step values = {TSI_RUN(values_least, table->flags[0]), .grid = &grid};
     const struct tsi_step least = {TSI_RUN(records_least, words), .grid = &grid};
     grid.axis[last] = axis_of_records(grid.axis[last].count * count, count, words);
-    return tsi_step_tree(least, tsi_step_map(least, records), last, 1);
+    return tsi_step_tree(least, tsi_step_map(words == 1 ? values : least, records), last, 1);
 }
 
 static tess_array *

@@ -35,6 +35,9 @@ tess_array *tsi_fields_pack(const struct tsi_fields *table, const struct tsi_gri
 // The records with those of the ranks from `from` to below `to` in their places.
 tess_array *tsi_fields_sort(const struct tsi_fields *table, int64_t from, int64_t to);
 
+// The real numbers `x`, sorted along the last axis, in any chunks.
+tess_array *tsi_fields_sort_values(tess_array *x, bool descending);
+
 // At least the `count` least records of each line, sorted.
 tess_array *tsi_fields_least(const struct tsi_fields *table, int64_t count);
 

@@ -5,49 +5,30 @@
 
 #include "engine/ops/sort/ordinal_kernel.h"
 
-#include <string.h>
-
-#include "engine/kernel/kernel.h"
+#include "engine/kernel/chosen.h"
+#include "engine/ops/sort/keys_kernel.h"
 
 #define NAN_KEY_32 UINT32_C(0xFFC00000)
 #define NAN_KEY_64 UINT64_C(0xFFF8000000000000)
 
-#define INTEGER_KEYS(bits)                                                                         \
-    static void read_integers_##bits(const uint##bits##_t *in, int64_t count, uint64_t invert,     \
-                                     uint64_t *keys, int64_t step)                                 \
-    {                                                                                              \
-        for (int64_t i = 0; i < count; i++) {                                                      \
-            keys[i * step] = in[i] ^ invert;                                                       \
-        }                                                                                          \
-    }                                                                                              \
-    static void write_##bits(uint##bits##_t *out, int64_t count, uint64_t invert,                  \
-                             uint64_t magnitude, const uint64_t *keys, int64_t step)               \
-    {                                                                                              \
-        for (int64_t i = 0; i < count; i++) {                                                      \
-            const uint64_t word = keys[i * step] ^ invert;                                         \
-            out[i] = (uint##bits##_t)(word ^ (-(word >> ((bits)-1) & 1) & magnitude));             \
-        }                                                                                          \
-    }
-INTEGER_KEYS(8)
-INTEGER_KEYS(16)
-INTEGER_KEYS(32)
-INTEGER_KEYS(64)
+const struct tsi_keys *
+tsi_keys(void)
+{
+    return TSI_CHOSEN(&tsi_keys);
+}
 
-// Adding +0 makes +0 of both zeros; adding −0 changes nothing.
-#define FLOAT_KEYS(bits, type)                                                                     \
-    static void read_floats_##bits(const type *in, int64_t count, uint64_t invert, type zero,      \
-                                   uint64_t *keys, int64_t step)                                   \
-    {                                                                                              \
-        for (int64_t i = 0; i < count; i++) {                                                      \
-            const type sum = in[i] + zero;                                                         \
-            const type value = sum == sum ? sum : (type)__builtin_nan("");                         \
-            uint##bits##_t word;                                                                   \
-            memcpy(&word, &value, sizeof word);                                                    \
-            keys[i * step] = (word ^ (-(word >> ((bits)-1)) >> 1)) ^ invert;                       \
-        }                                                                                          \
-    }
-FLOAT_KEYS(32, float)
-FLOAT_KEYS(64, double)
+const struct tsi_quicksort *
+tsi_quicksort(void)
+{
+    return TSI_CHOSEN(&tsi_quicksort);
+}
+
+// Wide vectors do not help with a few keys, or with keys that lie apart.
+static const struct tsi_keys *
+loops_for(int64_t count, int64_t step)
+{
+    return step == 1 && count >= 16 ? tsi_keys() : &tsi_keys_baseline;
+}
 
 static uint64_t
 sign_of(tess_dtype dtype)
@@ -76,20 +57,7 @@ tsi_ordinal_read(const tess_box *box, int64_t first, int64_t count, int64_t flag
     const void *in = element_at(box, first);
     const uint64_t invert = inverted_bits(box->dtype, flags);
     const float zero = (flags & TSI_ORDINAL_ONE_ZERO) != 0 ? 0.0F : -0.0F;
-    const size_t bytes = tess_dtype_bytes(box->dtype);
-    if (box->dtype == TESS_F64) {
-        read_floats_64(in, count, invert, zero, keys, step);
-    } else if (box->dtype == TESS_F32) {
-        read_floats_32(in, count, invert, zero, keys, step);
-    } else if (bytes == 8) {
-        read_integers_64(in, count, invert, keys, step);
-    } else if (bytes == 4) {
-        read_integers_32(in, count, invert, keys, step);
-    } else if (bytes == 2) {
-        read_integers_16(in, count, invert, keys, step);
-    } else {
-        read_integers_8(in, count, invert, keys, step);
-    }
+    loops_for(count, step)->read(box->dtype, in, count, invert, zero, keys, step);
 }
 
 void
@@ -100,15 +68,17 @@ tsi_ordinal_write(const tess_box *box, int64_t first, int64_t count, int64_t fla
     const uint64_t invert = inverted_bits(box->dtype, flags);
     const uint64_t magnitude =
         tsi_dtype_kind(box->dtype) == TSI_KIND_FLOAT ? sign_of(box->dtype) - 1 : 0;
-    const size_t bytes = tess_dtype_bytes(box->dtype);
-    if (bytes == 8) {
-        write_64(out, count, invert, magnitude, keys, step);
-    } else if (bytes == 4) {
-        write_32(out, count, invert, magnitude, keys, step);
-    } else if (bytes == 2) {
-        write_16(out, count, invert, magnitude, keys, step);
-    } else {
-        write_8(out, count, invert, magnitude, keys, step);
+    loops_for(count, step)->write(tess_dtype_bytes(box->dtype), out, count, invert, magnitude, keys, step);
+}
+
+void
+tsi_ordinal_prefetch(const tess_box *box, int64_t first)
+{
+    enum { CACHE_LINE = 64 };
+    const int64_t bytes = (int64_t)tess_dtype_bytes(box->dtype);
+    const int64_t end = (first + tsi_ordinal_tile(box->count - first)) * bytes;
+    for (int64_t at = first * bytes; at < end; at += CACHE_LINE) {
+        __builtin_prefetch((const char *)box->data + at, 0, 2);
     }
 }
 
@@ -128,11 +98,11 @@ tsi_ordinal_value(tess_dtype dtype, uint64_t key)
         float narrow;
     } element;
     if (dtype == TESS_F64) {
-        write_64(&element.bits_64, 1, UINT64_C(1) << 63, INT64_MAX, &key, 1);
+        element.bits_64 = key >> 63 != 0 ? key & INT64_MAX : ~key;
         return element.wide;
     }
     if (dtype == TESS_F32) {
-        write_32(&element.bits_32, 1, UINT64_C(1) << 31, INT32_MAX, &key, 1);
+        element.bits_32 = (uint32_t)((key >> 31 & 1) != 0 ? key & INT32_MAX : ~key);
         return element.narrow;
     }
     return dtype == TESS_U64 ? (double)key : (double)(int64_t)(key - sign_of(dtype));

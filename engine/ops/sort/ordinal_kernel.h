@@ -24,6 +24,9 @@ void tsi_ordinal_read(const tess_box *box, int64_t first, int64_t count, int64_t
 void tsi_ordinal_write(const tess_box *box, int64_t first, int64_t count, int64_t flags,
                        const uint64_t *keys, int64_t step);
 
+// Starts to load the tile at element `first` of a box, so that it arrives during other work.
+void tsi_ordinal_prefetch(const tess_box *box, int64_t first);
+
 // The key of NaN; of 0 for a dtype that has none.
 uint64_t tsi_ordinal_missing(tess_dtype dtype);
 

@@ -30,8 +30,11 @@ struct tsi_records {
 bool tsi_records_of(const tess_box *box, int64_t words, struct tsi_records *records);
 
 // Puts the records of the ranks from `from` to below `to` in their places, and all others on their
-// side of these. `scratch` has room for all. Takes linear time whatever the keys are.
+// side of these. `scratch` has room for all. No input takes quadratic time.
 void tsi_records_sort(struct tsi_records records, uint64_t *scratch, int64_t from, int64_t to);
+
+// The same without vector instructions, in linear time whatever the keys are.
+void tsi_records_radix_sort(struct tsi_records records, uint64_t *scratch, int64_t from, int64_t to);
 
 static inline bool
 tsi_records_less(const uint64_t *a, const uint64_t *b, int64_t words)

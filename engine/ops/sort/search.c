@@ -6,6 +6,7 @@
 
 #include "engine/ops/sort/search_kernel.h"
 
+#include "engine/graph/complex.h"
 #include "engine/ops/sort/fields.h"
 
 // Records of the sorted array that one task looks through.
@@ -45,6 +46,21 @@ look_up(tess_array *sorted, const struct tsi_grid *parts, tess_array *values,
                                    : tess_sum(found, TESS_AXIS(0));
 }
 
+// Real numbers are looked up as they are if one task holds all of `sorted`. Each task prepares
+// its own table of them, so it takes at least as many values.
+static tess_array *
+look_up_values(tess_array *sorted, tess_array *values, enum tsi_search search)
+{
+    struct tsi_grid grid = values->grid;
+    if (tsi_grid_chunk_elements_max(&grid) < tsi_node_count(sorted)) {
+        tsi_chunking_fit(&grid, UINT32_MAX, tsi_node_count(sorted));
+    }
+    const struct tsi_call_input inputs[] = {tsi_call_chunks(tsi_array_rechunk(values, &grid)),
+                                            tsi_call_whole(tess_rechunk(sorted, TESS_CHUNKS_NONE))};
+    const struct tsi_step step = {TSI_RUN(values_search, (int)search), .dtype = search == TSI_SEARCH_MATCH ? TESS_BOOL : TESS_I64};
+    return tsi_step_make(step, inputs, 2);
+}
+
 // The sort is stable, so of equal elements those come first that are joined first.
 static tess_array *
 sort_together(tess_array *sorted, tess_array *values, bool right)
@@ -72,7 +88,9 @@ search_in(tess_array *sorted, tess_array *values, enum tsi_search search)
         return tsi_array_full(values, &values->grid, TESS_I64, 0);
     }
     tess_array *found;
-    if (length / SORTED_MAX < LOOKUPS_MAX || tsi_node_count(values) / SORTED_MAX < LOOKUPS_MAX) {
+    if (length <= SORTED_MAX && !tsi_complex_is(values)) {
+        found = look_up_values(sorted, values, search);
+    } else if (length / SORTED_MAX < LOOKUPS_MAX || tsi_node_count(values) / SORTED_MAX < LOOKUPS_MAX) {
         const struct tsi_grid parts = {1, {tsi_axis_regular(length, SORTED_MAX)}};
         const bool is_usual = values->grid.ndim > 0 && values->grid.ndim <= TSI_ARRAY_NDIM_USUAL;
         found =
@@ -108,6 +126,10 @@ TSI_BUILD(isin, tess_array *x, tess_array *others)
     const tess_dtype dtype = by_bits ? TESS_I64 : common;
     tess_array *values = tess_cast(x, dtype);
     tess_array *sorted = tess_sort(tess_ravel(tess_cast(others, dtype)), 0, false);
+    tess_array *found = search_in(sorted, values, TSI_SEARCH_MATCH);
+    if (!by_bits && tsi_dtype_kind(tsi_dtype_part(x->dtype)) != TSI_KIND_FLOAT) {
+        return tess_cast(found, TESS_BOOL);
+    }
     tess_array *never = by_bits ? tess_less(values, tess_scalar_int(x->session, 0)) : tess_isnan(x);
-    return tess_logical_and(search_in(sorted, values, TSI_SEARCH_MATCH), tess_logical_not(never));
+    return tess_logical_and(found, tess_logical_not(never));
 }

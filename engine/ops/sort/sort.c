@@ -61,6 +61,9 @@ find_ranks(tess_array *x, struct options *options)
 static tess_array *
 sort_last_axis(tess_array *x, const struct options *options)
 {
+    if (!options->wants_indices && !options->is_top && !tsi_complex_is(x)) {
+        return tsi_fields_sort_values(x, options->descending);
+    }
     struct tsi_fields table = {.has_index = options->wants_indices};
     if (options->wants_indices || tsi_complex_is(x)) {
         tsi_fields_add_key(&table, x, options->descending);

@@ -3,12 +3,18 @@
 // The steps of a sort (ops/sort/fields.c), on lines of records along the last axis of their boxes.
 // A record has `words` elements. Where a result has more places than
 // there are records, the rest has all bits set, and so comes last in whatever sorts it next.
+//
+// The primitives named values_* take or give elements of any real dtype in place of records of one
+// word, which saves a pass at each end of a sort.
 
 #include <string.h>
 
 #include "engine/base/dtype.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/function/function.h"
+#include "engine/kernel/kernel.h"
+#include "engine/ops/sort/keys_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
 #include "engine/ops/sort/records_kernel.h"
 
@@ -35,12 +41,23 @@ line_at(struct tsi_records first, int64_t line)
     return first;
 }
 
+// As tsi_records_of(), but elements of any real dtype count as records of one word.
+static bool
+find_records(const tess_box *box, int64_t words, struct tsi_records *records)
+{
+    if (words == 1 && box->ndim > 0 && tsi_dtype_is_real((int)box->dtype)) {
+        *records = (struct tsi_records){box->data, box->count, 1};
+        return true;
+    }
+    return tsi_records_of(box, words, records);
+}
+
 // The lines are those of `plain`, the input or the result; in the other one they may be matrices.
 static bool
 find_lines(const tess_task *task, int64_t words, const tess_box *plain, struct lines *lines)
 {
-    if (!tsi_records_of(&task->inputs[0], words, &lines->in) || lines->in.count == 0 ||
-        !tsi_records_of(&task->results[0], words, &lines->out) || lines->out.count == 0) {
+    if (!find_records(&task->inputs[0], words, &lines->in) || lines->in.count == 0 ||
+        !find_records(&task->results[0], words, &lines->out) || lines->out.count == 0) {
         return false;
     }
     lines->count = plain->count / plain->size[plain->ndim - 1];
@@ -48,14 +65,6 @@ find_lines(const tess_task *task, int64_t words, const tess_box *plain, struct l
     lines->in.count /= lines->count;
     lines->out.count /= lines->count;
     return fits;
-}
-
-// A copy of `line` in `room`, which holds two, with the ranks from `from` to below `to` in place.
-static void
-sort_copy(struct tsi_records line, uint64_t *room, int64_t from, int64_t to)
-{
-    line.data = memcpy(room, line.data, bytes_of(line));
-    tsi_records_sort(line, line_at(line, 1).data, from, to);
 }
 
 // Workspace for `count` words.
@@ -73,69 +82,6 @@ last_sizes(const tess_box *box, int count)
     return box->size[box->ndim - 1] * (count > 1 ? box->size[box->ndim - 2] : 1);
 }
 
-void
-tsi_rule_records_pack(const void *parameters, const struct tsi_grid *const *inputs,
-                      struct tsi_grid *result)
-{
-    const int64_t words = ((const tsi_records_pack_parameters *)parameters)->words;
-    const struct tsi_axis *line = &inputs[0]->axis[result->ndim - 1];
-    result->axis[result->ndim - 1] =
-        tsi_axis_regular(tsi_saturate_multiply_i64(line->size, words),
-                         tsi_saturate_multiply_i64(tsi_axis_chunk_size(line, 0), words));
-}
-
-// `flags` has those of each input. A word beyond the inputs is the index in the line.
-tess_status
-tsi_function_records_pack(tess_task *task)
-{
-    const tsi_records_pack_parameters *pack = TSI_PARAMETERS(records_pack, task);
-    const tess_box *first = &task->inputs[0];
-    const int fields = task->input_count;
-    struct tsi_records out;
-    if (!tsi_records_of(&task->results[0], pack->words, &out) || first->ndim == 0 ||
-        out.words < fields || out.words > fields + 1 || pack->count < fields) {
-        return tsi_function_refuse(task);
-    }
-    for (int f = 0; f < fields; f++) {
-        if (!tsi_dtype_is_real((int)task->inputs[f].dtype) || task->inputs[f].count != out.count) {
-            return tsi_function_refuse(task);
-        }
-        tsi_ordinal_read(&task->inputs[f], 0, out.count, pack->flags[f], out.data + f, out.words);
-    }
-    const int64_t length = first->size[first->ndim - 1];
-    const uint64_t start = (uint64_t)first->start[first->ndim - 1] + tsi_ordinal_missing(TESS_I64);
-    for (int64_t line = 0; out.words > fields && line < out.count; line += length) {
-        for (int64_t i = 0; i < length; i++) {
-            out.data[(line + i) * out.words + fields] = start + (uint64_t)i;
-        }
-    }
-    return TESS_OK;
-}
-
-void
-tsi_rule_records_field(const void *parameters, const struct tsi_grid *const *inputs,
-                       struct tsi_grid *result)
-{
-    const int64_t words = ((const tsi_records_field_parameters *)parameters)->words;
-    const struct tsi_axis *line = &inputs[0]->axis[result->ndim - 1];
-    result->axis[result->ndim - 1] =
-        tsi_axis_regular(line->size / words, tsi_axis_chunk_size(line, 0) / words);
-}
-
-tess_status
-tsi_function_records_field(tess_task *task)
-{
-    const tsi_records_field_parameters *field = TSI_PARAMETERS(records_field, task);
-    const tess_box *out = &task->results[0];
-    struct tsi_records in;
-    if (!tsi_records_of(&task->inputs[0], field->words, &in) || in.count != out->count ||
-        field->word < 0 || field->word >= in.words || !tsi_dtype_is_real((int)out->dtype)) {
-        return tsi_function_refuse(task);
-    }
-    tsi_ordinal_write(out, 0, in.count, field->flags, in.data + field->word, in.words);
-    return TESS_OK;
-}
-
 struct tsi_resources
 tsi_resources_records_sort(const tess_task *task)
 {
@@ -149,7 +95,7 @@ tsi_function_records_sort(tess_task *task)
     const tsi_records_sort_parameters *sort = TSI_PARAMETERS(records_sort, task);
     struct lines lines;
     if (!find_lines(task, sort->words, &task->inputs[0], &lines) ||
-        lines.in.count != lines.out.count) {
+        lines.in.count != lines.out.count || task->inputs[0].dtype != TESS_U64 || task->results[0].dtype != TESS_U64) {
         return tsi_function_refuse(task);
     }
     uint64_t *scratch = task->take(task, bytes_of(lines.in));
@@ -162,120 +108,176 @@ tsi_function_records_sort(tess_task *task)
 }
 
 struct tsi_resources
+tsi_resources_values_sort(const tess_task *task)
+{
+    return words_of_workspace(2 * tsi_number_larger(last_sizes(task->inputs, 1), TSI_ORDINAL_TILE));
+}
+
+// Short lines are converted several at a time.
+tess_status
+tsi_function_values_sort(tess_task *task)
+{
+    const int64_t flags = TSI_PARAMETERS(values_sort, task)->flags;
+    const tess_box *in = &task->inputs[0];
+    struct lines lines;
+    if (!find_lines(task, 1, in, &lines) || lines.in.count != lines.out.count) {
+        return tsi_function_refuse(task);
+    }
+    const int64_t length = lines.in.count;
+    const int64_t batch = tsi_number_larger(TSI_ORDINAL_TILE / length, 1) * length;
+    uint64_t *keys = task->take(task, (size_t)(batch + length) * sizeof *keys);
+    for (int64_t at = 0; keys != NULL && at < in->count; at += batch) {
+        const int64_t count = tsi_number_smaller(batch, in->count - at);
+        tsi_ordinal_read(in, at, count, flags, keys, 1);
+        for (int64_t i = 0; i < count; i += length) {
+            tsi_records_sort((struct tsi_records){keys + i, length, 1}, keys + batch, 0, length);
+        }
+        tsi_ordinal_write(&task->results[0], at, count, flags, keys, 1);
+    }
+    return TESS_OK;
+}
+
+struct tsi_resources
 tsi_resources_records_deal(const tess_task *task)
 {
     return words_of_workspace(last_sizes(task->results, 2));
 }
 
+// Record i of `run` goes to pile i % piles.
+static void
+deal_out(const uint64_t *run, int64_t piles, int64_t height, int64_t words, uint64_t *out)
+{
+    enum { ROWS = 64, WORD = sizeof *run };
+    if (words == 1) {
+        tsi_kernel_copy(piles, height, WORD, out, height * WORD, WORD, run, WORD, piles * WORD);
+        return;
+    }
+    for (int64_t top = 0; top < height; top += ROWS) {
+        const int64_t end = tsi_number_smaller(top + ROWS, height);
+        for (int64_t w = 0; w < piles * words; w++) {
+            uint64_t *pile = out + w / words * height * words + w % words;
+            for (int64_t i = top; i < end; i++) {
+                pile[i * words] = run[i * piles * words + w];
+            }
+        }
+    }
+}
+
 // Sorts each line and deals it out to the piles along the last axis but one.
-tess_status
-tsi_function_records_deal(tess_task *task)
+static tess_status
+deal(tess_task *task, int64_t words, int64_t flags)
 {
     const tess_box *result = &task->results[0];
     struct lines lines;
-    if (!find_lines(task, TSI_PARAMETERS(records_deal, task)->words, &task->inputs[0], &lines) ||
+    if (!find_lines(task, words, &task->inputs[0], &lines) || result->dtype != TESS_U64 ||
         result->ndim < 2 || lines.out.count < lines.in.count ||
         lines.out.count % result->size[result->ndim - 2] != 0) {
         return tsi_function_refuse(task);
     }
     const int64_t piles = result->size[result->ndim - 2];
-    const int64_t height = lines.out.count / piles;
-    const int64_t words = lines.in.words;
+    const int64_t length = lines.in.count * words;
     struct tsi_records run = {task->take(task, bytes_of(lines.out)), lines.in.count, words};
     for (int64_t l = 0; run.data != NULL && l < lines.count; l++) {
         uint64_t *out = line_at(lines.out, l).data;
-        memcpy(run.data, line_at(lines.in, l).data, bytes_of(run));
+        tsi_ordinal_read(&task->inputs[0], l * length, length, flags, run.data, 1);
         memset(line_at(run, 1).data, 0xFF, bytes_of(lines.out) - bytes_of(run));
         tsi_records_sort(run, out, 0, run.count);
-        for (int64_t top = 0; top < height; top += TSI_ORDINAL_TILE) {
-            const int64_t end = top + tsi_ordinal_tile(height - top);
-            for (int64_t w = 0; w < piles * words; w++) {
-                uint64_t *pile = out + w / words * height * words + w % words;
-                for (int64_t i = top; i < end; i++) {
-                    pile[i * words] = run.data[i * piles * words + w];
-                }
-            }
-        }
+        deal_out(run.data, piles, lines.out.count / piles, words, out);
     }
     return TESS_OK;
 }
 
-struct tsi_resources
-tsi_resources_records_collect(const tess_task *task)
-{
-    return words_of_workspace(2 * last_sizes(task->inputs, 2));
-}
-
-// The records of the result's ranks, out of a band through all piles.
 tess_status
-tsi_function_records_collect(tess_task *task)
+tsi_function_records_deal(tess_task *task)
 {
-    const tess_box *band = &task->inputs[0];
-    const tess_box *result = &task->results[0];
-    struct lines lines;
-    if (!find_lines(task, TSI_PARAMETERS(records_collect, task)->words, result, &lines) ||
-        band->ndim < 2 || lines.in.count < lines.out.count) {
-        return tsi_function_refuse(task);
-    }
-    const uint64_t above =
-        (uint64_t)band->start[band->ndim - 1] * (uint64_t)band->size[band->ndim - 2];
-    const uint64_t from =
-        ((uint64_t)result->start[result->ndim - 1] - above) / (uint64_t)lines.in.words;
-    if (from > (uint64_t)(lines.in.count - lines.out.count)) {
-        return tsi_function_refuse(task);
-    }
-    uint64_t *room = task->take(task, 2 * bytes_of(lines.in));
-    for (int64_t l = 0; room != NULL && l < lines.count; l++) {
-        sort_copy(line_at(lines.in, l), room, (int64_t)from, (int64_t)from + lines.out.count);
-        memcpy(line_at(lines.out, l).data, room + (int64_t)from * lines.in.words,
-               bytes_of(lines.out));
-    }
-    return TESS_OK;
+    return deal(task, TSI_PARAMETERS(records_deal, task)->words, 0);
+}
+
+tess_status
+tsi_function_values_deal(tess_task *task)
+{
+    return deal(task, 1, TSI_PARAMETERS(values_sort, task)->flags);
+}
+
+// The records that find_least() holds, and as many for sorting them.
+static struct tsi_resources
+room_for_least(const tess_task *task, int64_t words)
+{
+    return words_of_workspace(2 * (2 * last_sizes(task->results, 1) + SPARE * words));
 }
 
 // Gathers in `room` what is less than the last of the best so far, and sorts when that is full.
+// The line has `count` records from element `first` of the box on.
 static void
-find_least(struct tsi_records in, struct tsi_records out, struct tsi_records room)
+find_least(const tess_box *box, int64_t first, int64_t count, int64_t flags, struct tsi_records out,
+           struct tsi_records room)
 {
+    const int64_t words = out.words;
+    const int64_t step = TSI_ORDINAL_TILE / words;
     uint64_t *scratch = line_at(room, 1).data;
-    struct tsi_records best = {room.data, 0, in.words};
+    struct tsi_records best = {room.data, 0, words};
     const uint64_t *bar = NULL;
     memset(best.data, 0xFF, bytes_of(out));
-    for (int64_t i = 0; i < in.count; i++) {
-        const uint64_t *record = in.data + i * in.words;
-        if (bar != NULL && !tsi_records_less(record, bar, in.words)) {
+    for (int64_t at = 0; at < count; at += step) {
+        uint64_t tile[TSI_ORDINAL_TILE];
+        const int64_t size = tsi_number_smaller(step, count - at) * words;
+        tsi_ordinal_read(box, first + at * words, size, flags, tile, 1);
+        if (bar != NULL && words == 1 && tsi_keys()->range(tile, size).least >= *bar) {
             continue;
         }
-        tsi_records_copy(best.data + best.count++ * in.words, record, in.words);
-        if (best.count == room.count) {
-            tsi_records_sort(best, scratch, out.count - 1, out.count);
-            best.count = out.count;
-            bar = best.data + (out.count - 1) * in.words;
+        for (const uint64_t *record = tile; record < tile + size; record += words) {
+            if (bar != NULL && !tsi_records_less(record, bar, words)) {
+                continue;
+            }
+            tsi_records_copy(best.data + best.count++ * words, record, words);
+            if (best.count == room.count) {
+                tsi_records_sort(best, scratch, out.count - 1, out.count);
+                best.count = out.count;
+                bar = best.data + (out.count - 1) * words;
+            }
         }
     }
-    tsi_records_sort(best, scratch, 0, out.count);
+    tsi_records_sort(best, scratch, 0, best.count);
     memcpy(out.data, best.data, bytes_of(out));
+}
+
+// The least records of each line, sorted.
+static tess_status
+keep_least(tess_task *task, int64_t words, int64_t flags)
+{
+    struct lines lines;
+    if (!find_lines(task, words, &task->results[0], &lines) || task->results[0].dtype != TESS_U64) {
+        return tsi_function_refuse(task);
+    }
+    struct tsi_records room = {NULL, 2 * lines.out.count + SPARE, words};
+    room.data = task->take(task, 2 * bytes_of(room));
+    for (int64_t l = 0; room.data != NULL && l < lines.count; l++) {
+        find_least(&task->inputs[0], l * lines.in.count * words, lines.in.count, flags,
+                   line_at(lines.out, l), room);
+    }
+    return TESS_OK;
 }
 
 struct tsi_resources
 tsi_resources_records_least(const tess_task *task)
 {
-    const int64_t spare = SPARE * TSI_PARAMETERS(records_least, task)->words;
-    return words_of_workspace(2 * (2 * last_sizes(task->results, 1) + spare));
+    return room_for_least(task, TSI_PARAMETERS(records_least, task)->words);
 }
 
-// The least records of each line, sorted.
 tess_status
 tsi_function_records_least(tess_task *task)
 {
-    struct lines lines;
-    if (!find_lines(task, TSI_PARAMETERS(records_least, task)->words, &task->results[0], &lines)) {
-        return tsi_function_refuse(task);
-    }
-    struct tsi_records room = {NULL, 2 * lines.out.count + SPARE, lines.out.words};
-    room.data = task->take(task, 2 * bytes_of(room));
-    for (int64_t l = 0; room.data != NULL && l < lines.count; l++) {
-        find_least(line_at(lines.in, l), line_at(lines.out, l), room);
-    }
-    return TESS_OK;
+    return keep_least(task, TSI_PARAMETERS(records_least, task)->words, 0);
+}
+
+struct tsi_resources
+tsi_resources_values_least(const tess_task *task)
+{
+    return room_for_least(task, 1);
+}
+
+tess_status
+tsi_function_values_least(tess_task *task)
+{
+    return keep_least(task, 1, TSI_PARAMETERS(values_sort, task)->flags);
 }

@@ -9,6 +9,7 @@
 
 #include "engine/base/dtype.h"
 #include "engine/function/function.h"
+#include "engine/ops/sort/keys_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
 
 // The counts of one tally, or 0 if the boxes are no tallies of these prefixes.
@@ -24,15 +25,13 @@ static void
 count_tile(const uint64_t *keys, int64_t count, uint64_t prefix, int64_t shift, uint64_t *tally,
            uint64_t values)
 {
-    uint64_t below = 0;
-    for (int64_t i = 0; i < count; i++) {
-        const uint64_t digit = (keys[i] - prefix) >> shift;
-        below += keys[i] < prefix;
-        if (digit < values) {
-            tally[1 + digit]++;
-        }
+    uint64_t inside[TSI_ORDINAL_TILE];
+    const uint64_t room = UINT64_MAX - prefix;
+    const uint64_t most = values > room >> shift ? UINT64_MAX : prefix + (values << shift) - 1;
+    const int64_t kept = tsi_quicksort()->sift(keys, count, (struct tsi_keys_range){prefix, most}, inside, &tally[0]);
+    for (int64_t i = 0; i < kept; i++) {
+        tally[1 + ((inside[i] - prefix) >> shift)]++;
     }
-    tally[0] += below;
 }
 
 // The tallies of a part of one line. Inputs: that part, the prefixes.
@@ -52,6 +51,7 @@ tsi_function_digits_count(tess_task *task)
         uint64_t keys[TSI_ORDINAL_TILE];
         const int64_t count = tsi_ordinal_tile(x->count - at);
         tsi_ordinal_read(x, at, count, 0, keys, 1);
+        tsi_ordinal_prefetch(x, at + count);
         for (int64_t r = 0; r < ranks; r++) {
             if (r == 0 || prefixes[r] != prefixes[r - 1]) {
                 count_tile(keys, count, prefixes[r], shift, tallies + r * size, (uint64_t)size - 1);

@@ -1,12 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A histogram is a group-by whose labels are the bins of the elements, counted in C order.
+// If the bins are few, each task instead counts its elements in one pass (tally_kernel.c), and the
+// counts of the tasks are summed.
 
 #include <inttypes.h>
 
 #include "engine/base/memory.h"
+#include "engine/graph/complex.h"
 #include "engine/ops/builder.h"
 #include "engine/ops/sort/search_kernel.h"
+
+// Elements that a task must have for each bin, unless it has all elements.
+#define ELEMENTS_A_BIN 4
+
+// Points, and the edges of each of their `count` coordinates. Without edges, there is one
+// coordinate, which holds the labels.
+struct space {
+    const char *name;
+    tess_array *const *coordinates;
+    tess_array *const *edges;
+    int count;
+};
 
 static tess_array *
 bad_edges(tess_array *x, tess_array *edges, int64_t least, const char *name)
@@ -62,27 +77,79 @@ tally(tess_array *labels, tess_array *weights, int64_t bins, const char *name)
                         weights != NULL ? TESS_STATISTIC_SUM : TESS_STATISTIC_COUNT, false, 0);
 }
 
-TSI_BUILD(bincount, tess_array *x, tess_array *weights, int64_t length)
+static bool
+suits_one_pass(const struct space *space, tess_array *weights, int64_t bins)
 {
-    int64_t least = 0;
-    tess_array *bad = NULL;
-    if (length < 0 && tsi_dtype_kind(x->dtype) == TSI_KIND_SIGNED && tsi_node_count(x) > 0) {
-        bad = tsi_array_compute(tess_min(x, TESS_AXES_ALL), &least);
+    tess_array *x = space->coordinates[0];
+    if (weights != NULL && (tsi_complex_is(weights) || tsi_array_bad_shape(weights, &x->grid, space->name, "the weights") != NULL)) {
+        return false;
     }
-    if (bad == NULL && least < 0) {
-        bad = tsi_node_fail(x->session, TESS_EINVAL, "bincount",
-                            "there is no bin for the negative element %" PRId64, least);
-    }
-    return bad != NULL ? bad : tally(x, weights, length, "bincount");
+    return bins > 0 && tsi_node_count(x) > 0 && x->grid.ndim > 0 && 2 * space->count < TESS_INPUTS_MAX &&
+           (space->edges != NULL || tsi_dtype_kind(tsi_dtype_part(x->dtype)) != TSI_KIND_FLOAT) &&
+           bins <= tsi_chunking_elements(x, 0, 1) / ELEMENTS_A_BIN;
 }
 
-// Points, and the edges of each of their `count` coordinates.
-struct space {
-    const char *name;
-    tess_array *const *coordinates;
-    tess_array *const *edges;
-    int count;
-};
+static tess_array *
+count_in_one_pass(const struct space *space, tess_array *weights, int64_t bins)
+{
+    const tess_array *first = space->coordinates[0];
+    struct tsi_grid grid = first->grid;
+    // Chunks that are large enough stay as they are. With weights they are cut, since a long chain
+    // of additions would lose accuracy.
+    const int64_t elements = tsi_chunking_elements(first, 0, 1);
+    if (weights != NULL || tsi_grid_chunk_elements_max(&grid) < elements || tsi_grid_chunk_count(&grid) < TSI_STEP_FANIN) {
+        tsi_chunking_fit(&grid, UINT32_MAX, elements);
+    }
+    struct tsi_call_input inputs[TESS_INPUTS_MAX];
+    int count = 0;
+    for (int c = 0; c < space->count; c++) {
+        tess_array *x = space->coordinates[c];
+        const tess_dtype dtype = space->edges != NULL ? tess_dtype_promote(x->dtype, space->edges[c]->dtype) : x->dtype;
+        // The kernel converts to float64 itself, which saves a copy that may be much larger.
+        x = dtype == TESS_F64 ? x : tess_cast(x, dtype);
+        inputs[count++] = tsi_call_chunks(tsi_array_rechunk(x, &grid));
+        if (space->edges != NULL) {
+            inputs[count++] = tsi_call_whole(tess_rechunk(tess_cast(space->edges[c], dtype), TESS_CHUNKS_NONE));
+        }
+    }
+    if (weights != NULL) {
+        inputs[count++] = tsi_call_chunks(tsi_array_rechunk(weights, &grid));
+    }
+    const bool is_real = weights != NULL && tsi_dtype_kind(weights->dtype) == TSI_KIND_FLOAT;
+    const struct tsi_grid loop = tsi_call_units(&grid);
+    const struct tsi_grid rows = {2, {tsi_axis_regular(tsi_grid_chunk_count(&grid), 1), tsi_axis_regular(bins, TESS_WHOLE_AXIS)}};
+    const struct tsi_step step = {TSI_RUN(tally, space->edges != NULL ? space->count : 0),
+                                  .dtype = is_real ? TESS_F64 : TESS_I64, .grid = &rows, .loop = &loop};
+    tess_array *sums = tess_sum(tsi_step_make(step, inputs, count), TESS_AXIS(0));
+    return weights == NULL ? sums : tess_cast(sums, tess_array_dtype(tess_sum(weights, TESS_AXES_NONE)));
+}
+
+// One more than the largest label. A negative label is larger than any other as an unsigned number.
+static tess_array *
+find_length(tess_array *x, int64_t *length)
+{
+    int64_t extreme = 0;
+    tess_array *bad = tsi_array_compute(tess_max(tess_cast(x, TESS_U64), TESS_AXES_ALL), &extreme);
+    if (bad != NULL || extreme >= 0) {
+        *length = extreme < INT64_MAX ? extreme + 1 : extreme;
+        return bad;
+    }
+    bad = tsi_array_compute(tess_min(x, TESS_AXES_ALL), &extreme);
+    return bad != NULL ? bad : tsi_node_fail(x->session, TESS_EINVAL, "bincount",
+                            "there is no bin for the negative element %" PRId64, extreme);
+}
+
+TSI_BUILD(bincount, tess_array *x, tess_array *weights, int64_t length)
+{
+    const bool is_signed = tsi_dtype_kind(x->dtype) == TSI_KIND_SIGNED;
+    const bool is_narrow = tsi_dtype_kind(x->dtype) == TSI_KIND_UNSIGNED && x->dtype != TESS_U64;
+    tess_array *bad = length < 0 && (is_signed || is_narrow) && tsi_node_count(x) > 0 ? find_length(x, &length) : NULL;
+    if (bad != NULL) {
+        return bad;
+    }
+    const struct space space = {"bincount", &x, NULL, 1};
+    return suits_one_pass(&space, weights, length) ? count_in_one_pass(&space, weights, length) : tally(x, weights, length, space.name);
+}
 
 static tess_array *
 find_bins(const struct space *space, tess_shape *shape, int64_t *bins)
@@ -122,22 +189,29 @@ to_density(tess_array *counts, const struct space *space)
 
 // A label that is negative stays so when the bin of another coordinate is appended to it.
 static tess_array *
-histogram(const struct space *space, tess_array *weights, bool density)
+find_labels(const struct space *space, tess_shape shape)
 {
     tess_session *session = space->coordinates[0]->session;
-    tess_shape shape = {0};
-    int64_t bins = 0;
-    tess_array *bad = find_bins(space, &shape, &bins);
-    if (bad != NULL) {
-        return bad;
-    }
     tess_array *labels = place(space->coordinates[0], space->edges[0], TSI_SEARCH_MATCH);
     for (int c = 1; c < space->count; c++) {
         tess_array *bin = place(space->coordinates[c], space->edges[c], TSI_SEARCH_MATCH);
         labels = tess_add(tess_multiply(labels, tess_scalar_int(session, shape.size[c])), bin);
         labels = tess_where(tess_less(bin, tess_scalar_int(session, 0)), bin, labels);
     }
-    tess_array *counts = tess_reshape(tally(labels, weights, bins, space->name), shape);
+    return labels;
+}
+
+static tess_array *
+histogram(const struct space *space, tess_array *weights, bool density)
+{
+    tess_shape shape = {0};
+    int64_t bins = 0;
+    tess_array *bad = find_bins(space, &shape, &bins);
+    if (bad != NULL) {
+        return bad;
+    }
+    tess_array *counts = suits_one_pass(space, weights, bins) ? count_in_one_pass(space, weights, bins) : tally(find_labels(space, shape), weights, bins, space->name);
+    counts = tess_reshape(counts, shape);
     return density ? to_density(counts, space) : counts;
 }
 

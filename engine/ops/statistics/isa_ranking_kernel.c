@@ -12,13 +12,10 @@
 #include <string.h>
 
 #include "engine/kernel/isa.h"
+#include "engine/ops/sort/keys_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
 #include "engine/ops/sort/records_kernel.h"
 #include "engine/ops/statistics/ranking_kernel.h"
-
-#if defined(__AVX2__)
-#include <immintrin.h>
-#endif
 
 #define LANES TSI_RANKING_LANES
 #define SAMPLE 16
@@ -142,52 +139,6 @@ sort_few(const uint64_t *keys, int64_t count, int64_t step, uint64_t sorted[SAMP
     }
 }
 
-#if defined(__AVX2__)
-#define SPLIT_WIDTH 4
-#define ORDER(a, b, c, d)                                                                          \
-    {                                                                                              \
-        2 * (a), 2 * (a) + 1, 2 * (b), 2 * (b) + 1, 2 * (c), 2 * (c) + 1, 2 * (d), 2 * (d) + 1     \
-    }
-
-// For each set of four keys, the order of their halves in which that set comes first.
-static _Alignas(32) const int32_t orders[16][8] = {
-    ORDER(0, 1, 2, 3), ORDER(0, 1, 2, 3), ORDER(1, 0, 2, 3), ORDER(0, 1, 2, 3),
-    ORDER(2, 0, 1, 3), ORDER(0, 2, 1, 3), ORDER(1, 2, 0, 3), ORDER(0, 1, 2, 3),
-    ORDER(3, 0, 1, 2), ORDER(0, 3, 1, 2), ORDER(1, 3, 0, 2), ORDER(0, 1, 3, 2),
-    ORDER(2, 3, 0, 1), ORDER(0, 2, 3, 1), ORDER(1, 2, 3, 0), ORDER(0, 1, 2, 3),
-};
-#else
-#define SPLIT_WIDTH INT64_MAX
-#endif
-
-// Copies the keys below `pivot` to the front of `out` and the others to its end, and counts the
-// former. Each is written to both sides of the gap between them, of which one keeps it.
-static int64_t
-split(const uint64_t *keys, int64_t count, uint64_t pivot, uint64_t *out)
-{
-    int64_t below = 0;
-    int64_t i = 0;
-    for (; i < count % SPLIT_WIDTH; i++) {
-        const uint64_t key = keys[i];
-        out[below] = out[below + count - i - 1] = key;
-        below += key < pivot;
-    }
-#if defined(__AVX2__)
-    const __m256i bound = _mm256_set1_epi64x((int64_t)(pivot ^ SIGN));
-    for (; i < count; i += SPLIT_WIDTH) {
-        const __m256i four = _mm256_loadu_si256((const void *)(keys + i));
-        const unsigned set = (unsigned)_mm256_movemask_pd(
-            _mm256_castsi256_pd(_mm256_cmpgt_epi64(bound, four ^ INT64_MIN)));
-        const __m256i parted =
-            _mm256_permutevar8x32_epi32(four, _mm256_load_si256((const void *)orders[set]));
-        _mm256_storeu_si256((void *)(out + below), parted);
-        _mm256_storeu_si256((void *)(out + (below + count - i - SPLIT_WIDTH)), parted);
-        below += __builtin_popcount(set);
-    }
-#endif
-    return below;
-}
-
 static uint64_t
 choose_pivot(const uint64_t *keys, int64_t count, int64_t rank)
 {
@@ -220,7 +171,7 @@ select_keys(const uint64_t *keys, int64_t count, uint64_t *scratch, int64_t rank
     int turn = 0;
     for (int64_t budget = PASSES_MAX * count; count > SAMPLE && budget > 0; turn ^= 1) {
         uint64_t pivot = choose_pivot(keys, count, rank);
-        int64_t below = split(keys, count, pivot, rooms[turn]);
+        int64_t below = TSI_ISA_NAME(tsi_quicksort).split(keys, count, pivot, rooms[turn]);
         if (below == 0) {
             pair[0] = pivot;
             pivot = find_next(keys, count, pivot, above, &below);
@@ -228,7 +179,7 @@ select_keys(const uint64_t *keys, int64_t count, uint64_t *scratch, int64_t rank
                 pair[1] = rank + 1 < below ? pair[0] : pivot;
                 return;
             }
-            split(keys, count, pivot, rooms[turn]);
+            TSI_ISA_NAME(tsi_quicksort).split(keys, count, pivot, rooms[turn]);
         }
         const bool is_low = rank < below;
         budget -= count;

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A quicksort of keys in vector registers. Each partition copies the keys from one buffer to the
+// other, so it has no branch that depends on a key. Parts that fit 16 registers are finished by a
+// bitonic network. Inputs that defeat the choice of pivots are left to the radix sort.
+
+#include <string.h>
+
+#include "engine/kernel/isa.h"
+#include "engine/ops/sort/keys_kernel.h"
+#include "engine/ops/sort/records_kernel.h"
+
+#if defined(TSI_ISA_avx2) || defined(TSI_ISA_avx512)
+#define HAS_VECTORS 1
+#include "engine/ops/sort/isa_network_kernel.h"
+#else
+#define HAS_VECTORS 0
+#define WIDTH INT64_MAX
+#endif
+
+// Each key is written to both ends of the gap between the two sides, and one side keeps it.
+static inline int64_t
+split(const uint64_t *keys, int64_t count, uint64_t pivot, uint64_t *out)
+{
+    int64_t below = 0;
+    int64_t i = 0;
+    for (; i < count % WIDTH; i++) {
+        const uint64_t key = keys[i];
+        out[below] = out[below + count - i - 1] = key;
+        below += key < pivot;
+    }
+#if HAS_VECTORS
+    const vector bound = repeat(pivot);
+    for (; i < count; i += WIDTH) {
+        const vector some = load(keys + i);
+        const unsigned set = find_less(some, bound);
+        const vector parted = move_to_front(some, set);
+        store(out + below, parted);
+        store(out + (below + count - i - WIDTH), parted);
+        below += count_lanes(set);
+    }
+#endif
+    return below;
+}
+
+static int64_t
+sift(const uint64_t *keys, int64_t count, struct tsi_keys_range range, uint64_t *out,
+     uint64_t *below)
+{
+    int64_t kept = 0;
+    int64_t less = 0;
+    int64_t i = 0;
+#if HAS_VECTORS
+    for (; i + WIDTH <= count; i += WIDTH) {
+        const vector some = load(keys + i);
+        const unsigned low = find_less(some, repeat(range.least));
+        const unsigned set = ~(low | find_less(repeat(range.most), some)) & UINT8_MAX;
+        store(out + kept, move_to_front(some, set));
+        kept += count_lanes(set);
+        less += count_lanes(low);
+    }
+#endif
+    for (; i < count; i++) {
+        out[kept] = keys[i];
+        kept += (keys[i] >= range.least) & (keys[i] <= range.most);
+        less += keys[i] < range.least;
+    }
+    *below += (uint64_t)less;
+    return kept;
+}
+
+#if HAS_VECTORS
+
+// From so many keys on, a better pivot is worth a sorted sample.
+#define SAMPLED_MIN 2048
+#define SAMPLE 32
+// Partitions that may be unbalanced on the way to any key.
+#define FAILURES_MAX 12
+
+// Keys that are yet to be sorted into `result`, which is either `keys` or `spare`.
+struct part {
+    uint64_t *keys;
+    uint64_t *spare;
+    uint64_t *result;
+    int64_t count;
+};
+
+static inline uint64_t
+median_of(uint64_t a, uint64_t b, uint64_t c)
+{
+    const uint64_t low = a < b ? a : b;
+    const uint64_t high = a ^ b ^ low;
+    const uint64_t upper = high < c ? high : c;
+    return low > upper ? low : upper;
+}
+
+static inline uint64_t
+choose_pivot(const uint64_t *keys, int64_t count)
+{
+    if (count < SAMPLED_MIN) {
+        const int64_t step = (count - 1) / 8;
+        return median_of(median_of(keys[0], keys[3 * step], keys[6 * step]),
+                         median_of(keys[step], keys[4 * step], keys[7 * step]),
+                         median_of(keys[2 * step], keys[5 * step], keys[8 * step]));
+    }
+    // An odd step avoids the usual periods of data.
+    const int64_t step = (count / SAMPLE - 1) | 1;
+    uint64_t sample[SAMPLE];
+    for (int64_t i = 0; i < SAMPLE; i++) {
+        sample[i] = keys[i * step + step / 2];
+    }
+    sort_by_network(sample, SAMPLE, sample);
+    return sample[SAMPLE / 2];
+}
+
+static void
+fill(uint64_t *keys, int64_t count, uint64_t key)
+{
+    for (int64_t i = 0; i < count; i++) {
+        keys[i] = key;
+    }
+}
+
+// No key is below `least`. A pivot that equals it separates its own copies, which are then done.
+static void
+sort_part(struct part part, uint64_t least, int failures)
+{
+    while (part.count > NETWORK_MAX && failures < FAILURES_MAX) {
+        const uint64_t pivot = choose_pivot(part.keys, part.count);
+        if (least == UINT64_MAX) {
+            fill(part.result, part.count, least);
+            return;
+        }
+        const uint64_t bound = pivot + (pivot == least);
+        const int64_t below = split(part.keys, part.count, bound, part.spare);
+        const int64_t above = part.count - below;
+        failures += below < part.count / 16 || above < part.count / 16;
+        if (pivot == least) {
+            fill(part.result, below, least);
+        } else {
+            sort_part((struct part){part.spare, part.keys, part.result, below}, least, failures);
+        }
+        part = (struct part){part.spare + below, part.keys + below, part.result + below, above};
+        least = bound;
+    }
+    if (part.count > NETWORK_MAX) {
+        tsi_records_radix_sort((struct tsi_records){part.keys, part.count, 1}, part.spare, 0,
+                               part.count);
+        memmove(part.result, part.keys, (size_t)part.count * sizeof *part.keys);
+    } else if (part.count > 0) {
+        sort_by_network(part.keys, part.count, part.result);
+    }
+}
+
+static void
+sort(uint64_t *keys, int64_t count, uint64_t *scratch)
+{
+    sort_part((struct part){keys, scratch, keys, count}, 0, 0);
+}
+
+const struct tsi_quicksort TSI_ISA_NAME(tsi_quicksort) = {sort, split, sift};
+#else
+const struct tsi_quicksort TSI_ISA_NAME(tsi_quicksort) = {NULL, split, sift};
+#endif

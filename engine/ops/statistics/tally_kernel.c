@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The histogram of one box in a single pass. The bins of a tile are found and counted at once, so
+// they are never stored as an array. Weights are added in the order of the elements.
+
+#include <string.h>
+
+#include "engine/base/dtype.h"
+#include "engine/base/saturate.h"
+#include "engine/ops/sort/edges_kernel.h"
+#include "engine/ops/sort/ordinal_kernel.h"
+
+struct tsi_resources
+tsi_resources_tally(const tess_task *task)
+{
+    const int coordinates = TSI_PARAMETERS(tally, task)->coordinates;
+    uint64_t bytes = 0;
+    for (int c = 0; c < coordinates && 2 * c + 1 < task->input_count; c++) {
+        bytes = tsi_saturate_add(bytes, tsi_edges_bytes(task->inputs[2 * c + 1].count));
+    }
+    return (struct tsi_resources){.workspace_bytes = bytes};
+}
+
+// The tile at element `at` of a box in `dtype`, which has 8 bytes. It is converted in `room`.
+static const void *
+view_tile(const tess_box *box, int64_t at, tess_dtype dtype, void *room)
+{
+    const int64_t count = tsi_ordinal_tile(box->count - at);
+    if (box->dtype == dtype) {
+        return (const uint64_t *)box->data + at;
+    }
+    tsi_ordinal_read_as(box, at, count, dtype, room);
+    return room;
+}
+
+// The bins of a tile of points, numbered in C order; negative for points outside.
+static void
+find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates, int64_t at, int64_t *labels)
+{
+    const int64_t count = tsi_ordinal_tile(task->inputs[0].count - at);
+    tsi_edges_find_bins(&edges[0], &task->inputs[0], at, labels);
+    for (int c = 1; c < coordinates; c++) {
+        int64_t bins[TSI_ORDINAL_TILE];
+        const uint64_t size = (uint64_t)edges[c].count - 1;
+        tsi_edges_find_bins(&edges[c], &task->inputs[2 * c], at, bins);
+        for (int64_t i = 0; i < count; i++) {
+            const int64_t label = (int64_t)((uint64_t)labels[i] * size + (uint64_t)bins[i]);
+            labels[i] = (labels[i] | bins[i]) < 0 ? -1 : label;
+        }
+    }
+}
+
+// A label that is outside adds to a spare sum, which avoids a branch.
+#define ADD_TILE(name, type, weight)                                                               \
+    static void name(const uint64_t *labels, const type *weights, int64_t count, type *sums, uint64_t bins) \
+    {                                                                                              \
+        type spare = 0;                                                                            \
+        (void)weights;                                                                             \
+        for (int64_t i = 0; i < count; i++) {                                                      \
+            __builtin_prefetch((const char *)(labels + i) + AHEAD_BYTES);                          \
+            *(labels[i] < bins ? sums + labels[i] : &spare) += (weight);                           \
+        }                                                                                          \
+    }
+#define AHEAD_BYTES 2048
+ADD_TILE(add_ones, uint64_t, 1)
+ADD_TILE(add_integers, uint64_t, weights[i])
+ADD_TILE(add_reals, double, weights[i])
+
+static void
+add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t at, const tess_box *out)
+{
+    union {
+        uint64_t integers[TSI_ORDINAL_TILE];
+        double reals[TSI_ORDINAL_TILE];
+    } room;
+    const uint64_t bins = (uint64_t)out->count;
+    if (weights == NULL) {
+        add_ones(labels, NULL, count, out->data, bins);
+    } else if (out->dtype == TESS_I64) {
+        add_integers(labels, view_tile(weights, at, TESS_I64, &room), count, out->data, bins);
+    } else {
+        add_reals(labels, view_tile(weights, at, TESS_F64, &room), count, out->data, bins);
+    }
+}
+
+// Inputs: each coordinate followed by its edges, or the labels if there are no coordinates; and
+// then the weights, if there are any.
+tess_status
+tsi_function_tally(tess_task *task)
+{
+    const int coordinates = TSI_PARAMETERS(tally, task)->coordinates;
+    const tess_box *first = &task->inputs[0];
+    const tess_box *out = &task->results[0];
+    if (coordinates < 0 || coordinates > task->input_count / 2) {
+        return tsi_function_refuse(task);
+    }
+    const int used = coordinates > 0 ? 2 * coordinates : 1;
+    const tess_box *weights = task->input_count > used ? &task->inputs[used] : NULL;
+    if (!tsi_dtype_is_real((int)first->dtype) ||
+        (out->dtype != TESS_I64 && (out->dtype != TESS_F64 || weights == NULL)) ||
+        (weights != NULL && (!tsi_dtype_is_real((int)weights->dtype) || weights->count != first->count))) {
+        return tsi_function_refuse(task);
+    }
+    struct tsi_edges edges[TESS_INPUTS_MAX / 2];
+    for (int c = 0; c < coordinates; c++) {
+        const tess_box *x = &task->inputs[2 * c];
+        const tess_status status = x->count == first->count ? tsi_edges_init(&edges[c], task, x, x + 1, TSI_EDGES_RISING) : tsi_function_refuse(task);
+        if (status != TESS_OK) {
+            return status;
+        }
+    }
+    memset(out->data, 0, (size_t)out->count * sizeof(uint64_t));
+    for (int64_t at = 0; at < first->count; at += TSI_ORDINAL_TILE) {
+        int64_t room[TSI_ORDINAL_TILE];
+        if (coordinates > 0) {
+            find_bins(task, edges, coordinates, at, room);
+        }
+        add_tile(coordinates > 0 ? (const void *)room : view_tile(first, at, TESS_I64, room),
+                 tsi_ordinal_tile(first->count - at), weights, at, out);
+    }
+    return TESS_OK;
+}
