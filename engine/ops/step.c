@@ -118,3 +118,24 @@ tsi_step_beside(tess_array *list, int axis)
     input.axis[0].axis = axis;
     return input;
 }
+
+struct tsi_call_input
+tsi_step_cut(tess_array *x, const struct tsi_grid *grid)
+{
+    if (x->status != TESS_OK || x->kind != TSI_NODE_MEMORY || x->kept || !x->session->is_local) {
+        return tsi_call_chunks(tsi_array_rechunk(x, grid));
+    }
+    struct tsi_call_input input = tsi_call_chunks(x);
+    for (int a = 0; a < grid->ndim; a++) {
+        const int64_t size = tsi_axis_chunk_size(&grid->axis[a], 0);
+        const struct tsi_axis even = tsi_axis_regular(grid->axis[a].size, size);
+        if (tsi_axis_equal(&grid->axis[a], &x->grid.axis[a])) {
+            continue;
+        }
+        if (!tsi_axis_equal(&grid->axis[a], &even)) {
+            return tsi_call_chunks(tsi_array_rechunk(x, grid));
+        }
+        input.axis[a] = (struct tsi_map_axis){.axis = a, .stride = size, .extent = size};
+    }
+    return input;
+}

@@ -47,6 +47,10 @@ tess_array *tsi_step_tree(struct tsi_step step, tess_array *x, int axis, int64_t
 // `list`, which has one axis, read chunk by chunk along `axis` of a loop.
 struct tsi_call_input tsi_step_beside(tess_array *list, int axis);
 
+// `x` as a by_chunk primitive reads it if its loop is `grid`, which has the shape of `x`. The
+// caller's memory is read where it is; other arrays are rechunked.
+struct tsi_call_input tsi_step_cut(tess_array *x, const struct tsi_grid *grid);
+
 // The built-in function whose result is the chunk of its one input that is not empty.
 extern const struct tsi_descriptor tsi_step_pass;
 

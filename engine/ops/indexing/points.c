@@ -43,14 +43,20 @@ read_repeated(struct tsi_builder *builder, const tess_array *indices, const stru
     }
     int64_t *list = tsi_builder_alloc(builder, count, sizeof *list);
     const int missing = grid->ndim - indices->grid.ndim;
-    for (int64_t k = 0; k < count && list != NULL; k++) {
+    const int last = indices->grid.ndim - 1;
+    const int64_t length = last >= 0 ? grid->axis[missing + last].size : count;
+    const int64_t step =
+        last >= 0 && indices->grid.axis[last].size > 1 ? indices->memory.stride[last] : 0;
+    for (int64_t k = 0; k < count && list != NULL; k += length) {
         const unsigned char *at = indices->memory.data;
-        int64_t rest = k;
-        for (int a = indices->grid.ndim - 1; a >= 0; a--) {
+        int64_t rest = k / length;
+        for (int a = last - 1; a >= 0; a--) {
             at += rest % indices->grid.axis[a].size * indices->memory.stride[a];
             rest /= grid->axis[missing + a].size;
         }
-        memcpy(&list[k], at, sizeof *list);
+        for (int64_t i = 0; i < length; i++) {
+            memcpy(&list[k + i], at + i * step, sizeof *list);
+        }
     }
     return list;
 }

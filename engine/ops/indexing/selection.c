@@ -32,8 +32,12 @@ find_counted(struct tsi_builder *builder, const tess_array *list, const tess_arr
     const tess_array *oldest = list->may_change ? selection : list;
     for (const tess_array *x = builder->session->nodes; x != oldest && x != list && words != NULL;
          x = x->next) {
-        if (x->kind == TSI_NODE_CALL && x->operand_count == 2 && x->operand[1] == list) {
+        if (x->kind == TSI_NODE_CALL && x->operand_count > 0 &&
+            x->operand[x->operand_count - 1] == list) {
             tsi_call_words_take(x, words);
+            if (strcmp(words->call.function, tsi_mask_indices_descriptor.name) == 0) {
+                return &x->grid.axis[0];
+            }
             if (strcmp(words->call.function, tsi_spread_descriptor.name) == 0) {
                 return &x->grid.axis[words->call.arguments.integers[0]];
             }
@@ -117,6 +121,41 @@ pin_operands(struct tsi_builder *builder, tess_array **operands)
     }
 }
 
+// The axis whose indices the elements of `x` are, as in tess_index_grid(); −1 if they are not.
+static int
+find_indexed_axis(const tess_array *x)
+{
+    if (x->kind != TSI_NODE_SOURCE || x->kept || x->dtype != TESS_I64 ||
+        x->source.source != TSI_SOURCE_ARANGE || x->source.first != 0 || x->source.params.ia != 0 ||
+        x->source.params.ib != 1) {
+        return -1;
+    }
+    int found = -1;
+    for (int a = 0; a < x->grid.ndim; a++) {
+        if (x->source.step[a] != 0 && (found >= 0 || x->source.step[a] != 1)) {
+            return -1;
+        }
+        found = x->source.step[a] != 0 ? a : found;
+    }
+    return found;
+}
+
+// The indices on `axis` of the true elements follow from the mask alone.
+static tess_array *
+select_indices(struct tsi_builder *builder, const tess_array *line, tess_array *mask, int axis,
+               const tess_array *selection)
+{
+    tess_array *list = tsi_array_rechunk_axis(builder, tess_ravel(mask), 0, line->grid.axis[0]);
+    if (!tsi_builder_ok(builder, list)) {
+        return builder->failed;
+    }
+    const struct tsi_grid grid = {1, {count_rows(builder, list, selection)}};
+    const int64_t behind = tsi_chunking_length(&mask->grid, ~tsi_chunking_axes(0, axis + 1));
+    const struct tsi_step step = {TSI_RUN(mask_indices, behind, mask->grid.axis[axis].size),
+                                  .grid = &grid};
+    return tsi_step_map(step, list);
+}
+
 static tess_array *
 count_selection(const tess_array *x)
 {
@@ -128,6 +167,11 @@ count_selection(const tess_array *x)
     pin_operands(&builder, operands);
     tess_array *mask = operands[1];
     tess_array *line = tsi_reshape_merge(&builder, operands[0], x->selection.axis, mask->grid.ndim);
+    const int axis =
+        mask->grid.ndim == operands[0]->grid.ndim ? find_indexed_axis(operands[0]) : -1;
+    if (axis >= 0 && tsi_builder_ok(&builder, line)) {
+        return tsi_builder_end(&builder, select_indices(&builder, line, mask, axis, x));
+    }
     return tsi_builder_end(&builder,
                            spread(&builder, line, tess_ravel(mask), x->selection.axis, x));
 }

@@ -39,6 +39,17 @@ choose_step(const tess_array *x, int axis, int64_t count)
     return tsi_number_larger(tsi_number_smaller(wanted, most), longest / CHUNKS_MAX + 1);
 }
 
+struct tsi_grid
+tsi_shuffle_grid(struct tsi_builder *builder, const tess_array *x, int axis, int64_t count)
+{
+    const int64_t step = choose_step(x, axis, count);
+    struct tsi_grid grid = x->grid;
+    grid.axis[axis] = tsi_axis_regular(step, step);
+    tsi_chunking_split(builder, &grid, UINT32_C(1) << axis, tsi_chunking_room(x));
+    grid.axis[axis] = tsi_axis_regular(count, step);
+    return grid;
+}
+
 static int64_t *
 count_pieces(const struct shuffle *shuffle, const int64_t *listed)
 {
@@ -64,10 +75,8 @@ open_shuffle(struct shuffle *shuffle, tess_array *x, tess_array *places, const i
         return false;
     }
     const int64_t count = places->grid.axis[0].size;
-    struct tsi_grid grid = x->grid;
+    struct tsi_grid grid = tsi_shuffle_grid(builder, x, shuffle->axis, count);
     shuffle->step = choose_step(x, shuffle->axis, count);
-    grid.axis[shuffle->axis] = tsi_axis_regular(shuffle->step, shuffle->step);
-    tsi_chunking_split(builder, &grid, UINT32_C(1) << shuffle->axis, tsi_chunking_room(x));
     grid.axis[shuffle->axis] = tsi_axis_regular(x->grid.axis[shuffle->axis].size, shuffle->step);
     shuffle->x = tsi_array_rechunk(x, &grid);
     shuffle->places =

@@ -9,6 +9,10 @@
 
 #include "engine/ops/builder.h"
 
+// The grid of what tsi_shuffle_take() gives for `count` places.
+struct tsi_grid tsi_shuffle_grid(struct tsi_builder *builder, const tess_array *x, int axis,
+                                 int64_t count);
+
 tess_array *tsi_shuffle_take(struct tsi_builder *builder, tess_array *x, tess_array *places,
                              const int64_t *listed, int axis);
 tess_array *tsi_shuffle_put(struct tsi_builder *builder, tess_array *x, tess_array *places,

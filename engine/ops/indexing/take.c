@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rows by their indices, in the cheapest of four ways:
+// Rows by their indices, in the cheapest of five ways:
 //
 // - listed indices at even distances are a slice;
 // - listed indices that go through the chunks in their order are taken of each where it is, and so
 //   are few in any order, before they are put in theirs;
+// - an array in the caller's memory is read where it is (direct.h);
 // - if the axis fits a chunk it is made whole, and the others are cut finer for that;
 // - else indices and rows are shuffled (shuffle.h).
 
 #include "engine/ops/indexing/take.h"
 
 #include "engine/ops/elementwise/require.h"
+#include "engine/ops/indexing/direct.h"
 #include "engine/ops/indexing/points.h"
 #include "engine/ops/indexing/shuffle.h"
 #include "engine/ops/manipulation/reshape.h"
@@ -50,9 +52,9 @@ follows_chunks(const tess_array *x, const int64_t *list, int64_t count, int axis
     return true;
 }
 
-// `x` with one chunk along `axis`.
-static tess_array *
-make_whole(struct tsi_builder *builder, tess_array *x, int axis)
+// The grid of `x` with one chunk along `axis`.
+static struct tsi_grid
+whole_grid(struct tsi_builder *builder, const tess_array *x, int axis)
 {
     struct tsi_grid grid = x->grid;
     grid.axis[axis] = tsi_axis_regular(grid.axis[axis].size, TESS_WHOLE_AXIS);
@@ -65,7 +67,7 @@ make_whole(struct tsi_builder *builder, tess_array *x, int axis)
         tsi_chunking_split(builder, &grid, ~(UINT32_C(1) << last), tsi_chunking_room(x));
     }
     tsi_chunking_split(builder, &grid, UINT32_C(1) << axis, tsi_chunking_room(x));
-    return tsi_array_rechunk(x, &grid);
+    return grid;
 }
 
 // The rows that `*list` names, each once and in their order; the list names them anew.
@@ -90,10 +92,8 @@ take_distinct(struct tsi_builder *builder, tess_array *x, const int64_t **list, 
     return tsi_take_listed(builder, x, distinct, found, axis);
 }
 
-// Chunks of the result have about the elements of those of `model`.
-static tess_array *
-take_shuffled(struct tsi_builder *builder, tess_array *x, const int64_t *list, int64_t count,
-              int axis, const tess_array *model)
+static bool
+needs_shuffle(const tess_array *x, int axis)
 {
     // Rows are not cut to fewer elements than this for the sake of a whole axis.
     enum { RUN_LEAST = 64 };
@@ -101,20 +101,68 @@ take_shuffled(struct tsi_builder *builder, tess_array *x, const int64_t *list, i
     for (int a = axis + 1; a < x->grid.ndim; a++) {
         run *= tsi_axis_chunk_size_max(&x->grid.axis[a]);
     }
-    if (x->grid.axis[axis].size > tsi_chunking_room(x) / tsi_number_smaller(run, RUN_LEAST)) {
+    return x->grid.axis[axis].size > tsi_chunking_room(x) / tsi_number_smaller(run, RUN_LEAST);
+}
+
+// The grid of `count` rows of `x`, whose chunks have about the elements of those of `model`.
+static struct tsi_grid
+listed_grid(struct tsi_builder *builder, const tess_array *x, int64_t count, int axis,
+            const tess_array *model)
+{
+    if (needs_shuffle(x, axis)) {
+        return tsi_shuffle_grid(builder, x, axis, count);
+    }
+    struct tsi_grid grid = whole_grid(builder, x, axis);
+    const int64_t chunk = tsi_grid_chunk_elements_max(&grid);
+    const int64_t row = chunk / grid.axis[axis].size;
+    const int64_t wanted = tsi_number_larger(tsi_grid_chunk_elements_max(&model->grid) / row,
+                                             count / model->grid.axis[axis].count / 16);
+    const int64_t room = tsi_number_larger(tsi_chunking_room(x), chunk);
+    grid.axis[axis] = tsi_axis_regular(count, tsi_number_smaller(wanted, room / row));
+    return grid;
+}
+
+static tess_array *
+take_shuffled(struct tsi_builder *builder, tess_array *x, const int64_t *list, int64_t count,
+              int axis, const tess_array *model)
+{
+    if (needs_shuffle(x, axis)) {
         return tsi_shuffle_take(
             builder, x, tsi_points_array(builder, list, tsi_axis_regular(count, 0)), list, axis);
     }
-    x = make_whole(builder, x, axis);
-    if (!tsi_builder_ok(builder, x)) {
+    const struct tsi_axis cut = listed_grid(builder, x, count, axis, model).axis[axis];
+    const struct tsi_grid whole = whole_grid(builder, x, axis);
+    x = tsi_array_rechunk(x, &whole);
+    return tsi_builder_ok(builder, x)
+               ? tsi_points_gather(x, tsi_points_array(builder, list, cut), axis)
+               : builder->failed;
+}
+
+// The chunks of the result are chosen as if no index were repeated.
+static tess_array *
+take_unordered(struct tsi_builder *builder, tess_array *x, const int64_t *list, int64_t count,
+               int axis)
+{
+    const bool is_sparse = count <= x->grid.axis[axis].size / 2;
+    tess_array *named = x;
+    if (is_sparse) {
+        struct tsi_grid few = x->grid;
+        const struct tsi_axis cut = tsi_points_cut(builder, &few.axis[axis], list, count);
+        few.axis[axis] = tsi_chunking_split_axis(builder, &cut, rows_max(x, axis));
+        named = tsi_array_full(x, &few, x->dtype, 0);
+    }
+    if (!tsi_builder_ok(builder, named)) {
         return builder->failed;
     }
-    const int64_t row = tsi_grid_chunk_elements_max(&x->grid) / x->grid.axis[axis].size;
-    const int64_t wanted = tsi_number_larger(tsi_grid_chunk_elements_max(&model->grid) / row,
-                                             count / model->grid.axis[axis].count / 16);
-    const struct tsi_axis cut =
-        tsi_axis_regular(count, tsi_number_smaller(wanted, rows_max(x, axis)));
-    return tsi_points_gather(x, tsi_points_array(builder, list, cut), axis);
+    const struct tsi_grid grid = listed_grid(builder, named, count, axis, x);
+    if (tsi_direct_is_possible(x)) {
+        tess_array *places = tsi_points_array(builder, list, grid.axis[axis]);
+        return tsi_direct_take(builder, x, &places, 1, axis, &grid);
+    }
+    tess_array *rows = is_sparse ? take_distinct(builder, x, &list, count, axis) : x;
+    return tsi_builder_ok(builder, rows)
+               ? tsi_array_rechunk(take_shuffled(builder, rows, list, count, axis, x), &grid)
+               : builder->failed;
 }
 
 tess_array *
@@ -134,23 +182,47 @@ tsi_take_listed(struct tsi_builder *builder, tess_array *x, const int64_t *list,
         return tsi_array_rechunk_axis(builder, rows, axis,
                                       tsi_chunking_split_axis(builder, &cut, INT64_MAX));
     }
-    tess_array *rows =
-        count <= x->grid.axis[axis].size / 2 ? take_distinct(builder, x, &list, count, axis) : x;
-    return tsi_builder_ok(builder, rows) ? take_shuffled(builder, rows, list, count, axis, x)
-                                         : builder->failed;
+    return take_unordered(builder, x, list, count, axis);
+}
+
+// Indices with the grid of the points, lined up chunk by chunk.
+static tess_array *
+line_up(struct tsi_builder *builder, tess_array *indices, const struct tsi_grid *grid)
+{
+    indices = tsi_array_rechunk(tess_cast(indices, TESS_I64), grid);
+    return tsi_builder_ok(builder, indices)
+               ? tsi_reshape_merge_chunks(builder, indices, 0, grid->ndim)
+               : builder->failed;
 }
 
 // Places are lined up chunk by chunk, and so are their rows: the result is cut as they are.
 static tess_array *
-take_computed(struct tsi_builder *builder, tess_array *x, tess_array *places, int axis)
+take_computed(struct tsi_builder *builder, tess_array *x, tess_array *const *indices, int count,
+              int axis, const struct tsi_points *points)
 {
-    tess_array *line = tsi_reshape_merge_chunks(builder, places, 0, places->grid.ndim);
-    tess_array *rows = x->grid.axis[axis].size <= tsi_chunking_room(x)
-                           ? tsi_points_gather(make_whole(builder, x, axis), line, axis)
-                           : tsi_shuffle_take(builder, x, line, NULL, axis);
-    rows = tsi_array_rechunk_axis(builder, rows, axis, line->grid.axis[0]);
-    struct tsi_grid grid = rows->grid;
-    tsi_array_splice(builder, rows, &grid, axis, 1, &places->grid);
+    tess_array *line = line_up(builder, points->places, &points->grid);
+    const struct tsi_axis cut = line->grid.axis[0];
+    const bool fits = points->line->grid.axis[axis].size <= tsi_chunking_room(points->line);
+    struct tsi_grid grid = fits ? whole_grid(builder, points->line, axis)
+                                : tsi_shuffle_grid(builder, points->line, axis, cut.size);
+    tess_array *rows;
+    if (tsi_direct_is_possible(x) && builder->failed == NULL) {
+        tess_array *lines[TESS_NDIM_MAX];
+        for (int i = 0; i < count; i++) {
+            lines[i] = line_up(builder, indices[i], &points->grid);
+        }
+        grid.axis[axis] = cut;
+        rows = tsi_direct_take(builder, x, lines, count, axis, &grid);
+    } else if (fits) {
+        // The kernel checks the indices of a single axis itself.
+        line = count == 1 ? line_up(builder, indices[0], &points->grid) : line;
+        rows = tsi_points_gather(tsi_array_rechunk(points->line, &grid), line, axis);
+    } else {
+        rows = tsi_shuffle_take(builder, points->line, line, NULL, axis);
+    }
+    rows = tsi_array_rechunk_axis(builder, rows, axis, cut);
+    grid = rows->grid;
+    tsi_array_splice(builder, rows, &grid, axis, 1, &points->grid);
     return tsi_array_regrid(builder, rows, &grid);
 }
 
@@ -167,7 +239,7 @@ TSI_BUILD(take_points, tess_array *x, tess_array *const *indices, int64_t count,
         return tsi_array_regrid(builder, x, &grid);
     }
     if (points.listed == NULL) {
-        return take_computed(builder, points.line, points.places, axis);
+        return take_computed(builder, x, indices, (int)count, axis, &points);
     }
     tess_array *rows = tsi_take_listed(builder, points.line, points.listed, points.count, axis);
     rows = tess_reshape(rows, tsi_grid_shape(&grid));

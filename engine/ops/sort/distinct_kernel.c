@@ -125,7 +125,8 @@ start_hashing(struct table *table, uint64_t base)
         table->slots[record[TSI_DISTINCT_KEY] - base] = 0;
     }
     for (table->found.count = 0; table->found.count < count;) {
-        find_record(table, table->found.data[table->found.count * TSI_DISTINCT_WORDS + TSI_DISTINCT_KEY]);
+        find_record(table,
+                    table->found.data[table->found.count * TSI_DISTINCT_WORDS + TSI_DISTINCT_KEY]);
     }
 }
 

@@ -29,7 +29,8 @@ uint64_t
 tsi_edges_bytes(int64_t count)
 {
     // Eight more words leave room for the alignment of the next part of a workspace.
-    return tsi_saturate_multiply((uint64_t)count + (uint64_t)count_cells(count) / 2 + 8, sizeof(uint64_t));
+    return tsi_saturate_multiply((uint64_t)count + (uint64_t)count_cells(count) / 2 + 8,
+                                 sizeof(uint64_t));
 }
 
 static void
@@ -40,7 +41,8 @@ find_cells(const struct tsi_edges *edges, const tess_box *box, int64_t at, int32
     if (box->dtype != TESS_F64) {
         tsi_ordinal_read_as(box, at, count, TESS_F64, values);
     }
-    tsi_keys()->find_cells(edges->map, box->dtype == TESS_F64 ? (const double *)box->data + at : values, count, cells);
+    tsi_keys()->find_cells(
+        edges->map, box->dtype == TESS_F64 ? (const double *)box->data + at : values, count, cells);
 }
 
 // Edges without a finite range all share one cell.
@@ -93,19 +95,23 @@ tess_status
 tsi_edges_init(struct tsi_edges *edges, tess_task *task, const tess_box *x, const tess_box *box,
                enum tsi_edges_kind kind)
 {
-    if (!tsi_dtype_is_real((int)x->dtype) || (box->dtype != x->dtype && box->dtype != TESS_F64) || box->count == 0 ||
-        box->count > UINT32_MAX) {
+    if (!tsi_dtype_is_real((int)x->dtype) || (box->dtype != x->dtype && box->dtype != TESS_F64) ||
+        box->count == 0 || box->count > UINT32_MAX) {
         (void)tsi_function_refuse(task);
         return TESS_EPROTOCOL;
     }
-    uint64_t *keys = task->take(task, (size_t)(box->count + count_cells(box->count) / 2) * sizeof *keys);
+    uint64_t *keys =
+        task->take(task, (size_t)(box->count + count_cells(box->count) / 2) * sizeof *keys);
     if (keys == NULL) {
         return TESS_ENOMEM;
     }
-    *edges = (struct tsi_edges){box->dtype, keys, box->count, TSI_ORDINAL_ONE_ZERO, .starts = (void *)(keys + box->count)};
+    *edges = (struct tsi_edges){box->dtype, keys, box->count, TSI_ORDINAL_ONE_ZERO,
+                                .starts = (void *)(keys + box->count)};
     tsi_ordinal_read(box, 0, box->count, edges->flags, keys, 1);
     make_cells(edges, box);
-    return kind == TSI_EDGES_UNCHECKED ? TESS_OK : check_order(edges, task, box->dtype, kind == TSI_EDGES_MONOTONIC);
+    return kind == TSI_EDGES_UNCHECKED
+               ? TESS_OK
+               : check_order(edges, task, box->dtype, kind == TSI_EDGES_MONOTONIC);
 }
 
 static inline __attribute__((always_inline)) void
@@ -147,7 +153,8 @@ tsi_edges_count(const struct tsi_edges *edges, const tess_box *x, int64_t at, bo
     } else {
         double values[TSI_ORDINAL_TILE];
         tsi_ordinal_read_as(x, at, count, TESS_F64, values);
-        tsi_ordinal_read(&(tess_box){.data = values, .dtype = TESS_F64}, 0, count, edges->flags, keys, 1);
+        tsi_ordinal_read(&(tess_box){.data = values, .dtype = TESS_F64}, 0, count, edges->flags,
+                         keys, 1);
         tsi_keys()->find_cells(edges->map, values, count, cells);
     }
     tsi_ordinal_prefetch(x, at + count);
@@ -163,5 +170,6 @@ tsi_edges_find_bins(const struct tsi_edges *edges, const tess_box *x, int64_t at
 {
     uint64_t keys[TSI_ORDINAL_TILE];
     tsi_edges_count(edges, x, at, true, keys, bins);
-    tsi_keys()->close_bins(keys, tsi_ordinal_tile(x->count - at), edges->keys[edges->count - 1], bins);
+    tsi_keys()->close_bins(keys, tsi_ordinal_tile(x->count - at), edges->keys[edges->count - 1],
+                           bins);
 }

@@ -36,6 +36,7 @@ void tsi_edges_count(const struct tsi_edges *edges, const tess_box *x, int64_t a
                      uint64_t *keys, int64_t *places);
 
 // The bin of each element of that tile, or −1. The last bin includes its upper edge.
-void tsi_edges_find_bins(const struct tsi_edges *edges, const tess_box *x, int64_t at, int64_t *bins);
+void tsi_edges_find_bins(const struct tsi_edges *edges, const tess_box *x, int64_t at,
+                         int64_t *bins);
 
 #endif

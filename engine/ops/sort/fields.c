@@ -71,10 +71,13 @@ tsi_fields_pack(const struct tsi_fields *table, const struct tsi_grid *grid)
     struct tsi_call_input inputs[TESS_INPUTS_MAX];
 
     for (int f = 0; f < table->count; f++) {
-        inputs[f] = tsi_call_chunks(tsi_array_rechunk(table->field[f], grid));
+        inputs[f] = tsi_step_cut(table->field[f], grid);
     }
-    const struct tsi_step pack = {
-        TSI_RUN(records_pack, tsi_fields_words(table), table->flags, table->count)};
+    const tsi_records_pack_parameters parameters = {tsi_fields_words(table), table->flags,
+                                                    table->count};
+    struct tsi_grid packed = *grid;
+    tsi_rule_records_pack(&parameters, &grid, &packed);
+    const struct tsi_step pack = {&tsi_records_pack_descriptor, &parameters, .grid = &packed};
     return tsi_step_make(pack, inputs, table->count);
 }
 
@@ -115,9 +118,9 @@ struct order {
 
 // The margins of a band lie within the neighbouring chunks, since the piles are few.
 static tess_array *
-collect(tess_array *piles, const tess_array *runs, struct order order)
+collect(tess_array *piles, const struct tsi_grid *runs, tess_dtype dtype, struct order order)
 {
-    const int last = runs->grid.ndim - 1;
+    const int last = runs->ndim - 1;
     struct tsi_call_input band[3];
     for (int i = 0; i < 3; i++) {
         band[i] = tsi_call_chunks(piles);
@@ -127,46 +130,48 @@ collect(tess_array *piles, const tess_array *runs, struct order order)
     band[1].axis[last + 1].offset = -1;
     band[2].axis[last + 1].offset = 1;
     const struct tsi_step step = {
-        TSI_RUN(piles_collect, order.words, runs->grid.axis[last].count, order.flags),
-        .dtype = runs->dtype, .grid = &runs->grid};
+        TSI_RUN(piles_collect, order.words, runs->axis[last].count, order.flags), .dtype = dtype,
+        .grid = runs};
     return tsi_step_make(step, band, 3);
 }
 
-// `records` are cut by cut_runs().
+// `runs` is the grid of `records` after cut_runs().
 static tess_array *
-sort_runs(tess_array *records, struct order order)
+sort_runs(tess_array *records, const struct tsi_grid *runs, struct order order)
 {
     if (records->status != TESS_OK) {
         return records;
     }
-    const int last = records->grid.ndim - 1;
+    const int last = runs->ndim - 1;
     const int64_t words = order.words;
-    const int64_t length = records->grid.axis[last].size / words;
+    const int64_t length = runs->axis[last].size / words;
     const struct dealing dealing = choose_dealing(length, order.run);
+    const struct tsi_call_input input = tsi_step_cut(records, runs);
     if (dealing.piles == 1) {
-        const struct tsi_step values = {TSI_RUN(values_sort, order.flags)};
-        const struct tsi_step packed = {TSI_RUN(records_sort, words, order.from, order.to)};
-        return tsi_step_map(order.is_unpacked ? values : packed, records);
+        const struct tsi_step values = {TSI_RUN(values_sort, order.flags), .grid = runs};
+        const struct tsi_step packed = {TSI_RUN(records_sort, words, order.from, order.to),
+                                        .grid = runs};
+        return tsi_step_make(order.is_unpacked ? values : packed, &input, 1);
     }
     tess_array *bad = tsi_array_bad_ndim(records, 1, "sort");
     if (bad != NULL) {
         return bad;
     }
-    struct tsi_grid bands = tsi_chunking_replace(&records->grid, last, 0,
-                                                 tsi_axis_regular(dealing.piles, TESS_WHOLE_AXIS));
+    struct tsi_grid bands =
+        tsi_chunking_replace(runs, last, 0, tsi_axis_regular(dealing.piles, TESS_WHOLE_AXIS));
     bands.axis[last + 1] = axis_of_records((length - 1) / dealing.piles + 1, dealing.height, words);
     struct tsi_grid by_piles = bands;
     cut_runs(&by_piles, order.run, words);
     const struct tsi_step values = {TSI_RUN(values_deal, order.flags), .grid = &bands,
-                                    .loop = &records->grid};
-    const struct tsi_step packed = {TSI_RUN(records_deal, words), .grid = &bands,
-                                    .loop = &records->grid};
+                                    .loop = runs};
+    const struct tsi_step packed = {TSI_RUN(records_deal, words), .grid = &bands, .loop = runs};
     tess_array *piles =
-        tsi_array_rechunk(tsi_step_map(order.is_unpacked ? values : packed, records), &by_piles);
-    piles = by_piles.axis[last + 1].count == 1
-                ? tsi_step_map((struct tsi_step){TSI_RUN(piles_merge, words, dealing.height)}, piles)
-                : sort_runs(piles, (struct order){order.run, words, .to = INT64_MAX});
-    return collect(tsi_array_rechunk(piles, &bands), records, order);
+        tsi_array_rechunk(tsi_step_make(order.is_unpacked ? values : packed, &input, 1), &by_piles);
+    piles =
+        by_piles.axis[last + 1].count == 1
+            ? tsi_step_map((struct tsi_step){TSI_RUN(piles_merge, words, dealing.height)}, piles)
+            : sort_runs(piles, &by_piles, (struct order){order.run, words, .to = INT64_MAX});
+    return collect(tsi_array_rechunk(piles, &bands), runs, records->dtype, order);
 }
 
 // Records that one task sorts. A line that the caller has in one chunk stays so, within reason.
@@ -188,7 +193,9 @@ tsi_fields_sort(const struct tsi_fields *table, int64_t from, int64_t to)
     struct tsi_grid grid = table->field[0]->grid;
     const int64_t run = choose_run(table);
     cut_runs(&grid, run, 1);
-    return sort_runs(tsi_fields_pack(table, &grid), (struct order){run, tsi_fields_words(table), from, .to = to});
+    tess_array *records = tsi_fields_pack(table, &grid);
+    return sort_runs(records, &records->grid,
+                     (struct order){run, tsi_fields_words(table), from, .to = to});
 }
 
 tess_array *
@@ -199,10 +206,22 @@ tsi_fields_sort_values(tess_array *x, bool descending)
     }
     struct tsi_fields table = {0};
     tsi_fields_add_values(&table, x, descending);
-    const struct order order = {choose_run(&table), 1, .is_unpacked = true, .flags = table.flags[0]};
+    struct order order = {choose_run(&table), 1, .is_unpacked = true, .flags = table.flags[0]};
+    // If the chunks of `x` can serve as runs, the result needs no new cut.
     struct tsi_grid grid = x->grid;
+    const struct tsi_axis *line = &x->grid.axis[grid.ndim - 1];
+    const int64_t chunk = tsi_grid_chunk_elements_max(&grid);
+    const bool keeps_chunks = chunk >= order.run && chunk <= 4 * order.run &&
+                              tsi_grid_chunk_count(&grid) >= TSI_STEP_FANIN;
+    if (keeps_chunks && line->count == 1) {
+        order.run = chunk;
+        return sort_runs(x, &grid, order);
+    }
+    if (keeps_chunks && chunk <= 2 * order.run && tsi_axis_chunk_size_max(line) == chunk) {
+        order.run = chunk;
+    }
     cut_runs(&grid, order.run, 1);
-    return sort_runs(tsi_array_rechunk(x, &grid), order);
+    return sort_runs(x, &grid, order);
 }
 
 tess_array *
@@ -222,11 +241,12 @@ tsi_fields_least(const struct tsi_fields *table, int64_t count)
     tsi_chunking_cut(&grid, tsi_chunking_axes(last, 1),
                      ((count * TSI_STEP_FANIN - 1) / had + 1) * had);
     tsi_chunking_fit(&grid, UINT32_MAX, run);
-    tess_array *records = words == 1 ? tsi_array_rechunk(table->field[0], &grid) : tsi_fields_pack(table, &grid);
+    const struct tsi_call_input input = words == 1 ? tsi_step_cut(table->field[0], &grid)
+                                                   : tsi_call_chunks(tsi_fields_pack(table, &grid));
     const struct tsi_step values = {TSI_RUN(values_least, table->flags[0]), .grid = &grid};
     const struct tsi_step least = {TSI_RUN(records_least, words), .grid = &grid};
     grid.axis[last] = axis_of_records(grid.axis[last].count * count, count, words);
-    return tsi_step_tree(least, tsi_step_map(words == 1 ? values : least, records), last, 1);
+    return tsi_step_tree(least, tsi_step_make(words == 1 ? values : least, &input, 1), last, 1);
 }
 
 static tess_array *

@@ -15,15 +15,15 @@
 #endif
 
 #define INTEGER_KEYS(bits)                                                                         \
-    static inline void read_integers_##bits(const uint##bits##_t *in, int64_t count, uint64_t invert,     \
-                                     uint64_t *keys, int64_t step)                                 \
+    static inline void read_integers_##bits(const uint##bits##_t *in, int64_t count,               \
+                                            uint64_t invert, uint64_t *keys, int64_t step)         \
     {                                                                                              \
         for (int64_t i = 0; i < count; i++) {                                                      \
             keys[i * step] = in[i] ^ invert;                                                       \
         }                                                                                          \
     }                                                                                              \
-    static inline void write_##bits(uint##bits##_t *out, int64_t count, uint64_t invert,                  \
-                             uint64_t magnitude, const uint64_t *keys, int64_t step)               \
+    static inline void write_##bits(uint##bits##_t *out, int64_t count, uint64_t invert,           \
+                                    uint64_t magnitude, const uint64_t *keys, int64_t step)        \
     {                                                                                              \
         for (int64_t i = 0; i < count; i++) {                                                      \
             const uint64_t word = keys[i * step] ^ invert;                                         \
@@ -37,8 +37,8 @@ INTEGER_KEYS(64)
 
 // Adding +0 makes +0 of both zeros; adding −0 changes nothing.
 #define FLOAT_KEYS(bits, type)                                                                     \
-    static inline void read_floats_##bits(const type *in, int64_t count, uint64_t invert, type zero,      \
-                                   uint64_t *keys, int64_t step)                                   \
+    static inline void read_floats_##bits(const type *in, int64_t count, uint64_t invert,          \
+                                          type zero, uint64_t *keys, int64_t step)                 \
     {                                                                                              \
         for (int64_t i = 0; i < count; i++) {                                                      \
             const type sum = in[i] + zero;                                                         \
@@ -52,7 +52,8 @@ FLOAT_KEYS(32, float)
 FLOAT_KEYS(64, double)
 
 static void
-read_keys(tess_dtype dtype, const void *in, int64_t count, uint64_t invert, float zero, uint64_t *keys, int64_t step)
+read_keys(tess_dtype dtype, const void *in, int64_t count, uint64_t invert, float zero,
+          uint64_t *keys, int64_t step)
 {
     step = STEP(step);
     const size_t bytes = tess_dtype_bytes(dtype);
@@ -72,7 +73,8 @@ read_keys(tess_dtype dtype, const void *in, int64_t count, uint64_t invert, floa
 }
 
 static void
-write_keys(size_t bytes, void *out, int64_t count, uint64_t invert, uint64_t magnitude, const uint64_t *keys, int64_t step)
+write_keys(size_t bytes, void *out, int64_t count, uint64_t invert, uint64_t magnitude,
+           const uint64_t *keys, int64_t step)
 {
     step = STEP(step);
     if (bytes == 8) {
@@ -132,7 +134,8 @@ close_bins(const uint64_t *keys, int64_t count, uint64_t end, int64_t *restrict 
 }
 
 static void
-match(const uint64_t *keys, int64_t count, const uint64_t *others, int64_t other_count, uint8_t *found)
+match(const uint64_t *keys, int64_t count, const uint64_t *others, int64_t other_count,
+      uint8_t *found)
 {
     typedef int8_t narrow __attribute__((vector_size(TSI_VECTOR_F64)));
     int64_t i = 0;
@@ -154,4 +157,5 @@ match(const uint64_t *keys, int64_t count, const uint64_t *others, int64_t other
     }
 }
 
-const struct tsi_keys TSI_ISA_NAME(tsi_keys) = {read_keys, write_keys, find_range, find_cells, close_bins, match};
+const struct tsi_keys TSI_ISA_NAME(tsi_keys) = {read_keys,  write_keys, find_range,
+                                                find_cells, close_bins, match};

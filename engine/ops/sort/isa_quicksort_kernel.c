@@ -18,6 +18,10 @@
 #define WIDTH INT64_MAX
 #endif
 
+// Fewer keys than this are in the first-level cache already.
+#define PREFETCHED_MIN 4096
+#define AHEAD 256
+
 // Each key is written to both ends of the gap between the two sides, and one side keeps it.
 static inline int64_t
 split(const uint64_t *keys, int64_t count, uint64_t pivot, uint64_t *out)
@@ -32,6 +36,11 @@ split(const uint64_t *keys, int64_t count, uint64_t pivot, uint64_t *out)
 #if HAS_VECTORS
     const vector bound = repeat(pivot);
     for (; i < count; i += WIDTH) {
+        if (count >= PREFETCHED_MIN && count - i > AHEAD) {
+            __builtin_prefetch(keys + i + AHEAD);
+            __builtin_prefetch(out + below + AHEAD / 2, 1);
+            __builtin_prefetch(out + (below + count - i - AHEAD / 2), 1);
+        }
         const vector some = load(keys + i);
         const unsigned set = find_less(some, bound);
         const vector parted = move_to_front(some, set);

@@ -38,7 +38,8 @@ struct tsi_keys {
     void (*close_bins)(const uint64_t *keys, int64_t count, uint64_t end, int64_t *places);
 
     // Whether each key is one of `others`.
-    void (*match)(const uint64_t *keys, int64_t count, const uint64_t *others, int64_t other_count, uint8_t *found);
+    void (*match)(const uint64_t *keys, int64_t count, const uint64_t *others, int64_t other_count,
+                  uint8_t *found);
 };
 
 struct tsi_quicksort {

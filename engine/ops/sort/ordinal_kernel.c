@@ -68,7 +68,8 @@ tsi_ordinal_write(const tess_box *box, int64_t first, int64_t count, int64_t fla
     const uint64_t invert = inverted_bits(box->dtype, flags);
     const uint64_t magnitude =
         tsi_dtype_kind(box->dtype) == TSI_KIND_FLOAT ? sign_of(box->dtype) - 1 : 0;
-    loops_for(count, step)->write(tess_dtype_bytes(box->dtype), out, count, invert, magnitude, keys, step);
+    loops_for(count, step)
+        ->write(tess_dtype_bytes(box->dtype), out, count, invert, magnitude, keys, step);
 }
 
 void

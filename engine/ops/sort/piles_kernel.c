@@ -60,7 +60,8 @@ tsi_function_piles_merge(tess_task *task)
     for (int64_t line = 0; line < in.count; line += length) {
         for (int64_t at = 0, count; at < length; at += count) {
             count = tsi_number_smaller(height, length - at);
-            tsi_merge_add(&merge, (struct tsi_records){in.data + (line + at) * words, count, words});
+            tsi_merge_add(&merge,
+                          (struct tsi_records){in.data + (line + at) * words, count, words});
         }
         while (merge.count > 0) {
             out.data += tsi_merge_next(&merge, out.data) * words;

@@ -34,7 +34,8 @@ bool tsi_records_of(const tess_box *box, int64_t words, struct tsi_records *reco
 void tsi_records_sort(struct tsi_records records, uint64_t *scratch, int64_t from, int64_t to);
 
 // The same without vector instructions, in linear time whatever the keys are.
-void tsi_records_radix_sort(struct tsi_records records, uint64_t *scratch, int64_t from, int64_t to);
+void tsi_records_radix_sort(struct tsi_records records, uint64_t *scratch, int64_t from,
+                            int64_t to);
 
 static inline bool
 tsi_records_less(const uint64_t *a, const uint64_t *b, int64_t words)

@@ -57,7 +57,8 @@ look_up_values(tess_array *sorted, tess_array *values, enum tsi_search search)
     }
     const struct tsi_call_input inputs[] = {tsi_call_chunks(tsi_array_rechunk(values, &grid)),
                                             tsi_call_whole(tess_rechunk(sorted, TESS_CHUNKS_NONE))};
-    const struct tsi_step step = {TSI_RUN(values_search, (int)search), .dtype = search == TSI_SEARCH_MATCH ? TESS_BOOL : TESS_I64};
+    const struct tsi_step step = {TSI_RUN(values_search, (int)search),
+                                  .dtype = search == TSI_SEARCH_MATCH ? TESS_BOOL : TESS_I64};
     return tsi_step_make(step, inputs, 2);
 }
 
@@ -90,7 +91,8 @@ search_in(tess_array *sorted, tess_array *values, enum tsi_search search)
     tess_array *found;
     if (length <= SORTED_MAX && !tsi_complex_is(values)) {
         found = look_up_values(sorted, values, search);
-    } else if (length / SORTED_MAX < LOOKUPS_MAX || tsi_node_count(values) / SORTED_MAX < LOOKUPS_MAX) {
+    } else if (length / SORTED_MAX < LOOKUPS_MAX ||
+               tsi_node_count(values) / SORTED_MAX < LOOKUPS_MAX) {
         const struct tsi_grid parts = {1, {tsi_axis_regular(length, SORTED_MAX)}};
         const bool is_usual = values->grid.ndim > 0 && values->grid.ndim <= TSI_ARRAY_NDIM_USUAL;
         found =

@@ -84,7 +84,9 @@ tsi_function_bin(tess_task *task)
         return tsi_function_refuse(task);
     }
     struct tsi_edges edges;
-    const tess_status status = tsi_edges_init(&edges, task, x, &task->inputs[1], search == TSI_SEARCH_MATCH ? TSI_EDGES_RISING : TSI_EDGES_MONOTONIC);
+    const tess_status status =
+        tsi_edges_init(&edges, task, x, &task->inputs[1],
+                       search == TSI_SEARCH_MATCH ? TSI_EDGES_RISING : TSI_EDGES_MONOTONIC);
     for (int64_t at = 0; status == TESS_OK && at < x->count; at += TSI_ORDINAL_TILE) {
         uint64_t keys[TSI_ORDINAL_TILE];
         int64_t *places = (int64_t *)out->data + at;
@@ -124,17 +126,20 @@ tsi_function_values_search(tess_task *task)
     const int search = TSI_PARAMETERS(bin, task)->search;
     const tess_box *x = &task->inputs[0];
     const tess_box *out = &task->results[0];
-    if (out->dtype != (search == TSI_SEARCH_MATCH ? TESS_BOOL : TESS_I64) || task->inputs[1].dtype != x->dtype || out->count != x->count) {
+    if (out->dtype != (search == TSI_SEARCH_MATCH ? TESS_BOOL : TESS_I64) ||
+        task->inputs[1].dtype != x->dtype || out->count != x->count) {
         return tsi_function_refuse(task);
     }
     struct tsi_edges edges;
-    const tess_status status = tsi_edges_init(&edges, task, x, &task->inputs[1], TSI_EDGES_UNCHECKED);
+    const tess_status status =
+        tsi_edges_init(&edges, task, x, &task->inputs[1], TSI_EDGES_UNCHECKED);
     for (int64_t at = 0; status == TESS_OK && at < x->count; at += TSI_ORDINAL_TILE) {
         uint64_t keys[TSI_ORDINAL_TILE];
         if (search == TSI_SEARCH_MATCH) {
             match_tile(&edges, x, at, (uint8_t *)out->data + at);
         } else {
-            tsi_edges_count(&edges, x, at, search != TSI_SEARCH_LESS, keys, (int64_t *)out->data + at);
+            tsi_edges_count(&edges, x, at, search != TSI_SEARCH_LESS, keys,
+                            (int64_t *)out->data + at);
         }
     }
     return status;

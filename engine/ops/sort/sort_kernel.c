@@ -95,7 +95,8 @@ tsi_function_records_sort(tess_task *task)
     const tsi_records_sort_parameters *sort = TSI_PARAMETERS(records_sort, task);
     struct lines lines;
     if (!find_lines(task, sort->words, &task->inputs[0], &lines) ||
-        lines.in.count != lines.out.count || task->inputs[0].dtype != TESS_U64 || task->results[0].dtype != TESS_U64) {
+        lines.in.count != lines.out.count || task->inputs[0].dtype != TESS_U64 ||
+        task->results[0].dtype != TESS_U64) {
         return tsi_function_refuse(task);
     }
     uint64_t *scratch = task->take(task, bytes_of(lines.in));
@@ -129,6 +130,7 @@ tsi_function_values_sort(tess_task *task)
     for (int64_t at = 0; keys != NULL && at < in->count; at += batch) {
         const int64_t count = tsi_number_smaller(batch, in->count - at);
         tsi_ordinal_read(in, at, count, flags, keys, 1);
+        tsi_ordinal_prefetch(in, at + count);
         for (int64_t i = 0; i < count; i += length) {
             tsi_records_sort((struct tsi_records){keys + i, length, 1}, keys + batch, 0, length);
         }
@@ -222,6 +224,7 @@ find_least(const tess_box *box, int64_t first, int64_t count, int64_t flags, str
         uint64_t tile[TSI_ORDINAL_TILE];
         const int64_t size = tsi_number_smaller(step, count - at) * words;
         tsi_ordinal_read(box, first + at * words, size, flags, tile, 1);
+        tsi_ordinal_prefetch(box, first + at * words + size);
         if (bar != NULL && words == 1 && tsi_keys()->range(tile, size).least >= *bar) {
             continue;
         }

@@ -31,7 +31,8 @@ sweep(tess_array *x, int64_t *places)
                                     {tsi_axis_regular(tsi_grid_chunk_count(&grid) * words, words)}};
     const struct tsi_step each = {TSI_RUN(distinct, 0), .grid = &tables, .loop = &grid};
     const struct tsi_step merge = {TSI_RUN(distinct_merge, 0)};
-    return tsi_step_tree(merge, tsi_step_map(each, tsi_array_rechunk(x, &grid)), 0, 1);
+    const struct tsi_call_input input = tsi_step_cut(x, &grid);
+    return tsi_step_tree(merge, tsi_step_make(each, &input, 1), 0, 1);
 }
 
 // False if there are too many, or several NaN that have to stay apart.

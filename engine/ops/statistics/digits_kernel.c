@@ -28,7 +28,8 @@ count_tile(const uint64_t *keys, int64_t count, uint64_t prefix, int64_t shift, 
     uint64_t inside[TSI_ORDINAL_TILE];
     const uint64_t room = UINT64_MAX - prefix;
     const uint64_t most = values > room >> shift ? UINT64_MAX : prefix + (values << shift) - 1;
-    const int64_t kept = tsi_quicksort()->sift(keys, count, (struct tsi_keys_range){prefix, most}, inside, &tally[0]);
+    const int64_t kept = tsi_quicksort()->sift(keys, count, (struct tsi_keys_range){prefix, most},
+                                               inside, &tally[0]);
     for (int64_t i = 0; i < kept; i++) {
         tally[1 + ((inside[i] - prefix) >> shift)]++;
     }

@@ -42,12 +42,15 @@ place(tess_array *x, tess_array *edges, enum tsi_search search)
 {
     const tess_dtype dtype = tess_dtype_promote(x->dtype, edges->dtype);
     struct tsi_grid grid = x->grid;
-    tsi_chunking_fit(&grid, UINT32_MAX, tsi_chunking_elements(x, 0, 1));
+    if (tsi_grid_chunk_elements_max(&grid) < tsi_chunking_elements(x, 0, 1) ||
+        tsi_grid_chunk_count(&grid) < TSI_STEP_FANIN) {
+        tsi_chunking_fit(&grid, UINT32_MAX, tsi_chunking_elements(x, 0, 1));
+    }
     const struct tsi_call_input inputs[] = {
-        tsi_call_chunks(tsi_array_rechunk(tess_cast(x, dtype), &grid)),
+        tsi_step_cut(tess_cast(x, dtype), &grid),
         tsi_call_whole(tess_rechunk(tess_cast(edges, dtype), TESS_CHUNKS_NONE)),
     };
-    return tsi_step_make((struct tsi_step){TSI_RUN(bin, (int)search)}, inputs, 2);
+    return tsi_step_make((struct tsi_step){TSI_RUN(bin, (int)search), .grid = &grid}, inputs, 2);
 }
 
 TSI_BUILD(digitize, tess_array *x, tess_array *edges, bool right)
@@ -81,10 +84,13 @@ static bool
 suits_one_pass(const struct space *space, tess_array *weights, int64_t bins)
 {
     tess_array *x = space->coordinates[0];
-    if (weights != NULL && (tsi_complex_is(weights) || tsi_array_bad_shape(weights, &x->grid, space->name, "the weights") != NULL)) {
+    if (weights != NULL &&
+        (tsi_complex_is(weights) ||
+         tsi_array_bad_shape(weights, &x->grid, space->name, "the weights") != NULL)) {
         return false;
     }
-    return bins > 0 && tsi_node_count(x) > 0 && x->grid.ndim > 0 && 2 * space->count < TESS_INPUTS_MAX &&
+    return bins > 0 && tsi_node_count(x) > 0 && x->grid.ndim > 0 &&
+           2 * space->count < TESS_INPUTS_MAX &&
            (space->edges != NULL || tsi_dtype_kind(tsi_dtype_part(x->dtype)) != TSI_KIND_FLOAT) &&
            bins <= tsi_chunking_elements(x, 0, 1) / ELEMENTS_A_BIN;
 }
@@ -97,31 +103,40 @@ count_in_one_pass(const struct space *space, tess_array *weights, int64_t bins)
     // Chunks that are large enough stay as they are. With weights they are cut, since a long chain
     // of additions would lose accuracy.
     const int64_t elements = tsi_chunking_elements(first, 0, 1);
-    if (weights != NULL || tsi_grid_chunk_elements_max(&grid) < elements || tsi_grid_chunk_count(&grid) < TSI_STEP_FANIN) {
+    if (weights != NULL || tsi_grid_chunk_elements_max(&grid) < elements ||
+        tsi_grid_chunk_count(&grid) < TSI_STEP_FANIN) {
         tsi_chunking_fit(&grid, UINT32_MAX, elements);
     }
     struct tsi_call_input inputs[TESS_INPUTS_MAX];
     int count = 0;
+    int64_t edges_max = 0;
     for (int c = 0; c < space->count; c++) {
         tess_array *x = space->coordinates[c];
-        const tess_dtype dtype = space->edges != NULL ? tess_dtype_promote(x->dtype, space->edges[c]->dtype) : x->dtype;
+        const tess_dtype dtype =
+            space->edges != NULL ? tess_dtype_promote(x->dtype, space->edges[c]->dtype) : x->dtype;
         // The kernel converts to float64 itself, which saves a copy that may be much larger.
         x = dtype == TESS_F64 ? x : tess_cast(x, dtype);
-        inputs[count++] = tsi_call_chunks(tsi_array_rechunk(x, &grid));
+        inputs[count++] = tsi_step_cut(x, &grid);
         if (space->edges != NULL) {
-            inputs[count++] = tsi_call_whole(tess_rechunk(tess_cast(space->edges[c], dtype), TESS_CHUNKS_NONE));
+            inputs[count++] =
+                tsi_call_whole(tess_rechunk(tess_cast(space->edges[c], dtype), TESS_CHUNKS_NONE));
+            edges_max = tsi_number_larger(edges_max, tsi_node_count(space->edges[c]));
         }
     }
     if (weights != NULL) {
-        inputs[count++] = tsi_call_chunks(tsi_array_rechunk(weights, &grid));
+        inputs[count++] = tsi_step_cut(weights, &grid);
     }
     const bool is_real = weights != NULL && tsi_dtype_kind(weights->dtype) == TSI_KIND_FLOAT;
     const struct tsi_grid loop = tsi_call_units(&grid);
-    const struct tsi_grid rows = {2, {tsi_axis_regular(tsi_grid_chunk_count(&grid), 1), tsi_axis_regular(bins, TESS_WHOLE_AXIS)}};
-    const struct tsi_step step = {TSI_RUN(tally, space->edges != NULL ? space->count : 0),
-                                  .dtype = is_real ? TESS_F64 : TESS_I64, .grid = &rows, .loop = &loop};
+    const struct tsi_grid rows = {2,
+                                  {tsi_axis_regular(tsi_grid_chunk_count(&grid), 1),
+                                   tsi_axis_regular(bins, TESS_WHOLE_AXIS)}};
+    const struct tsi_step step = {
+        TSI_RUN(tally, space->edges != NULL ? space->count : 0, edges_max),
+        .dtype = is_real ? TESS_F64 : TESS_I64, .grid = &rows, .loop = &loop};
     tess_array *sums = tess_sum(tsi_step_make(step, inputs, count), TESS_AXIS(0));
-    return weights == NULL ? sums : tess_cast(sums, tess_array_dtype(tess_sum(weights, TESS_AXES_NONE)));
+    return weights == NULL ? sums
+                           : tess_cast(sums, tess_array_dtype(tess_sum(weights, TESS_AXES_NONE)));
 }
 
 // One more than the largest label. A negative label is larger than any other as an unsigned number.
@@ -135,20 +150,25 @@ find_length(tess_array *x, int64_t *length)
         return bad;
     }
     bad = tsi_array_compute(tess_min(x, TESS_AXES_ALL), &extreme);
-    return bad != NULL ? bad : tsi_node_fail(x->session, TESS_EINVAL, "bincount",
-                            "there is no bin for the negative element %" PRId64, extreme);
+    return bad != NULL
+               ? bad
+               : tsi_node_fail(x->session, TESS_EINVAL, "bincount",
+                               "there is no bin for the negative element %" PRId64, extreme);
 }
 
 TSI_BUILD(bincount, tess_array *x, tess_array *weights, int64_t length)
 {
     const bool is_signed = tsi_dtype_kind(x->dtype) == TSI_KIND_SIGNED;
     const bool is_narrow = tsi_dtype_kind(x->dtype) == TSI_KIND_UNSIGNED && x->dtype != TESS_U64;
-    tess_array *bad = length < 0 && (is_signed || is_narrow) && tsi_node_count(x) > 0 ? find_length(x, &length) : NULL;
+    tess_array *bad = length < 0 && (is_signed || is_narrow) && tsi_node_count(x) > 0
+                          ? find_length(x, &length)
+                          : NULL;
     if (bad != NULL) {
         return bad;
     }
     const struct space space = {"bincount", &x, NULL, 1};
-    return suits_one_pass(&space, weights, length) ? count_in_one_pass(&space, weights, length) : tally(x, weights, length, space.name);
+    return suits_one_pass(&space, weights, length) ? count_in_one_pass(&space, weights, length)
+                                                   : tally(x, weights, length, space.name);
 }
 
 static tess_array *
@@ -210,7 +230,9 @@ histogram(const struct space *space, tess_array *weights, bool density)
     if (bad != NULL) {
         return bad;
     }
-    tess_array *counts = suits_one_pass(space, weights, bins) ? count_in_one_pass(space, weights, bins) : tally(find_labels(space, shape), weights, bins, space->name);
+    tess_array *counts = suits_one_pass(space, weights, bins)
+                             ? count_in_one_pass(space, weights, bins)
+                             : tally(find_labels(space, shape), weights, bins, space->name);
     counts = tess_reshape(counts, shape);
     return density ? to_density(counts, space) : counts;
 }

@@ -51,7 +51,7 @@ read_lines(tess_array *x, const struct tsi_grid *grid, uint32_t line)
     const bool is_free = !x->kept && x->operand_count == 0 && x->kind != TSI_NODE_CALL;
     if (is_free || tsi_grid_chunk_count(&along) > TSI_STEP_FANIN ||
         tsi_grid_chunk_elements_max(&x->grid) > GATHERED_CHUNK_MAX) {
-        return tsi_call_chunks(tsi_array_rechunk(x, grid));
+        return tsi_step_cut(x, grid);
     }
     struct tsi_call_input boxes = tsi_call_elements(x);
     for (int a = 0; a < grid->ndim; a++) {
@@ -82,19 +82,20 @@ of_whole_lines(const struct tsi_ranks *options, int64_t length, int64_t elements
     return tsi_step_make(step, inputs, options->labels != NULL ? 3 : 2);
 }
 
-// `prefixes` with the digit of `bits` from bit `shift` on. `x` is cut as its tasks are.
+// `prefixes` with the digit of `bits` from bit `shift` on. `cut` has a chunk for each task.
 static tess_array *
-next_digit(tess_array *x, tess_array *ranks, tess_array *prefixes, int shift, int bits)
+next_digit(tess_array *x, const struct tsi_grid *cut, tess_array *ranks, tess_array *prefixes,
+           int shift, int bits)
 {
     const int last = ranks->grid.ndim - 1;
-    const struct tsi_grid line = tsi_chunking_part(&x->grid, ~tsi_chunking_axes(0, last));
+    const struct tsi_grid line = tsi_chunking_part(cut, ~tsi_chunking_axes(0, last));
     struct tsi_grid grid = tsi_chunking_replace(&ranks->grid, last, 0,
                                                 tsi_axis_regular(tsi_grid_chunk_count(&line), 1));
     grid.axis[last + 1] =
         tsi_axis_regular(ranks->grid.axis[last].size * ((1 << bits) + 1), TESS_WHOLE_AXIS);
-    struct tsi_call_input parts[] = {tsi_call_chunks(x), tsi_call_chunks(prefixes)};
+    struct tsi_call_input parts[] = {tsi_step_cut(x, cut), tsi_call_chunks(prefixes)};
     parts[1].axis[last] = tsi_call_whole(prefixes).axis[last];
-    const struct tsi_step count = {TSI_RUN(digits_count, shift), .grid = &grid, .loop = &x->grid};
+    const struct tsi_step count = {TSI_RUN(digits_count, shift), .grid = &grid, .loop = cut};
     tess_array *tallies = tess_sum(tsi_step_make(count, parts, 2), TESS_AXIS(last));
     const struct tsi_call_input totals[] = {tsi_call_chunks(tallies), tsi_call_chunks(prefixes),
                                             tsi_call_chunks(ranks)};
@@ -118,12 +119,11 @@ select_by_digits(tess_array *x, tess_array *ranks, int64_t elements)
         most--;
     }
     int unknown = 8 * (int)tess_dtype_bytes(tsi_dtype_wide(x->dtype));
-    tess_array *parts = tsi_array_rechunk(x, &grid);
-    tess_array *prefixes = tsi_array_full(parts, &ranks->grid, TESS_U64, 0);
+    tess_array *prefixes = tsi_array_full(x, &ranks->grid, TESS_U64, 0);
     for (int sweeps = (unknown - 1) / most + 1; sweeps > 0; sweeps--) {
         const int bits = (unknown - 1) / sweeps + 1;
         unknown -= bits;
-        prefixes = next_digit(parts, ranks, prefixes, unknown, bits);
+        prefixes = next_digit(x, &grid, ranks, prefixes, unknown, bits);
     }
     return tsi_fields_values(&(struct tsi_fields){.count = 1}, prefixes, 0, x->dtype);
 }

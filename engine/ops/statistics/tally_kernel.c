@@ -13,12 +13,10 @@
 struct tsi_resources
 tsi_resources_tally(const tess_task *task)
 {
-    const int coordinates = TSI_PARAMETERS(tally, task)->coordinates;
-    uint64_t bytes = 0;
-    for (int c = 0; c < coordinates && 2 * c + 1 < task->input_count; c++) {
-        bytes = tsi_saturate_add(bytes, tsi_edges_bytes(task->inputs[2 * c + 1].count));
-    }
-    return (struct tsi_resources){.workspace_bytes = bytes};
+    const tsi_tally_parameters *given = TSI_PARAMETERS(tally, task);
+    return (struct tsi_resources){
+        .workspace_bytes =
+            tsi_saturate_multiply((uint64_t)given->coordinates, tsi_edges_bytes(given->edges_max))};
 }
 
 // The tile at element `at` of a box in `dtype`, which has 8 bytes. It is converted in `room`.
@@ -35,7 +33,8 @@ view_tile(const tess_box *box, int64_t at, tess_dtype dtype, void *room)
 
 // The bins of a tile of points, numbered in C order; negative for points outside.
 static void
-find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates, int64_t at, int64_t *labels)
+find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates, int64_t at,
+          int64_t *labels)
 {
     const int64_t count = tsi_ordinal_tile(task->inputs[0].count - at);
     tsi_edges_find_bins(&edges[0], &task->inputs[0], at, labels);
@@ -52,12 +51,13 @@ find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates,
 
 // A label that is outside adds to a spare sum, which avoids a branch.
 #define ADD_TILE(name, type, weight)                                                               \
-    static void name(const uint64_t *labels, const type *weights, int64_t count, type *sums, uint64_t bins) \
+    static void name(const uint64_t *labels, const type *weights, int64_t count, type *sums,       \
+                     uint64_t bins)                                                                \
     {                                                                                              \
         type spare = 0;                                                                            \
-        (void)weights;                                                                             \
         for (int64_t i = 0; i < count; i++) {                                                      \
             __builtin_prefetch((const char *)(labels + i) + AHEAD_BYTES);                          \
+            __builtin_prefetch((const char *)(weights + i) + AHEAD_BYTES);                         \
             *(labels[i] < bins ? sums + labels[i] : &spare) += (weight);                           \
         }                                                                                          \
     }
@@ -67,7 +67,8 @@ ADD_TILE(add_integers, uint64_t, weights[i])
 ADD_TILE(add_reals, double, weights[i])
 
 static void
-add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t at, const tess_box *out)
+add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t at,
+         const tess_box *out)
 {
     union {
         uint64_t integers[TSI_ORDINAL_TILE];
@@ -75,7 +76,7 @@ add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t
     } room;
     const uint64_t bins = (uint64_t)out->count;
     if (weights == NULL) {
-        add_ones(labels, NULL, count, out->data, bins);
+        add_ones(labels, labels, count, out->data, bins);
     } else if (out->dtype == TESS_I64) {
         add_integers(labels, view_tile(weights, at, TESS_I64, &room), count, out->data, bins);
     } else {
@@ -98,13 +99,16 @@ tsi_function_tally(tess_task *task)
     const tess_box *weights = task->input_count > used ? &task->inputs[used] : NULL;
     if (!tsi_dtype_is_real((int)first->dtype) ||
         (out->dtype != TESS_I64 && (out->dtype != TESS_F64 || weights == NULL)) ||
-        (weights != NULL && (!tsi_dtype_is_real((int)weights->dtype) || weights->count != first->count))) {
+        (weights != NULL &&
+         (!tsi_dtype_is_real((int)weights->dtype) || weights->count != first->count))) {
         return tsi_function_refuse(task);
     }
     struct tsi_edges edges[TESS_INPUTS_MAX / 2];
     for (int c = 0; c < coordinates; c++) {
         const tess_box *x = &task->inputs[2 * c];
-        const tess_status status = x->count == first->count ? tsi_edges_init(&edges[c], task, x, x + 1, TSI_EDGES_RISING) : tsi_function_refuse(task);
+        const tess_status status = x->count == first->count
+                                       ? tsi_edges_init(&edges[c], task, x, x + 1, TSI_EDGES_RISING)
+                                       : tsi_function_refuse(task);
         if (status != TESS_OK) {
             return status;
         }

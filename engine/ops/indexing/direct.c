@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A contiguous array in the memory of an embedded session reaches a task without a copy. The
+// scheduler still counts it as memory of each task, so it has to be small beside the limit.
+
+#include "engine/ops/indexing/direct.h"
+
+#include "engine/graph/session.h"
+#include "engine/runtime/backend.h"
+
+enum {
+    CHUNKS_MAX = 16,       // the size of a source, in chunks of the usual size
+    TASKS_ENOUGH = 8,      // fewer chunks of indices are split
+    INDICES_MIN = 1 << 16, // but not into smaller ones than this
+};
+
+bool
+tsi_direct_is_possible(const tess_array *x)
+{
+    if (x->kind != TSI_NODE_MEMORY || x->kept || !x->session->is_local ||
+        tsi_grid_chunk_count(&x->grid) == 1 || tsi_node_count(x) == 0) {
+        return false;
+    }
+    uint64_t bytes = tess_dtype_bytes(x->dtype);
+    bool is_span = (uintptr_t)x->memory.data % bytes == 0;
+    for (int a = x->grid.ndim - 1; a >= 0 && is_span; a--) {
+        is_span = x->grid.axis[a].size == 1 || (uint64_t)x->memory.stride[a] == bytes;
+        bytes *= (uint64_t)x->grid.axis[a].size;
+    }
+    struct tsi_backend *backend = x->session->backend;
+    return is_span && bytes / CHUNKS_MAX <= x->session->chunk_bytes &&
+           bytes <= backend->crew(backend).memory_bytes / (2 * TASKS_ENOUGH);
+}
+
+tess_array *
+tsi_direct_take(struct tsi_builder *builder, tess_array *x, tess_array *const *indices, int count,
+                int axis, const struct tsi_grid *grid)
+{
+    struct tsi_grid tasks = *grid;
+    const int64_t length = grid->axis[axis].size;
+    if (tsi_grid_chunk_count(grid) < TASKS_ENOUGH &&
+        tsi_axis_chunk_size_max(&grid->axis[axis]) > INDICES_MIN) {
+        const int64_t step = tsi_number_larger(INDICES_MIN, (length - 1) / TASKS_ENOUGH + 1);
+        tasks.axis[axis] = tsi_axis_regular(length, step);
+    }
+    struct tsi_call_input inputs[TESS_NDIM_MAX + 1] = {tsi_call_whole(x)};
+    for (int i = 0; i < count; i++) {
+        inputs[1 + i] = tsi_step_cut(indices[i], &(struct tsi_grid){1, {tasks.axis[axis]}});
+        inputs[1 + i].axis[0].axis = axis;
+    }
+    const struct tsi_step step = {TSI_RUN(gather_points, axis), .grid = &tasks};
+    tess_array *rows = tsi_step_make(step, inputs, 1 + count);
+    return tsi_builder_ok(builder, rows) ? tsi_array_rechunk(rows, grid) : builder->failed;
+}
