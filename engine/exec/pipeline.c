@@ -310,7 +310,7 @@ map_rows(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, stru
         for (int k = 0; k < 3 && step->in[k] >= 0; k++) {
             const struct tsi_step *const from = &pipeline->steps[step->in[k]];
             in[k] = (const unsigned char *)from->value + i * row_step(from, columns);
-            if (from->in_rows && from->ahead != 0) {
+            if (from->in_rows && from->ahead != 0 && (i == 0 || from->reach.step[0] != 0)) {
                 tsi_kernel_prefetch(in[k], from->ahead, columns * from->bytes);
             }
         }

@@ -5,6 +5,9 @@
 // A *layer* of an array is one index of the stacking axis, with that axis kept. A reduction along
 // the axis becomes an element-wise operation on the layers, which the planner fuses with whatever
 // computes them. Any other reduction is applied to each layer.
+//
+// A short last axis, such as that of colours or coordinates, is reduced by layers too. A reduction
+// would spend more on beginning and ending each row than on its elements.
 
 #include "engine/graph/view.h"
 #include "engine/optimize/join_calls.h"
@@ -13,6 +16,9 @@
 enum {
     LAYERS_MAX = 12, // one task reads a chunk of each
     DEPTH_MAX = 6,   // of the element-wise operations between a stack and its reduction
+    SHORT_MAX = 4,   // elements of short axes for each result
+    SHORT_RESULTS_MIN = 4096,
+    VALUES_MAX = 40, // of all layers of short axes, so that they fit one tile program
 };
 
 // The input of `x` if `x` is a reshape, otherwise NULL.
@@ -118,10 +124,10 @@ combining_op(const struct tess_array *x, tess_dtype *dtype)
     }
 }
 
-// The reduction `x`, which includes `axis`, of `count` layers.
+// The reduction `x` of `count` layers along `axes`, which it includes.
 static struct tess_array *
 combine(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tess_array **layers,
-        int count, int axis)
+        int count, uint32_t axes)
 {
     struct tess_array draft = {
         .name = x->name, .kind = TSI_NODE_MAP, .grid = layers[0]->grid, .operand_count = 2};
@@ -137,10 +143,10 @@ combine(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tess_arr
         draft.operand = pair;
         all = tsi_rewrite_node(rewrite, x, &draft);
     }
-    if (x->reduce.axes == UINT32_C(1) << axis) {
+    if (x->reduce.axes == axes) {
         struct tsi_node_view view = tsi_view_identity(draft.grid.ndim);
-        for (int a = axis; a < draft.grid.ndim && !x->reduce.keepdims; a++) {
-            view.axis[a] = a == axis ? -1 : a - 1;
+        for (int a = 0, kept = 0; a < draft.grid.ndim && !x->reduce.keepdims; a++) {
+            view.axis[a] = (axes >> a & 1) != 0 ? -1 : kept++;
         }
         all = tsi_rewrite_view(rewrite, x, all, &view, &x->grid);
     } else {
@@ -172,6 +178,57 @@ reduce_each(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tess
     return tsi_join_calls_make(rewrite, x, layers, count, kept, &x->grid.axis[kept]);
 }
 
+// The values of the tile program of `x`, or more than `most`. Random numbers and files are slow to
+// take apart, so they count as more.
+static int
+count_values(const struct tess_array *x, int most)
+{
+    if (!x->kept && (x->kind == TSI_NODE_SOURCE || x->kind == TSI_NODE_FILE)) {
+        return most + 1;
+    }
+    const bool is_fused = !x->kept && (x->kind == TSI_NODE_MAP || x->kind == TSI_NODE_CAST ||
+                                       x->kind == TSI_NODE_VIEW);
+    int count = 1;
+    for (int i = 0; i < x->operand_count && is_fused && count <= most; i++) {
+        count +=
+            i > 0 && x->operand[i] == x->operand[0] ? 0 : count_values(x->operand[i], most - count);
+    }
+    return count;
+}
+
+static struct tess_array *
+reduce_short_axes(struct tsi_rewrite *rewrite, const struct tess_array *x,
+                  struct tess_array *operand)
+{
+    const uint32_t axes = x->reduce.axes;
+    const int last = operand->grid.ndim - 1;
+    const int64_t count = tsi_node_count(operand) / tsi_node_count(x);
+    tess_dtype dtype = TESS_NONE;
+    if (tsi_node_count(x) < SHORT_RESULTS_MIN || count < 2 || count > SHORT_MAX ||
+        (axes >> last & 1) == 0 || combining_op(x, &dtype) == TSI_OP_COUNT ||
+        count_values(operand, VALUES_MAX / (int)count) > VALUES_MAX / count) {
+        return NULL;
+    }
+    struct tsi_grid grid = operand->grid;
+    for (int a = 0; a <= last; a++) {
+        if ((axes >> a & 1) != 0 && grid.axis[a].count > 1) {
+            return NULL;
+        }
+        grid.axis[a] = (axes >> a & 1) != 0 ? tsi_axis_regular(1, 1) : grid.axis[a];
+    }
+    struct tess_array *layers[SHORT_MAX];
+    for (int64_t i = 0; i < count; i++) {
+        struct tsi_node_view view = tsi_view_identity(grid.ndim);
+        for (int64_t a = last, rest = i; a >= 0; a--) {
+            const int64_t size = (axes >> a & 1) != 0 ? operand->grid.axis[a].size : 1;
+            view.offset[a] = rest % size;
+            rest /= size;
+        }
+        layers[i] = tsi_rewrite_view(rewrite, x, operand, &view, &grid);
+    }
+    return rewrite->failed ? NULL : combine(rewrite, x, layers, (int)count, axes);
+}
+
 static struct tess_array *
 reduce_layers(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
@@ -194,10 +251,10 @@ reduce_layers(struct tsi_rewrite *rewrite, struct tess_array *x)
             layers[i] = layer_of(rewrite, stack, axis, i, DEPTH_MAX);
         }
         return rewrite->failed ? NULL
-               : is_reduced    ? combine(rewrite, x, layers, (int)line->size, axis)
+               : is_reduced    ? combine(rewrite, x, layers, (int)line->size, UINT32_C(1) << axis)
                                : reduce_each(rewrite, x, layers, (int)line->size, axis);
     }
-    return NULL;
+    return reduce_short_axes(rewrite, x, stack);
 }
 
 void

@@ -143,14 +143,14 @@ apply_to_sources(struct tsi_rewrite *rewrite, const struct tess_array *x,
 
 static struct tess_array *
 move(struct tsi_rewrite *rewrite, const struct tess_array *origin, struct tess_array *x,
-     const struct windows *windows, enum tsi_running_op op)
+     const struct windows *windows, enum tsi_running_op op, tess_dtype dtype)
 {
     if (rewrite->failed || windows->size == 1) {
-        return x;
+        return tsi_rewrite_cast(rewrite, origin, x, dtype);
     }
     const int axis = windows->sliding;
     struct tsi_call_input input = tsi_call_elements(x);
-    struct tsi_call_result result = {x->dtype, x->grid};
+    struct tsi_call_result result = {dtype, x->grid};
     input.axis[axis].extent = windows->size;
     result.grid.axis[axis] = tsi_rewrite_slice_axis(rewrite, &x->grid.axis[axis], 0,
                                                     x->grid.axis[axis].size - windows->size + 1, 1);
@@ -221,7 +221,7 @@ combine(struct tsi_rewrite *rewrite, const struct tess_array *origin, struct tes
         struct tess_array *source = apply_to_sources(rewrite, x, &windows);
         const uint32_t others = axes & ~(UINT32_C(1) << windows.inside);
         return move(rewrite, origin, combine(rewrite, origin, source, others, how), &windows,
-                    how->op);
+                    how->op, how->dtype);
     }
     x = tsi_rewrite_cast(rewrite, origin, x, how->dtype);
     if (x == NULL || axes == 0) {
@@ -248,14 +248,21 @@ reduce_windows(struct tsi_rewrite *rewrite, struct tess_array *x)
     }
     struct tess_array *operand = tsi_rewrite_result(rewrite, x->operand[0]);
     const uint32_t axes = x->reduce.axes;
-    if (!find_reduced_windows(rewrite, operand, axes, &(struct windows){0})) {
+    struct windows windows;
+    if (!find_reduced_windows(rewrite, operand, axes, &windows)) {
         return NULL;
     }
-    struct tess_array *result = combine(rewrite, x, operand, axes, &how);
-    if (x->reduce.reduction == TSI_REDUCE_MEAN) {
+    const bool is_mean = x->reduce.reduction == TSI_REDUCE_MEAN;
+    struct tess_array *result = NULL;
+    if (axes == UINT32_C(1) << windows.inside) { // the kernel converts and divides by itself
+        result = move(rewrite, x, apply_to_sources(rewrite, operand, &windows), &windows,
+                      is_mean ? TSI_RUNNING_MEAN : how.op, x->dtype);
+    } else {
         const int64_t count = tsi_node_count(operand) / tsi_node_count(x);
-        result = tsi_rewrite_map(rewrite, x, TSI_OP_DIVIDE, result,
-                                 tsi_scalar_from_f64(TESS_F64, (double)count));
+        result = combine(rewrite, x, operand, axes, &how);
+        result = !is_mean ? result
+                          : tsi_rewrite_map(rewrite, x, TSI_OP_DIVIDE, result,
+                                            tsi_scalar_from_f64(TESS_F64, (double)count));
     }
     struct tsi_node_view view = tsi_view_identity(operand->grid.ndim);
     for (int a = 0, kept = 0; a < operand->grid.ndim && !x->reduce.keepdims; a++) {

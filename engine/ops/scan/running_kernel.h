@@ -17,6 +17,7 @@ enum tsi_running_op {
     TSI_RUNNING_FILL,   // the later element, unless it is NaN
     TSI_RUNNING_NANMIN, // of floats; NaN only if both are NaN
     TSI_RUNNING_NANMAX,
+    TSI_RUNNING_MEAN, // of moving windows only
     TSI_RUNNING_COUNT
 };
 

@@ -57,15 +57,16 @@ TSI_BUILD(sliding_window_view, tess_array *x, int64_t window, int axis)
 }
 
 static tess_array *
-move(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x, int64_t window, int axis)
+move(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x, int64_t window, int axis,
+     tess_dtype dtype)
 {
     if (!tsi_builder_ok(builder, x) || window == 1) {
-        return x;
+        return tess_cast(x, dtype);
     }
     struct tsi_grid grid;
     const struct tsi_call_input input = read_windows(builder, x, window, axis, &grid);
-    return tsi_step_make((struct tsi_step){TSI_RUN(moving, axis, (int)op), .grid = &grid}, &input,
-                         1);
+    const struct tsi_step step = {TSI_RUN(moving, axis, (int)op), .dtype = dtype, .grid = &grid};
+    return tsi_step_make(step, &input, 1);
 }
 
 // `reduce` says which dtypes there are, and that of the result. Floats add up in float64, as its
@@ -80,11 +81,15 @@ moving(struct tsi_builder *builder, tess_array *(*reduce)(tess_array *, tess_axe
     if (model->status != TESS_OK) {
         return model;
     }
+    if (tsi_dtype_is_real((int)x->dtype)) {
+        return move(builder, reduce == tess_mean ? TSI_RUNNING_MEAN : op, x, window, axis,
+                    model->dtype);
+    }
     const bool rounds =
         op == TSI_RUNNING_SUM && tsi_dtype_kind(tsi_dtype_part(model->dtype)) == TSI_KIND_FLOAT;
     const tess_dtype wide =
         rounds ? tess_dtype_promote(model->dtype, TESS_F64) : tsi_dtype_wide(model->dtype);
-    tess_array *made = move(builder, op, tess_cast(x, wide), window, axis);
+    tess_array *made = move(builder, op, tess_cast(x, wide), window, axis, wide);
     made = reduce == tess_mean ? tess_divide(made, tess_scalar_int(x->session, window)) : made;
     return tess_cast(made, model->dtype);
 }

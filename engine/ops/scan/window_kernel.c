@@ -8,7 +8,11 @@
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/function/rows.h"
+#include "engine/kernel/kernel.h"
 #include "engine/ops/scan/running_kernel.h"
+
+// Elements are converted in strips of this many columns, and about this many at a time.
+enum { STRIP = 128, CONVERTED = 8192 };
 
 struct lines {
     bool rounds; // it adds floats
@@ -16,19 +20,6 @@ struct lines {
     struct tsi_rows in;
     struct tsi_rows out;
 };
-
-static bool
-open_lines(const tess_task *task, int op, struct lines *lines)
-{
-    const tess_dtype dtype = task->results[0].dtype;
-    lines->rounds =
-        op == TSI_RUNNING_SUM && tsi_dtype_kind(tsi_dtype_part(dtype)) == TSI_KIND_FLOAT;
-    return tsi_rows_of(task, &task->inputs[0], &lines->in) &&
-           tsi_rows_of(task, &task->results[0], &lines->out) &&
-           tsi_running_find(op, dtype, lines->in.bytes / (int64_t)tess_dtype_bytes(dtype),
-                            &lines->running) &&
-           lines->in.length >= lines->out.length;
-}
 
 // Shifted copies of the line are combined, a part that fits the first cache at a time.
 static void
@@ -100,52 +91,191 @@ move_long(const struct lines *lines, int64_t line, int64_t block, const struct t
     }
 }
 
+// A reduction starts at +0, so a sum is never −0.
+static void
+finish_sums(double *sums, int64_t count, double divisor)
+{
+    if (divisor == 1) {
+        for (int64_t i = 0; i < count; i++) {
+            sums[i] += 0.0;
+        }
+        return;
+    }
+    double divisors[STRIP];
+    for (int64_t i = 0; i < STRIP; i++) {
+        divisors[i] = divisor;
+    }
+    for (int64_t first = 0; first < count; first += STRIP) {
+        const int64_t part = tsi_number_smaller(STRIP, count - first);
+        finish_sums(sums + first, part, 1);
+        tsi_kernel()->map[TSI_OP_DIVIDE][TESS_F64](part, sums + first, sums + first, divisors,
+                                                   NULL);
+    }
+}
+
+struct moving {
+    int op;
+    tess_dtype dtype; // in which it computes
+    bool converts;
+    int64_t window;
+    int64_t width;
+    int64_t strip; // columns that are converted at a time
+    int64_t rows;  // of the result that are made at a time: whole blocks
+};
+
+static struct moving
+plan_moving(const tess_task *task)
+{
+    const tess_box *in = task->inputs;
+    const tess_box *out = task->results;
+    const int axis = tsi_function_axis(task);
+    struct moving moving = {TSI_PARAMETERS(moving, task)->op, out->dtype, false, 1, 1, 1, 1};
+    if (moving.op == TSI_RUNNING_MEAN || (moving.op == TSI_RUNNING_SUM && out->dtype == TESS_F32)) {
+        moving.dtype = TESS_F64;
+    }
+    moving.converts =
+        in->dtype != moving.dtype || out->dtype != moving.dtype || moving.op == TSI_RUNNING_MEAN;
+    moving.window = tsi_number_larger(in->size[axis] - out->size[axis] + 1, 1);
+    for (int a = axis + 1; a < in->ndim; a++) {
+        moving.width = tsi_saturate_multiply_i64(moving.width, in->size[a]);
+    }
+    moving.strip = tsi_number_larger(tsi_number_smaller(moving.width, STRIP), 1);
+    moving.rows =
+        tsi_saturate_multiply_i64(CONVERTED / moving.strip / moving.window + 2, moving.window);
+    return moving;
+}
+
+// The bound for converted rows holds for narrower boxes too, which take more rows at a time.
 struct tsi_resources
 tsi_resources_moving(const tess_task *task)
 {
-    const tess_box *in = task->inputs;
-    const int axis = tsi_function_axis(task);
-    uint64_t bytes = 2 * tess_dtype_bytes(in->dtype);
-    for (int a = axis; a < in->ndim; a++) {
-        const int64_t size = a > axis ? in->size[a] : in->size[a] - task->results->size[a] + 1;
-        bytes = tsi_saturate_multiply(bytes, (uint64_t)size);
-    }
-    return (struct tsi_resources){.workspace_bytes = bytes};
+    const struct moving moving = plan_moving(task);
+    const uint64_t row = (uint64_t)(moving.converts ? moving.strip : moving.width);
+    const uint64_t window = tsi_saturate_multiply((uint64_t)moving.window, row);
+    const uint64_t elements = moving.converts ? tsi_saturate_add(tsi_saturate_multiply(window, 7),
+                                                                 UINT64_C(2) * CONVERTED)
+                                              : tsi_saturate_multiply(window, 2);
+    return (struct tsi_resources){
+        .workspace_bytes = tsi_saturate_multiply(elements, tess_dtype_bytes(moving.dtype))};
 }
 
-// A reduction starts at +0, so a sum is never −0.
+// Makes line `line`, whose first result has the index `start` in the array.
 static void
-add_zero(double *sums, int64_t count)
+move_line(const struct moving *moving, const struct lines *lines, int64_t line, uint64_t start,
+          void *memory)
 {
-    for (int64_t i = 0; i < count; i++) {
-        sums[i] += 0.0;
+    enum { SHORT_MAX = 12 };
+    const struct tsi_rows work = {memory, 2, moving->window, lines->in.bytes};
+    if (moving->window <= SHORT_MAX) {
+        move_short(lines, line, moving->window);
+    } else {
+        move_long(lines, line, -(int64_t)(start % (uint64_t)moving->window), &work);
+    }
+    if (lines->rounds && moving->dtype == TESS_F64) {
+        finish_sums((void *)tsi_rows_at(&lines->out, line, 0),
+                    lines->out.length * lines->running.width,
+                    moving->op == TSI_RUNNING_MEAN ? (double)moving->window : 1);
     }
 }
 
-// The input is longer than the result by a window less one. Blocks lie where they do in the array,
-// so sums have the same bits for any cut.
+static bool
+open_lines(const struct moving *moving, int64_t width, struct lines *lines)
+{
+    const int op = moving->op == TSI_RUNNING_MEAN ? TSI_RUNNING_SUM : moving->op;
+    lines->rounds =
+        op == TSI_RUNNING_SUM && tsi_dtype_kind(tsi_dtype_part(moving->dtype)) == TSI_KIND_FLOAT;
+    lines->in.bytes = lines->out.bytes = width * (int64_t)tess_dtype_bytes(moving->dtype);
+    return tsi_running_find(op, moving->dtype, width, &lines->running);
+}
+
+// Steps count elements.
+static void
+convert(int64_t rows, int64_t columns, tess_dtype to, unsigned char *out, int64_t out_step,
+        tess_dtype from, const unsigned char *in, int64_t in_step)
+{
+    const bool is_span = out_step == columns && in_step == columns;
+    const int64_t count = is_span ? rows * columns : columns;
+    for (int64_t i = 0; i < (is_span ? 1 : rows); i++) {
+        unsigned char *target = out + i * out_step * (int64_t)tess_dtype_bytes(to);
+        const unsigned char *source = in + i * in_step * (int64_t)tess_dtype_bytes(from);
+        if (from == to) {
+            memcpy(target, source, (size_t)count * tess_dtype_bytes(to));
+        } else {
+            tsi_kernel()->cast[from][to](count, target, source);
+        }
+    }
+}
+
+// Makes some columns of a line, a few blocks at a time, so that no wider copy of a box is needed.
+static void
+move_strip(const tess_task *task, const struct moving *moving, struct lines *lines, int64_t line,
+           int64_t column, void *work)
+{
+    const tess_box *in = task->inputs;
+    const tess_box *out = task->results;
+    const int axis = tsi_function_axis(task);
+    const int64_t width = lines->running.width;
+    for (int64_t done = 0; done < out->size[axis]; done += lines->out.length) {
+        const uint64_t start = (uint64_t)out->start[axis] + (uint64_t)done;
+        lines->out.length = tsi_number_smaller(
+            moving->rows - (int64_t)(start % (uint64_t)moving->window), out->size[axis] - done);
+        lines->in.length = lines->out.length + moving->window - 1;
+        const int64_t from = (line * in->size[axis] + done) * moving->width + column;
+        const int64_t to = (line * out->size[axis] + done) * moving->width + column;
+        convert(lines->in.length, width, moving->dtype, lines->in.data, width, in->dtype,
+                (unsigned char *)in->data + from * (int64_t)tess_dtype_bytes(in->dtype),
+                moving->width);
+        move_line(moving, lines, 0, start, work);
+        convert(lines->out.length, width, out->dtype,
+                (unsigned char *)out->data + to * (int64_t)tess_dtype_bytes(out->dtype),
+                moving->width, moving->dtype, lines->out.data, width);
+    }
+}
+
+static bool
+has_windows(const tess_task *task, struct tsi_function_lines *out)
+{
+    struct tsi_function_lines in;
+    return tsi_function_lines_of(task->inputs, tsi_function_axis(task), &in) &&
+           tsi_function_lines_of(task->results, tsi_function_axis(task), out) &&
+           in.outer == out->outer && in.inner == out->inner && in.length > out->length &&
+           task->results->count > 0;
+}
+
+// The input is longer than the result by a window less one, and may have another real dtype. Blocks
+// lie where they do in the array, so sums have the same bits for any chunking.
 tess_status
 tsi_function_moving(tess_task *task)
 {
-    enum { SHORT_MAX = 12 };
+    const tess_box *in = task->inputs;
+    const tess_box *out = task->results;
+    struct tsi_function_lines box;
     struct lines lines;
-    if (!open_lines(task, TSI_PARAMETERS(moving, task)->op, &lines) ||
-        lines.in.length == lines.out.length) {
+    if (!has_windows(task, &box)) {
         return tsi_function_refuse(task);
     }
-    const int64_t window = lines.in.length - lines.out.length + 1;
-    const uint64_t start = (uint64_t)task->results[0].start[tsi_function_axis(task)];
-    const struct tsi_rows work = {task->take(task, (size_t)(2 * window * lines.in.bytes)), 2,
-                                  window, lines.in.bytes};
-    for (int64_t o = 0; o < lines.out.outer && work.data != NULL; o++) {
-        if (window <= SHORT_MAX) {
-            move_short(&lines, o, window);
-        } else {
-            move_long(&lines, o, -(int64_t)(start % (uint64_t)window), &work);
+    const struct moving moving = plan_moving(task);
+    if (!open_lines(&moving, moving.converts ? moving.strip : moving.width, &lines) ||
+        (moving.converts &&
+         !(tsi_dtype_is_real((int)in->dtype) && tsi_dtype_is_real((int)out->dtype)))) {
+        return tsi_function_refuse(task);
+    }
+    const int64_t row = lines.in.bytes;
+    void *work = task->take(task, (size_t)(2 * moving.window * row));
+    lines.in = (struct tsi_rows){in->data, box.outer, box.length + moving.window - 1, row};
+    lines.out = (struct tsi_rows){out->data, box.outer, box.length, row};
+    if (moving.converts) {
+        lines.in.data = task->take(task, (size_t)((moving.rows + moving.window) * row));
+        lines.out.data = task->take(task, (size_t)(moving.rows * row));
+    }
+    for (int64_t o = 0;
+         o < box.outer && work != NULL && lines.in.data != NULL && lines.out.data != NULL; o++) {
+        if (!moving.converts) {
+            move_line(&moving, &lines, o, (uint64_t)out->start[tsi_function_axis(task)], work);
         }
-        if (TSI_PARAMETERS(moving, task)->op == TSI_RUNNING_SUM &&
-            task->results->dtype == TESS_F64) {
-            add_zero((void *)tsi_rows_at(&lines.out, o, 0), task->results->count / lines.out.outer);
+        for (int64_t column = 0; column < box.inner && moving.converts; column += STRIP) {
+            (void)open_lines(&moving, tsi_number_smaller(STRIP, box.inner - column), &lines);
+            move_strip(task, &moving, &lines, o, column, work);
         }
     }
     return TESS_OK;
