@@ -64,9 +64,7 @@ TSI_FOR_ALL(FOLD)
 #define PLANE(name, nothing, OPERATOR)                                                             \
     static void start_##name(int64_t count, void *const *planes)                                   \
     {                                                                                              \
-        for (int64_t i = 0; i < count; i++) {                                                      \
-            ((uint8_t *)planes[0])[i] = (nothing);                                                 \
-        }                                                                                          \
+        __builtin_memset(planes[0], nothing, (size_t)count);                                       \
     }                                                                                              \
     static void merge_##name(int64_t count, void *const *planes, const void *const *other)         \
     {                                                                                              \
@@ -85,9 +83,7 @@ finish(int64_t count, void *out, const void *const *planes, double folded, doubl
 {
     (void)folded;
     (void)ddof;
-    for (int64_t i = 0; i < count; i++) {
-        ((uint8_t *)out)[i] = ((const uint8_t *)planes[0])[i];
-    }
+    __builtin_memmove(out, planes[0], (size_t)count);
 }
 
 #define SET(NAME, suffix, T, U)                                                                    \

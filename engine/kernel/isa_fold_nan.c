@@ -9,11 +9,8 @@
 
 #include <math.h>
 
-#include "engine/kernel/isa.h"
+#include "engine/kernel/isa_extreme.h"
 
-#define LANES 64
-
-// name_span: the best element of a span, and whether there is one.
 #define VALUE(name, suffix, T, BELOW, worst)                                                       \
     static void name##_down_##suffix(int64_t rows, int64_t columns, const void *x,                 \
                                      void *const *planes, const struct tsi_fold_index *index)      \
@@ -31,31 +28,6 @@
             }                                                                                      \
         }                                                                                          \
     }                                                                                              \
-    static T name##_span_##suffix(int64_t count, const T *x, uint8_t *has)                         \
-    {                                                                                              \
-        T lane[LANES];                                                                             \
-        uint8_t some[LANES] = {0};                                                                 \
-        int64_t t = 0;                                                                             \
-        for (int l = 0; l < LANES; l++) {                                                          \
-            lane[l] = (T)(worst);                                                                  \
-        }                                                                                          \
-        for (; t + LANES <= count; t += LANES) {                                                   \
-            for (int l = 0; l < LANES; l++) {                                                      \
-                lane[l] = x[t + l] BELOW lane[l] ? x[t + l] : lane[l];                             \
-                some[l] |= x[t + l] == x[t + l];                                                   \
-            }                                                                                      \
-        }                                                                                          \
-        T best = (T)(worst);                                                                       \
-        for (int l = 0; l < LANES; l++) {                                                          \
-            best = lane[l] BELOW best ? lane[l] : best;                                            \
-            *has |= some[l];                                                                       \
-        }                                                                                          \
-        for (; t < count; t++) {                                                                   \
-            best = x[t] BELOW best ? x[t] : best;                                                  \
-            *has |= x[t] == x[t];                                                                  \
-        }                                                                                          \
-        return best;                                                                               \
-    }                                                                                              \
     static void name##_across_##suffix(int64_t rows, int64_t columns, const void *x,               \
                                        void *const *planes, const struct tsi_fold_index *index)    \
     {                                                                                              \
@@ -64,13 +36,11 @@
         const T *row = x;                                                                          \
         (void)index;                                                                               \
         for (int64_t i = 0; i < rows; i++, row += columns) {                                       \
-            T now = name##_span_##suffix(columns, row, &has[i]);                                   \
-            for (int64_t t = 0; now == 0 && t < columns; t++) {                                    \
-                if (row[t] == 0) {                                                                 \
-                    now = row[t];                                                                  \
-                    break;                                                                         \
-                }                                                                                  \
+            T now = tsi_extreme_##name##_##suffix(columns, row, false);                            \
+            if (now == 0) {                                                                        \
+                now = row[tsi_extreme_find_##suffix(columns, row, now)];                           \
             }                                                                                      \
+            has[i] |= now != (T)(worst) || tsi_extreme_find_##suffix(columns, row, now) < columns; \
             best[i] = now BELOW best[i] ? now : best[i];                                           \
         }                                                                                          \
     }                                                                                              \
@@ -118,17 +88,21 @@
         int64_t *best_at = planes[1];                                                              \
         const T *row = x;                                                                          \
         for (int64_t i = 0; i < rows; i++, row += columns) {                                       \
-            uint8_t has = 0;                                                                       \
-            const T now = name##_span_##suffix(columns, row, &has);                                \
-            if (has == 0 || !((now BELOW best[i]) | (now == best[i]))) {                           \
+            const T now = tsi_extreme_##name##_##suffix(columns, row, false);                      \
+            if (best[i] BELOW now) {                                                               \
                 continue;                                                                          \
             }                                                                                      \
-            for (int64_t t = 0; t < columns; t++) {                                                \
-                const int64_t at = index->first + i * index->row_step + t * index->column_step;    \
-                if (row[t] == now && COMES_FIRST(now, at, best[i], best_at[i], BELOW)) {           \
-                    best[i] = row[t];                                                              \
-                    best_at[i] = at;                                                               \
-                }                                                                                  \
+            int64_t place = tsi_extreme_find_##suffix(columns, row, now);                          \
+            if (place == columns) {                                                                \
+                continue;                                                                          \
+            }                                                                                      \
+            for (int64_t t = place + 1; index->column_step < 0 && t < columns; t++) {              \
+                place = row[t] == now ? t : place;                                                 \
+            }                                                                                      \
+            const int64_t at = index->first + i * index->row_step + place * index->column_step;    \
+            if (COMES_FIRST(now, at, best[i], best_at[i], BELOW)) {                                \
+                best[i] = row[place];                                                              \
+                best_at[i] = at;                                                                   \
             }                                                                                      \
         }                                                                                          \
     }                                                                                              \

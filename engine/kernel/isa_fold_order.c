@@ -10,18 +10,10 @@
 
 #include <math.h>
 
-#include "engine/kernel/isa.h"
-
-#define BLOCK 64
-#define LANE_VECTORS (128 / TSI_VECTOR_BYTES)
+#include "engine/kernel/isa_extreme.h"
 
 #define IS_NAN(x) ((x) != (x))
 #define IS_SAME(x, y) (((x) == (y)) | (IS_NAN(x) & IS_NAN(y)))
-
-typedef float vector_f32 __attribute__((vector_size(TSI_VECTOR_BYTES)));
-typedef int32_t mask_f32 __attribute__((vector_size(TSI_VECTOR_BYTES)));
-typedef tsi_vector_f64 vector_f64;
-typedef tsi_vector_i64 mask_f64;
 
 // Whether x takes the place of y.
 #define BEATS(x, y, BELOW) (((x)BELOW(y)) | IS_NAN(x))
@@ -30,61 +22,21 @@ typedef tsi_vector_i64 mask_f64;
 #define BEST_INTEGER(name, suffix, T, BELOW, worst)                                                \
     static T name##_span_##suffix(int64_t count, const T *x)                                       \
     {                                                                                              \
-        T best = x[0];                                                                             \
-        for (int64_t t = 1; t < count; t++) {                                                      \
+        T best = (T)(worst);                                                                       \
+        for (int64_t t = 0; t < count; t++) {                                                      \
             best = x[t] BELOW best ? x[t] : best;                                                  \
         }                                                                                          \
         return best;                                                                               \
     }
 
 #define BEST_FLOAT(name, suffix, T, BELOW, worst)                                                  \
-    static T name##_span_##suffix(int64_t count, const T *x)                                       \
+    static inline T name##_span_##suffix(int64_t count, const T *x)                                \
     {                                                                                              \
-        enum { WIDTH = TSI_VECTOR_BYTES / sizeof(T), LANES = WIDTH * LANE_VECTORS };               \
-        T lane[LANES];                                                                             \
-        vector_##suffix acc[LANE_VECTORS];                                                         \
-        int64_t t = 0;                                                                             \
-        for (int k = 0; k < LANE_VECTORS; k++) {                                                   \
-            acc[k] = (vector_##suffix){0} + (T)(worst);                                            \
-        }                                                                                          \
-        for (; t + LANES <= count; t += LANES) {                                                   \
-            for (int k = 0; k < LANE_VECTORS; k++) {                                               \
-                vector_##suffix now;                                                               \
-                __builtin_memcpy(&now, x + t + k * WIDTH, sizeof(now));                            \
-                const mask_##suffix take = BEATS(now, acc[k], BELOW);                              \
-                acc[k] = (vector_##suffix)(((mask_##suffix)now & take) |                           \
-                                           ((mask_##suffix)acc[k] & ~take));                       \
-            }                                                                                      \
-        }                                                                                          \
-        __builtin_memcpy(lane, acc, sizeof(lane));                                                 \
-        T best = (T)(worst);                                                                       \
-        for (int l = 0; l < LANES; l++) {                                                          \
-            best = BEATS(lane[l], best, BELOW) ? lane[l] : best;                                   \
-        }                                                                                          \
-        for (; t < count; t++) {                                                                   \
-            best = BEATS(x[t], best, BELOW) ? x[t] : best;                                         \
-        }                                                                                          \
-        return best;                                                                               \
+        return tsi_extreme_##name##_##suffix(count, x, true);                                      \
     }
 
-// The place of the first element of a span that is the same as `best`, which is among them.
+// The place of the last element of a span that is the same as `best`, which is among them.
 #define FIND(NAME, suffix, T, U)                                                                   \
-    static int64_t first_##suffix(int64_t count, const T *x, T best)                               \
-    {                                                                                              \
-        int64_t t = 0;                                                                             \
-        for (uint8_t found = 0; t + BLOCK <= count; t += BLOCK) {                                  \
-            for (int64_t l = 0; l < BLOCK; l++) {                                                  \
-                found |= (uint8_t)IS_SAME(x[t + l], best);                                         \
-            }                                                                                      \
-            if (found != 0) {                                                                      \
-                break;                                                                             \
-            }                                                                                      \
-        }                                                                                          \
-        while (t < count && !IS_SAME(x[t], best)) {                                                \
-            t++;                                                                                   \
-        }                                                                                          \
-        return t;                                                                                  \
-    }                                                                                              \
     static int64_t last_##suffix(int64_t count, const T *x, T best)                                \
     {                                                                                              \
         int64_t t = count - 1;                                                                     \
@@ -155,17 +107,20 @@ TSI_FOR_ALL(FIND)
                 continue;                                                                          \
             }                                                                                      \
             T now = name##_span_##suffix(columns, row);                                            \
-            now = now == 0 ? row[first_##suffix(columns, row, now)] : now;                         \
+            if ((T)0.5 != 0 && now == 0) {                                                         \
+                now = row[tsi_extreme_find_##suffix(columns, row, now)];                           \
+            }                                                                                      \
             best[i] = BEATS(now, best[i], BELOW) ? now : best[i];                                  \
             has[i] = 1;                                                                            \
         }                                                                                          \
     }                                                                                              \
     static void name##_start_##suffix(int64_t count, void *const *planes)                          \
     {                                                                                              \
+        T *best = planes[0];                                                                       \
         for (int64_t i = 0; i < count; i++) {                                                      \
-            ((T *)planes[0])[i] = (T)(worst);                                                      \
-            ((uint8_t *)planes[1])[i] = 0;                                                         \
+            best[i] = (T)(worst);                                                                  \
         }                                                                                          \
+        __builtin_memset(planes[1], 0, (size_t)count);                                             \
     }                                                                                              \
     static void name##_merge_##suffix(int64_t count, void *const *planes,                          \
                                       const void *const *other)                                    \
@@ -219,8 +174,9 @@ TSI_FOR_ALL(FIND)
             if (!MAY_COME_FIRST(now, best[i], BELOW)) {                                            \
                 continue;                                                                          \
             }                                                                                      \
-            const int64_t place = index->column_step < 0 ? last_##suffix(columns, row, now)        \
-                                                         : first_##suffix(columns, row, now);      \
+            const int64_t place = index->column_step < 0                                           \
+                                      ? last_##suffix(columns, row, now)                           \
+                                      : tsi_extreme_find_##suffix(columns, row, now);              \
             const int64_t at = index->first + i * index->row_step + place * index->column_step;    \
             if (COMES_FIRST(now, at, best[i], best_at[i], BELOW)) {                                \
                 best[i] = row[place];                                                              \
@@ -230,9 +186,11 @@ TSI_FOR_ALL(FIND)
     }                                                                                              \
     static void arg##name##_start_##suffix(int64_t count, void *const *planes)                     \
     {                                                                                              \
+        T *restrict best = planes[0];                                                              \
+        int64_t *restrict best_at = planes[1];                                                     \
         for (int64_t i = 0; i < count; i++) {                                                      \
-            ((T *)planes[0])[i] = (T)(worst);                                                      \
-            ((int64_t *)planes[1])[i] = -1;                                                        \
+            best[i] = (T)(worst);                                                                  \
+            best_at[i] = -1;                                                                       \
         }                                                                                          \
     }                                                                                              \
     static void arg##name##_merge_##suffix(int64_t count, void *const *planes,                     \
@@ -243,10 +201,9 @@ TSI_FOR_ALL(FIND)
         const T *value = other[0];                                                                 \
         const int64_t *at = other[1];                                                              \
         for (int64_t i = 0; i < count; i++) {                                                      \
-            if (COMES_FIRST(value[i], at[i], best[i], best_at[i], BELOW)) {                        \
-                best[i] = value[i];                                                                \
-                best_at[i] = at[i];                                                                \
-            }                                                                                      \
+            const bool take = COMES_FIRST(value[i], at[i], best[i], best_at[i], BELOW);            \
+            best[i] = take ? value[i] : best[i];                                                   \
+            best_at[i] = take ? at[i] : best_at[i];                                                \
         }                                                                                          \
     }
 
@@ -274,10 +231,11 @@ ORDER(BEST_FLOAT, f64, double, -INFINITY, INFINITY)
     static void finish_##suffix(int64_t count, void *out, const void *const *planes,               \
                                 double folded, double ddof)                                        \
     {                                                                                              \
+        const T *best = planes[0];                                                                 \
         (void)folded;                                                                              \
         (void)ddof;                                                                                \
         for (int64_t i = 0; i < count; i++) {                                                      \
-            const T x = ((const T *)planes[0])[i];                                                 \
+            const T x = best[i];                                                                   \
             ((T *)out)[i] = (expression);                                                          \
         }                                                                                          \
     }

@@ -7,6 +7,8 @@
 // the same on every instruction set: down, each column by itself from top to bottom; across,
 // element t of a row goes to virtual lane t mod 16, and the lanes are folded in halves.
 
+#include <string.h>
+
 #include "engine/kernel/isa.h"
 
 #define LANES 16
@@ -60,7 +62,6 @@
 #define INTEGER(NAME, suffix, T, U)                                                                \
     DOWN(sum, suffix, T, uint64_t, +)                                                              \
     DOWN(prod, suffix, T, uint64_t, *)                                                             \
-    ACROSS_INTEGER(sum, suffix, T, uint64_t, +)                                                    \
     ACROSS_INTEGER(prod, suffix, T, uint64_t, *)
 #define FLOAT(NAME, suffix, T, U)                                                                  \
     DOWN(sum, suffix, T, double, +)                                                                \
@@ -71,42 +72,101 @@ TSI_FOR_INTEGER(INTEGER)
 TSI_FOR_FLOAT(FLOAT)
 TSI_FOR_INTEGER(MEAN)
 
-// bool counts bytes that are not zero.
-#define TRUTH_DOWN(name, A, OPERATOR)                                                              \
+// Small integers are added a block at a time in the narrowest type P that holds the sum of a block.
+// That sum is exact in float64 too.
+#define ACROSS_BLOCKS(name, suffix, T, P, A, term)                                                 \
+    static void name##_across_##suffix(int64_t rows, int64_t columns, const void *x,               \
+                                       void *const *planes, const struct tsi_fold_index *index)    \
+    {                                                                                              \
+        A *acc = planes[0];                                                                        \
+        const T *row = x;                                                                          \
+        (void)index;                                                                               \
+        for (int64_t i = 0; i < rows; i++, row += columns) {                                       \
+            for (int64_t j = 0; j < columns; j += BLOCK) {                                         \
+                const int64_t end = columns - j < BLOCK ? columns : j + BLOCK;                     \
+                P sum = 0;                                                                         \
+                for (int64_t t = j; t < end; t++) {                                                \
+                    sum = (P)(sum + (P)(term));                                                    \
+                }                                                                                  \
+                acc[i] += (A)sum;                                                                  \
+            }                                                                                      \
+        }                                                                                          \
+    }
+#define SMALL(suffix, T, P, term)                                                                  \
+    ACROSS_BLOCKS(sum, suffix, T, P, uint64_t, term)                                               \
+    ACROSS_BLOCKS(mean, suffix, T, P, double, term)
+
+SMALL(truth, uint8_t, uint16_t, row[t] != 0)
+SMALL(i8, int8_t, int32_t, row[t])
+SMALL(u8, uint8_t, int32_t, row[t])
+SMALL(i16, int16_t, int32_t, row[t])
+SMALL(u16, uint16_t, int32_t, row[t])
+SMALL(i32, int32_t, int64_t, row[t])
+SMALL(u32, uint32_t, int64_t, row[t])
+ACROSS_INTEGER(sum, i64, int64_t, uint64_t, +)
+ACROSS_INTEGER(sum, u64, uint64_t, uint64_t, +)
+
+// Counts the bytes that are not zero in each column of 1 to 255 rows.
+static void
+count_rows(int64_t rows, int64_t columns, int64_t step, const uint8_t *restrict x,
+           uint8_t *restrict counts)
+{
+    for (int64_t j = 0; j < columns; j++) {
+        counts[j] = x[j] != 0;
+    }
+    for (int64_t i = 1; i < rows; i++) {
+        for (int64_t j = 0; j < columns; j++) {
+            counts[j] = (uint8_t)(counts[j] + (x[i * step + j] != 0));
+        }
+    }
+}
+
+#define COUNT_DOWN(name, A)                                                                        \
     static void name##_down_truth(int64_t rows, int64_t columns, const void *x,                    \
                                   void *const *planes, const struct tsi_fold_index *index)         \
     {                                                                                              \
         A *restrict acc = planes[0];                                                               \
-        const uint8_t *restrict row = x;                                                           \
+        uint8_t counts[BLOCK];                                                                     \
         (void)index;                                                                               \
-        for (int64_t i = 0; i < rows; i++, row += columns) {                                       \
-            for (int64_t j = 0; j < columns; j++) {                                                \
-                acc[j] = acc[j] OPERATOR(A)(row[j] != 0);                                          \
+        for (int64_t i = 0; i < rows; i += UINT8_MAX) {                                            \
+            for (int64_t j = 0; j < columns; j += BLOCK) {                                         \
+                const int64_t now = columns - j < BLOCK ? columns - j : BLOCK;                     \
+                count_rows(rows - i < UINT8_MAX ? rows - i : UINT8_MAX, now, columns,              \
+                           (const uint8_t *)x + i * columns + j, counts);                          \
+                for (int64_t t = 0; t < now; t++) {                                                \
+                    acc[j + t] += (A)counts[t];                                                    \
+                }                                                                                  \
             }                                                                                      \
         }                                                                                          \
     }
 
-#define TRUTH_ACROSS(name, A, OPERATOR)                                                            \
-    static void name##_across_truth(int64_t rows, int64_t columns, const void *x,                  \
-                                    void *const *planes, const struct tsi_fold_index *index)       \
-    {                                                                                              \
-        A *acc = planes[0];                                                                        \
-        const uint8_t *row = x;                                                                    \
-        (void)index;                                                                               \
-        for (int64_t i = 0; i < rows; i++, row += columns) {                                       \
-            A folded = acc[i];                                                                     \
-            for (int64_t j = 0; j < columns; j++) {                                                \
-                folded = folded OPERATOR(A)(row[j] != 0);                                          \
-            }                                                                                      \
-            acc[i] = folded;                                                                       \
-        }                                                                                          \
-    }
+COUNT_DOWN(sum, uint64_t)
+COUNT_DOWN(mean, double)
 
-TRUTH_DOWN(sum, uint64_t, +)
-TRUTH_DOWN(prod, uint64_t, *)
-TRUTH_DOWN(mean, double, +)
-TRUTH_ACROSS(sum, uint64_t, +)
-TRUTH_ACROSS(prod, uint64_t, *)
+static void
+prod_down_truth(int64_t rows, int64_t columns, const void *x, void *const *planes,
+                const struct tsi_fold_index *index)
+{
+    uint64_t *restrict acc = planes[0];
+    const uint8_t *restrict row = x;
+    (void)index;
+    for (int64_t i = 0; i < rows; i++, row += columns) {
+        for (int64_t j = 0; j < columns; j++) {
+            acc[j] = row[j] != 0 ? acc[j] : 0;
+        }
+    }
+}
+
+static void
+prod_across_truth(int64_t rows, int64_t columns, const void *x, void *const *planes,
+                  const struct tsi_fold_index *index)
+{
+    uint64_t *acc = planes[0];
+    (void)index;
+    for (int64_t i = 0; i < rows && columns > 0; i++) {
+        acc[i] = memchr((const uint8_t *)x + i * columns, 0, (size_t)columns) == NULL ? acc[i] : 0;
+    }
+}
 
 // Folds a span of float64 in 16 lanes, its end filled up with what changes nothing; short spans in
 // order.
@@ -192,11 +252,9 @@ ROWS(prod, *)
         (void)index;                                                                               \
         kernel##_rows(rows, columns, x, sizeof(T), widen, planes[0]);                              \
     }
-#define ACROSS_MEAN(NAME, suffix, T, U)                                                            \
-    ACROSS(mean, sum, suffix, T, TSI_ISA_NAME(tsi_isa_cast_to_f64)(TESS_##NAME))
 
-TSI_FOR_BOOL(ACROSS_MEAN)
-TSI_FOR_INTEGER(ACROSS_MEAN)
+ACROSS(mean, sum, i64, int64_t, TSI_ISA_NAME(tsi_isa_cast_to_f64)(TESS_I64))
+ACROSS(mean, sum, u64, uint64_t, TSI_ISA_NAME(tsi_isa_cast_to_f64)(TESS_U64))
 ACROSS(sum, sum, f32, float, TSI_ISA_NAME(tsi_isa_cast_to_f64)(TESS_F32))
 ACROSS(prod, prod, f32, float, TSI_ISA_NAME(tsi_isa_cast_to_f64)(TESS_F32))
 ACROSS(sum, sum, f64, double, NULL)

@@ -16,7 +16,7 @@
 #define LANES 16
 #define LANE_VECTORS (LANES / TSI_VECTOR_F64)
 #define BLOCK 2048
-#define COLUMNS 64
+#define COLUMNS 256
 
 struct moments {
     double count;
@@ -229,22 +229,37 @@ grow_columns(int64_t rows, int64_t columns, const double *s1, const double *s2, 
                               void *const *planes, int64_t first)                                  \
     {                                                                                              \
         const double *means = (const double *)planes[1] + first;                                   \
-        double s1[COLUMNS] = {0};                                                                  \
-        double s2[COLUMNS] = {0};                                                                  \
-        for (int64_t i = 0; i < rows; i++) {                                                       \
+        double s1[COLUMNS];                                                                        \
+        double s2[COLUMNS];                                                                        \
+        int64_t i = 1;                                                                             \
+        for (int64_t j = 0; j < columns; j++) {                                                    \
+            const double distance = (double)x[j] - means[j];                                       \
+            s1[j] = distance;                                                                      \
+            s2[j] = distance * distance;                                                           \
+        }                                                                                          \
+        for (; i + 2 <= rows; i += 2) {                                                            \
             for (int64_t j = 0; j < columns; j++) {                                                \
-                const double distance = (double)x[i * step + j] - means[j];                        \
-                s1[j] += distance;                                                                 \
-                s2[j] += distance * distance;                                                      \
+                const double upper = (double)x[i * step + j] - means[j];                           \
+                const double lower = (double)x[(i + 1) * step + j] - means[j];                     \
+                s1[j] = s1[j] + upper + lower;                                                     \
+                s2[j] = s2[j] + upper * upper + lower * lower;                                     \
             }                                                                                      \
+        }                                                                                          \
+        for (int64_t j = 0; i < rows && j < columns; j++) {                                        \
+            const double distance = (double)x[i * step + j] - means[j];                            \
+            s1[j] += distance;                                                                     \
+            s2[j] += distance * distance;                                                          \
         }                                                                                          \
         grow_columns(rows, columns, s1, s2, planes, first);                                        \
     }                                                                                              \
     static void strip_##suffix(int64_t rows, int64_t columns, int64_t step, const T *x,            \
                                void *const *planes, int64_t first)                                 \
     {                                                                                              \
-        double mean[COLUMNS] = {0};                                                                \
-        double squares[COLUMNS] = {0};                                                             \
+        double mean[COLUMNS];                                                                      \
+        double squares[COLUMNS];                                                                   \
+        for (int64_t j = 0; j < columns; j++) {                                                    \
+            mean[j] = squares[j] = 0.0;                                                            \
+        }                                                                                          \
         for (int64_t i = 0; i < rows; i++) {                                                       \
             for (int64_t j = 0; j < columns; j++) {                                                \
                 mean[j] += (double)x[i * step + j];                                                \

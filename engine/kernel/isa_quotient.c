@@ -5,6 +5,11 @@
 // nearest whole number times the divisor is at most half a divisor away from the dividend, so the
 // fused difference has no error. Quotients beyond 2^51 are left to the C library's fmod(), which is
 // exact too. float32 is computed in float64, whose sums and quotients round to the same float32.
+//
+// Integers below 2^50 in magnitude are divided as floats, by a multiplication if the whole span has
+// one divisor. Adding 1/2 to the magnitude of the dividend keeps the quotient further from an
+// integer than rounding can move it, so truncation gives the exact result.
+//
 // fmod leaves what has the sign of the dividend; gcd and lcm are those of the magnitudes.
 
 #include <math.h>
@@ -109,34 +114,114 @@ common_multiple(uint64_t x, uint64_t y)
     return divisor == 0 ? 0 : x / divisor * y;
 }
 
-// By 0 all are 0. The smallest integer by −1 wraps around, as it does when it is negated.
-#define SIGNED(NAME, suffix, T, U)                                                                 \
-    static inline T quotient_##suffix(T x, T y)                                                    \
-    {                                                                                              \
-        if (y == 0 || y == -1) {                                                                   \
-            return (T)(y == 0 ? 0 : (U)0 - (U)x);                                                  \
-        }                                                                                          \
-        return (T)(x / y - (x % y != 0 && (x < 0) != (y < 0)));                                    \
-    }                                                                                              \
-    static inline T rest_##suffix(T x, T y)                                                        \
-    {                                                                                              \
-        const T rest = (T)(y == 0 || y == -1 ? 0 : x % y);                                         \
-        return (T)(rest != 0 && (rest < 0) != (y < 0) ? rest + y : rest);                          \
-    }                                                                                              \
-    TSI_LOOP(fmod, suffix, T, T, y == 0 || y == -1 ? 0 : x % y)                                    \
-    TSI_LOOP(gcd, suffix, T, T, common_divisor(tsi_loop_magnitude(x), tsi_loop_magnitude(y)))      \
-    TSI_LOOP(lcm, suffix, T, T, common_multiple(tsi_loop_magnitude(x), tsi_loop_magnitude(y)))     \
-    TSI_LOOP(floor_divide, suffix, T, T, quotient_##suffix(x, y))                                  \
-    TSI_LOOP(remainder, suffix, T, T, rest_##suffix(x, y))
-#define UNSIGNED(NAME, suffix, T, U)                                                               \
-    TSI_LOOP(fmod, suffix, T, T, y == 0 ? 0 : x % y)                                               \
-    TSI_LOOP(gcd, suffix, T, T, common_divisor(x, y))                                              \
-    TSI_LOOP(lcm, suffix, T, T, common_multiple(x, y))                                             \
-    TSI_LOOP(floor_divide, suffix, T, T, y == 0 ? 0 : x / y)                                       \
-    TSI_LOOP(remainder, suffix, T, T, y == 0 ? 0 : x % y)
+enum result { QUOTIENT, REMAINDER, TRUNCATED_REMAINDER };
 
-TSI_FOR_SIGNED(SIGNED)
-TSI_FOR_UNSIGNED(UNSIGNED)
+// Both are false if some divisor is 0 or −1.
+struct survey {
+    bool is_uniform; // all divisors are the same
+    bool is_small;   // floats divide all operands exactly
+};
+
+// x / y, given inverse = UINT64_MAX / y. The product is at most 1 too small.
+static inline uint64_t
+divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
+{
+    __extension__ const uint64_t q = (uint64_t)((unsigned __int128)x * inverse >> 64);
+    return q + (x - q * y >= y);
+}
+
+// Floats of type F divide the integers of type T, and I holds their quotients. By 0 all results are
+// 0. The smallest integer by −1 wraps around, as it does when it is negated.
+#define DIVISION(suffix, T, U, F, I, is_signed)                                                    \
+    TSI_LANES_INLINE bool is_negative_##suffix(T x)                                                \
+    {                                                                                              \
+        return (is_signed) && (U)x >> (8 * sizeof(U) - 1) != 0;                                    \
+    }                                                                                              \
+    TSI_LANES_INLINE uint64_t size_##suffix(T x)                                                   \
+    {                                                                                              \
+        return (is_signed) ? tsi_loop_magnitude((int64_t)x) : (uint64_t)x;                         \
+    }                                                                                              \
+    TSI_LANES_INLINE T of_truncated_##suffix(T x, T y, T q, enum result result)                    \
+    {                                                                                              \
+        const T rest = (T)((U)x - (U)q * (U)y);                                                    \
+        const bool is_cut = (rest != 0) & is_negative_##suffix((T)(rest ^ y));                     \
+        return result == QUOTIENT    ? (T)((U)q - is_cut)                                          \
+               : result == REMAINDER ? (T)((U)rest + (is_cut ? (U)y : 0))                          \
+                                     : rest;                                                       \
+    }                                                                                              \
+    TSI_LANES_INLINE F widen_##suffix(T x)                                                         \
+    {                                                                                              \
+        return (F)(I)x + (is_negative_##suffix(x) ? (F)-0.5 : (F)0.5);                             \
+    }                                                                                              \
+    static struct survey survey_##suffix(int64_t count, const T *x, const T *y)                    \
+    {                                                                                              \
+        T differ = 0;                                                                              \
+        T is_odd = 0;                                                                              \
+        uint64_t large = 0;                                                                        \
+        for (int64_t i = 0; i < count; i++) {                                                      \
+            differ |= y[i] ^ y[0];                                                                 \
+            is_odd |= (y[i] == 0) | ((is_signed) && y[i] == (T)-1);                                \
+            large |= sizeof(T) == 8 ? size_##suffix(x[i]) | size_##suffix(y[i]) : 0;               \
+        }                                                                                          \
+        return (struct survey){differ == 0 && is_odd == 0, large >> 50 == 0 && is_odd == 0};       \
+    }                                                                                              \
+    TSI_LANES_INLINE void divide_##suffix(int64_t count, T *r, const T *x, const T *y,             \
+                                          enum result result)                                      \
+    {                                                                                              \
+        const struct survey survey = survey_##suffix(count, x, y);                                 \
+        if (count > 0 && survey.is_small && survey.is_uniform) {                                   \
+            const T divisor = y[0];                                                                \
+            const F inverse = 1 / (F)divisor;                                                      \
+            TSI_INDEPENDENT                                                                        \
+            for (int64_t i = 0; i < count; i++) {                                                  \
+                r[i] = of_truncated_##suffix(x[i], divisor,                                        \
+                                             (T)(I)(widen_##suffix(x[i]) * inverse), result);      \
+            }                                                                                      \
+        } else if (survey.is_small) {                                                              \
+            TSI_INDEPENDENT                                                                        \
+            for (int64_t i = 0; i < count; i++) {                                                  \
+                r[i] = of_truncated_##suffix(x[i], y[i],                                           \
+                                             (T)(I)(widen_##suffix(x[i]) / (F)(I)y[i]), result);   \
+            }                                                                                      \
+        } else if (sizeof(T) == 8 && survey.is_uniform) {                                          \
+            const T divisor = y[0];                                                                \
+            const uint64_t size = size_##suffix(divisor);                                          \
+            const uint64_t inverse = size == 0 ? 0 : UINT64_MAX / size;                            \
+            for (int64_t i = 0; i < count; i++) {                                                  \
+                const uint64_t q = divide_by_inverse(size_##suffix(x[i]), size, inverse);          \
+                const uint64_t sign = 0 - (uint64_t)is_negative_##suffix((T)(x[i] ^ divisor));     \
+                r[i] = of_truncated_##suffix(x[i], divisor, (T)((q ^ sign) - sign), result);       \
+            }                                                                                      \
+        } else {                                                                                   \
+            for (int64_t i = 0; i < count; i++) {                                                  \
+                const bool is_negation = (is_signed) && y[i] == (T)-1;                             \
+                const T q = y[i] == 0 ? 0 : is_negation ? (T)((U)0 - (U)x[i]) : (T)(x[i] / y[i]);  \
+                r[i] = y[i] == 0 ? 0 : of_truncated_##suffix(x[i], y[i], q, result);               \
+            }                                                                                      \
+        }                                                                                          \
+    }                                                                                              \
+    KERNEL(floor_divide, suffix, QUOTIENT)                                                         \
+    KERNEL(remainder, suffix, REMAINDER)                                                           \
+    KERNEL(fmod, suffix, TRUNCATED_REMAINDER)                                                      \
+    TSI_LOOP(gcd, suffix, T, T, common_divisor(size_##suffix(x), size_##suffix(y)))                \
+    TSI_LOOP(lcm, suffix, T, T, common_multiple(size_##suffix(x), size_##suffix(y)))
+
+#define KERNEL(name, suffix, result)                                                               \
+    static void name##_##suffix(int64_t count, void *out, const void *a, const void *b,            \
+                                const void *c)                                                     \
+    {                                                                                              \
+        (void)c;                                                                                   \
+        divide_##suffix(count, out, a, b == NULL ? a : b, result);                                 \
+    }
+
+DIVISION(i8, int8_t, uint32_t, float, int32_t, true)
+DIVISION(i16, int16_t, uint32_t, float, int32_t, true)
+DIVISION(i32, int32_t, uint32_t, double, int32_t, true)
+DIVISION(i64, int64_t, uint64_t, double, int64_t, true)
+DIVISION(u8, uint8_t, uint32_t, float, int32_t, false)
+DIVISION(u16, uint16_t, uint32_t, float, int32_t, false)
+DIVISION(u32, uint32_t, uint32_t, double, int64_t, false)
+DIVISION(u64, uint64_t, uint64_t, double, int64_t, false)
 
 #define SET(NAME, suffix, T, U)                                                                    \
     table->map[TSI_OP_FLOOR_DIVIDE][TESS_##NAME] = floor_divide_##suffix;                          \

@@ -35,10 +35,12 @@ count_numbers(struct tsi_builder *builder, tess_array *x, tess_axes axes)
                      TESS_F64);
 }
 
+// NaN is replaced before `x` is widened, when there are fewer bytes to move.
 static tess_array *
 mean(struct tsi_builder *builder, tess_array *x, tess_axes axes)
 {
-    tess_array *sum = tsi_build_nansum(builder, x, axes);
+    tess_array *sum =
+        reduce(builder, TSI_REDUCE_SUM, tsi_array_widen(replace_nan(x, x, 0.0)), axes);
     return tess_divide(sum, count_numbers(builder, x, axes));
 }
 
@@ -75,7 +77,7 @@ TSI_BUILD(nanprod, tess_array *x, tess_axes axes)
 
 TSI_BUILD(nanmean, tess_array *x, tess_axes axes)
 {
-    return narrow(mean(builder, tsi_array_widen(x), axes), x);
+    return narrow(mean(builder, x, axes), x);
 }
 
 TSI_BUILD(nanvar, tess_array *x, tess_axes axes, double ddof)
