@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// log, log2, log10 and log1p, from the reduction in isa_log.h and a polynomial for (log(1 + r) −
-// r)/r². The float32 kernels of the first three are in isa_single.c.
+// log, log2, log10, log1p and the inverse hyperbolic functions, from the reduction in isa_log.h and
+// a polynomial for (log(1 + r) − r)/r². The float32 kernels of the first three are in isa_single.c.
 
 #include "engine/kernel/isa_log.h"
 
@@ -101,10 +101,81 @@ easy_log1p(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
     return tsi_math_copysign(z.high + z.low, x);
 }
 
+// The logarithm of a number with extra precision, whose low part is a few ulps at most.
+TSI_LANES_INLINE tsi_vector_f64
+log_of_pair(struct tsi_math_pair x, bool is_short)
+{
+    struct tsi_log_parts p = tsi_log_reduce(x.high, NULL);
+    if (is_short) {
+        return tsi_log_short(p);
+    }
+    p.low += x.low / x.high;
+    const struct tsi_math_pair z = long_log_of(p);
+    return z.high + z.low;
+}
+
+// x + sqrt(x² + n) for x ≥ 0 and n = ±1.
+TSI_LANES_INLINE struct tsi_math_pair
+add_root(tsi_vector_f64 x, double n)
+{
+    tsi_vector_f64 lost;
+    const tsi_vector_f64 square = x * x;
+    const tsi_vector_f64 sum = tsi_math_add_exactly(square, TSI_MATH_VECTOR(n), &lost);
+    const struct tsi_math_pair inside = tsi_math_add_ordered(sum, lost + TSI_FMA(x, x, -square));
+    const tsi_vector_f64 root = tsi_lanes_sqrt(inside.high);
+    const tsi_vector_f64 rest = TSI_FMA(-root, root, inside.high) + inside.low;
+    const tsi_vector_f64 high = tsi_math_add_exactly(x, root, &lost);
+    return (struct tsi_math_pair){high, lost + rest / (root + root + DBL_MIN)};
+}
+
+// An odd function with slope 1 at 0, from its value at |x|. For small x it rounds to x.
+TSI_LANES_INLINE tsi_vector_f64
+odd_function(tsi_vector_f64 x, tsi_vector_f64 of_size, bool is_short)
+{
+    const tsi_math_mask is_small = TSI_LESS(tsi_math_abs(x), is_short ? 0x1p-14 : 0x1p-28);
+    return TSI_WHERE(is_small, x, tsi_math_copysign(of_size, x));
+}
+
+TSI_LANES_INLINE tsi_vector_f64
+easy_asinh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+{
+    (void)y;
+    *is_hard = TSI_LESS(0x1p480, tsi_math_abs(x));
+    return odd_function(x, log_of_pair(add_root(tsi_math_abs(x), 1.0), is_short), is_short);
+}
+
+TSI_LANES_INLINE tsi_vector_f64
+easy_acosh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+{
+    (void)y;
+    *is_hard = TSI_LESS(0x1p480, x);
+    return TSI_WHERE(TSI_LESS(x, 1.0), (double)NAN, log_of_pair(add_root(x, -1.0), is_short));
+}
+
+// log((1 + x)/(1 − x)) / 2
+TSI_LANES_INLINE tsi_vector_f64
+easy_atanh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+{
+    (void)y;
+    const tsi_vector_f64 size = tsi_math_abs(x);
+    const struct tsi_math_pair above = tsi_math_add_ordered(TSI_MATH_VECTOR(1.0), size);
+    const struct tsi_math_pair below = tsi_math_add_ordered(TSI_MATH_VECTOR(1.0), -size);
+    const tsi_vector_f64 inverse = 1.0 / below.high;
+    const tsi_vector_f64 q = above.high * inverse;
+    const tsi_vector_f64 rest =
+        TSI_FMA(-q, below.high, above.high) + TSI_FMA(-q, below.low, above.low);
+    *is_hard = TSI_LESS(0x1.fffffffffffffp-1, size);
+    return odd_function(x, log_of_pair((struct tsi_math_pair){q, rest * inverse}, is_short) * 0.5,
+                        is_short);
+}
+
 TSI_MATH_KERNEL_F64(log, 1, hard_log)
 TSI_MATH_KERNEL_F64(log2, 1, TSI_MATH_SLEEF(log2))
 TSI_MATH_KERNEL_F64(log10, 1, TSI_MATH_SLEEF(log10))
 TSI_MATH_KERNELS(log1p, 1, TSI_MATH_SLEEF(log1p))
+TSI_MATH_KERNELS(asinh, 1, TSI_MATH_SLEEF(asinh))
+TSI_MATH_KERNELS(acosh, 1, TSI_MATH_SLEEF(acosh))
+TSI_MATH_KERNELS(atanh, 1, TSI_MATH_SLEEF(atanh))
 
 void
 TSI_ISA_NAME(tsi_isa_fill_log)(struct tsi_kernel_table *table)
@@ -113,4 +184,7 @@ TSI_ISA_NAME(tsi_isa_fill_log)(struct tsi_kernel_table *table)
     table->map[TSI_OP_LOG2][TESS_F64] = log2_f64;
     table->map[TSI_OP_LOG10][TESS_F64] = log10_f64;
     TSI_MATH_SET(LOG1P, log1p);
+    TSI_MATH_SET(ASINH, asinh);
+    TSI_MATH_SET(ACOSH, acosh);
+    TSI_MATH_SET(ATANH, atanh);
 }

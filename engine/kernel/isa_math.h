@@ -150,7 +150,8 @@ typedef tsi_vector_f64 tsi_math_hard(tsi_vector_f64 x, tsi_vector_f64 y);
 #define TSI_MATH_SLEEF(name) TSI_ISA_NAME(tsi_isa_sleef_##name)
 tsi_math_hard TSI_MATH_SLEEF(exp2), TSI_MATH_SLEEF(expm1), TSI_MATH_SLEEF(sinh),
     TSI_MATH_SLEEF(cosh), TSI_MATH_SLEEF(log2), TSI_MATH_SLEEF(log10), TSI_MATH_SLEEF(log1p),
-    TSI_MATH_SLEEF(atan2), TSI_MATH_SLEEF(hypot);
+    TSI_MATH_SLEEF(atan2), TSI_MATH_SLEEF(hypot), TSI_MATH_SLEEF(tan), TSI_MATH_SLEEF(asinh),
+    TSI_MATH_SLEEF(acosh), TSI_MATH_SLEEF(atanh);
 
 // `hard` is NULL if the easy form handles all arguments. Every NaN becomes the same one, because
 // their signs and payloads may depend on the instruction set.

@@ -164,10 +164,9 @@ logaddexp2_lanes(tsi_vector_f64 x, tsi_vector_f64 y)
 
 // The rows of the table of operations that are computed here.
 #define FOR_EACH(X)                                                                                \
-    X(TAN, tan)                                                                                    \
-    X(ASINH, asinh)                                                                                \
-    X(ACOSH, acosh)                                                                                \
-    X(ATANH, atanh)                                                                                \
+    X(RANDOM_TAN, tan)                                                                             \
+    X(RANDOM_EXPM1, expm1)                                                                         \
+    X(RANDOM_LOG1P, log1p)                                                                         \
     X(LOGADDEXP, logaddexp)                                                                        \
     X(LOGADDEXP2, logaddexp2)                                                                      \
     X(CBRT, cbrt)
@@ -189,6 +188,10 @@ HARD(log10)
 HARD(log1p)
 HARD(atan2)
 HARD(hypot)
+HARD(tan)
+HARD(asinh)
+HARD(acosh)
+HARD(atanh)
 
 void
 TSI_ISA_NAME(tsi_isa_fill_sleef)(struct tsi_kernel_table *table)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// sin and cos. The argument is x = k·π/2 + r with |r| ≤ π/4, where r is the sum of two numbers; a
-// polynomial in r², of sin or of cos as k says, is the result but for its sign. There are three
-// ways to r:
+// sin, cos and tan. The argument is x = k·π/2 + r with |r| ≤ π/4, where r is the sum of two
+// numbers; a polynomial in r², of sin or of cos as k says, is the result but for its sign. There
+// are three ways to r:
 //
 // - up to 2^15·π/2, k times the first 38 bits of π/2 is exact, and so is its difference from x; the
 //   next 38 bits are taken off with the error kept;
@@ -223,6 +223,40 @@ mend(tsi_vector_f64 y, tsi_vector_f64 x, double near, int turn)
 WAVE(f64, double, tsi_isa_load_f64, tsi_isa_store_f64, near_wave, NEAR)
 WAVE(f32, float, tsi_lanes_load_f32, tsi_lanes_store_f32, near_wave_f32, NEAR_F32)
 
+// (tan(h) − h)/h³ as a polynomial in h², for |h| ≤ π/8.
+static const double tan_c[] = {0x1.5555555555555p-2,  0x1.1111111111136p-3,  0x1.ba1ba1ba13f24p-5,
+                               0x1.664f4887b85d4p-6,  0x1.226e33be009e9p-7,  0x1.d6d46d31745b9p-9,
+                               0x1.7d91989724db4p-10, 0x1.369731981ac9ep-11, 0x1.dace8d2b68e61p-13,
+                               0x1.17f922ff94c17p-13};
+
+// With t = tan(r/2), the result is 2·t/(1 − t²) for even k and (t² − 1)/(2·t) for odd k.
+TSI_LANES_INLINE tsi_vector_f64
+easy_tan(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+{
+    (void)y;
+    const struct reduced r = reduce_near(x, 0);
+    const tsi_vector_f64 h = r.high * 0.5;
+    const tsi_vector_f64 s = h * h;
+    const tsi_vector_f64 series = TSI_FMA(s, tsi_math_series(s, 9, tan_c + 1), tan_c[0]);
+    const struct tsi_math_pair t =
+        tsi_math_add_ordered(h, TSI_FMA(h * s, series, TSI_FMA(s, r.low, r.low) * -0.5));
+    const tsi_vector_f64 twice = t.high + t.high;
+    const tsi_vector_f64 rest = TSI_FMA(-t.high, t.high, 1.0);
+    const tsi_vector_f64 rest_low = TSI_FMA(-twice, t.low, TSI_FMA(-t.high, t.high, 1.0 - rest));
+    const tsi_math_mask is_odd = TSI_LESS(tsi_lanes_flip(TSI_MATH_VECTOR(1.0), r.k << 63), 0.0);
+    const tsi_vector_f64 above = TSI_WHERE(is_odd, -rest, twice);
+    const tsi_vector_f64 below = TSI_WHERE(is_odd, twice, rest);
+    const tsi_vector_f64 inverse = 1.0 / below;
+    const tsi_vector_f64 q = above * inverse;
+    const tsi_vector_f64 low = TSI_FMA(-q, TSI_WHERE(is_odd, t.low + t.low, rest_low),
+                                       TSI_WHERE(is_odd, -rest_low, t.low + t.low));
+    const tsi_vector_f64 z = is_short ? q : TSI_FMA(TSI_FMA(-q, below, above) + low, inverse, q);
+    *is_hard = TSI_LESS(NEAR, tsi_math_abs(x));
+    return TSI_WHERE(TSI_LESS(tsi_math_abs(x), 0x1p-28), x, z);
+}
+
+TSI_MATH_KERNELS(tan, 1, TSI_MATH_SLEEF(tan))
+
 #define SET(NAME, suffix, T, U)                                                                    \
     table->map[TSI_OP_SIN][TESS_##NAME] = sin_##suffix;                                            \
     table->map[TSI_OP_COS][TESS_##NAME] = cos_##suffix;
@@ -231,4 +265,5 @@ void
 TSI_ISA_NAME(tsi_isa_fill_wave)(struct tsi_kernel_table *table)
 {
     TSI_FOR_FLOAT(SET)
+    TSI_MATH_SET(TAN, tan);
 }

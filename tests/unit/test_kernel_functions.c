@@ -27,7 +27,8 @@ static const struct function functions[] = {
     {TSI_OP_LOG, logl, NULL},     {TSI_OP_LOG2, log2l, NULL},   {TSI_OP_LOG10, log10l, NULL},
     {TSI_OP_LOG1P, log1pl, NULL}, {TSI_OP_ASIN, asinl, NULL},   {TSI_OP_ACOS, acosl, NULL},
     {TSI_OP_ATAN, atanl, NULL},   {TSI_OP_ATAN2, NULL, atan2l}, {TSI_OP_HYPOT, NULL, hypotl},
-    {TSI_OP_POWER, NULL, powl},
+    {TSI_OP_POWER, NULL, powl},   {TSI_OP_TAN, tanl, NULL},     {TSI_OP_ASINH, asinhl, NULL},
+    {TSI_OP_ACOSH, acoshl, NULL}, {TSI_OP_ATANH, atanhl, NULL},
 };
 #define FUNCTIONS ((int)(sizeof(functions) / sizeof(*functions)))
 

@@ -112,6 +112,9 @@ static const struct {
     {TSI_OP_FROM_BF16, "from_bfloat16", 1, TESS_NONE, TESS_NONE, TESS_NONE, TESS_NONE, TESS_F32},
     {TSI_OP_TO_F16, "to_float16", 1, TESS_F64, TESS_F64, TESS_F64, TESS_F32, TESS_U16},
     {TSI_OP_TO_BF16, "to_bfloat16", 1, TESS_F64, TESS_F64, TESS_F64, TESS_F32, TESS_U16},
+    {TSI_OP_RANDOM_TAN, "random_tan", 1, TESS_F64, TESS_F64, TESS_F64, TESS_F32, LIKE},
+    {TSI_OP_RANDOM_EXPM1, "random_expm1", 1, TESS_F64, TESS_F64, TESS_F64, TESS_F32, LIKE},
+    {TSI_OP_RANDOM_LOG1P, "random_log1p", 1, TESS_F64, TESS_F64, TESS_F64, TESS_F32, LIKE},
 };
 
 Test(op, every_operation_is_in_the_table_here)

@@ -8,12 +8,20 @@
 #include <string.h>
 
 #include "engine/graph/broadcast.h"
+#include "engine/graph/complex.h"
+#include "engine/graph/owner.h"
 #include "engine/ops/random/drawing.h"
 
 static tess_array *
 place(tess_array *standard, tess_array *location, tess_array *scale)
 {
     return tess_add(tess_multiply(standard, scale), location);
+}
+
+static tess_array *
+fixed(enum tsi_op op, tess_array *x)
+{
+    return tsi_owner_give(tsi_complex_apply(op, (tess_array *[]){x}));
 }
 
 static tess_array *
@@ -52,7 +60,7 @@ formula(const struct tsi_drawing *drawing, enum tsi_distribution distribution, t
     case TSI_DISTRIBUTION_logistic:
         return place(tess_log(tess_divide(u, rest)), p[0], p[1]);
     case TSI_DISTRIBUTION_pareto:
-        return tess_expm1(tess_divide(exponential, p[0]));
+        return fixed(TSI_OP_RANDOM_EXPM1, tess_divide(exponential, p[0]));
     case TSI_DISTRIBUTION_power:
         return tess_exp(tess_divide(tess_log(u), p[0]));
     case TSI_DISTRIBUTION_rayleigh:
@@ -60,12 +68,14 @@ formula(const struct tsi_drawing *drawing, enum tsi_distribution distribution, t
     case TSI_DISTRIBUTION_weibull:
         return tess_where(p[0], tess_exp(tess_divide(tess_log(exponential), p[0])), p[0]);
     case TSI_DISTRIBUTION_cauchy:
-        return place(tess_tan(tess_multiply(u, tess_scalar(drawing->session, M_PI))), p[0], p[1]);
+        return place(
+            fixed(TSI_OP_RANDOM_TAN, tess_multiply(u, tess_scalar(drawing->session, M_PI))), p[0],
+            p[1]);
     case TSI_DISTRIBUTION_triangular:
         return invert_triangle(u, rest, p);
     case TSI_DISTRIBUTION_geometric: {
-        tess_array *failures =
-            tess_divide(exponential, tess_negative(tess_log1p(tess_negative(p[0]))));
+        tess_array *failures = tess_divide(
+            exponential, tess_negative(fixed(TSI_OP_RANDOM_LOG1P, tess_negative(p[0]))));
         return tess_cast(tess_add(tess_floor(failures), one), TESS_I64);
     }
     default:

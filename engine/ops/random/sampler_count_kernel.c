@@ -12,6 +12,9 @@
 #define SEARCH_MEAN_MAX 10 // below it the terms are gone through one by one
 #define URN_SAMPLE_MAX 20  // up to it the balls are
 #define STIRLING_MIN 16
+#define REPEATS_MIN 64       // elements with the same parameters, after which tables are filled
+#define TABLE_COUNT_MAX 4096 // larger counts are spread too widely for a table to help
+#define MARGIN 1e-9 // far more than rounding errors; a table decides nothing that is closer
 
 // Whether supply->known is of these parameters; if not, the caller makes it so.
 static bool
@@ -23,6 +26,24 @@ is_known(struct tsi_supply *supply, double a, double b, double c)
     of[1] = b;
     of[2] = c;
     return is_same;
+}
+
+// The tables for these parameters, or NULL if they have not been repeated often enough.
+static struct tsi_supply_tables *
+find_tables(struct tsi_supply *supply, double a, double b)
+{
+    struct tsi_supply_tables *tables = &supply->tables;
+    if (tables->of[0] != a || tables->of[1] != b) {
+        tables->of[0] = a;
+        tables->of[1] = b;
+        tables->repeats = 0;
+        tables->is_filled = false;
+    }
+    if (tables->repeats < REPEATS_MIN) {
+        tables->repeats++;
+        return NULL;
+    }
+    return tables;
 }
 
 // The logarithm of the product of Poisson's probabilities of `cells` counts, whose means are above
@@ -51,13 +72,49 @@ log_poisson(int cells, const double *counts, const double *means)
     return sum - tsi_one_log(divisor);
 }
 
+static void
+fill_sums(struct tsi_supply_tables *tables, double term, double above, double fall, double odds)
+{
+    tables->sums[0] = 0;
+    for (int k = 0; k < TSI_SUPPLY_TERMS; k++) {
+        tables->sums[k + 1] = tables->sums[k] + term;
+        term *= (above - k * fall) * odds / (k + 1);
+    }
+    for (int slot = 0, k = 0; slot < TSI_SUPPLY_SLOTS; slot++) {
+        while (k + 1 < TSI_SUPPLY_TERMS && tables->sums[k + 1] * TSI_SUPPLY_SLOTS < slot) {
+            k++;
+        }
+        tables->guide[slot] = (uint8_t)k;
+    }
+    tables->is_filled = true;
+}
+
+// The count whose range of sums clearly holds `u`, or −1.
+static int
+look_up(const struct tsi_supply_tables *tables, double u)
+{
+    int k = tables->guide[(int)(u * TSI_SUPPLY_SLOTS) % TSI_SUPPLY_SLOTS];
+    while (k + 1 < TSI_SUPPLY_TERMS && tables->sums[k + 1] < u) {
+        k++;
+    }
+    return u > tables->sums[k] + MARGIN && u < tables->sums[k + 1] - MARGIN ? k : -1;
+}
+
 // Inversion of probabilities that begin with `first` and go on by (above − k·fall)·odds/(k + 1).
 // A uniform number that their rounded sum does not reach is drawn again.
 static double
-search(struct tsi_supply *supply, double first, double above, double fall, double odds)
+search(struct tsi_supply *supply, struct tsi_supply_tables *tables, double first, double above,
+       double fall, double odds)
 {
+    if (tables != NULL && !tables->is_filled) {
+        fill_sums(tables, first, above, fall, odds);
+    }
     for (;;) {
         double left = tsi_supply_next(supply, TSI_SUPPLY_UNIFORM);
+        const int found = tables != NULL ? look_up(tables, left) : -1;
+        if (found >= 0) {
+            return found;
+        }
         double term = first;
         for (int k = 0; term > 0; k++) {
             if (left <= term) {
@@ -79,7 +136,7 @@ struct hat {
 };
 
 // A count, and in `*level` what its probability has to reach; 0 if it does for sure.
-static double
+static inline double
 propose(struct tsi_supply *supply, const struct hat *hat, double *level)
 {
     const double u = tsi_supply_next(supply, TSI_SUPPLY_UNIFORM) - 0.5;
@@ -90,17 +147,53 @@ propose(struct tsi_supply *supply, const struct hat *hat, double *level)
     return floor((2 * hat->a / edge + hat->b) * u + hat->centre);
 }
 
+// The logarithm of what the level of the count `k` is tested against, for the parameters a and b.
+typedef double log_chance(struct tsi_supply *supply, double k, double a, double b);
+
+// Whether `level` is low enough for `k`, with the parameters last given to find_tables().
+static bool
+is_accepted(struct tsi_supply *supply, struct tsi_supply_tables *tables, double level, double k,
+            log_chance *of)
+{
+    const double a = supply->tables.of[0];
+    const double b = supply->tables.of[1];
+    if (tables != NULL && k < TABLE_COUNT_MAX) {
+        for (int slot = 0; !tables->is_filled && slot < TSI_SUPPLY_SLOTS; slot++) {
+            tables->counts[slot] = -1;
+        }
+        tables->is_filled = true;
+        const int slot = (int)k % TSI_SUPPLY_SLOTS;
+        if (tables->counts[slot] != k) {
+            tables->counts[slot] = k;
+            tables->chances[slot] = tsi_one_exp(of(supply, k, a, b));
+        }
+        if (fabs(level - tables->chances[slot]) > level * MARGIN) {
+            return level < tables->chances[slot];
+        }
+    }
+    return tsi_one_log(level) <= of(supply, k, a, b);
+}
+
+static double
+log_poisson_chance(struct tsi_supply *supply, double k, double mean, double unused)
+{
+    (void)supply;
+    (void)unused;
+    return log_poisson(1, &k, &mean);
+}
+
 double
 tsi_sampler_poisson(struct tsi_supply *supply, double mean)
 {
     if (mean == 0 || !isfinite(mean)) {
         return mean;
     }
+    struct tsi_supply_tables *tables = find_tables(supply, mean, 0);
     if (mean < SEARCH_MEAN_MAX) {
         if (!is_known(supply, mean, 0, 0)) {
             supply->known = tsi_one_exp(-mean);
         }
-        return search(supply, supply->known, 1, 0, mean);
+        return search(supply, tables, supply->known, 1, 0, mean);
     }
     const double b = 0.931 + 2.53 * sqrt(mean);
     const struct hat hat = {0.02483 * b - 0.059, b, mean + 0.43, 0.9277 - 3.6224 / (b - 2),
@@ -108,7 +201,7 @@ tsi_sampler_poisson(struct tsi_supply *supply, double mean)
     for (;;) {
         double level = 0;
         const double k = propose(supply, &hat, &level);
-        if (k >= 0 && (level == 0 || tsi_one_log(level) <= log_poisson(1, &k, &mean))) {
+        if (k >= 0 && (level == 0 || is_accepted(supply, tables, level, k, log_poisson_chance))) {
             return k;
         }
     }
@@ -136,11 +229,12 @@ tsi_sampler_binomial(struct tsi_supply *supply, double n, double p)
     if (p > 0.5) {
         return n - tsi_sampler_binomial(supply, n, 1 - p);
     }
+    struct tsi_supply_tables *tables = find_tables(supply, n, p);
     if (n * p < SEARCH_MEAN_MAX) {
         if (!is_known(supply, n, p, 0)) {
             supply->known = tsi_one_exp(n * tsi_one_log1p(-p));
         }
-        return search(supply, supply->known, n, 1, p / (1 - p));
+        return search(supply, tables, supply->known, n, 1, p / (1 - p));
     }
     const double deviation = sqrt(n * p * (1 - p));
     const double b = 1.15 + 2.53 * deviation;
@@ -150,7 +244,7 @@ tsi_sampler_binomial(struct tsi_supply *supply, double n, double p)
         double level = 0;
         const double k = propose(supply, &hat, &level);
         if (k >= 0 && k <= n &&
-            (level == 0 || tsi_one_log(level) <= log_binomial_ratio(supply, k, n, p))) {
+            (level == 0 || is_accepted(supply, tables, level, k, log_binomial_ratio))) {
             return k;
         }
     }

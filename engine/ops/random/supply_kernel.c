@@ -17,6 +17,7 @@ tsi_supply_init(struct tsi_supply *supply, uint64_t seed, uint32_t stream)
     supply->seed = seed;
     supply->stream = stream;
     supply->known_of[0] = supply->known_of[1] = supply->known_of[2] = NAN;
+    supply->tables.of[0] = supply->tables.of[1] = NAN;
 }
 
 void

@@ -20,6 +20,20 @@ enum tsi_supply_kind {
     TSI_SUPPLY_KINDS
 };
 
+enum { TSI_SUPPLY_TERMS = 48, TSI_SUPPLY_SLOTS = 256 };
+
+// Tables that a sampler of counts fills when many elements in a row have the same parameters. They
+// change no result.
+struct tsi_supply_tables {
+    double of[2];
+    int repeats;
+    bool is_filled;
+    double sums[TSI_SUPPLY_TERMS + 1]; // of the probabilities below each count
+    uint8_t guide[TSI_SUPPLY_SLOTS];   // where the search starts for each range of uniform numbers
+    double counts[TSI_SUPPLY_SLOTS];   // the last count that was tested, by its lowest bits
+    double chances[TSI_SUPPLY_SLOTS];  // and what it was tested against
+};
+
 struct tsi_supply {
     uint64_t seed;
     uint32_t stream;
@@ -31,6 +45,7 @@ struct tsi_supply {
     double planes[TSI_SUPPLY_KINDS][TSI_SUPPLY_PLANES][TSI_SUPPLY_SPAN];
     double known;       // what a sampler has computed from its parameters,
     double known_of[3]; // which were these
+    struct tsi_supply_tables tables;
 };
 
 void tsi_supply_init(struct tsi_supply *supply, uint64_t seed, uint32_t stream);
