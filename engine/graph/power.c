@@ -6,7 +6,7 @@
 // - The exponents 0, 1, 2, -1 and 0.5 need at most one correctly rounded operation.
 // - Products of integers are exact, and wrap around as the general power does.
 // - float32 is multiplied in float64 and then rounded. Repeated multiplication of float64 would
-//   accumulate rounding errors, so its other exponents use the general power.
+//   accumulate rounding errors, so its other exponents are left to the kernel of power.
 // - Complex numbers are multiplied, as in NumPy, which is more accurate than exp(y log x).
 
 #include "engine/graph/power.h"

@@ -2,6 +2,7 @@
 """Every law against NumPy's generator, by the distance of Kolmogorov and Smirnov and two moments.
 Seeds are fixed; a right law would fail one comparison for one seed in ten thousand."""
 
+import hashlib
 import itertools
 import os
 
@@ -266,3 +267,34 @@ def test_workers_of_another_instruction_set_make_the_same_bits(monkeypatch):
     monkeypatch.setenv("TESSERA_ISA", "baseline")
     with Client(n_workers=2):
         assert [x.tobytes() for x in da.compute(*arrays)] == here
+
+
+@pytest.mark.parametrize(
+    ("name", "parameters", "digest"),
+    [
+        ("pareto", (2.5,), "47b4d71f6e31"),
+        ("standard_cauchy", (), "c2d71d48c0bf"),
+        ("geometric", (3e-15,), "46990831a8d5"),
+        ("poisson", (5,), "27c2fecb2065"),
+        ("poisson", (9.99,), "04b72fd2994d"),
+        ("poisson", (0.01,), "4abfda49e74a"),
+        ("poisson", (10,), "529be95daeae"),
+        ("poisson", (900,), "cb8bbcabeb9a"),
+        ("poisson", (1e6,), "8f1e6d2dbd52"),
+        ("binomial", (100, 0.3), "37d1acce789b"),
+        ("binomial", (7, 0.6), "0a13742ebefd"),
+        ("binomial", (10000, 0.35), "daf93893916c"),
+        ("binomial", (1000000, 9e-6), "055a3df9bf06"),
+        ("binomial", (5, 1.0), "f4817e39de1b"),
+        ("gamma", (1.0,), "139502048d2c"),
+        ("gamma", (2.0,), "8ea4a9792ac0"),
+        ("gamma", (0.3,), "e67015e31159"),
+        ("gamma", (50.0,), "ecf584ff4fd4"),
+        ("beta", (2, 3), "a961d49ba866"),
+        ("negative_binomial", (4, 0.3), "2efa2e58183f"),
+    ],
+)
+def test_a_seed_keeps_its_numbers(name, parameters, digest):
+    """The digests were recorded before the samplers had tables and shortcuts."""
+    x = getattr(da.random.default_rng(1), name)(*parameters, size=400_000).compute()
+    assert hashlib.sha256(x.tobytes()).hexdigest()[:12] == digest

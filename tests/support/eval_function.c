@@ -93,7 +93,9 @@ bool
 test_function_rounds(enum tsi_op op)
 {
     return op == TSI_OP_POWER || (op >= TSI_OP_EXP && op <= TSI_OP_COS) ||
-           (op >= TSI_OP_TAN && op <= TSI_OP_CBRT) || (op >= TSI_OP_LOGADDEXP2 && op <= TSI_OP_I0);
+           (op >= TSI_OP_TAN && op <= TSI_OP_CBRT) ||
+           (op >= TSI_OP_LOGADDEXP2 && op <= TSI_OP_I0) ||
+           (op >= TSI_OP_RANDOM_TAN && op <= TSI_OP_RANDOM_LOG1P);
 }
 
 static bool
