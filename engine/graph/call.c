@@ -266,24 +266,34 @@ make_widened(struct tess_session *session, const struct tsi_call *call, struct t
     }
 }
 
-struct tess_array *
-tsi_call_make(struct tess_session *session, const struct tsi_call *call,
-              struct tess_array **results)
+void
+tsi_call_nodes(struct tess_session *session, const struct tsi_call *call,
+               struct tess_array *made[TESS_RESULTS_MAX])
 {
     struct tess_array *bad = bad_operands(session, call);
     bad = bad != NULL ? bad : bad_function(session, call);
     for (int i = 0; i < call->result_count && bad == NULL; i++) {
         bad = bad_result(session, call, i);
     }
-    struct tess_array *made[TESS_RESULTS_MAX] = {bad};
+    for (int i = 0; i < TESS_RESULTS_MAX; i++) {
+        made[i] = bad;
+    }
     if (bad == NULL) {
         (is_widened(call) ? make_widened : make_results)(session, call, made);
     }
+}
+
+struct tess_array *
+tsi_call_make(struct tess_session *session, const struct tsi_call *call,
+              struct tess_array **results)
+{
+    struct tess_array *made[TESS_RESULTS_MAX];
+    tsi_call_nodes(session, call, made);
     if (results == NULL || call->result_count < 1) {
         return tsi_owner_give(made[0]);
     }
     for (int i = 0; i < call->result_count; i++) {
-        results[i] = bad != NULL ? bad : made[i];
+        results[i] = i < TESS_RESULTS_MAX ? made[i] : made[0];
     }
     tsi_owner_give_all(results, call->result_count);
     return results[0];

@@ -67,4 +67,8 @@ struct tsi_call_result tsi_call_stored(const struct tsi_call_result *result);
 struct tess_array *tsi_call_make(struct tess_session *session, const struct tsi_call *call,
                                  struct tess_array **results);
 
+// The same within another public call: the results get no owner.
+void tsi_call_nodes(struct tess_session *session, const struct tsi_call *call,
+                    struct tess_array *made[TESS_RESULTS_MAX]);
+
 #endif

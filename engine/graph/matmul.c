@@ -12,6 +12,7 @@
 #include "engine/graph/complex.h"
 #include "engine/graph/elementwise.h"
 #include "engine/graph/half.h"
+#include "engine/graph/matmul_complex.h"
 #include "engine/graph/node.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/view.h"
@@ -62,7 +63,7 @@ bring(struct tess_array *x, tess_dtype dtype, const struct tsi_grid *batch)
     if (failed != NULL) {
         return failed;
     }
-    struct tess_array *converted = tsi_cast_to(x, dtype);
+    struct tess_array *converted = tsi_complex_cast(x, dtype);
     return converted->status == TESS_OK ? tsi_view_repeat(converted, &grid, "broadcast_to")
                                         : converted;
 }
@@ -97,7 +98,7 @@ multiply(struct tess_array *x, struct tess_array *y, const struct tsi_grid *batc
 
 // The same of complex operands, by the products of their parts.
 static struct tess_array *
-multiply_complex(struct tess_array *x, struct tess_array *y, const struct tsi_grid *batch)
+multiply_parts(struct tess_array *x, struct tess_array *y, const struct tsi_grid *batch)
 {
     struct tess_array *product[2][2];
     for (int i = 0; i < 2; i++) {
@@ -116,6 +117,22 @@ multiply_complex(struct tess_array *x, struct tess_array *y, const struct tsi_gr
     struct tess_array *imaginary =
         tsi_elementwise_map(TSI_OP_ADD, (struct tess_array *[]){product[0][1], product[1][0]});
     return tsi_complex_join(real, imaginary, "matmul");
+}
+
+static struct tess_array *
+multiply_complex(struct tess_array *x, struct tess_array *y, const struct tsi_grid *batch)
+{
+    if (!tsi_complex_is(x) || !tsi_complex_is(y)) {
+        return multiply_parts(x, y, batch);
+    }
+    const tess_dtype dtype = tess_dtype_promote(x->dtype, y->dtype);
+    struct tess_array *left = bring(x, dtype, batch);
+    struct tess_array *right = bring(y, dtype, batch);
+    if (left->status != TESS_OK || right->status != TESS_OK) {
+        return left->status != TESS_OK ? left : right;
+    }
+    struct tess_array *product = tsi_matmul_complex(left, right);
+    return product != NULL ? product : multiply_parts(x, y, batch);
 }
 
 // A failed array if the shapes allow no product, else NULL and the leading axes of it in `*batch`.

@@ -57,6 +57,26 @@ def test_narrow_and_symmetric_products(dtype, order):
         same(x @ b, a @ b)
 
 
+@pytest.mark.parametrize("dtypes", [("c8", "c8"), ("c16", "c16"), ("c8", "c16"), ("f4", "c8")])
+def test_complex_products(dtypes):
+    def made(shape, dtype):
+        parts = whole_numbers((2, *shape), "f4")
+        return (parts[0] + 1j * parts[1] if dtype[0] == "c" else parts[0]).astype(dtype)
+
+    for left, right in (
+        ((2, 1, 30, 41), (3, 41, 20)),
+        ((9, 2, 3), (9, 3, 2)),
+        ((30, 41), (41,)),
+        ((41,), (41, 30)),
+        ((141,), (141,)),
+        ((3, 0), (0, 4)),
+    ):
+        a, b = made(left, dtypes[0]), made(right, dtypes[1])
+        uneven = tuple((size // 2, 0, size - size // 2) for size in left)
+        for first, second in ((-1, -1), (17, -1), (uneven, 13)):
+            same(da.from_array(a, chunks=first) @ da.from_array(b, chunks=second), a @ b)
+
+
 def test_special_values_stay_in_their_rows_and_columns():
     for shape, columns in (((1030, 9), 5), ((1030, 9), 1), ((9, 3), 3)):
         a, b = np.ones(shape), np.ones((shape[1], columns))

@@ -23,7 +23,7 @@ typedef void herk(in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, 
 typedef void trsm(in *, in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, size_t,
                   size_t, size_t, size_t);
 typedef void gemv(in *, in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, size_t);
-gemv sgemv_, dgemv_;
+gemv sgemv_, dgemv_, cgemv_, zgemv_;
 gemm sgemm_, dgemm_, cgemm_, zgemm_;
 herk ssyrk_, dsyrk_, cherk_, zherk_;
 trsm strsm_, dtrsm_, ctrsm_, ztrsm_;
@@ -33,7 +33,8 @@ trsm strsm_, dtrsm_, ctrsm_, ztrsm_;
 #define ROUTINES(ROW) \
     ALL_TYPES(ROW, gemm_) ALL_TYPES(ROW, trsm_) ALL_TYPES(ROW, potrf_) ALL_TYPES(ROW, getrf_) \
     ALL_TYPES(ROW, geqrt_) ALL_TYPES(ROW, gemqrt_) ALL_TYPES(ROW, gesdd_) ALL_TYPES(ROW, larft_) \
-    ROW(sgemv_) ROW(dgemv_) ROW(slarfg_) ROW(dlarfg_) ROW(chetrd_) ROW(zhetrd_) \
+    ALL_TYPES(ROW, gesv_) \
+    ALL_TYPES(ROW, gemv_) ROW(slarfg_) ROW(dlarfg_) ROW(chetrd_) ROW(zhetrd_) \
     ROW(cgebrd_) ROW(zgebrd_) ROW(sstedc_) ROW(dstedc_) ROW(sbdsdc_) ROW(dbdsdc_) \
     ROW(ssyrk_) ROW(dsyrk_) ROW(cherk_) ROW(zherk_) \
     ROW(ssyevd_) ROW(dsyevd_) ROW(cheevd_) ROW(zheevd_) ROW(cgeev_) ROW(zgeev_)
@@ -145,6 +146,14 @@ tsi_lapack_getrf(tess_dtype dtype, int m, int n, void *a, int *pivots)
     CALL(dtype, getrf_, &m, &n, a, &m, pivots, &info);
 }
 
+int
+tsi_lapack_gesv(tess_dtype dtype, int n, int k, void *a, int *pivots, void *b)
+{
+    int info = 0;
+    CALL(dtype, gesv_, &n, &k, a, &n, pivots, b, &n, &info);
+    return info;
+}
+
 void
 tsi_lapack_geqrt(tess_dtype dtype, int m, int n, int block, void *a, void *t, void *work)
 {
@@ -166,8 +175,8 @@ tsi_lapack_gemv(tess_dtype dtype, char how, int m, int n, double alpha, const vo
 {
     const union number factors[2] = {number_of(dtype, alpha), number_of(dtype, beta)};
     const int y_step = 1;
-    CALL_PAIR(dtype, sgemv_, dgemv_, &how, &m, &n, &factors[0], a, &a_step, x, &x_step, &factors[1],
-              y, &y_step, 1);
+    CALL(dtype, gemv_, &how, &m, &n, &factors[0], a, &a_step, x, &x_step, &factors[1], y, &y_step,
+         1);
 }
 
 void

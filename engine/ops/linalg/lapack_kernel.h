@@ -30,6 +30,7 @@ void tsi_lapack_herk(tess_dtype dtype, int n, int k, const void *a, int a_step, 
 // Of the lower triangle.
 int tsi_lapack_potrf(tess_dtype dtype, int n, void *a);
 void tsi_lapack_getrf(tess_dtype dtype, int m, int n, void *a, int *pivots);
+int tsi_lapack_gesv(tess_dtype dtype, int n, int k, void *a, int *pivots, void *b);
 
 // Reflections in blocks of `block`, which is at most m and n; and c = Q·c by `k` of them. `work`
 // has block·n elements.
@@ -37,9 +38,11 @@ void tsi_lapack_geqrt(tess_dtype dtype, int m, int n, int block, void *a, void *
 void tsi_lapack_gemqrt(tess_dtype dtype, int m, int n, int k, int block, const void *v,
                        const void *t, void *c, void *work);
 
-// Of real types. The vectors `y` of gemv and `x` of larfg have no gaps; `x` begins with alpha.
+// The vector `y` has no gaps.
 void tsi_lapack_gemv(tess_dtype dtype, char how, int m, int n, double alpha, const void *a,
                      int a_step, const void *x, int x_step, double beta, void *y);
+
+// Of real types. The vector `x` begins with alpha and has no gaps.
 void tsi_lapack_larfg(tess_dtype dtype, int n, void *x, void *tau);
 
 // The triangle of a block of `k` reflections, which are columns and are applied forward.

@@ -18,6 +18,13 @@
 // Each step reads all that is left, so narrow panels cost passes over it.
 enum { PANEL_TILES = 4 };
 
+// A panel is factored on one thread. So the panels of a matrix in several chunks are halved until
+// there are this many, but not below this width.
+enum { PANELS_MIN = 8, HALVED_MIN = 256 };
+
+// Up to this size a whole elimination is one task.
+enum { WHOLE_MAX = 128 };
+
 // A slab is there twice during a step. Each adds all steps so far to the plan.
 enum { SLAB_PART = 4, SLABS_MAX = 32 };
 
@@ -32,9 +39,13 @@ static int64_t
 panel_width(const tess_array *x)
 {
     const int64_t fitting = tsi_matrix_tile_elements(x) / tsi_number_larger(tsi_matrix_rows(x), 1);
-    const int64_t grown =
+    const int64_t n = tsi_matrix_columns(x);
+    int64_t width =
         tsi_number_smaller(PANEL_TILES * fitting, tsi_number_larger(tsi_matrix_tile(x), fitting));
-    return tsi_matrix_widen(x, tsi_number_larger(grown, TSI_MATRIX_TILE_MIN));
+    while (fitting < n && width / 2 >= HALVED_MIN && n / width < PANELS_MIN) {
+        width = (width + 1) / 2;
+    }
+    return tsi_matrix_widen(x, tsi_number_larger(width, TSI_MATRIX_TILE_MIN));
 }
 
 static tess_array *
@@ -111,8 +122,10 @@ slab_panels(const tess_array *x, int64_t width, int64_t steps)
     return tsi_number_larger((int64_t)fitting / SLAB_PART, least);
 }
 
+// If `b` is not NULL, all steps are applied to `*b` too. Then only the upper triangle is of use,
+// since the lower one lacks the exchanges of later panels.
 static struct factors
-factor(tess_array *x)
+factor(tess_array *x, tess_array **b)
 {
     if (tsi_matrix_shorter(x) == 0) {
         return (struct factors){x, tess_cast(tsi_matrix_zeros(tess_real(x), 1, 0), TESS_I64)};
@@ -143,7 +156,12 @@ factor(tess_array *x)
     struct factors all = {
         tess_concatenate(panels, steps + (steps * width < tsi_matrix_columns(x)), -1),
         tsi_matrix_cut(tess_concatenate(pivots, steps, -1), 1, TESS_WHOLE_AXIS)};
-    all.triangles = steps > 1 ? swap_rows(all.triangles, width, all.pivots, true) : all.triangles;
+    for (int64_t k = 0; b != NULL && k < steps; k++) {
+        *b = eliminate(tsi_matrix_cut(*b, TESS_WHOLE_AXIS, width), 0,
+                       (struct factors){panels[k], pivots[k]}, k * width, width);
+    }
+    all.triangles =
+        steps > 1 && b == NULL ? swap_rows(all.triangles, width, all.pivots, true) : all.triangles;
     return all;
 }
 
@@ -169,7 +187,7 @@ TSI_BUILD(lu, tess_array *x)
 {
     tess_array *a = tsi_matrix_any(x);
     const int64_t k = tsi_matrix_shorter(a);
-    const struct factors factors = factor(a);
+    const struct factors factors = factor(a, NULL);
     tess_array *both = tsi_array_rechunk(factors.triangles, &a->grid);
     builder->results[1] = tess_add(tess_tril(tsi_array_range(both, -1, 0, k), -1),
                                    tsi_matrix_eye(a, tsi_matrix_rows(a), k));
@@ -177,7 +195,37 @@ TSI_BUILD(lu, tess_array *x)
     return permutation(a, factors.pivots);
 }
 
-// A matrix that is repeated for many right sides is factored once, unless all are small.
+static bool
+is_one_task(const tess_array *x)
+{
+    return x->status == TESS_OK && tess_array_count(x) > 0 &&
+           tsi_number_larger(tsi_matrix_rows(x), tsi_matrix_columns(x)) <= WHOLE_MAX;
+}
+
+// Right sides that fit a panel are eliminated beside the matrix.
+static tess_array *
+solve_beside(tess_array *a, tess_array *b)
+{
+    tess_array *y = b;
+    const struct factors factors = factor(a, &y);
+    return tess_solve_triangular(tsi_array_rechunk(factors.triangles, &a->grid),
+                                 tsi_array_rechunk(y, &b->grid), false, false);
+}
+
+// `a` may lack leading axes of `b`, and is factored once.
+static tess_array *
+solve_by_factors(tess_array *a, tess_array *b)
+{
+    const struct factors factors = factor(a, NULL);
+    tess_shape shape = tess_array_shape(b);
+    shape.size[shape.ndim - 2] = 1;
+    shape.size[shape.ndim - 1] = tsi_matrix_rows(a);
+    tess_array *x = swap_rows(b, panel_width(b), tess_broadcast_to(factors.pivots, shape), false);
+    tess_array *triangles = tsi_array_rechunk(factors.triangles, &a->grid);
+    x = tess_solve_triangular(triangles, tsi_array_rechunk(x, &b->grid), true, true);
+    return tess_solve_triangular(triangles, x, false, false);
+}
+
 static tess_array *
 solve(tess_array *a, tess_array *b)
 {
@@ -186,19 +234,15 @@ solve(tess_array *a, tess_array *b)
     if (b->status != TESS_OK) {
         return b;
     }
-    if (tsi_matrix_is_small(b)) {
-        tess_array *x = tsi_matrix_map(&tsi_small_solve_descriptor, repeated, b, tsi_matrix_rows(b),
-                                       tsi_matrix_columns(b));
-        return is_vector ? tess_squeeze(x, TESS_AXIS(-1)) : x;
-    }
-    const struct factors factors = factor(tess_cast(a, b->dtype));
-    tess_shape shape = tess_array_shape(b);
-    shape.size[shape.ndim - 2] = 1;
-    shape.size[shape.ndim - 1] = tsi_matrix_rows(a);
-    tess_array *x = swap_rows(b, panel_width(b), tess_broadcast_to(factors.pivots, shape), false);
-    tess_array *triangles = tsi_array_rechunk(factors.triangles, &a->grid);
-    x = tess_solve_triangular(triangles, tsi_array_rechunk(x, &b->grid), true, true);
-    x = tess_solve_triangular(triangles, x, false, false);
+    const int64_t n = tsi_matrix_rows(b);
+    const int64_t k = tsi_matrix_columns(b);
+    const bool is_own =
+        tess_array_count(repeated) == tess_array_count(a) && tess_array_count(b) > 0;
+    tess_array *x =
+        tsi_matrix_is_small(b)     ? tsi_matrix_map(&tsi_small_solve_descriptor, repeated, b, n, k)
+        : is_own && is_one_task(b) ? tsi_matrix_map(&tsi_dense_solve_descriptor, repeated, b, n, k)
+        : is_own && k <= panel_width(repeated) ? solve_beside(repeated, b)
+                                               : solve_by_factors(tess_cast(a, b->dtype), b);
     return is_vector ? tess_squeeze(x, TESS_AXIS(-1)) : x;
 }
 
@@ -224,12 +268,12 @@ TSI_BUILD(inv, tess_array *x)
 static tess_array *
 signed_pivots(tess_array *x)
 {
-    if (tsi_matrix_is_small(x)) {
-        return tess_squeeze(
-            tsi_matrix_map(&tsi_small_pivots_descriptor, x, NULL, 1, tsi_matrix_rows(x)),
-            TESS_AXIS(-2));
+    if (is_one_task(x)) {
+        const struct tsi_descriptor *pivots =
+            tsi_matrix_is_small(x) ? &tsi_small_pivots_descriptor : &tsi_dense_pivots_descriptor;
+        return tess_squeeze(tsi_matrix_map(pivots, x, NULL, 1, tsi_matrix_rows(x)), TESS_AXIS(-2));
     }
-    const struct factors factors = factor(x);
+    const struct factors factors = factor(x, NULL);
     tess_array *diagonal = tess_diagonal(factors.triangles, 0, -2, -1);
     tess_array *stayed = tess_equal(tess_squeeze(factors.pivots, TESS_AXIS(-2)), count_rows(x));
     return diagonal->status != TESS_OK ? diagonal

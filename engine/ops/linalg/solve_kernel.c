@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/base/dtype.h"
 #include "engine/ops/linalg/dense_kernel.h"
 #include "engine/ops/linalg/lapack_kernel.h"
 
@@ -135,6 +136,55 @@ lu(struct tsi_dense_job *job)
     return TESS_OK;
 }
 TSI_DENSE_FUNCTION(lu, lu, copy_and_row)
+
+static int64_t
+both_copies(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+{
+    return copy_and_row(dtype, input, result) + result.rows * result.columns;
+}
+
+// a⁻¹·b of inputs a and b.
+static tess_status
+solve(struct tsi_dense_job *job)
+{
+    const struct tsi_dense x = job->matrix[2];
+    void *a = tsi_dense_take_columns(job, job->matrix[0]);
+    void *b = tsi_dense_take_columns(job, job->matrix[1]);
+    const int order =
+        tsi_lapack_gesv(job->dtype, x.rows, x.columns, a, tsi_dense_take(job, x.rows), b);
+    if (order != 0) {
+        return job->task->fail(job->task, TESS_EINVAL, "the matrix is singular: pivot %d is 0",
+                               order - 1);
+    }
+    tsi_dense_from_columns(x, b, x.rows);
+    return TESS_OK;
+}
+TSI_DENSE_FUNCTION(solve, solve, both_copies)
+
+// The pivots of a square matrix, negated where rows were exchanged.
+static tess_status
+signed_pivots(struct tsi_dense_job *job)
+{
+    struct tsi_dense factors = job->matrix[0];
+    const size_t bytes = tess_dtype_bytes(job->dtype);
+    const tess_dtype part = tsi_dtype_part(job->dtype);
+    factors.data = tsi_dense_take_columns(job, job->matrix[0]);
+    int *found = tsi_dense_take(job, factors.rows);
+    tsi_lapack_getrf(job->dtype, factors.rows, factors.rows, factors.data, found);
+    for (int i = 0; i < factors.rows; i++) {
+        void *pivot =
+            memcpy(tsi_dense_at(job->matrix[1], 0, i), tsi_dense_at(factors, i, i), bytes);
+        for (size_t p = 0; found[i] != i + 1 && p < bytes / tess_dtype_bytes(part); p++) {
+            if (part == TESS_F32) {
+                ((float *)pivot)[p] *= -1;
+            } else {
+                ((double *)pivot)[p] *= -1;
+            }
+        }
+    }
+    return TESS_OK;
+}
+TSI_DENSE_FUNCTION(pivots, signed_pivots, copy_and_row)
 
 static int64_t
 one_row(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Interpolation is a search and the taking of both neighbours, so the table may be as large as any
-// array.
+// Interpolation in a small table is a primitive. Otherwise it is a search and the taking of both
+// neighbours, so the table may be as large as any array.
 
 #include <math.h>
 
 #include "engine/graph/complex.h"
 #include "engine/ops/builder.h"
+
+enum { SMALL_TABLE_MAX = 1 << 18 };
 
 // The places around each x, and their numbers. Outside of the table both are its end.
 struct neighbours {
@@ -34,8 +36,19 @@ straight(const struct neighbours *around, tess_array *values)
 }
 
 static tess_array *
+in_small_table(tess_array *x, tess_array *places, tess_array *values)
+{
+    const struct tsi_call_input inputs[] = {tsi_call_elements(x), tsi_call_whole(places),
+                                            tsi_call_whole(values)};
+    return tsi_step_make((struct tsi_step){TSI_RUN(interp, 0)}, inputs, 3);
+}
+
+static tess_array *
 interpolate(tess_session *session, tess_array *x, tess_array *places, tess_array *values)
 {
+    if (!tsi_complex_is(values) && tess_array_count(places) <= SMALL_TABLE_MAX) {
+        return in_small_table(x, places, values);
+    }
     tess_array *one = tess_scalar_int(session, 1);
     tess_array *next = tess_searchsorted(places, x, true);
     struct neighbours around = {.x = x};
