@@ -54,6 +54,7 @@ struct bench_setup {
 
 struct bench {
     const char *name;
+    const char *topic; // the table that shows it; NULL: that of its suite
     const char *work;
     // A unit of SI without prefix: s, B, tasks/s, s/element; empty for a plain number.
     const char *unit;
@@ -72,6 +73,8 @@ struct bench {
     void (*close)(void *state);
     const char *python_job;     // in place of these three: the own side is a job of python_jobs.py
     const char *python_program; // the script that has `python_job`, if not python_jobs.py
+    // The contestants are sent `work` for each run, and stay for the next row of this kind.
+    bool work_is_source;
     struct bench_rival rivals[BENCH_RIVALS_MAX];
     struct bench_target targets[BENCH_TARGETS_MAX];
 };
@@ -84,6 +87,8 @@ struct bench_suite {
 
 extern const struct bench_suite bench_suite_main;
 extern const struct bench_suite bench_suite_python;
+extern const struct bench_suite bench_suite_expressions;
+extern const struct bench_suite bench_suite_cluster;
 extern const struct bench_suite bench_suite_xarray;
 extern const struct bench_suite bench_suite_elementwise;
 extern const struct bench_suite bench_suite_reduce;

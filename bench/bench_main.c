@@ -106,6 +106,7 @@ run(const struct bench_command *command, const char *typed)
             }
         }
     }
+    bench_run_end();
     if (document != NULL) {
         bench_report_total(bench_options_words(command), document);
         ok = compare(command, document, baseline) == EXIT_SUCCESS && ok;

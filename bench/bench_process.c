@@ -28,6 +28,7 @@ struct bench_process {
     int from;
     double timeout_s;
     bool hangs;
+    bool is_silent;
     size_t filled; // of `line`
     char line[1024];
 };
@@ -253,13 +254,14 @@ read_notes(const char *text, struct bench_note notes[BENCH_NOTES_MAX])
 }
 
 enum bench_answer
-bench_process_run(struct bench_process *process, double *value,
+bench_process_run(struct bench_process *process, const char *request, double *value,
                   struct bench_note notes[BENCH_NOTES_MAX], char *why, size_t why_bytes)
 {
     char line[512];
     char *end = line;
-    const bool asked = write(process->to, "go\n", 3) == 3;
+    const bool asked = dprintf(process->to, "%s\n", request) > 0;
     const bool spoke = asked && read_line(process, line, sizeof line);
+    process->is_silent = !spoke;
     if (spoke) {
         *value = strtod(line, &end);
     }
@@ -280,5 +282,11 @@ bench_process_run(struct bench_process *process, double *value,
         }
         explain(process, status, why, why_bytes);
     }
-    return BENCH_FAILED;
+    return spoke && strncmp(line, "absent ", 7) == 0 ? BENCH_ABSENT : BENCH_FAILED;
+}
+
+bool
+bench_process_is_responsive(const struct bench_process *process)
+{
+    return !process->is_silent;
 }

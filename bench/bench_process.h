@@ -28,10 +28,13 @@ struct bench_note {
     double value;
 };
 
-// Has it work once. Notes that are not there have no name. A process that failed must be ended.
-enum bench_answer bench_process_run(struct bench_process *process, double *value,
-                                    struct bench_note notes[BENCH_NOTES_MAX], char *why,
-                                    size_t why_bytes);
+// Sends it the line `request`, and has it work once. Notes that are not there have no name.
+enum bench_answer bench_process_run(struct bench_process *process, const char *request,
+                                    double *value, struct bench_note notes[BENCH_NOTES_MAX],
+                                    char *why, size_t why_bytes);
+
+// Whether it answered its last request, if only to say that it failed.
+bool bench_process_is_responsive(const struct bench_process *process);
 
 // Ends the process, and tells the peak of resident memory of the largest process of it and of those
 // that it started and waited for.

@@ -24,6 +24,7 @@
 #define WHY_BYTES 512
 // Whoever takes longer for a run is not asked for an uncounted one.
 #define QUICK_S 0.5
+#define QUICK_SOURCE_S 0.1 // there are hundreds of such rows
 #define CONTESTANTS_MAX (1 + BENCH_RIVALS_MAX)
 #define ARGUMENTS_MAX 12
 
@@ -103,11 +104,60 @@ make_command(const struct contest *contest, const struct bench_rival *rival,
     }
 }
 
+// Contestants of the last row that evaluate source, which take seconds to start.
+static struct {
+    const struct bench *bench;
+    struct bench_process *processes[CONTESTANTS_MAX];
+} waiting;
+
+void
+bench_run_end(void)
+{
+    for (int i = 0; i < CONTESTANTS_MAX; i++) {
+        (void)bench_process_end(waiting.processes[i]);
+        waiting.processes[i] = NULL;
+    }
+    waiting.bench = NULL;
+}
+
+static void
+take_waiting(struct contest *contest)
+{
+    const struct bench *bench = contest->bench;
+    if (waiting.bench != NULL && bench->work_is_source &&
+        strcmp(waiting.bench->python_job, bench->python_job) == 0) {
+        for (int i = 0; i < contest->count; i++) {
+            contest->contestants[i].process = waiting.processes[i];
+            waiting.processes[i] = NULL;
+        }
+    }
+    bench_run_end();
+}
+
+// Ends the contestants, except those that can serve the next row.
+static void
+dismiss(struct contest *contest)
+{
+    for (int i = 0; i < CONTESTANTS_MAX; i++) {
+        struct contestant *contestant = &contest->contestants[i];
+        if (contest->bench->work_is_source && contestant->process != NULL &&
+            bench_process_is_responsive(contestant->process)) {
+            waiting.bench = contest->bench;
+            waiting.processes[i] = contestant->process;
+        } else {
+            contestant->peak_bytes = bench_process_end(contestant->process);
+        }
+    }
+}
+
 static void
 start(const struct contest *contest, struct contestant *contestant)
 {
     struct command command;
     const bool is_peer = contestant->rival != NULL && contestant->rival->kind == BENCH_PEER;
+    if (contestant->process != NULL) {
+        return;
+    }
     make_command(contest, contestant->rival, &command);
     if (is_peer && access(command.path, R_OK) != 0) {
         contestant->answer = BENCH_ABSENT;
@@ -120,12 +170,13 @@ start(const struct contest *contest, struct contestant *contestant)
 }
 
 static double
-run_once(struct contestant *contestant)
+run_once(const struct bench *bench, struct contestant *contestant)
 {
     double value = 0;
     const double start_s = bench_now();
-    contestant->answer = bench_process_run(contestant->process, &value, contestant->notes,
-                                           contestant->why, WHY_BYTES);
+    contestant->answer =
+        bench_process_run(contestant->process, bench->work_is_source ? bench->work : "go", &value,
+                          contestant->notes, contestant->why, WHY_BYTES);
     contestant->took_s = bench_now() - start_s;
     return value;
 }
@@ -138,11 +189,11 @@ run_round(struct contest *contest, bool counts)
         struct contestant *contestant = &contest->contestants[i];
         double value = 0;
         if (contestant->answer == BENCH_ANSWERED && counts && !contest->bench->once &&
-            contestant->took_s < QUICK_S) {
-            (void)run_once(contestant);
+            contestant->took_s < (contest->bench->work_is_source ? QUICK_SOURCE_S : QUICK_S)) {
+            (void)run_once(contest->bench, contestant);
         }
         if (contestant->answer == BENCH_ANSWERED) {
-            value = run_once(contestant);
+            value = run_once(contest->bench, contestant);
         }
         if (contestant->answer != BENCH_ANSWERED && i == 0) {
             return false;
@@ -277,6 +328,9 @@ tell(const struct contest *contest, const struct bench_suite *suite)
                                suite->name, "work", bench->work, "unit", bench->unit, "better",
                                bench->more_is_better ? "more" : "less", "size",
                                (json_int_t)contest->size, "threads", contest->threads);
+    if (object != NULL && bench->topic != NULL) {
+        json_object_set_new(object, "topic", json_string(bench->topic));
+    }
     if (object != NULL) {
         add_series(object, &contest->contestants[0]);
         json_object_set_new(object, "rivals", tell_rivals(contest));
@@ -322,6 +376,7 @@ bench_run(const struct bench_suite *suite, const struct bench *bench,
     contest.size = options->quick || scaled < bench->quick_size ? bench->quick_size : scaled;
     contest.threads = bench->threads > 0 ? bench->threads : options->threads;
     choose_contestants(&contest);
+    take_waiting(&contest);
     if (has_threads(&contest)) {
         for (int i = 0; i < contest.count; i++) {
             start(&contest, &contest.contestants[i]);
@@ -333,8 +388,6 @@ bench_run(const struct bench_suite *suite, const struct bench *bench,
     } else {
         contest.count = 1;
     }
-    for (int i = 0; i < contest.count; i++) {
-        contest.contestants[i].peak_bytes = bench_process_end(contest.contestants[i].process);
-    }
+    dismiss(&contest);
     return tell(&contest, suite);
 }

@@ -25,4 +25,7 @@ struct bench_options {
 json_t *bench_run(const struct bench_suite *suite, const struct bench *bench,
                   const struct bench_options *options);
 
+// Ends the contestants that were kept for another row.
+void bench_run_end(void);
+
 #endif

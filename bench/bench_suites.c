@@ -28,6 +28,8 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_workloads,
 #ifdef BENCH_HAS_PYTHON
     &bench_suite_python,
+    &bench_suite_expressions,
+    &bench_suite_cluster,
     &bench_suite_xarray,
 #endif
     NULL,

@@ -112,3 +112,36 @@ def serve_job(jobs):
              f"{type(error).__name__}: {error}")
         sys.exit(1)
     serve(measure)
+
+
+def serve_sources(measure):
+    """Serves rows that share this process; each line that is read has the source of one."""
+    print("ready", flush=True)
+    for line in sys.stdin:
+        try:
+            print(measure(line.strip()), flush=True)
+        except (AttributeError, NotImplementedError) as error:
+            tell("absent", f"{type(error).__name__}: {error}")
+        except Exception as error:  # whatever it is, the row goes on without this contestant
+            tell("failed", f"{type(error).__name__}: {error}")
+
+
+def assert_same(found, expected, is_random=False):
+    """Compares two results element by element. Each library draws its own random numbers, so of
+    those only the shape, mean and spread can be compared."""
+    np = need("numpy")
+    found, expected = np.asarray(found), np.asarray(expected)
+    if found.shape != expected.shape:
+        raise ValueError(f"the result has the shape {found.shape}, not {expected.shape}")
+    if is_random:
+        found, expected = (np.array([x.mean(), x.std()]) for x in (found, expected))
+    width = min(x.real.dtype.itemsize for x in (found, expected))
+    rtol = 0.25 if is_random else 1e-7 if width >= 8 else 1e-3
+    is_exact = found.dtype.kind in "biu" and expected.dtype.kind in "biu"
+    found, expected, block = found.reshape(-1), expected.reshape(-1), 2**16
+    for start in range(0, found.size, block):
+        x, y = found[start : start + block], expected[start : start + block]
+        if not np.array_equal(x, y):
+            atol = rtol / 100 * np.abs(y[np.isfinite(y)]).max(initial=0)
+            if is_exact or not np.allclose(x, y, rtol, atol, equal_nan=True):
+                raise ValueError(f"the result differs from NumPy's near element {start}")

@@ -12,7 +12,8 @@ import subprocess
 
 versions = {"Python": platform.python_version()}
 for title, name in (("NumPy", "numpy"), ("numexpr", "numexpr"), ("Dask", "dask"),
-                    ("Dask distributed", "distributed"), ("Frisky", "frisky"), ("mpi4py", "mpi4py"),
+                    ("Dask distributed", "distributed"), ("Frisky", "frisky"),
+                    ("dask-array", "dask-array"), ("mpi4py", "mpi4py"),
                     ("pyFFTW", "pyfftw"), ("SciPy", "scipy"),
                     ("zarr-python", "zarr"), ("h5py", "h5py"), ("TensorStore", "tensorstore"),
                     ("xarray", "xarray"), ("flox", "flox"),

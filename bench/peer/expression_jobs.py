@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Evaluates the expressions that tessera-bench sends (bench/expressions.def).
+
+A job names the library, and ends in -cluster if it runs on two worker processes with one thread
+each. The arrays are then persisted on the workers beforehand. SIZE is the length of `v`; the other
+arrays grow with it. A time includes building the expression and bringing its result to the caller.
+"""
+
+import contextlib
+import functools
+import math
+import os
+import re
+import time
+import warnings
+
+from peer import JOB, SIZE, THREADS, assert_same, find_built_package, need, serve_sources
+
+LIBRARY, _, PLACE = JOB.partition("-")
+MODULES = {"numpy": "numpy", "dask": "dask.array", "tessera": "tessera.array", "frisky": "dask_array"}
+SCALE = SIZE / 16_000_000
+
+
+def scaled(size, power=0.5):
+    return 4 * round(size * SCALE**power / 4)
+
+
+def chunk(size, power=0.5):
+    """Larger arrays have more chunks, and smaller ones smaller chunks."""
+    return size if SCALE >= 1 else max(math.ceil(size * SCALE**power), 1)
+
+
+def with_gaps(values):
+    values[values < 0.05] = float("nan")
+    return values
+
+
+SIDE, ROWS = scaled(4000), scaled(500_000, 1)
+ARRAYS = {
+    "a": (lambda rng: rng.random((SIDE, SIDE)), chunk(1000)),
+    "b": (lambda rng: rng.random((SIDE, SIDE)), chunk(1000)),
+    "v": (lambda rng: rng.random(SIZE), chunk(1_000_000, 1)),
+    "k": (lambda rng: rng.integers(0, 1000, SIZE), chunk(1_000_000, 1)),
+    "t": (
+        lambda rng: with_gaps(rng.random((730, scaled(180), scaled(240)), "f4")),
+        (73, 180, 240),
+    ),
+    "img": (lambda rng: rng.integers(0, 256, (SIDE, SIDE, 3), "u1"), (chunk(1000), chunk(1000), 3)),
+    "vol": (
+        lambda rng: rng.integers(0, 4096, (128, scaled(512), scaled(512)), "u2"),
+        (32, chunk(256), chunk(256)),
+    ),
+    "p": (lambda rng: rng.random((ROWS, 32)), (chunk(50_000, 1), 32)),
+    "xyz": (lambda rng: rng.random((8 * ROWS, 3)), (chunk(500_000, 1), 3)),
+    "m": (lambda rng: rng.random((scaled(1500),) * 2), chunk(500)),
+    "small": (lambda rng: rng.random((ROWS, 3, 3)), (chunk(50_000, 1), 3, 3)),
+    "z": (lambda rng: rng.random((scaled(2048), 2 * scaled(2048))).view("c16"), (chunk(256), -1)),
+}
+
+
+def repeat(count, step, x):
+    for _ in range(count):
+        x = step(x)
+    return x
+
+
+class Evaluator:
+    def __init__(self, np, xp, wait):
+        self.np, self.xp, self.wait = np, xp, wait
+        self.source, self.first = None, 0
+        self.values = functools.lru_cache(4)(self.make_values)
+        self.arrays = functools.lru_cache(4)(self.make_array)
+        rng = np.random.default_rng(0)
+        self.names = {"np": np, "ndi": need("scipy.ndimage"), "repeat": repeat, "n": SIZE}
+        self.names |= {"perm": rng.permutation(SIDE), "idx": rng.integers(0, SIZE, SIZE // 8)}
+        self.names |= {"centres": rng.random((16, 32)), "month": np.arange(730) % 365 // 31}
+
+    def make_values(self, name):
+        return ARRAYS[name][0](self.np.random.default_rng(1 + list(ARRAYS).index(name)))
+
+    def make_array(self, name):
+        x = self.xp.from_array(self.values(name), chunks=ARRAYS[name][1], name=False)
+        if PLACE:
+            x = x.persist()
+            self.wait(x)
+        return x
+
+    def run(self, xp, source):
+        """Return the seconds that `xp` takes, and its result."""
+        is_lazy = xp is not self.np
+        used = ARRAYS.keys() & re.findall(r"\w+", source)
+        scope = self.names | {name: (self.arrays if is_lazy else self.values)(name) for name in used}
+        scope |= {"xp": xp, "lazy": is_lazy, "keep": lambda x: x.persist() if is_lazy else x}
+        *statements, last = source.split("; ")
+        start = time.perf_counter()
+        exec("\n".join(statements), scope)
+        result = eval(last, scope)
+        result = result.compute() if hasattr(result, "compute") else self.np.asarray(result, order="C")
+        return time.perf_counter() - start, result
+
+    def __call__(self, source):
+        seconds, result = self.run(self.xp, source)
+        if source != self.source:
+            self.source, self.first = source, seconds
+            if self.xp is not self.np:
+                assert_same(result, self.run(self.np, source)[1], is_random="random." in source)
+        return f"{seconds} first={self.first}s"
+
+
+def start_cluster(stack):
+    module = need("frisky" if LIBRARY == "frisky" else f"{LIBRARY}.distributed")
+    cluster = module.LocalCluster(
+        n_workers=2, threads_per_worker=1, processes=True, dashboard_address="127.0.0.1:0"
+    )
+    stack.enter_context(stack.enter_context(cluster).get_client())
+
+
+def main():
+    os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:THREADS])
+    os.environ.pop("TESSERA_SCHEDULER", None)
+    warnings.simplefilter("ignore")
+    if LIBRARY == "tessera":
+        find_built_package()
+    np, xp = need("numpy", MODULES[LIBRARY])
+    with contextlib.ExitStack() as stack:
+        if PLACE:
+            start_cluster(stack)
+        evaluator = Evaluator(np, xp, wait=lambda x: x.sum().compute())
+        if xp is not np:  # Dask imports much on first use
+            (xp.from_array(np.ones(4), chunks=2) + 1).sum().compute()
+        serve_sources(evaluator)
+
+
+if __name__ == "__main__":
+    main()
