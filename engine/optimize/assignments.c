@@ -157,9 +157,14 @@ assign_slab(const struct chain *chain, const struct slab *slab, const struct ass
             int64_t count)
 {
     struct tess_array *x = cut_slab(chain, chain->base, slab);
-    while (count > 0 && x != NULL) {
+    for (bool is_first = true; count > 0 && x != NULL; is_first = false) {
         const int batch = (int)tsi_number_smaller(count, BATCH_MAX);
         chain->inputs[0] = tsi_call_chunks(x);
+        if (is_first && (chain->base->kept || chain->base->kind == TSI_NODE_MEMORY)) {
+            // These chunks exist already, and a slice of them would be a copy.
+            chain->inputs[0] = tsi_call_chunks(chain->base);
+            chain->inputs[0].axis[slab->axis].offset = slab->first;
+        }
         for (int i = 0; i < batch; i++) {
             add_to_call(chain, &items[--count], slab, i);
         }

@@ -217,6 +217,22 @@ finish(struct tess_future *future)
     return status;
 }
 
+// The chunks of a result do not show in the caller's memory, so a last rechunk is left out.
+static struct tess_array *
+without_last_rechunk(struct tess_array *x)
+{
+    if (x->kind != TSI_NODE_VIEW || x->kept || !x->session->is_local) {
+        return x;
+    }
+    struct tess_array *made = x->operand[0];
+    bool is_same = made->kind == TSI_NODE_CALL && made->grid.ndim == x->grid.ndim;
+    for (int a = 0; a < x->grid.ndim && is_same; a++) {
+        is_same = x->view.axis[a] == a && x->view.offset[a] == 0 && x->view.stride[a] == 1 &&
+                  x->grid.axis[a].size == made->grid.axis[a].size;
+    }
+    return is_same ? made : x;
+}
+
 static tess_status
 start_compute(const char *call, struct tess_array *const *arrays, void *const *outs,
               const size_t *bytes, int count, bool is_awaited, struct tess_future **future)
@@ -237,7 +253,8 @@ start_compute(const char *call, struct tess_array *const *arrays, void *const *o
         return tsi_compute_fail(session, TESS_ENOMEM, call, "out of memory");
     }
     for (int i = 0; i < count && status == TESS_OK; i++) {
-        targets[i] = (struct tsi_plan_target){.array = arrays[i], .mode = TSI_TARGET_DELIVER};
+        targets[i] = (struct tsi_plan_target){.array = without_last_rechunk(arrays[i]),
+                                              .mode = TSI_TARGET_DELIVER};
         outputs[i] = (struct tsi_future_output){outs[i], bytes[i]};
         status = check_output(call, arrays[i], outs[i], bytes[i]);
     }

@@ -47,14 +47,14 @@ find_cells(const struct tsi_edges *edges, const tess_box *box, int64_t at, int32
 
 // Edges without a finite range all share one cell.
 static void
-make_cells(struct tsi_edges *edges, const tess_box *box)
+make_cells(struct tsi_edges *edges, const tess_box *box, int64_t wanted)
 {
     double first;
     double end;
     tsi_ordinal_read_as(box, 0, 1, TESS_F64, &first);
     tsi_ordinal_read_as(box, box->count - 1, 1, TESS_F64, &end);
-    const double scale = (double)count_cells(box->count) / (end - first);
-    const int64_t count = isnormal(scale) ? count_cells(box->count) : 1;
+    const double scale = (double)wanted / (end - first);
+    const int64_t count = isnormal(scale) ? wanted : 1;
     const double last = (double)(count - 1);
     edges->map = (struct tsi_keys_cells){first, scale, last, scale < 0 ? 0 : last};
     memset(edges->starts, 0, (size_t)count * sizeof *edges->starts);
@@ -93,22 +93,23 @@ check_order(struct tsi_edges *edges, tess_task *task, tess_dtype dtype, bool may
 
 tess_status
 tsi_edges_init(struct tsi_edges *edges, tess_task *task, const tess_box *x, const tess_box *box,
-               enum tsi_edges_kind kind)
+               enum tsi_edges_kind kind, bool has_cells)
 {
     if (!tsi_dtype_is_real((int)x->dtype) || (box->dtype != x->dtype && box->dtype != TESS_F64) ||
         box->count == 0 || box->count > UINT32_MAX) {
         (void)tsi_function_refuse(task);
         return TESS_EPROTOCOL;
     }
-    uint64_t *keys =
-        task->take(task, (size_t)(box->count + count_cells(box->count) / 2) * sizeof *keys);
+    const int64_t cells = has_cells ? count_cells(box->count) : 1;
+    uint64_t *keys = task->take(task, (size_t)(box->count + cells / 2) * sizeof *keys);
     if (keys == NULL) {
         return TESS_ENOMEM;
     }
     *edges = (struct tsi_edges){box->dtype, keys, box->count, TSI_ORDINAL_ONE_ZERO,
-                                .starts = (void *)(keys + box->count)};
+                                .starts = has_cells ? (uint32_t *)(keys + box->count)
+                                                    : &edges->only_start};
     tsi_ordinal_read(box, 0, box->count, edges->flags, keys, 1);
-    make_cells(edges, box);
+    make_cells(edges, box, cells);
     return kind == TSI_EDGES_UNCHECKED
                ? TESS_OK
                : check_order(edges, task, box->dtype, kind == TSI_EDGES_MONOTONIC);

@@ -15,6 +15,7 @@ struct tsi_edges {
     struct tsi_keys_cells map;
     uint32_t *starts; // for each cell, the edge at which its search starts
     int64_t width;    // the number of edges that a search covers
+    uint32_t only_start;
 };
 
 enum tsi_edges_kind {
@@ -27,8 +28,9 @@ enum tsi_edges_kind {
 uint64_t tsi_edges_bytes(int64_t count);
 
 // `box` holds the edges for the elements of `x`. Fails with TESS_EINVAL if they are not of `kind`.
+// Without `has_cells`, the workspace is one word for each edge, and every search covers all edges.
 tess_status tsi_edges_init(struct tsi_edges *edges, tess_task *task, const tess_box *x,
-                           const tess_box *box, enum tsi_edges_kind kind);
+                           const tess_box *box, enum tsi_edges_kind kind, bool has_cells);
 
 // For the tile of `x` that starts at element `at`: its keys, and how many edges come before each.
 // Edges that equal an element are counted if `or_equal` is set.

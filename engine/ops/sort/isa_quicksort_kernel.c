@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A quicksort of keys in vector registers. Each partition copies the keys from one buffer to the
-// other, so it has no branch that depends on a key. Parts that fit 16 registers are finished by a
-// bitonic network. Inputs that defeat the choice of pivots are left to the radix sort.
+// A quicksort of keys in vector registers. Large parts are partitioned in place. Small ones are
+// copied from one buffer to the other, without any branch that depends on a key. Parts that fit 16
+// registers are finished by a bitonic network. Inputs that defeat the choice of pivots are left to
+// the radix sort.
 
 #include <string.h>
 
@@ -18,9 +19,31 @@
 #define WIDTH INT64_MAX
 #endif
 
-// Fewer keys than this are in the first-level cache already.
-#define PREFETCHED_MIN 4096
-#define AHEAD 256
+#if HAS_VECTORS
+#define BATCH_VECTORS 8
+#define BATCH (BATCH_VECTORS * WIDTH)
+
+// Partitions one batch. Keys below `bound` go to `*low` and the others before `*high`, and both
+// pointers advance. All keys are loaded first, so the stores may overwrite them.
+INLINE void
+split_batch(const uint64_t *keys, vector bound, uint64_t **low, uint64_t **high)
+{
+    vector batch[BATCH_VECTORS];
+    TSI_UNROLL
+    for (int v = 0; v < BATCH_VECTORS; v++) {
+        batch[v] = load(keys + v * WIDTH);
+    }
+    TSI_UNROLL
+    for (int v = 0; v < BATCH_VECTORS; v++) {
+        const unsigned set = find_less(batch[v], bound);
+        const vector parted = move_to_front(batch[v], set);
+        store(*low, parted);
+        store(*high - WIDTH, parted);
+        *low += count_lanes(set);
+        *high += count_lanes(set) - WIDTH;
+    }
+}
+#endif
 
 // Each key is written to both ends of the gap between the two sides, and one side keeps it.
 static inline int64_t
@@ -36,11 +59,6 @@ split(const uint64_t *keys, int64_t count, uint64_t pivot, uint64_t *out)
 #if HAS_VECTORS
     const vector bound = repeat(pivot);
     for (; i < count; i += WIDTH) {
-        if (count >= PREFETCHED_MIN && count - i > AHEAD) {
-            __builtin_prefetch(keys + i + AHEAD);
-            __builtin_prefetch(out + below + AHEAD / 2, 1);
-            __builtin_prefetch(out + (below + count - i - AHEAD / 2), 1);
-        }
         const vector some = load(keys + i);
         const unsigned set = find_less(some, bound);
         const vector parted = move_to_front(some, set);
@@ -83,6 +101,9 @@ sift(const uint64_t *keys, int64_t count, struct tsi_keys_range range, uint64_t 
 // From so many keys on, a better pivot is worth a sorted sample.
 #define SAMPLED_MIN 2048
 #define SAMPLE 32
+// Parts that do not fit the first-level cache twice are partitioned in place.
+#define IN_PLACE_MIN 2048
+#define AHEAD (4 * BATCH)
 // Partitions that may be unbalanced on the way to any key.
 #define FAILURES_MAX 12
 
@@ -122,6 +143,35 @@ choose_pivot(const uint64_t *keys, int64_t count)
     return sample[SAMPLE / 2];
 }
 
+// The keys at both ends are set aside, which leaves room to write there. The next batch is read
+// from the end that has less room.
+static int64_t
+split_in_place(uint64_t *keys, int64_t count, uint64_t pivot)
+{
+    uint64_t aside[3 * BATCH];
+    const int64_t front = BATCH + count % BATCH;
+    memcpy(aside, keys + count - BATCH, BATCH * sizeof *keys);
+    memcpy(aside + BATCH, keys, 2 * BATCH * sizeof *keys);
+    uint64_t *low = keys;
+    uint64_t *high = keys + count;
+    const uint64_t *first = keys + front;
+    const uint64_t *end = high - BATCH;
+    while (first < end) {
+        const bool is_front = first - low < high - end;
+        const uint64_t *batch = is_front ? first : end - BATCH;
+        if (end - first > 2 * AHEAD) {
+            TSI_UNROLL
+            for (int at = 0; at < BATCH; at += 8) {
+                __builtin_prefetch(batch + (is_front ? AHEAD : -AHEAD) + at);
+            }
+        }
+        first += is_front ? BATCH : 0;
+        end -= is_front ? 0 : BATCH;
+        split_batch(batch, repeat(pivot), &low, &high);
+    }
+    return low - keys + split(aside, BATCH + front, pivot, low);
+}
+
 static void
 fill(uint64_t *keys, int64_t count, uint64_t key)
 {
@@ -141,15 +191,21 @@ sort_part(struct part part, uint64_t least, int failures)
             return;
         }
         const uint64_t bound = pivot + (pivot == least);
-        const int64_t below = split(part.keys, part.count, bound, part.spare);
+        const bool is_in_place = part.count >= IN_PLACE_MIN;
+        const int64_t below = is_in_place ? split_in_place(part.keys, part.count, bound)
+                                          : split(part.keys, part.count, bound, part.spare);
         const int64_t above = part.count - below;
+        if (!is_in_place) {
+            part = (struct part){part.spare, part.keys, part.result, part.count};
+        }
         failures += below < part.count / 16 || above < part.count / 16;
         if (pivot == least) {
             fill(part.result, below, least);
         } else {
-            sort_part((struct part){part.spare, part.keys, part.result, below}, least, failures);
+            sort_part((struct part){part.keys, part.spare, part.result, below}, least, failures);
         }
-        part = (struct part){part.spare + below, part.keys + below, part.result + below, above};
+        part = (struct part){part.keys + below, part.spare + (is_in_place ? 0 : below),
+                             part.result + below, above};
         least = bound;
     }
     if (part.count > NETWORK_MAX) {

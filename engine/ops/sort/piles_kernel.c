@@ -8,6 +8,8 @@
 #include "engine/ops/sort/merge_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
 
+enum { BOXES = 3 };
+
 // Up to three neighbouring boxes with one row for each pile, and the records used of each row.
 struct band {
     int64_t piles;
@@ -16,7 +18,7 @@ struct band {
     struct {
         struct tsi_records first_row;
         int64_t width; // words from one row to the next
-    } boxes[3];
+    } boxes[BOXES];
 };
 
 static int64_t
@@ -116,20 +118,23 @@ collect_line(const struct band *band, struct tsi_merge *merge, const tess_box *r
     }
 }
 
-static struct tsi_resources
-room_for_band(const tess_task *task, int64_t words)
+struct tsi_resources
+tsi_resources_piles_collect(const tess_task *task)
 {
     const tess_box *own = &task->inputs[0];
     const int64_t piles = own->ndim > 1 ? own->size[own->ndim - 2] : 1;
-    return (struct tsi_resources){.workspace_bytes =
-                                      tsi_merge_bytes(piles * task->input_count, words)};
+    return (struct tsi_resources){.workspace_bytes = tsi_merge_bytes(
+                                      piles * BOXES, TSI_PARAMETERS(piles_collect, task)->words)};
 }
 
-// The records of the result's ranks, out of a band through all piles. The band is the first input
-// and, if there are three, `margin` records of the boxes before it and after it.
-static tess_status
-collect(tess_task *task, int64_t words, int64_t margin, int64_t flags)
+// The records of the result's ranks, out of a band through all piles. The band is the first input,
+// and `margin` records of the boxes before it and after it.
+tess_status
+tsi_function_piles_collect(tess_task *task)
 {
+    const int64_t words = TSI_PARAMETERS(piles_collect, task)->words;
+    const int64_t margin = TSI_PARAMETERS(piles_collect, task)->margin;
+    const int64_t flags = TSI_PARAMETERS(piles_collect, task)->flags;
     const tess_box *own = &task->inputs[0];
     const tess_box *result = &task->results[0];
     if (own->ndim < 2 || own->count == 0 || result->ndim == 0 || result->count == 0 || margin < 0 ||
@@ -138,10 +143,9 @@ collect(tess_task *task, int64_t words, int64_t margin, int64_t flags)
     }
     struct band band = {.piles = own->size[own->ndim - 2], .words = words};
     const int64_t lines = result->count / last_size(result);
-    const bool has_margins = task->input_count == 3;
     const int64_t middle = add_box(&band, own, lines, INT64_MAX, false);
-    const int64_t before = has_margins ? add_box(&band, own + 1, lines, margin, true) : 0;
-    const int64_t after = has_margins ? add_box(&band, own + 2, lines, margin, false) : 0;
+    const int64_t before = add_box(&band, own + 1, lines, margin, true);
+    const int64_t after = add_box(&band, own + 2, lines, margin, false);
     if (middle < 0 || before < 0 || after < 0) {
         return tsi_function_refuse(task);
     }
@@ -152,37 +156,11 @@ collect(tess_task *task, int64_t words, int64_t margin, int64_t flags)
         return tsi_function_refuse(task);
     }
     struct tsi_merge merge;
-    if (!tsi_merge_init(&merge, task, band.piles * task->input_count, words)) {
+    if (!tsi_merge_init(&merge, task, band.piles * BOXES, words)) {
         return TESS_ENOMEM;
     }
     for (int64_t line = 0; line < lines; line++) {
         collect_line(&band, &merge, result, line, (int64_t)from, flags);
     }
     return TESS_OK;
-}
-
-struct tsi_resources
-tsi_resources_piles_collect(const tess_task *task)
-{
-    return room_for_band(task, TSI_PARAMETERS(piles_collect, task)->words);
-}
-
-tess_status
-tsi_function_piles_collect(tess_task *task)
-{
-    const tsi_piles_collect_parameters *given = TSI_PARAMETERS(piles_collect, task);
-    return collect(task, given->words, given->margin, given->flags);
-}
-
-struct tsi_resources
-tsi_resources_records_collect(const tess_task *task)
-{
-    return room_for_band(task, TSI_PARAMETERS(records_collect, task)->words);
-}
-
-// Only stored programs call this form, in which the band is one box.
-tess_status
-tsi_function_records_collect(tess_task *task)
-{
-    return collect(task, TSI_PARAMETERS(records_collect, task)->words, 0, 0);
 }

@@ -68,14 +68,14 @@ tsi_function_records_search(tess_task *task)
 }
 
 struct tsi_resources
-tsi_resources_bin(const tess_task *task)
+tsi_resources_find_bin(const tess_task *task)
 {
     return (struct tsi_resources){.workspace_bytes = tsi_edges_bytes(task->inputs[1].count)};
 }
 
 // Inputs: elements, and edges of their dtype.
-tess_status
-tsi_function_bin(tess_task *task)
+static tess_status
+find_bins(tess_task *task, bool has_cells)
 {
     const int search = TSI_PARAMETERS(bin, task)->search;
     const tess_box *x = &task->inputs[0];
@@ -84,9 +84,9 @@ tsi_function_bin(tess_task *task)
         return tsi_function_refuse(task);
     }
     struct tsi_edges edges;
-    const tess_status status =
-        tsi_edges_init(&edges, task, x, &task->inputs[1],
-                       search == TSI_SEARCH_MATCH ? TSI_EDGES_RISING : TSI_EDGES_MONOTONIC);
+    const tess_status status = tsi_edges_init(
+        &edges, task, x, &task->inputs[1],
+        search == TSI_SEARCH_MATCH ? TSI_EDGES_RISING : TSI_EDGES_MONOTONIC, has_cells);
     for (int64_t at = 0; status == TESS_OK && at < x->count; at += TSI_ORDINAL_TILE) {
         uint64_t keys[TSI_ORDINAL_TILE];
         int64_t *places = (int64_t *)out->data + at;
@@ -98,6 +98,26 @@ tsi_function_bin(tess_task *task)
         }
     }
     return status;
+}
+
+tess_status
+tsi_function_find_bin(tess_task *task)
+{
+    return find_bins(task, true);
+}
+
+struct tsi_resources
+tsi_resources_bin(const tess_task *task)
+{
+    return (struct tsi_resources){.workspace_bytes =
+                                      (uint64_t)task->inputs[1].count * sizeof(uint64_t)};
+}
+
+// Only stored programs call this, and they declare no workspace for cells.
+tess_status
+tsi_function_bin(tess_task *task)
+{
+    return find_bins(task, false);
 }
 
 static void
@@ -132,7 +152,7 @@ tsi_function_values_search(tess_task *task)
     }
     struct tsi_edges edges;
     const tess_status status =
-        tsi_edges_init(&edges, task, x, &task->inputs[1], TSI_EDGES_UNCHECKED);
+        tsi_edges_init(&edges, task, x, &task->inputs[1], TSI_EDGES_UNCHECKED, true);
     for (int64_t at = 0; status == TESS_OK && at < x->count; at += TSI_ORDINAL_TILE) {
         uint64_t keys[TSI_ORDINAL_TILE];
         if (search == TSI_SEARCH_MATCH) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the functions "records_search", "values_search" and "bin" tell of each element.
+// What the functions "records_search", "values_search" and "find_bin" tell of each element.
 
 #ifndef TSI_OPS_SORT_SEARCH_KERNEL_H
 #define TSI_OPS_SORT_SEARCH_KERNEL_H

@@ -201,6 +201,43 @@ tsi_function_values_deal(tess_task *task)
     return deal(task, 1, TSI_PARAMETERS(values_sort, task)->flags);
 }
 
+struct tsi_resources
+tsi_resources_records_collect(const tess_task *task)
+{
+    return words_of_workspace(2 * last_sizes(task->inputs, 2));
+}
+
+// The records of the result's ranks, out of a band through all piles. Only stored programs call
+// this; new ones use piles_collect.
+tess_status
+tsi_function_records_collect(tess_task *task)
+{
+    const tess_box *band = &task->inputs[0];
+    const tess_box *result = &task->results[0];
+    struct lines lines;
+    if (!find_lines(task, TSI_PARAMETERS(records_collect, task)->words, result, &lines) ||
+        band->dtype != TESS_U64 || result->dtype != TESS_U64 || band->ndim < 2 ||
+        lines.in.count < lines.out.count) {
+        return tsi_function_refuse(task);
+    }
+    const uint64_t above =
+        (uint64_t)band->start[band->ndim - 1] * (uint64_t)band->size[band->ndim - 2];
+    const uint64_t from =
+        ((uint64_t)result->start[result->ndim - 1] - above) / (uint64_t)lines.in.words;
+    if (from > (uint64_t)(lines.in.count - lines.out.count)) {
+        return tsi_function_refuse(task);
+    }
+    struct tsi_records room = lines.in;
+    room.data = task->take(task, 2 * bytes_of(room));
+    for (int64_t l = 0; room.data != NULL && l < lines.count; l++) {
+        memcpy(room.data, line_at(lines.in, l).data, bytes_of(room));
+        tsi_records_sort(room, line_at(room, 1).data, 0, room.count);
+        memcpy(line_at(lines.out, l).data, room.data + (int64_t)from * room.words,
+               bytes_of(lines.out));
+    }
+    return TESS_OK;
+}
+
 // The records that find_least() holds, and as many for sorting them.
 static struct tsi_resources
 room_for_least(const tess_task *task, int64_t words)

@@ -50,7 +50,8 @@ place(tess_array *x, tess_array *edges, enum tsi_search search)
         tsi_step_cut(tess_cast(x, dtype), &grid),
         tsi_call_whole(tess_rechunk(tess_cast(edges, dtype), TESS_CHUNKS_NONE)),
     };
-    return tsi_step_make((struct tsi_step){TSI_RUN(bin, (int)search), .grid = &grid}, inputs, 2);
+    return tsi_step_make((struct tsi_step){TSI_RUN(find_bin, (int)search), .grid = &grid}, inputs,
+                         2);
 }
 
 TSI_BUILD(digitize, tess_array *x, tess_array *edges, bool right)

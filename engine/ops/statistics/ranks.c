@@ -113,7 +113,11 @@ select_by_digits(tess_array *x, tess_array *ranks, int64_t elements)
     const int last = ranks->grid.ndim - 1;
     struct tsi_grid grid = x->grid;
     tsi_chunking_cut(&grid, tsi_chunking_axes(0, last), 1);
-    tsi_chunking_fit(&grid, ~tsi_chunking_axes(0, last), elements);
+    // A sweep needs no workspace, and larger tasks have fewer tallies to add up.
+    const int64_t chunk = tsi_grid_chunk_elements_max(&grid);
+    if (chunk < elements || chunk > 4 * elements) {
+        tsi_chunking_fit(&grid, ~tsi_chunking_axes(0, last), elements);
+    }
     int most = DIGIT_BITS_MAX;
     while (most > DIGIT_BITS_MIN && ranks->grid.axis[last].size << most > elements / 4) {
         most--;

@@ -106,9 +106,10 @@ tsi_function_tally(tess_task *task)
     struct tsi_edges edges[TESS_INPUTS_MAX / 2];
     for (int c = 0; c < coordinates; c++) {
         const tess_box *x = &task->inputs[2 * c];
-        const tess_status status = x->count == first->count
-                                       ? tsi_edges_init(&edges[c], task, x, x + 1, TSI_EDGES_RISING)
-                                       : tsi_function_refuse(task);
+        const tess_status status =
+            x->count == first->count
+                ? tsi_edges_init(&edges[c], task, x, x + 1, TSI_EDGES_RISING, true)
+                : tsi_function_refuse(task);
         if (status != TESS_OK) {
             return status;
         }
