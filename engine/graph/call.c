@@ -247,7 +247,7 @@ static void
 make_widened(struct tess_session *session, const struct tsi_call *call, struct tess_array **results)
 {
     struct tsi_call_input inputs[TESS_INPUTS_MAX];
-    struct tsi_call_result declared[TESS_RESULTS_MAX];
+    struct tsi_call_result declared[TESS_RESULTS_MAX] = {0};
     struct tsi_call wide = *call;
     wide.inputs = inputs;
     wide.results = declared;

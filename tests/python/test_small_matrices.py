@@ -118,6 +118,11 @@ def test_one_unfit_matrix_of_a_stack():
     ):
         with pytest.raises(np.linalg.LinAlgError, match=message):
             function(da.from_array(a)).compute()
+    for n in (3, 4, 5):
+        with pytest.raises(np.linalg.LinAlgError, match="singular"):
+            linalg.inv(da.arange(1, n * n + 1).reshape(n, n)).compute()
+    tiny = np.array([[1, 2], [3, 4]]) * 2.0**-1040
+    assert linalg.solve(tiny, tiny[:, 1]).compute() == pytest.approx([0, 1], abs=1e-8)
     a[3, 1, 1], a[5], a[6] = np.nan, np.diag([1e200, 1e200, -1e-300]), 1e200 * np.eye(3)
     want = np.ones(21)
     want[[3, 5, 6, 19]] = np.nan, -1e100, np.inf, 0

@@ -20,6 +20,7 @@ struct sizes {
     int64_t k;
 };
 
+// NOLINTBEGIN(bugprone-macro-parentheses): the argument is a type.
 #define BY_LOOPS(T)                                                                                \
     static void multiply_##T(struct sizes size, const T *a, const T *b, T *c)                      \
     {                                                                                              \
@@ -38,6 +39,7 @@ struct sizes {
             }                                                                                      \
         }                                                                                          \
     }
+// NOLINTEND(bugprone-macro-parentheses)
 
 BY_LOOPS(float)
 BY_LOOPS(double)

@@ -7,7 +7,7 @@
 #include <float.h>
 #include <math.h>
 
-#include "engine/kernel/isa.h"
+#include "engine/kernel/isa_lanes.h"
 #include "engine/ops/linalg/small_kernel.h"
 
 #define INLINE static inline __attribute__((always_inline))
@@ -80,7 +80,7 @@ INLINE void
 subtract_row(lanes *row, lanes factor, const lanes *other, int count)
 {
     for (int j = 0; j < count; j++) {
-        row[j] -= factor * other[j];
+        row[j] = tsi_lanes_fma(-factor, other[j], row[j]);
     }
 }
 
@@ -97,25 +97,43 @@ raise_pivot(lanes *a, int n, lanes *b, int columns, int k)
         row = (is_larger & i) | (~is_larger & row);
     }
     for (int i = k + 1; i < n; i++) {
-        exchange((mask)(row == i), &a[k * n + k], &a[i * n + k], n - k);
+        exchange((mask)(row == i), &a[k * n], &a[i * n], n);
         exchange((mask)(row == i), &b[k * columns], &b[i * columns], columns);
     }
     return (mask)(row != k);
 }
 
-// Leaves U in the upper triangle of `a`, and applies the same steps to `b`.
+// Applies the earlier steps of the elimination to column k.
+INLINE void
+update_column(lanes *a, int n, int k)
+{
+    for (int i = 1; k > 0 && i < n; i++) {
+        lanes sum = {0};
+        for (int j = 0; j < i && j < k; j++) {
+            sum = tsi_lanes_fma(a[i * n + j], a[j * n + k], sum);
+        }
+        a[i * n + k] -= sum;
+    }
+}
+
+// Leaves both factors in `a`, and applies the same steps to `b`. Columns are updated by sums and
+// scaled by reciprocals, as in OpenBLAS, since the rounding decides whether a pivot of a singular
+// matrix is exactly 0.
 INLINE void
 eliminate(lanes *a, int n, lanes *b, int columns, lanes *pivots)
 {
+    const lanes one = (lanes){0} + 1;
     for (int k = 0; k < n; k++) {
+        update_column(a, n, k);
         const mask is_exchanged = raise_pivot(a, n, b, columns, k);
         const lanes pivot = a[k * n + k];
-        const lanes divisor = choose((mask)(pivot == 0), (lanes){0} + 1, pivot);
+        // The reciprocal of a subnormal number may overflow.
+        const lanes lift = choose((mask)(magnitude(pivot) < DBL_MIN), one / DBL_EPSILON, one);
+        const lanes reciprocal = one / choose((mask)(pivot == 0), one, pivot * lift);
         pivots[k] = choose(is_exchanged, -pivot, pivot);
         for (int i = k + 1; i < n; i++) {
-            const lanes factor = a[i * n + k] / divisor;
-            subtract_row(&a[i * n + k + 1], factor, &a[k * n + k + 1], n - k - 1);
-            subtract_row(&b[i * columns], factor, &b[k * columns], columns);
+            a[i * n + k] = a[i * n + k] * lift * reciprocal;
+            subtract_row(&b[i * columns], a[i * n + k], &b[k * columns], columns);
         }
     }
 }
@@ -141,7 +159,7 @@ factor_cholesky(lanes *a, int n, lanes *pivots)
         for (int i = k; i < n; i++) {
             lanes rest = a[i * n + k];
             for (int j = 0; j < k; j++) {
-                rest -= a[i * n + j] * a[k * n + j];
+                rest = tsi_lanes_fma(-a[i * n + j], a[k * n + j], rest);
             }
             if (i > k) {
                 a[i * n + k] = rest / pivots[k];
@@ -259,7 +277,7 @@ run_group(const struct tsi_small *stack, struct group group, struct matrices *he
 int
 TSI_ISA_NAME(tsi_isa_small)(const struct tsi_small *stack)
 {
-    struct matrices held;
+    struct matrices held = {0};
     int row = -1;
     for (int64_t first = 0; first < stack->count && row < 0; first += LANES) {
         const int64_t left = stack->count - first;

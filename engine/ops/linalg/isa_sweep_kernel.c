@@ -18,6 +18,8 @@ group_at(const struct tsi_sweep *sweep, int64_t turn)
     return GROUP * (sweep->is_backward ? (sweep->columns - 1) / GROUP - turn : turn);
 }
 
+// NOLINTBEGIN(bugprone-macro-parentheses): the argument is a type.
+
 // Over the rows from `first` to `end`: dots[c] += read[c]·v, and w += Σ added[c]·weights[c].
 #define PASS(T)                                                                                    \
     typedef T lanes_##T                                                                            \
@@ -120,6 +122,8 @@ group_at(const struct tsi_sweep *sweep, int64_t turn)
             }                                                                                      \
         }                                                                                          \
     }
+
+// NOLINTEND(bugprone-macro-parentheses)
 
 PASS(float)
 PASS(double)

@@ -263,23 +263,19 @@ tsi_matrix_is_small(const tess_array *x)
            tsi_matrix_columns(x) <= TSI_SMALL_MAX;
 }
 
-static struct tsi_matrix_read
-read_whole(tess_array *x)
-{
-    return (struct tsi_matrix_read){x != NULL ? tsi_matrix_cut(x, TESS_WHOLE_AXIS, TESS_WHOLE_AXIS)
-                                              : NULL,
-                                    TSI_SPAN_ALL, TSI_SPAN_ALL};
-}
-
 tess_array *
 tsi_matrix_map(const struct tsi_descriptor *descriptor, tess_array *x, tess_array *y, int64_t rows,
                int64_t columns)
 {
-    const struct tsi_matrix_step step = {
+    x = tsi_matrix_cut(x, TESS_WHOLE_AXIS, TESS_WHOLE_AXIS);
+    y = y != NULL ? tsi_matrix_cut(y, TESS_WHOLE_AXIS, TESS_WHOLE_AXIS) : x;
+    struct tsi_matrix_step step = {
         .descriptor = descriptor,
-        .inputs = {read_whole(x), read_whole(y)},
         .rows = tsi_matrix_whole(rows),
         .columns = tsi_matrix_whole(columns),
     };
+    for (int i = 0; i < TSI_DENSE_BOXES_MAX - 1; i++) {
+        step.inputs[i] = (struct tsi_matrix_read){i == 0 ? x : y, TSI_SPAN_ALL, TSI_SPAN_ALL};
+    }
     return tsi_matrix_make(&step, NULL);
 }
