@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// log, log2, log10, log1p and the inverse hyperbolic functions, from the reduction in isa_log.h and
-// a polynomial for (log(1 + r) − r)/r². The float32 kernels of the first three are in isa_single.c.
+// log, log2, log10, log1p, logaddexp and the inverse hyperbolic functions, from the reduction in
+// isa_log.h and a polynomial for (log(1 + r) − r)/r². The float32 kernels of the first three are in
+// isa_single.c.
 
 #include "engine/kernel/isa_log.h"
 
@@ -169,6 +170,34 @@ easy_atanh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
                         is_short);
 }
 
+#define BLOCK 256
+
+// log(exp(x) + exp(y)) in base e or 2 is the larger operand plus what the smaller one adds to it.
+// Equal operands, infinities too, have no difference. The error is in ulps of the larger operand.
+#define ADD_EXPONENTIALS(name, EXP, scale, suffix, T)                                              \
+    static void name##_##suffix(int64_t count, void *out, const void *a, const void *b,            \
+                                const void *c)                                                     \
+    {                                                                                              \
+        double more[BLOCK];                                                                        \
+        (void)c;                                                                                   \
+        for (int64_t first = 0; first < count; first += BLOCK) {                                   \
+            const int64_t now = count - first < BLOCK ? count - first : BLOCK;                     \
+            const T *x = (const T *)a + first;                                                     \
+            const T *y = (const T *)b + first;                                                     \
+            T *r = (T *)out + first;                                                               \
+            for (int64_t i = 0; i < now; i++) {                                                    \
+                more[i] = x[i] == y[i] ? 0.0 : -fabs((double)x[i] - (double)y[i]);                 \
+            }                                                                                      \
+            tsi_kernel()->map[TSI_OP_##EXP][TESS_F64](now, more, more, NULL, NULL);                \
+            log1p_f64(now, more, more, NULL, NULL);                                                \
+            TSI_INDEPENDENT                                                                        \
+            for (int64_t i = 0; i < now; i++) {                                                    \
+                const double sum = (double)(y[i] > x[i] ? y[i] : x[i]) + more[i] * (scale);        \
+                r[i] = sum == sum ? (T)sum : (T)NAN;                                               \
+            }                                                                                      \
+        }                                                                                          \
+    }
+
 TSI_MATH_KERNEL_F64(log, 1, hard_log)
 TSI_MATH_KERNEL_F64(log2, 1, TSI_MATH_SLEEF(log2))
 TSI_MATH_KERNEL_F64(log10, 1, TSI_MATH_SLEEF(log10))
@@ -176,6 +205,10 @@ TSI_MATH_KERNELS(log1p, 1, TSI_MATH_SLEEF(log1p))
 TSI_MATH_KERNELS(asinh, 1, TSI_MATH_SLEEF(asinh))
 TSI_MATH_KERNELS(acosh, 1, TSI_MATH_SLEEF(acosh))
 TSI_MATH_KERNELS(atanh, 1, TSI_MATH_SLEEF(atanh))
+ADD_EXPONENTIALS(logaddexp, EXP, 1.0, f32, float)
+ADD_EXPONENTIALS(logaddexp, EXP, 1.0, f64, double)
+ADD_EXPONENTIALS(logaddexp2, EXP2, M_LOG2E, f32, float)
+ADD_EXPONENTIALS(logaddexp2, EXP2, M_LOG2E, f64, double)
 
 void
 TSI_ISA_NAME(tsi_isa_fill_log)(struct tsi_kernel_table *table)
@@ -187,4 +220,6 @@ TSI_ISA_NAME(tsi_isa_fill_log)(struct tsi_kernel_table *table)
     TSI_MATH_SET(ASINH, asinh);
     TSI_MATH_SET(ACOSH, acosh);
     TSI_MATH_SET(ATANH, atanh);
+    TSI_MATH_SET(LOGADDEXP, logaddexp);
+    TSI_MATH_SET(LOGADDEXP2, logaddexp2);
 }

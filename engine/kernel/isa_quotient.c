@@ -114,12 +114,19 @@ common_multiple(uint64_t x, uint64_t y)
     return divisor == 0 ? 0 : x / divisor * y;
 }
 
+// Whether vectors convert between 64-bit integers and floats.
+#if defined(TSI_ISA_avx512) || defined(__aarch64__)
+#define CONVERTS_INT64 true
+#else
+#define CONVERTS_INT64 false
+#endif
+
 enum result { QUOTIENT, REMAINDER, TRUNCATED_REMAINDER };
 
 // Both are false if some divisor is 0 or −1.
 struct survey {
     bool is_uniform; // all divisors are the same
-    bool is_small;   // floats divide all operands exactly
+    bool is_small;   // floats divide all operands exactly, in vectors
 };
 
 // x / y, given inverse = UINT64_MAX / y. The product is at most 1 too small.
@@ -157,11 +164,12 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
     {                                                                                              \
         T differ = 0;                                                                              \
         T is_odd = 0;                                                                              \
-        uint64_t large = 0;                                                                        \
+        uint64_t large = sizeof(T) == 8 && !CONVERTS_INT64 ? UINT64_MAX : 0;                       \
         for (int64_t i = 0; i < count; i++) {                                                      \
             differ |= y[i] ^ y[0];                                                                 \
             is_odd |= (y[i] == 0) | ((is_signed) && y[i] == (T)-1);                                \
-            large |= sizeof(T) == 8 ? size_##suffix(x[i]) | size_##suffix(y[i]) : 0;               \
+            large |=                                                                               \
+                sizeof(T) == 8 && CONVERTS_INT64 ? size_##suffix(x[i]) | size_##suffix(y[i]) : 0;  \
         }                                                                                          \
         return (struct survey){differ == 0 && is_odd == 0, large >> 50 == 0 && is_odd == 0};       \
     }                                                                                              \

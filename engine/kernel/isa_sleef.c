@@ -5,8 +5,7 @@
 // registers of float64 whatever the type, so float32 is off by half a unit of its last place and
 // little more. SLEEF gives up where something that it computes on the way overflows, and rounds
 // what is next to 0 away from itself; both are mended here. Errors in float64 are under 1.02 ulp,
-// but up to 1.5 ulp where the result of atan2 is subnormal; that of logaddexp is in ulps of the
-// larger operand.
+// but up to 1.5 ulp where the result of atan2 is subnormal.
 
 #include <math.h>
 #include <sleef.h>
@@ -55,7 +54,6 @@
         SLEEF_2(name, set)                                                                         \
     }
 
-ONE(exp)
 ONE(log)
 ONE(tan)
 ONE(sinh)
@@ -145,30 +143,11 @@ hypot_lanes(tsi_vector_f64 x, tsi_vector_f64 y)
     return hypot_of(x, y);
 }
 
-// log(exp(x) + exp(y)) is the larger operand and what the smaller one adds to it. Equal operands,
-// infinities too, have no difference.
-static tsi_vector_f64
-logaddexp_lanes(tsi_vector_f64 x, tsi_vector_f64 y)
-{
-    const tsi_vector_f64 most = choose(y > x, x, y);
-    const tsi_vector_f64 apart = choose(x == y, -magnitude(x - y), tsi_lanes_all_f64(0.0));
-    return choose(x != x, most + log1p_of(exp_of(apart)), x);
-}
-
-static tsi_vector_f64
-logaddexp2_lanes(tsi_vector_f64 x, tsi_vector_f64 y)
-{
-    const tsi_vector_f64 most = choose(y > x, x, y);
-    return choose(x == y, most + log1p_of(exp2_of(-magnitude(x - y))) * M_LOG2E, x + 1.0);
-}
-
 // The rows of the table of operations that are computed here.
 #define FOR_EACH(X)                                                                                \
     X(RANDOM_TAN, tan)                                                                             \
     X(RANDOM_EXPM1, expm1)                                                                         \
     X(RANDOM_LOG1P, log1p)                                                                         \
-    X(LOGADDEXP, logaddexp)                                                                        \
-    X(LOGADDEXP2, logaddexp2)                                                                      \
     X(CBRT, cbrt)
 
 FOR_EACH(TSI_FUNCTION_KERNELS)

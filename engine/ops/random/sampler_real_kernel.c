@@ -8,28 +8,6 @@
 #include "engine/kernel/one.h"
 #include "engine/ops/random/sampler_kernel.h"
 
-// Whether log(u) < z²/2 + centre·(1 − cube + log(cube)), where cube = (1 + t)³ and z² =
-// 9·centre·t². The right side is 3·centre times the terms of log(1 + t) from t⁴ on. For |t| ≤ 1/2
-// these are within |t|⁷/3.5 of the first three, which decides most cases without a logarithm.
-static bool
-accepts_cube(double u, double z, double t, double centre, double cube)
-{
-    if (fabs(t) <= 0.5 && centre < 1e4) {
-        const double scale = 3 * centre * (t * t) * (t * t);
-        const double middle = scale * (0.25 - t * (0.2 - t * (1.0 / 6)));
-        const double error = scale * fabs(t * t * t) * (1 / 3.5) + 1e-9;
-        // exp(−x) lies between 1 − x and 1 − x + x²/2 for x ≥ 0.
-        const double least = middle > error ? middle - error : 0;
-        if (u < 1 - (middle + error)) {
-            return true;
-        }
-        if (u > 1 + 1e-9 - least * (1 - 0.5 * least)) {
-            return false;
-        }
-    }
-    return tsi_one_log(u) < z * z / 2 + centre * (1 - cube + tsi_one_log(cube));
-}
-
 // Of k ≥ 1: the cube of a normal variate, most of which a polynomial accepts.
 static double
 large_gamma(struct tsi_supply *supply, double k)
@@ -41,8 +19,8 @@ large_gamma(struct tsi_supply *supply, double k)
         const double u = tsi_supply_next(supply, TSI_SUPPLY_UNIFORM);
         const double root = 1 + width * z;
         const double cube = root * root * root;
-        if (cube > 0 &&
-            (u < 1 - 0.0331 * (z * z) * (z * z) || accepts_cube(u, z, width * z, centre, cube))) {
+        if (cube > 0 && (u < 1 - 0.0331 * (z * z) * (z * z) ||
+                         tsi_one_log(u) < z * z / 2 + centre * (1 - cube + tsi_one_log(cube)))) {
             return centre * cube;
         }
     }
