@@ -94,23 +94,23 @@ tsi_merge_next(struct tsi_merge *merge, uint64_t *out)
     const int64_t words = merge->parts[0].words;
     const int64_t window = tsi_number_larger(WINDOW_MIN, BLOCK_USUAL / merge->count);
     const int64_t parts = merge->count;
-    const uint64_t *bound = NULL;
+    const uint64_t *bound = merge->parts[0].data;
     const int64_t bounding = find_bounding(merge, window, &bound);
     struct tsi_records block = {out, 0, words};
-    const uint64_t *last = NULL;
     bool is_sorted = true;
     merge->count = 0;
     for (int64_t p = 0; p < parts; p++) {
         const struct tsi_records part = merge->parts[p];
         int64_t taken = tsi_number_smaller(window, part.count);
-        if (bound != NULL && p != bounding) {
+        if (bounding >= 0 && p != bounding) {
             taken = words == 1 ? count_up_to(part.data, taken, bound, 1)
                                : count_up_to(part.data, taken, bound, words);
         }
         if (taken > 0) {
-            is_sorted = is_sorted && (last == NULL || !tsi_records_less(part.data, last, words));
-            last = part.data + (taken - 1) * words;
-            memcpy(out + block.count * words, part.data, (size_t)(taken * words) * sizeof *out);
+            uint64_t *end = out + block.count * words;
+            is_sorted =
+                is_sorted && (block.count == 0 || !tsi_records_less(part.data, end - words, words));
+            memcpy(end, part.data, (size_t)(taken * words) * sizeof *out);
             block.count += taken;
         }
         const int64_t ahead = tsi_number_smaller(window + taken, part.count) * words;

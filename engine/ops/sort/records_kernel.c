@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "engine/ops/sort/keys_kernel.h"
+#include "engine/ops/sort/ordinal_kernel.h"
 
 // Fewer keys than this are not worth the search for their range.
 #define COUNTED_MIN 512
@@ -40,19 +41,28 @@ sort_by_counting(uint64_t *keys, int64_t count, uint64_t *counts)
             return false;
         }
     }
-    const struct tsi_keys_range range = tsi_keys()->range(keys, count);
-    if (range.most - range.least >= limit) {
-        return false;
+    // The counts cover `limit` on both sides of the first key. Each tile is checked and counted
+    // while it is in the cache.
+    const uint64_t base = keys[0] > limit ? keys[0] - limit : 0;
+    struct tsi_keys_range all = {keys[0], keys[0]};
+    memset(counts, 0, 2 * limit * sizeof *counts);
+    for (int64_t at = 0; at < count; at += TSI_ORDINAL_TILE) {
+        const int64_t end = at + tsi_ordinal_tile(count - at);
+        const struct tsi_keys_range range = tsi_keys()->range(keys + at, end - at);
+        if (range.least < base || range.most - base >= 2 * limit) {
+            return false;
+        }
+        all.least = range.least < all.least ? range.least : all.least;
+        all.most = range.most > all.most ? range.most : all.most;
+        for (int64_t i = at; i < end; i++) {
+            __builtin_prefetch(keys + i + TSI_ORDINAL_TILE);
+            counts[keys[i] - base]++;
+        }
     }
-    const uint64_t values = range.most - range.least + 1;
-    memset(counts, 0, values * sizeof *counts);
-    for (int64_t i = 0; i < count; i++) {
-        counts[keys[i] - range.least]++;
-    }
-    for (uint64_t value = 0; value < values; value++) {
+    for (uint64_t value = all.least - base; value <= all.most - base; value++) {
         const uint64_t times = counts[value];
         for (uint64_t i = 0; i < times; i++) {
-            keys[i] = range.least + value;
+            keys[i] = base + value;
         }
         keys += times;
     }

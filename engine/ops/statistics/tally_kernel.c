@@ -51,7 +51,7 @@ find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates,
 
 // A label that is outside adds to a spare sum, which avoids a branch.
 #define ADD_TILE(name, type, weight)                                                               \
-    static void name(const uint64_t *labels, const type *weights, int64_t count, type *sums,       \
+    static void name(const uint64_t *labels, const type *weights, int64_t count, type sums[],      \
                      uint64_t bins)                                                                \
     {                                                                                              \
         type spare = 0;                                                                            \
