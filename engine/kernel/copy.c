@@ -133,7 +133,7 @@ copy_narrow(int64_t rows, int64_t columns, size_t bytes, uint8_t *out, int64_t o
     if (((in_row_step | in_column_step) & ((int64_t)bytes - 1)) != 0) {
         return false;
     }
-    if (columns < SHORT) {
+    if (columns < SHORT || (in_column_step == 0 && out_row_step == columns << shift)) {
         return out_row_step == columns << shift &&
                narrow(rows, columns, out, in, in_row_step >> shift, in_column_step >> shift);
     }

@@ -36,7 +36,7 @@
         return columns == 2   ? arrange_##bits(rows, 2, out, in, row, column)                      \
                : columns == 3 ? arrange_##bits(rows, 3, out, in, row, column)                      \
                : columns == 4 ? arrange_##bits(rows, 4, out, in, row, column)                      \
-               : columns != 1 ? false                                                              \
+               : columns != 1 ? column == 0 && move_##bits(rows, columns, out, in, row, 0)         \
                : row == -1    ? move_##bits(rows, 1, out, in, -1, 0)                               \
                : row == 0     ? move_##bits(rows, 1, out, in, 0, 0)                                \
                : row == 2     ? move_##bits(rows, 1, out, in, 2, 0)                                \

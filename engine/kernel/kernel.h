@@ -124,8 +124,9 @@ typedef void tsi_kernel_product(int64_t m, int64_t n, int64_t k, const struct ts
 typedef void tsi_kernel_transpose(int64_t rows, int64_t columns, void *out, int64_t out_step,
                                   const void *in, int64_t in_step, int64_t ahead);
 
-// out[i·columns + j] = in[i·row + j·column], for rows of at most four elements in one of the
-// common arrangements. Returns false, and does nothing, for any other. The two do not overlap.
+// out[i·columns + j] = in[i·row + j·column], for rows that repeat one element or have at most
+// four in one of the common arrangements. Returns false, and does nothing, for any other. The two
+// do not overlap.
 typedef bool tsi_kernel_narrow(int64_t rows, int64_t columns, void *out, const void *in,
                                int64_t row, int64_t column);
 

@@ -20,6 +20,7 @@
 
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -65,19 +66,39 @@ struct tsi_borrower {
     bool is_cut;                  // only copies are mapped, and the words
 };
 
+// The lender's socket is in its own directory. If its environment differs from this process's, that
+// is known only from an ipc endpoint, which lies there too.
+static bool
+connect_to_lender(int socket, const char *endpoint, const char *member_public)
+{
+    static const char scheme[] = "ipc://";
+    struct sockaddr_un own = {.sun_family = AF_UNIX};
+    struct sockaddr_un beside = own;
+    if (!tsi_lease_path(endpoint, member_public, own.sun_path, sizeof own.sun_path)) {
+        return false;
+    }
+    if (connect(socket, (struct sockaddr *)&own, sizeof own) == 0) {
+        return true;
+    }
+    const char *path =
+        strncmp(endpoint, scheme, strlen(scheme)) == 0 ? endpoint + strlen(scheme) : "";
+    return path[0] == '/' &&
+           (size_t)snprintf(beside.sun_path, sizeof beside.sun_path, "%.*s%s",
+                            (int)(strrchr(path, '/') - path), path,
+                            strrchr(own.sun_path, '/')) < sizeof beside.sun_path &&
+           connect(socket, (struct sockaddr *)&beside, sizeof beside) == 0;
+}
+
 struct tsi_borrower *
 tsi_borrower_new(const char *endpoint, const char *member_public)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct tsi_borrower *borrower = tsi_calloc(1, sizeof *borrower);
     if (borrower == NULL) {
         return NULL;
     }
     borrower->socket = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     borrower->file = -1;
-    if (borrower->socket < 0 ||
-        !tsi_lease_path(endpoint, member_public, address.sun_path, sizeof address.sun_path) ||
-        connect(borrower->socket, (struct sockaddr *)&address, sizeof address) != 0 ||
+    if (borrower->socket < 0 || !connect_to_lender(borrower->socket, endpoint, member_public) ||
         !tsi_lease_is_own_user(borrower->socket)) {
         if (borrower->socket >= 0) {
             close(borrower->socket);

@@ -9,9 +9,11 @@
 
 #include "engine/kernel/kernel.h"
 
-// Boxes of at least so many bytes are streamed, in spans of at least so many.
+// Boxes of at least so many bytes are streamed, and so are all parts of a result of at least so
+// many, in spans of at least so many.
 #define STREAM_BYTES_MIN ((int64_t)2 << 20)
-#define STREAM_SPAN_MIN ((int64_t)4 << 10)
+#define STREAM_RESULT_BYTES_MIN ((int64_t)16 << 20)
+#define STREAM_SPAN_MIN ((int64_t)2 << 10)
 
 // Between looks at whether to go on.
 #define PIECE_BYTES ((int64_t)16 << 20)
@@ -76,8 +78,9 @@ is_for_streams(const struct box *box)
 {
     const int64_t step = (int64_t)box->item_bytes;
     const int last = box->ndim - 1;
-    return bytes_of(box) >= STREAM_BYTES_MIN && box->size[last] * step >= STREAM_SPAN_MIN &&
-           box->out_stride[last] == step && box->in_stride[last] == step;
+    return (box->streams || bytes_of(box) >= STREAM_BYTES_MIN) &&
+           box->size[last] * step >= STREAM_SPAN_MIN && box->out_stride[last] == step &&
+           box->in_stride[last] == step;
 }
 
 static void
@@ -206,6 +209,7 @@ tsi_scatter_chunk(const struct tsi_grid *grid, int64_t chunk, size_t item_bytes,
     c_strides(box.ndim, box.size, item_bytes, box.in_stride);
     c_strides(box.ndim, shape.size, item_bytes, box.out_stride);
     box.out = (unsigned char *)out + offset_of(box.ndim, start, box.out_stride);
+    box.streams = tsi_grid_element_count(grid) >= STREAM_RESULT_BYTES_MIN / (int64_t)item_bytes;
     if (box.out != box.in) {
         copy_box(&box, helper);
     }

@@ -69,6 +69,39 @@ Test(kernel_copy, loads_rows_of_any_step_while_it_prefetches_others)
     }
 }
 
+Test(kernel_copy, copies_short_rows_in_every_arrangement)
+{
+    static const int64_t steps[] = {0, 1, -1, 2, 3, 4, -3, 5, 70};
+    fill_input();
+    for (size_t k = 0; k < (size_t)9 * 9 * 4 * 10; k++) {
+        const int64_t b = INT64_C(1) << k % 4;
+        const int64_t columns = (int64_t)(k / 4 % 10) + 1;
+        const struct steps from = {steps[k / 40 % 9] * b, steps[k / 360] * b};
+        check_copy(67, columns, (size_t)b, (struct steps){columns * b, b}, 0, from, 4001);
+    }
+}
+
+Test(kernel_copy, every_instruction_set_arranges_short_rows_alike)
+{
+    fill_input();
+    for (int isa = 0; tsi_kernel_of(isa) != NULL; isa++) {
+        for (int k = 0; k < 4 * 4 * 6 * 3; k++) {
+            const int64_t b = INT64_C(1) << k % 4;
+            const int64_t columns = k / 4 % 4 + 1;
+            const int64_t row = k / 16 % 6 - 1;
+            const int64_t column = (int64_t[]){0, -1, 100}[k / 96];
+            const uint8_t *const from = in + 2001;
+            const bool is_done =
+                tsi_kernel_of(isa)->narrow[k % 4](131, columns, out, from, row, column);
+            for (int64_t i = 0; i < 131 * columns && is_done; i++) {
+                const int64_t at = i / columns * row + i % columns * column;
+                cr_assert(memcmp(out + i * b, from + at * b, (size_t)b) == 0, "case %d", k);
+            }
+            cr_assert(is_done || row != 1 || columns == 1);
+        }
+    }
+}
+
 Test(kernel_copy, copies_any_steps)
 {
     static const int64_t sizes[][2] = {{1, 1},   {1, 80},  {80, 1},  {3, 5}, {31, 33},

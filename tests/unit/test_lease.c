@@ -337,6 +337,26 @@ Test(lease, is_refused_for_what_is_not_there_or_not_in_shared_memory)
     cr_assert(tsi_borrower_new(ENDPOINT, "another key") == NULL);
 }
 
+Test(lease, a_lender_with_another_runtime_directory_is_found_beside_its_endpoint)
+{
+    char endpoint[128];
+    char other[] = "/tmp/tessera-test-XXXXXX";
+    char other_sockets[64];
+    snprintf(endpoint, sizeof endpoint, "ipc://%s/tessera/data", directory);
+    struct tsi_lender *second = tsi_lender_new(endpoint, "", look_up, NULL);
+    cr_assert(second != NULL && mkdtemp(other) != NULL);
+    setenv("XDG_RUNTIME_DIR", other, 1);
+
+    struct tsi_borrower *found = tsi_borrower_new(endpoint, "");
+
+    cr_expect(found != NULL);
+    cr_expect(tsi_borrower_new(endpoint, "another key") == NULL);
+    tsi_borrower_free(found, false);
+    tsi_lender_free(second);
+    snprintf(other_sockets, sizeof other_sockets, "%s/tessera", other);
+    cr_expect(rmdir(other_sockets) == 0 && rmdir(other) == 0);
+}
+
 // A plain connection to the lender.
 static int
 open_plain(void)

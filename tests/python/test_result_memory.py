@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Large results reuse the memory of earlier ones, and are ordinary NumPy arrays."""
+
+import os
+import time
+
+import numpy as np
+import tessera.array as da
+
+COUNT = 3 * 2**20
+
+
+def filled(value, count=COUNT):
+    return da.full(count, value, float, chunks=2**19).compute()
+
+
+def is_mapped(address):
+    with open("/proc/self/maps") as maps:
+        ranges = [[int(bound, 16) for bound in line.split()[0].split("-")] for line in maps]
+    return any(start <= address < end for start, end in ranges)
+
+
+def test_memory_is_reused_only_after_the_last_view_is_gone():
+    first = filled(1)
+    address, view = first.ctypes.data, first[::2]
+    del first
+    second = filled(2)
+    assert second.ctypes.data != address
+    assert (view == 1).all()
+    del view
+    later = [filled(3) for _ in range(9)]
+    assert address in [x.ctypes.data for x in later]
+    assert (second == 2).all()
+    assert all((x == 3).all() for x in later)
+
+
+def test_a_result_owns_its_data_and_can_be_resized():
+    x = filled(7)
+    assert x.flags.owndata
+    assert x.base is None
+    x.resize(2 * COUNT, refcheck=False)
+    assert (x[:COUNT] == 7).all()
+    assert not x[COUNT:].any()
+    x.resize(3, refcheck=False)
+    assert x.tolist() == [7, 7, 7]
+
+
+def test_other_arrays_keep_the_allocator_of_numpy(monkeypatch):
+    name_of = np.empty.__self__.get_handler_name
+    assert name_of(filled(1)) == "tessera"
+    assert name_of(np.empty(COUNT)) == name_of(filled(1, 10)) == "default_allocator"
+    monkeypatch.setenv("TESSERA_REUSE_RESULTS", "0")
+    assert name_of(filled(1)) == "default_allocator"
+
+
+def test_memory_that_is_not_reused_returns_to_the_system():
+    address = filled(1, 16 * COUNT).ctypes.data + 8 * 8 * COUNT
+    deadline = time.monotonic() + 30
+    while is_mapped(address) and time.monotonic() < deadline:
+        time.sleep(0.1)
+    assert not is_mapped(address)
+
+
+def test_a_forked_child_keeps_results_and_makes_new_ones():
+    kept = filled(5)
+    filled(6)
+    if (child := os.fork()) == 0:
+        os._exit(0 if (kept == 5).all() and (filled(8) == 8).all() else 1)
+    assert os.waitpid(child, 0)[1] == 0
