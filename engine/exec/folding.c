@@ -61,6 +61,19 @@ place_band(struct tsi_folding *folding)
     return status;
 }
 
+// Inputs are read fastest in their own order, which is possible if all accumulators stay in the
+// second cache meanwhile.
+static bool
+goes_in_order(const struct tsi_folding *folding)
+{
+    enum { CACHED_BYTES_MAX = 384 << 10 };
+    size_t bytes = 0;
+    for (int i = 0; i < TSI_ACC_PLANES_MAX; i++) {
+        bytes += folding->fold.plane_bytes[i] * (size_t)folding->fold.accumulators;
+    }
+    return !folding->is_banded && folding->run->op->input_count > 0 && bytes <= CACHED_BYTES_MAX;
+}
+
 static tess_status
 begin_tiles(struct tsi_folding *folding, void *memory)
 {
@@ -91,7 +104,8 @@ begin_tiles(struct tsi_folding *folding, void *memory)
     if (folding->pipeline.is_open) {
         tsi_pipeline_begin_terms(&folding->pipeline, &folding->terms);
     }
-    tsi_tiling_first(&folding->tiling, run->op->tile.reduce.axes, &folding->at);
+    tsi_tiling_first(&folding->tiling, goes_in_order(folding) ? 0 : run->op->tile.reduce.axes,
+                     &folding->at);
     return TESS_OK;
 }
 

@@ -64,6 +64,9 @@ tsi_tile_drawn_fold(const struct tsi_run *run, const struct tsi_tile_fold *fold,
         return TESS_OK;
     }
     const int64_t columns = fold->accumulators;
+    if (columns <= TSI_TILE_THIN_MAX) { // these are folded in another order (tile_fold.c)
+        return TESS_OK;
+    }
     const int64_t rows = run->elements / columns;
     int64_t first = source->first;
     for (int i = 0; i < run->op->loop.ndim; i++) {

@@ -9,6 +9,9 @@
 // A short last axis, such as that of colours or coordinates, is reduced by layers too. A reduction
 // would spend more on beginning and ending each row than on its elements.
 
+#include <string.h>
+
+#include "engine/function/descriptor.h"
 #include "engine/graph/view.h"
 #include "engine/optimize/join_calls.h"
 #include "engine/optimize/slices.h"
@@ -179,11 +182,13 @@ reduce_each(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tess
 }
 
 // The values of the tile program of `x`, or more than `most`. Random numbers and files are slow to
-// take apart, so they count as more.
+// take apart, and sliding windows have a pass of their own, so these count as more.
 static int
 count_values(const struct tess_array *x, int most)
 {
-    if (!x->kept && (x->kind == TSI_NODE_SOURCE || x->kind == TSI_NODE_FILE)) {
+    const bool is_windows = x->kind == TSI_NODE_CALL &&
+                            strcmp(tsi_call_words_function(x), tsi_windows_descriptor.name) == 0;
+    if (!x->kept && (x->kind == TSI_NODE_SOURCE || x->kind == TSI_NODE_FILE || is_windows)) {
         return most + 1;
     }
     const bool is_fused = !x->kept && (x->kind == TSI_NODE_MAP || x->kind == TSI_NODE_CAST ||

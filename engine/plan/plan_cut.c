@@ -205,7 +205,8 @@ tsi_plan_cut_result(const struct tsi_plan_builder *builder, const struct tess_ar
     enum { BAND_BYTES = 4 << 20, BANDS_MIN = 4, ROW_BYTES_MIN = 1024 };
     const int64_t bytes = (int64_t)tess_dtype_bytes(array->dtype);
     const int64_t bands = tsi_node_count(array) * bytes / BAND_BYTES;
-    if (bands < BANDS_MIN || !tsi_plan_reads_in_place(builder, array, op)) {
+    if (bands < BANDS_MIN || array->session->whole_bytes < BAND_BYTES ||
+        !tsi_plan_reads_in_place(builder, array, op)) {
         return;
     }
     int64_t row_bytes = bytes;

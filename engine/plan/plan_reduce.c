@@ -189,6 +189,41 @@ take_thin_chunks_together(struct tsi_plan_builder *builder, const struct tess_ar
     }
 }
 
+// Whether the result is the same in any order of folding.
+static bool
+is_exact(const struct tess_array *array)
+{
+    const enum tsi_reduction reduction = array->reduce.reduction;
+    const tess_dtype dtype = array->operand[0]->dtype;
+    return tsi_dtype_kind(dtype) != TSI_KIND_FLOAT && reduction != TSI_REDUCE_VAR &&
+           reduction != TSI_REDUCE_STD && reduction != TSI_REDUCE_MEAN;
+}
+
+// Short rows of the caller's memory are read slowly, so an exact reduction takes them whole if
+// enough tasks remain. Its last level restores the chunks of the result.
+static void
+take_whole_rows(struct tsi_plan_builder *builder, const struct tess_array *array,
+                struct tsi_chunk_op *op)
+{
+    enum { ROW_BYTES_MAX = 2048, TASKS_MIN = 8, ELEMENTS_MIN = 1 << 18 };
+    const int last = op->loop.ndim - 1;
+    if (last < 1 || op->input_count == 0 || !is_exact(array) ||
+        tsi_grid_chunk_elements_max(&op->loop) < ELEMENTS_MIN ||
+        !tsi_plan_reads_in_place(builder, array, op)) {
+        return;
+    }
+    struct tsi_grid wide = op->loop;
+    wide.axis[last] = tsi_axis_regular(wide.axis[last].size, TESS_WHOLE_AXIS);
+    const int64_t bytes =
+        (int64_t)tess_dtype_bytes((tess_dtype)builder->ops.items[op->inputs[0].op].dtype);
+    if (tsi_axis_chunk_size_max(&op->loop.axis[last]) * bytes <= ROW_BYTES_MAX &&
+        tsi_grid_chunk_count(&wide) >= TASKS_MIN && !is_one_chunk(&wide, array->reduce.axes) &&
+        (uint64_t)tsi_grid_chunk_elements_max(&wide) <=
+            array->session->whole_bytes / sizeof(double)) {
+        op->loop.axis[last] = op->array.axis[last] = wide.axis[last];
+    }
+}
+
 tess_status
 tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array, int *op)
 {
@@ -203,6 +238,7 @@ tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array
     }
     struct tsi_chunk_op *first = &builder->ops.items[*op];
     take_thin_chunks_together(builder, array, first);
+    take_whole_rows(builder, array, first);
     const bool finish = is_one_chunk(&first->loop, reduce->axes);
     struct tsi_tile_reduce *sink = &first->tile.reduce;
     first->tile.sink = TSI_SINK_REDUCE;

@@ -17,7 +17,7 @@ plan(tess_array *x, size_t *bytes, uint32_t *tasks)
 {
     struct tsi_plan plan = {0};
     struct tsi_error error = {.status = TESS_OK};
-    const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_DELIVER};
+    const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_KEEP};
     unsigned char *encoded = NULL;
     const clock_t start = clock();
     cr_assert_eq(tsi_plan_make(&target, 1, &plan, &error), TESS_OK, "%s", error.text);

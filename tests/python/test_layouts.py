@@ -129,6 +129,25 @@ def test_scans_of_long_rows_with_gaps(dtype):
     same(da.from_array(line, 5000).cumsum(0), line.cumsum())
 
 
+def test_exact_reductions_take_whole_rows():
+    a = numbers((256, 128, 200), "u1")
+    x = da.from_array(a, (32, 128, 70))
+    same(x.max(0), a.max(0))
+    same(x.argmin(0), a.argmin(0))
+    same(x.argmax(), a.argmax())
+    same((x > 50).sum((0, 2)), (a > 50).sum((0, 2)))
+
+
+@pytest.mark.parametrize("dtype", ["u1", "f4", "c16"])
+def test_assignments_to_rows_with_gaps(dtype):
+    for keys in [[np.s_[5:400:3, 100:650]], [np.s_[7], np.s_[:, 301], np.s_[300:, ::2]]]:
+        a = numbers((600, 700), dtype)
+        x = da.from_array(a.copy(), (300, 300))
+        for value, key in enumerate(keys):
+            x[key] = a[key] = value + 101
+        same(x, a)
+
+
 def test_running_sums_of_positive_numbers_never_fall():
     a = np.random.default_rng(3).random((3, 9000), "f4") ** 20
     sums = da.from_array(a, (1, 2100)).cumsum(1).compute()

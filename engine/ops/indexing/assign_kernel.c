@@ -37,12 +37,11 @@ paste(unsigned char *out, const int64_t *steps, const unsigned char *in, const t
 // Copies `values` into the result. `slice` has its start and step for each axis. False if they do
 // not lie in the result.
 static bool
-assign(const tess_box *result, const tess_box *values, const int64_t *slice)
+assign(const tess_box *result, const int64_t *strides, const tess_box *values, const int64_t *slice)
 {
     if (values->dtype != result->dtype || values->ndim != result->ndim) {
         return false;
     }
-    int64_t bytes = (int64_t)tess_dtype_bytes(result->dtype);
     int64_t steps[TESS_NDIM_MAX] = {0};
     unsigned char *out = result->data;
     if (values->count == 0) {
@@ -57,12 +56,41 @@ assign(const tess_box *result, const tess_box *values, const int64_t *slice)
             values->size[a] - 1 > (result->size[a] - 1 - first) / step) {
             return false;
         }
-        out += first * bytes;
-        steps[a] = values->size[a] > 1 ? step * bytes : 0;
-        bytes *= result->size[a];
+        out += first * strides[a];
+        steps[a] = values->size[a] > 1 ? step * strides[a] : 0;
     }
     paste(out, steps, values->data, values, 0);
     return true;
+}
+
+static void
+find_strides(const tess_box *box, const int64_t *given, int64_t *strides)
+{
+    int64_t dense = (int64_t)tess_dtype_bytes(box->dtype);
+    for (int a = box->ndim - 1; a >= 0; a--) {
+        strides[a] = given != NULL && box->size[a] > 1 ? given[a] : dense;
+        dense *= box->size[a];
+    }
+}
+
+// Copies the axes from `axis` on, in spans that are as long as the strides of both sides allow.
+static void
+copy_spans(const tess_box *box, int axis, unsigned char *out, const int64_t *out_strides,
+           const unsigned char *in, const int64_t *in_strides)
+{
+    int64_t bytes = (int64_t)tess_dtype_bytes(box->dtype);
+    bool is_span = true;
+    for (int a = box->ndim - 1; a >= axis; a--) {
+        is_span = is_span && out_strides[a] == bytes && in_strides[a] == bytes;
+        bytes *= box->size[a];
+    }
+    if (is_span) {
+        memcpy(out, in, (size_t)bytes);
+    }
+    for (int64_t i = 0; !is_span && i < box->size[axis]; i++) {
+        copy_spans(box, axis + 1, out + i * out_strides[axis], out_strides,
+                   in + i * in_strides[axis], in_strides);
+    }
 }
 
 // Inputs: elements, and then the values of slices that lie among them, which are assigned in turn.
@@ -73,13 +101,19 @@ tsi_function_paste(tess_task *task)
     const tess_box *old = &task->inputs[0];
     const tess_box *result = &task->results[0];
     const tsi_paste_parameters *list = TSI_PARAMETERS(paste, task);
-    if (old->dtype != result->dtype || old->count != result->count ||
+    if (old->dtype != result->dtype || old->ndim != result->ndim ||
+        memcmp(old->size, result->size, (size_t)old->ndim * sizeof *old->size) != 0 ||
         list->count != 2 * result->ndim * (task->input_count - 1)) {
         return tsi_function_refuse(task);
     }
-    memcpy(result->data, old->data, (size_t)old->count * tess_dtype_bytes(old->dtype));
+    const struct tsi_function_task *own = (const struct tsi_function_task *)task;
+    int64_t old_strides[TESS_NDIM_MAX] = {0};
+    int64_t strides[TESS_NDIM_MAX] = {0};
+    find_strides(old, own->input_strides, old_strides);
+    find_strides(result, own->result_strides, strides);
+    copy_spans(result, 0, result->data, strides, old->data, old_strides);
     for (int i = 1; i < task->input_count; i++) {
-        if (!assign(result, &task->inputs[i], list->slices + 2 * result->ndim * (i - 1))) {
+        if (!assign(result, strides, &task->inputs[i], list->slices + 2 * result->ndim * (i - 1))) {
             return tsi_function_refuse(task);
         }
     }
