@@ -61,6 +61,8 @@ struct bench {
     bool more_is_better;
     // Counts once only, without a run before that warms up: it takes long, or is about beginnings.
     bool once;
+    // Each run is a new process, so the first one counts too, unless only one is asked for.
+    bool starts_cold;
     int64_t size;
     int64_t quick_size; // with --quick
     int threads;        // 0: all that the process may use

@@ -178,6 +178,11 @@ run_once(const struct bench *bench, struct contestant *contestant)
         bench_process_run(contestant->process, bench->work_is_source ? bench->work : "go", &value,
                           contestant->notes, contestant->why, WHY_BYTES);
     contestant->took_s = bench_now() - start_s;
+    // A contestant that starts a process for each run reports the memory of that process.
+    if (strcmp(contestant->notes[0].name, "peak") == 0 &&
+        contestant->notes[0].value > (double)contestant->peak_bytes) {
+        contestant->peak_bytes = (int64_t)contestant->notes[0].value;
+    }
     return value;
 }
 
@@ -213,11 +218,12 @@ run_rounds(struct contest *contest)
     int rounds = contest->options->repeat;
     rounds = bench->repeat > 0 && bench->repeat < rounds ? bench->repeat : rounds;
     rounds = bench->once ? 1 : rounds;
+    const bool first_counts = bench->starts_cold && rounds > 1;
     if (contest->contestants[0].answer != BENCH_ANSWERED ||
-        (!bench->once && !run_round(contest, false))) {
+        (!bench->once && !run_round(contest, first_counts))) {
         return;
     }
-    for (int i = 0; i < rounds && i < REPEAT_MAX; i++) {
+    for (int i = first_counts; i < rounds && i < REPEAT_MAX; i++) {
         const bool is_late = bench_now() - start_s > contest->options->seconds;
         if ((is_late && i >= ROUNDS_MIN) || !run_round(contest, true)) {
             return;

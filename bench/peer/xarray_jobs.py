@@ -1,60 +1,140 @@
 # SPDX-License-Identifier: Apache-2.0
-#
-# The same lines of xarray with another chunk manager: a job is LIBRARY.WORK. Each run opens a Zarr
-# store of SIZE daily maps, which is written beforehand, and computes one result from it.
+"""Evaluates the lines of xarray that tessera-bench sends (bench/suite_xarray.c).
 
+A job names the chunk manager. In a source, `t` is SIZE daily maps in Zarr, `months` matches the
+same maps in one compressed NetCDF file for each month, and `out` is an empty directory.
+
+Each run is a new process that has only imported the libraries. It is timed from opening the store
+to having the result, and its peak resident memory is the note `peak`. Tessera's result, or the file
+that it wrote, is compared with Dask's in the second run of a row.
+"""
+
+import atexit
+import gc
+import multiprocessing
 import os
+import re
+import shutil
+import tempfile
+import time
+import warnings
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
 
-from peer import JOB, SIZE, THREADS, find_built_package, need, scratch_file, serve_job, timed
+from peer import JOB, SIZE, THREADS, assert_same, find_built_package, need, serve_sources
 
-LIBRARY = JOB.partition(".")[0]
+LIBRARY = JOB.partition("-")[0]
 MAP = (144, 288)
-CHUNK_DAYS = 100
+CHUNK_DAYS = min(100, SIZE // 2)
+IS_QUICK = SIZE < 100  # such runs only check the jobs, and share one process
 
 os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:THREADS])
 os.environ.pop("TESSERA_SCHEDULER", None)
-np, zarr = need("numpy", "zarr")
+warnings.simplefilter("ignore")
 if LIBRARY == "tessera":
     find_built_package()
-    need("tessera.array")
-else:
-    need("dask.array", "flox")
-xr = need("xarray")
-
-WORKS = {
-    "monthly": lambda maps: maps.groupby("time.month").mean(),
-    "climatology": lambda maps: maps.groupby("time.dayofyear").mean(),
-    "resample": lambda maps: maps.resample(time="MS").max(),
-    "quantile": lambda maps: maps.chunk(time=-1, lat=8).quantile(0.9, "time"),
-}
+np, xr = need("numpy", "xarray")
+need("bottleneck", "dask.array", "flox.xarray", "netCDF4", "scipy.interpolate", "zarr")
+need(f"{LIBRARY}.array")
 
 
-def write_store(path):
-    """Writes one chunk at a time, so that the peak memory is that of the job."""
-    days = np.datetime64("2001-01-01", "ns") + np.arange(SIZE).astype("m8[D]")
-    xr.Dataset(coords={"time": days}).to_zarr(path, consolidated=False)
-    maps = zarr.open_group(path).create_array(
-        "maps",
-        shape=(SIZE, *MAP),
-        chunks=(CHUNK_DAYS, *MAP),
-        dtype="float32",
-        dimension_names=("time", "lat", "lon"),
-    )
-    rng = np.random.default_rng(1)
-    for start in range(0, SIZE, CHUNK_DAYS):
-        count = min(CHUNK_DAYS, SIZE - start)
-        maps[start : start + count] = rng.random((count, *MAP), np.float32)
+def in_new_process(function, *args):
+    if IS_QUICK:
+        return function(*args)
+    gc.freeze()  # or the child's collector would copy every page of this process
+    with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as pool:
+        return pool.submit(function, *args).result()
 
 
-def prepare(work):
-    path = os.path.join(os.path.dirname(scratch_file()), "maps.zarr")
-    write_store(path)
-    xr.set_options(chunk_manager=LIBRARY)
+def write_maps(room):
+    values = np.random.default_rng(0).standard_normal((SIZE, *MAP), "f4")
+    values = (280 + 10 * values).round(1)
+    values[:, :20, :40] = np.nan
+    coords = {
+        "time": xr.date_range("2001-01-01", periods=SIZE),
+        "lat": np.linspace(-89, 89, MAP[0]),
+        "lon": np.arange(MAP[1]) * 1.25,
+    }
+    maps = xr.Dataset({"t": (tuple(coords), values)}, coords)
+    for number, (_, month) in enumerate(maps.resample(time="MS")):
+        month.to_netcdf(room / f"{number:04}.nc", encoding={"t": {"zlib": True, "complevel": 1}})
+    maps.to_zarr(room / "maps.zarr", encoding={"t": {"chunks": (CHUNK_DAYS, *MAP)}})
+    os.sync()
 
-    def run():
-        work(xr.open_dataset(path, engine="zarr", chunks={}, consolidated=False).maps).compute()
 
-    return lambda: timed(run)
+def find_room():
+    """Return the directory that the contestants of one tessera-bench share.
+
+    The first one that needs it writes the data, and removes it at its end. They run in turn.
+    """
+    started = Path(f"/proc/{os.getppid()}/stat").read_text().rpartition(")")[2].split()[19]
+    prefix = f"tessera-bench-xarray-{os.getppid()}-{started}-{SIZE}-"
+    for room in Path(tempfile.gettempdir()).glob(f"{prefix}*"):
+        if room.lstat().st_uid == os.getuid():
+            return room
+    room = Path(tempfile.mkdtemp(prefix=prefix))
+    atexit.register(shutil.rmtree, room, True)
+    in_new_process(write_maps, room)
+    return room
 
 
-serve_job({f"{LIBRARY}.{name}": lambda work=work: prepare(work) for name, work in WORKS.items()})
+def evaluate(library, source, room):
+    """Return the seconds and the peak memory of a job. Its result is left in `room / library`."""
+    out = room / library
+    shutil.rmtree(out, True)
+    out.mkdir()
+    scope = {"np": np, "xr": xr, "months": f"{room}/*.nc", "out": out}
+    *statements, last = source.split("; ")
+    with xr.set_options(chunk_manager=library):
+        start = time.perf_counter()
+        scope["t"] = xr.open_dataset(room / "maps.zarr", chunks={}).t
+        exec("\n".join(statements), scope)
+        result = eval(last, scope)
+        values = result.values if isinstance(result, xr.DataArray) else None
+        seconds = time.perf_counter() - start
+    peak = int(re.search(r"VmHWM:\s*(\d+)", Path("/proc/self/status").read_text())[1]) * 1024
+    if values is not None:
+        np.save(out / "result.npy", values)
+    (out / "source").write_text(source)
+    return seconds, peak
+
+
+def compare_files(found, expected):
+    with (
+        xr.open_dataset(found, decode_cf=False, cache=False) as ours,
+        xr.open_dataset(expected, decode_cf=False, cache=False) as theirs,
+    ):
+        xr.testing.assert_identical(ours, theirs)
+        for name in theirs.variables:
+            a, b = (repr(x[name].encoding | {"source": None}) for x in (ours, theirs))
+            if a != b:
+                raise ValueError(f"{name} is encoded as {a}, not as {b}")
+
+
+def compare(room):
+    for expected in (room / "dask").glob("*.*"):
+        found = room / "tessera" / expected.name
+        if expected.suffix == ".npy":  # no result is more precise than the data
+            assert_same(np.load(found).astype("f4"), np.load(expected).astype("f4"))
+        else:
+            compare_files(found, expected)
+
+
+class Runner:
+    def __init__(self):
+        self.source, self.count = None, 0
+
+    def __call__(self, source):
+        room = find_room()
+        self.count = self.count + 1 if source == self.source else 1
+        self.source = source
+        seconds, peak = in_new_process(evaluate, LIBRARY, source, room)
+        if LIBRARY == "tessera" and self.count == 2:
+            done = room / "dask" / "source"
+            if not done.exists() or done.read_text() != source:  # Dask is not a contestant
+                in_new_process(evaluate, "dask", source, room)
+            in_new_process(compare, room)
+        return f"{seconds} peak={peak}B"
+
+
+serve_sources(Runner())
