@@ -16,6 +16,18 @@ struct options {
     bool is_median;
 };
 
+// Whether `x` is an exact conversion to float64. Elements are then selected before it, and only the
+// neighbours of each quantile are converted.
+static bool
+is_widened(const tess_array *x)
+{
+    if (x->kind != TSI_NODE_CAST || x->kept || x->dtype != TESS_F64) {
+        return false;
+    }
+    const tess_dtype from = x->operand[0]->dtype;
+    return tsi_dtype_is_real((int)from) && from != TESS_BOOL && tess_dtype_bytes(from) <= 4;
+}
+
 // The quantiles along a first axis, before those of `x` that stay.
 static tess_array *
 along_first_axis(tess_array *x, tess_array *q, uint32_t folded, const struct options *options)
@@ -29,6 +41,8 @@ along_first_axis(tess_array *x, tess_array *q, uint32_t folded, const struct opt
             to.ndim++;
         }
     }
+    const bool widens = options->method < TESS_QUANTILE_LOWER && is_widened(x);
+    x = widens ? x->operand[0] : x;
     const struct tsi_ranks ranks = {
         .x = folded == 0 ? tess_expand_dims(x, TESS_AXIS(0)) : tess_moveaxis(x, from, to),
         .first = from.axis[0],
@@ -38,6 +52,7 @@ along_first_axis(tess_array *x, tess_array *q, uint32_t folded, const struct opt
         .groups = 1,
         .method = options->method,
         .skips_nan = options->skips_nan,
+        .widens = widens,
     };
     if (ranks.x->status != TESS_OK || ranks.shares->status != TESS_OK) {
         return ranks.x->status != TESS_OK ? ranks.x : ranks.shares;

@@ -87,8 +87,9 @@ tsi_quantile_rule_check(tess_task *task, const tess_box *shares, int64_t method,
                         tess_dtype out)
 {
     const bool keeps_dtype = method >= TESS_QUANTILE_LOWER || x == TESS_F32;
+    const bool interpolates_wide = method < TESS_QUANTILE_LOWER && out == TESS_F64;
     if (method < 0 || method > TESS_QUANTILE_CLOSEST_OBSERVATION || !tsi_dtype_is_real((int)x) ||
-        out != (keeps_dtype ? x : TESS_F64)) {
+        !(interpolates_wide || (keeps_dtype && out == x))) {
         return tsi_function_refuse(task);
     }
     return check_shares(task, shares);

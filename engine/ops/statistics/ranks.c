@@ -28,6 +28,12 @@ tsi_ranks_dtype(const tess_array *x, tess_quantile_method method)
     return method >= TESS_QUANTILE_LOWER ? x->dtype : tsi_array_mean_dtype(x);
 }
 
+static tess_dtype
+dtype_of(const struct tsi_ranks *options)
+{
+    return options->widens ? TESS_F64 : tsi_ranks_dtype(options->x, options->method);
+}
+
 // Results of a line.
 static int64_t
 width_of(const struct tsi_ranks *options)
@@ -78,7 +84,7 @@ of_whole_lines(const struct tsi_ranks *options, int64_t length, int64_t elements
                                                       tsi_axis_regular(width, TESS_WHOLE_AXIS));
     const struct tsi_step step = {
         TSI_RUN(quantile, (int)options->method, options->skips_nan, options->first, options->axes),
-        .dtype = tsi_ranks_dtype(options->x, options->method), .grid = &made, .loop = &grid};
+        .dtype = dtype_of(options), .grid = &made, .loop = &grid};
     return tsi_step_make(step, inputs, options->labels != NULL ? 3 : 2);
 }
 
@@ -188,7 +194,7 @@ of_long_lines(const struct tsi_ranks *options, tess_array *x, int64_t elements)
                                  : select_by_sort(options, x, ranks);
     inputs[2] = tsi_call_chunks(tsi_array_rechunk(neighbours, &paired));
     const struct tsi_step blend = {TSI_RUN(quantile_blend, (int)options->method),
-                                   .dtype = tsi_ranks_dtype(x, options->method)};
+                                   .dtype = dtype_of(options)};
     return tsi_step_make(blend, inputs, 3);
 }
 

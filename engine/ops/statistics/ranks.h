@@ -17,6 +17,7 @@ struct tsi_ranks {
     int64_t groups;
     tess_quantile_method method;
     bool skips_nan;
+    bool widens; // the result is float64 for any dtype; only for methods that interpolate
 };
 
 tess_dtype tsi_ranks_dtype(const tess_array *x, tess_quantile_method method);
