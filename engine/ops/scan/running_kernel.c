@@ -124,6 +124,31 @@ ALL(DEFINE)
 
 static const struct tsi_running_loops table[TSI_RUNNING_COUNT][TESS_C128 + 1] = {ALL(ROW)};
 
+// Gaps are unpredictable, so rows are filled by masks instead of branches.
+#define FILL_ROW(name, type, integer)                                                              \
+    static void name(int64_t count, void *out, const void *a, const void *b, const void *unused)   \
+    {                                                                                              \
+        typedef type floats __attribute__((vector_size(16)));                                      \
+        typedef integer bits __attribute__((vector_size(16)));                                     \
+        const size_t bytes = (size_t)count * sizeof(type);                                         \
+        (void)unused;                                                                              \
+        for (size_t next = 0; next < bytes; next += sizeof(bits)) {                                \
+            const size_t at = next + sizeof(bits) <= bytes ? next : bytes - sizeof(bits);          \
+            bits earlier;                                                                          \
+            floats later;                                                                          \
+            memcpy(&earlier, (const char *)a + at, sizeof earlier);                                \
+            memcpy(&later, (const char *)b + at, sizeof later);                                    \
+            const bits is_gap = (bits)(later != later);                                            \
+            const bits filled = (earlier & is_gap) | ((bits)later & ~is_gap);                      \
+            memcpy((char *)out + at, &filled, sizeof filled);                                      \
+        }                                                                                          \
+    }
+
+// `count` is at least VECTOR_WIDE. The last vector may overlap the one before it, which is harmless
+// in place too, because filling twice changes nothing.
+FILL_ROW(fill_row_f32, float, int32_t)
+FILL_ROW(fill_row_f64, double, int64_t)
+
 bool
 tsi_running_find(int64_t op, tess_dtype dtype, int64_t width, struct tsi_running *running)
 {
@@ -135,6 +160,9 @@ tsi_running_find(int64_t op, tess_dtype dtype, int64_t width, struct tsi_running
     *running = (struct tsi_running){&table[op][dtype],
                                     has_vector ? tsi_kernel()->map[maps[op]][dtype] : NULL,
                                     (int64_t)tess_dtype_bytes(dtype), width};
+    if (op == TSI_RUNNING_FILL) {
+        running->vector = dtype == TESS_F32 ? fill_row_f32 : fill_row_f64;
+    }
     return running->loops->scan != NULL;
 }
 

@@ -154,7 +154,7 @@ def push(array: Any, n: int | None = None, axis: int = -1) -> Array:
     """Each NaN replaced by the last number before it, if that is at most `n` elements away."""
     x, axis = along(array, axis, "push")
     filled = make.fill_forward(x, axis)
-    if n is None:
+    if n is None or n >= x.shape[axis] - 1:
         return filled
     places = arange(x.shape[axis])[(..., *(None,) * (x.ndim - 1 - axis))]
     last = make.cummax(where(FUNCTIONS["isnan"](x), 0, places), axis)
