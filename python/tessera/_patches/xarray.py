@@ -121,6 +121,19 @@ def _fit(usual: Function, /, lhs: Any, rhs: Any, rcond: Any = None, skipna: bool
     return least_squares(np.asarray(lhs), rhs, rcond, skipna)
 
 
+@wraps("xarray.core.missing:interp")
+def _interpolate_linearly(
+    usual: Function, /, var: Any, indexes_coords: Any, method: str, **keywords: Any
+) -> Any:
+    """SciPy would transpose each chunk, and run in Python."""
+    if isinstance(var._data, _core.Array) and method == "linear" and not keywords:
+        from tessera._xarray_interp import interpolated
+
+        if (made := interpolated(var, indexes_coords)) is not None:
+            return made
+    return usual(var, indexes_coords, method, **keywords)
+
+
 @wraps("xarray.core.missing:apply_ufunc")
 def _interpolate(usual: Function, /, func: Function, x: Any, *coords: Any, **keywords: Any) -> Any:
     """xarray declares the dtype of the input, but most of SciPy's methods return a wider one."""
@@ -205,8 +218,16 @@ def _set_outer(usual: Function, /, adapter: Any, indexer: Any, value: Any) -> No
 @wraps("xarray.core.indexing:ArrayApiIndexingAdapter._vindex_get")
 def _pick_points(usual: Function, /, adapter: Any, indexer: Any) -> Any:
     """xarray refuses to pick points from any array of the array API."""
-    is_ours = _is_ours(adapter.array)
-    return adapter.array.vindex[indexer.tuple] if is_ours else usual(adapter, indexer)
+    x, key = adapter.array, indexer.tuple
+    if not _is_ours(x):
+        return usual(adapter, indexer)
+    axes = [axis for axis, one in enumerate(key) if not isinstance(one, slice)]
+    if not isinstance(x, _core.Array) or not axes or axes[-1] - axes[0] >= len(axes):
+        return x.vindex[key]
+    # Points of adjacent axes are picked where they lie, so that only the result is transposed.
+    picked = adapter.array[key]
+    count = picked.ndim - (x.ndim - len(axes))
+    return np.moveaxis(picked, range(axes[0], axes[0] + count), range(count))
 
 
 def _close(writes: Any, store: Any) -> None:

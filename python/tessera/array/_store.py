@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import math
 import threading
 from collections.abc import Sequence
@@ -13,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _pickling, _session
+from tessera import _core, _pickling, _session
 from tessera._annotations import NOT_RETRIED
 from tessera._captured import Captured
 from tessera._collections import ARRAYS, Masked, Objects
@@ -65,16 +66,17 @@ def _plain(masked: Any) -> Any:
 class _Destination:
     """Where the chunks of one array go. Making one validates the target and the region."""
 
-    def __init__(self, source: Any, target: Any, region: Any, lock: Any) -> None:
+    def __init__(self, source: Any, target: Any, region: Any, lock: Any, is_given: bool) -> None:
         if not hasattr(target, "__setitem__") or isinstance(target, ARRAYS):
             raise TypeError(f"store: a {type(target).__name__} cannot be a target")
         if isinstance(target, np.ndarray) and not target.flags.writeable:
             raise ValueError("store: the target is read-only")
         self.parts, self.target, self.lock = _parts(source, target), target, lock
-        self.x = self.parts[0]
+        self.x, self.has_own_lock = self.parts[0], is_given
         self.region = Region(region, self.x.shape, target)
         self.spans = [list(pairwise([0, *accumulate(sizes)])) for sizes in self.x.chunks]
         self.turn: Any = _partial_chunks if self._splits_chunks() else contextlib.nullcontext()
+        self.storing: Any = None  # the write of the library, from written() to its end
 
     def _splits_chunks(self) -> bool:
         """Whether a chunk covers only a part of a chunk or shard of a Zarr target."""
@@ -124,8 +126,22 @@ class _Destination:
 
         return self._like_source(write_and_pass, self.parts)
 
+    def _begin_natively(self) -> tuple[Any, Any] | None:
+        """Whole chunks of Zarr need no lock, but one that the caller gave is still held."""
+        spans = self.region.spans.values()
+        if zarr_location(self.target) is None or self.turn is _partial_chunks or self.has_own_lock:
+            return None
+        if len(self.target.shape) != self.x.ndim or any(step != 1 for _, step in spans):
+            return None
+        from tessera.array._zarr_region import begin
+
+        return begin(self.x, self.target, tuple(start for start, _ in spans))
+
     def written(self) -> Any:
         """An element for each chunk, to compute which writes it."""
+        if (begun := self._begin_natively()) is not None:
+            self.storing, written = begun
+            return written
         units = tuple((1,) * count for count in self.x.numblocks)
         return apply(self.write, self.parts, [(bool, units)])[0]
 
@@ -152,7 +168,8 @@ class _ObjectWrite(Write):
     """
 
     def __init__(self, arrays: Sequence[Any], regions: Sequence[Any], lock: Any) -> None:
-        self.arrays, self.regions, self.lock = arrays, regions, lock
+        self.arrays, self.regions, self.lock = arrays, regions, lock_of(lock)
+        self.is_lock_given = lock is not None and not isinstance(lock, bool)
         self.destinations: list[_Destination] = []
 
     @property
@@ -174,14 +191,23 @@ class _ObjectWrite(Write):
         return [x for destination in self._planned for x in destination.parts]
 
     def bound(self, *targets: Any) -> _ObjectWrite:
-        made = _ObjectWrite(self.arrays, self.regions, self.lock)
-        make = partial(_Destination, lock=self.lock)
+        made = copy.copy(self)
+        make = partial(_Destination, lock=self.lock, is_given=self.is_lock_given)
         made.destinations = list(map(make, self.arrays, targets, self.regions))
         return made
 
     def begin(self) -> Sequence[Any]:
         self._write_objects()
         return [destination.written() for destination in self._planned]
+
+    def commit(self) -> None:
+        for destination in self.destinations:
+            if destination.storing is not None:
+                _core.store_commit(_session.current(), destination.storing)
+
+    def close(self) -> None:
+        for destination in self.destinations:
+            destination.storing = None
 
     def _is_read(self, read: Sources) -> bool:
         return any(read.include(destination.target) for destination in self.destinations)
@@ -239,7 +265,7 @@ def store(
     options = {name: value for name, value in options.items() if name in OPTIONS}
     if options and not compute:
         warn(f"store: with compute=False, pass {', '.join(options)} to compute() instead")
-    write = _ObjectWrite([x.copy() for x in arrays], regions, lock_of(lock))
+    write = _ObjectWrite([x.copy() for x in arrays], regions, lock)
     if return_stored and any(isinstance(x, Objects) for x in arrays):
         raise refusal("store with return_stored")
     if return_stored:

@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""xarray's linear interpolation on a rectangular grid, as an expression that runs no Python."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+import tessera.array as da
+
+
+def _is_plain(labels: Any) -> bool:
+    if labels.ndim != 1 or labels.size == 0 or labels.chunks is not None:
+        return False
+    return labels.dtype.kind in "iuf" and bool(np.isfinite(labels.values).all())
+
+
+def _linear(x: Any, axis: int, old: Any, new: Any) -> Any:
+    """The formula and the dtypes are those of SciPy's `interp1d`."""
+    above = np.searchsorted(old, new).clip(1, old.size - 1)
+    column = (slice(None), *(None,) * (x.ndim - 1 - axis))
+    both = da.take(x, np.concatenate((above - 1, above)), axis=axis)  # in one pass over `x`
+    low, high = da.split(both, 2, axis)
+    slope = (high - low) / (old[above] - old[above - 1])[column]
+    made = slope * (new - old[above - 1])[column] + low
+    is_outside = (new < old[0]) | (new > old[-1])
+    return da.where(is_outside[column], np.nan, made) if is_outside.any() else made
+
+
+def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
+    """Return the variable `x` at new labels, or None to leave it to SciPy.
+
+    `labels` has the old and the new labels of some dimensions. Each of those gets one chunk.
+    """
+    if x.dtype.char not in "fd" or x.ndim < 2 or x.size == 0 or not labels:
+        return None
+    for dim, (old, new) in labels.items():
+        if not _is_plain(old) or not _is_plain(new) or new.dims[0] in {*x.dims} - {dim}:
+            return None
+        if old.size < 2 or not (old.values[1:] > old.values[:-1]).all():
+            return None
+    dims = [labels[dim][1].dims[0] if dim in labels else dim for dim in x.dims]
+    if len({*dims}) < len(dims):  # points, not a grid
+        return None
+    data = x.data
+    for dim, (old, new) in labels.items():
+        data = _linear(data, x.get_axis_num(dim), old.values, new.values)
+    chunks = tuple(-1 if dim in labels else cut for dim, cut in zip(x.dims, x.chunks, strict=True))
+    return type(x)(dims, data.rechunk(chunks), x.attrs)
