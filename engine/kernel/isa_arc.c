@@ -16,17 +16,17 @@ static const double atan_c[] = {-0x1.5555555555555p-2, 0x1.99999999998e1p-3,  -0
                                 -0x1.110ea50256ab3p-4, 0x1.e1a7b2562eeeap-5,  -0x1.ad44da04ad967p-5,
                                 0x1.7b20b751c80fdp-5,  -0x1.37d750492a592p-5, 0x1.99b4e0c04d8fep-6,
                                 -0x1.2dfbaab96a631p-7};
-static const double short_atan_c[] = {-0x1.5555550b246ddp-2, 0x1.9998f229c06f4p-3,
-                                      -0x1.24734897fdc8dp-3, 0x1.c2d782592cd47p-4,
-                                      -0x1.51538973534f8p-4, 0x1.5a2b0ec4901e3p-5};
+static const double short_atan_c[] = {
+    -0x1.555555552679p-2,  0x1.999998ddd40e9p-3, -0x1.24920afac3c0cp-3, 0x1.c70ca1d541842p-4,
+    -0x1.735d437846d1dp-4, 0x1.321ffb24465aap-4, -0x1.c5e42f19682ecp-5, 0x1.a6e7eb10cad12p-6};
 static const double asin_c[] = {0x1.5555555555556p-3, 0x1.3333333332ecap-4, 0x1.6db6db6e31f13p-5,
                                 0x1.f1c71c1db0623p-6, 0x1.6e8bb1c8209a2p-6, 0x1.1c4d35cf95415p-6,
                                 0x1.c9cf0767474c4p-7, 0x1.782651caa58d1p-7, 0x1.52420b04b854cp-7,
                                 0x1.65a9c4dfa7599p-8, 0x1.1d1894084be43p-6, -0x1.e6aaa8a0f178bp-7,
                                 0x1.d72b2bc83093cp-6};
-static const double short_asin_c[] = {0x1.555554e435732p-3, 0x1.333430fcff295p-4,
-                                      0x1.6d5bb95f8e4f4p-5, 0x1.fd8da2554f9f6p-6,
-                                      0x1.18f91e7969114p-6, 0x1.13fed3dd2aec1p-5};
+static const double short_asin_c[] = {
+    0x1.55555554ee47bp-3, 0x1.333334ceb652p-4,  0x1.6db5cfb6af282p-5, 0x1.f208eb1ddd0eap-6,
+    0x1.6a9e3262c38cbp-6, 0x1.3c5053c2af649p-6, 0x1.64b97e00a17e9p-8, 0x1.e0231588affd6p-6};
 
 // n·π/4 + t + t·factor
 TSI_LANES_INLINE tsi_vector_f64
@@ -60,7 +60,7 @@ slope_angle(tsi_vector_f64 small, tsi_vector_f64 large, tsi_vector_f64 n, tsi_ve
     if (is_short) {
         const tsi_vector_f64 t = above / below.high;
         return angle_of(n, (struct tsi_math_pair){.high = t},
-                        t * t * tsi_math_series(t * t, 6, short_atan_c), true);
+                        t * t * tsi_math_series(t * t, 8, short_atan_c), true);
     }
     const tsi_vector_f64 inverse = 1.0 / below.high;
     const tsi_vector_f64 t = above * inverse;
@@ -114,7 +114,7 @@ sine_angle(tsi_vector_f64 size, tsi_math_mask is_far, tsi_vector_f64 n, tsi_vect
     const struct tsi_math_pair t = {TSI_WHERE(is_far, root, size) * scale,
                                     TSI_WHERE(is_far, low * scale, 0.0)};
     const tsi_vector_f64 series = is_short
-                                      ? tsi_math_series(s, 6, short_asin_c)
+                                      ? tsi_math_series(s, 8, short_asin_c)
                                       : TSI_FMA(s, tsi_math_series(s, 12, asin_c + 1), asin_c[0]);
     return angle_of(n, t, s * series, is_short);
 }
@@ -162,7 +162,9 @@ easy_hypot(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
         TSI_FMA(small, small, square - sum) + TSI_FMA(large, large, -square);
     const tsi_vector_f64 root = tsi_lanes_sqrt(sum);
     *is_hard |= TSI_LESS(large, 0x1p-450) & TSI_LESS(0.0, large);
-    return TSI_FMA(TSI_FMA(-root, root, sum) + lost, rough_half_inverse(root), root);
+    const tsi_vector_f64 rough = rough_half_inverse(root);
+    const tsi_vector_f64 half_inverse = rough * TSI_FMA(root + root, -rough, 2.0);
+    return TSI_FMA(TSI_FMA(-root, root, sum) + lost, half_inverse, root);
 }
 
 TSI_MATH_KERNELS(asin, 1, NULL)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// exp, exp2, expm1, sinh, cosh and tanh. The float32 kernels of exp and tanh are in isa_single.c.
+// exp, exp2, expm1, sinh, cosh and tanh. The float32 kernel of exp is in isa_single.c.
 //
 // For exp the argument is x = k·log(2) + r with |r| ≤ log(2)/2, and the result is 2^k·exp(r) by a
 // polynomial. The first 41 bits of log(2) times k are exact; the sum 1 + r is rounded, and its
@@ -77,7 +77,13 @@ easy_exp2(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_h
     return tsi_exp_finish(step, (x - step.k) * TSI_EXP_LOG_2, is_short);
 }
 
-// exp(x) − 1 for |x| ≤ TSI_EXP_MAX. The low part is 0 if `is_short`.
+// (exp(r) − 1 − r − r²/2) / r³
+static const double growth_c[] = {0x1.5555555555556p-3,  0x1.5555555555555p-5,
+                                  0x1.11111110e10a8p-7,  0x1.6c16c16bf055cp-10,
+                                  0x1.a01b0c2edab7cp-13, 0x1.a01ad6df0f661p-16};
+
+// exp(x) − 1 for |x| ≤ TSI_EXP_MAX. The low part is 0 if `is_short`. Otherwise the terms r and r²/2
+// are added without error.
 TSI_LANES_INLINE struct tsi_math_pair
 growth(tsi_vector_f64 x, bool is_short)
 {
@@ -89,13 +95,15 @@ growth(tsi_vector_f64 x, bool is_short)
     }
     const tsi_vector_f64 most = TSI_FMA(step.k, -TSI_EXP_LOG_2_HIGH, x);
     const tsi_vector_f64 r = TSI_FMA(step.k, -TSI_EXP_LOG_2_LOW, most);
-    const tsi_vector_f64 small =
-        TSI_FMA(step.k, -TSI_EXP_LOG_2_LOW, TSI_FMA(step.error, r, step.error));
-    const tsi_vector_f64 tail = TSI_FMA(r * r, tsi_exp_series(r, false), small);
+    const tsi_vector_f64 error = TSI_FMA(step.k, -TSI_EXP_LOG_2_LOW, most - r) + step.error;
+    const tsi_vector_f64 half = r * 0.5;
+    const tsi_vector_f64 head = TSI_FMA(half, r, r);
+    const tsi_vector_f64 small = TSI_FMA(half, r, r - head) + TSI_FMA(error, head, error);
+    const tsi_vector_f64 tail = TSI_FMA(r * r * r, tsi_math_series(r, 6, growth_c), small);
     tsi_vector_f64 lost;
     const tsi_vector_f64 start = tsi_math_add_exactly(step.power, TSI_MATH_VECTOR(-1.0), &lost);
-    const tsi_vector_f64 sum = TSI_FMA(step.power, most, start);
-    lost += TSI_FMA(step.power, most, start - sum);
+    const tsi_vector_f64 sum = TSI_FMA(step.power, head, start);
+    lost += TSI_FMA(step.power, head, start - sum);
     return tsi_math_add_ordered(sum, TSI_FMA(step.power, tail, lost));
 }
 
@@ -162,7 +170,7 @@ easy_tanh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_h
 }
 
 TSI_MATH_KERNEL_F64(exp, 1, hard_exp)
-TSI_MATH_KERNEL_F64(tanh, 1, NULL)
+TSI_MATH_KERNELS(tanh, 1, NULL)
 TSI_MATH_KERNELS(exp2, 1, TSI_MATH_SLEEF(exp2))
 TSI_MATH_KERNELS(expm1, 1, TSI_MATH_SLEEF(expm1))
 TSI_MATH_KERNELS(sinh, 1, TSI_MATH_SLEEF(sinh))
@@ -172,7 +180,7 @@ void
 TSI_ISA_NAME(tsi_isa_fill_exp)(struct tsi_kernel_table *table)
 {
     table->map[TSI_OP_EXP][TESS_F64] = exp_f64;
-    table->map[TSI_OP_TANH][TESS_F64] = tanh_f64;
+    TSI_MATH_SET(TANH, tanh);
     TSI_MATH_SET(EXP2, exp2);
     TSI_MATH_SET(EXPM1, expm1);
     TSI_MATH_SET(SINH, sinh);

@@ -82,8 +82,9 @@ tsi_exp_series(tsi_vector_f64 r, bool is_short)
 {
     static const double c[] = {0x1.0000000000001p-1, 0x1.5555555555556p-3,  0x1.55555554e87dfp-5,
                                0x1.11111110e0b16p-7, 0x1.6c17ee6287708p-10, 0x1.a01b0d25c2149p-13};
-    static const double short_c[] = {0x1p-1, 0x1.5556e0590a892p-3, 0x1.55565cad00114p-5};
-    return is_short ? tsi_math_series(r, 3, short_c) : tsi_math_series(r, 6, c);
+    static const double short_c[] = {0x1.ffffffff57e8ep-2, 0x1.55555555254ecp-3,
+                                     0x1.5556b330ec55bp-5, 0x1.1111d8fc2d6fep-7};
+    return is_short ? tsi_math_series(r, 4, short_c) : tsi_math_series(r, 6, c);
 }
 
 // 2^k·exp(r)

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // log, log2, log10, log1p, logaddexp and the inverse hyperbolic functions, from the reduction in
-// isa_log.h and a polynomial for (log(1 + r) − r)/r². The float32 kernels of the first three are in
-// isa_single.c.
+// isa_log.h and a polynomial for (log(1 + r) − r)/r².
 
 #include "engine/kernel/isa_log.h"
 
@@ -41,9 +40,9 @@ TSI_LANES_INLINE tsi_vector_f64
 easy_log(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
 {
     (void)y;
-    (void)is_short;
     *is_hard = tsi_log_is_hard(x);
-    return log_of(tsi_log_reduce(x, NULL));
+    const struct tsi_log_parts p = tsi_log_reduce(x, NULL);
+    return is_short ? tsi_log_short(p) : log_of(p);
 }
 
 // Subnormal and very large numbers are scaled; what has no logarithm gets what the C standard says.
@@ -59,9 +58,13 @@ hard_log(tsi_vector_f64 x, tsi_vector_f64 y)
 
 // log(x)·(high + low)
 TSI_LANES_INLINE tsi_vector_f64
-scaled_log(tsi_vector_f64 x, double high, double low)
+scaled_log(tsi_vector_f64 x, double high, double low, bool is_short)
 {
-    const struct tsi_math_pair y = long_log_of(tsi_log_reduce(x, NULL));
+    const struct tsi_log_parts p = tsi_log_reduce(x, NULL);
+    if (is_short) {
+        return tsi_log_short(p) * high;
+    }
+    const struct tsi_math_pair y = long_log_of(p);
     return TSI_FMA(y.high, high, TSI_FMA(y.low, high, y.high * low));
 }
 
@@ -69,18 +72,16 @@ TSI_LANES_INLINE tsi_vector_f64
 easy_log2(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
 {
     (void)y;
-    (void)is_short;
     *is_hard = tsi_log_is_hard(x);
-    return scaled_log(x, 0x1.71547652b82fep0, 0x1.777d0ffda0d24p-56);
+    return scaled_log(x, 0x1.71547652b82fep0, 0x1.777d0ffda0d24p-56, is_short);
 }
 
 TSI_LANES_INLINE tsi_vector_f64
 easy_log10(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
 {
     (void)y;
-    (void)is_short;
     *is_hard = tsi_log_is_hard(x);
-    return scaled_log(x, 0x1.bcb7b1526e50ep-2, 0x1.95355baaafad3p-57);
+    return scaled_log(x, 0x1.bcb7b1526e50ep-2, 0x1.95355baaafad3p-57, is_short);
 }
 
 // Near 0, x itself is the reduced argument. Elsewhere the rounding error of 1 + x is added, times
@@ -111,8 +112,7 @@ log_of_pair(struct tsi_math_pair x, bool is_short)
         return tsi_log_short(p);
     }
     p.low += x.low / x.high;
-    const struct tsi_math_pair z = long_log_of(p);
-    return z.high + z.low;
+    return tsi_log_precise(p).high;
 }
 
 // x + sqrt(x² + n) for x ≥ 0 and n = ±1.
@@ -172,9 +172,22 @@ easy_atanh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
 
 #define BLOCK 256
 
+TSI_LANES_INLINE double
+add_natural(double most, double more, bool are_equal)
+{
+    (void)are_equal;
+    return most + more;
+}
+
+TSI_LANES_INLINE double
+add_binary(double most, double more, bool are_equal)
+{
+    return fma(are_equal ? 1.0 : more, are_equal ? 1.0 : M_LOG2E, most);
+}
+
 // log(exp(x) + exp(y)) in base e or 2 is the larger operand plus what the smaller one adds to it.
 // Equal operands, infinities too, have no difference. The error is in ulps of the larger operand.
-#define ADD_EXPONENTIALS(name, EXP, scale, suffix, T)                                              \
+#define ADD_EXPONENTIALS(name, EXP, add, suffix, T)                                                \
     static void name##_##suffix(int64_t count, void *out, const void *a, const void *b,            \
                                 const void *c)                                                     \
     {                                                                                              \
@@ -192,30 +205,31 @@ easy_atanh(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
             log1p_f64(now, more, more, NULL, NULL);                                                \
             TSI_INDEPENDENT                                                                        \
             for (int64_t i = 0; i < now; i++) {                                                    \
-                const double sum = (double)(y[i] > x[i] ? y[i] : x[i]) + more[i] * (scale);        \
+                const double most = (double)(y[i] > x[i] ? y[i] : x[i]);                           \
+                const double sum = add(most, more[i], x[i] == y[i]);                               \
                 r[i] = sum == sum ? (T)sum : (T)NAN;                                               \
             }                                                                                      \
         }                                                                                          \
     }
 
-TSI_MATH_KERNEL_F64(log, 1, hard_log)
-TSI_MATH_KERNEL_F64(log2, 1, TSI_MATH_SLEEF(log2))
-TSI_MATH_KERNEL_F64(log10, 1, TSI_MATH_SLEEF(log10))
+TSI_MATH_KERNELS(log, 1, hard_log)
+TSI_MATH_KERNELS(log2, 1, TSI_MATH_SLEEF(log2))
+TSI_MATH_KERNELS(log10, 1, TSI_MATH_SLEEF(log10))
 TSI_MATH_KERNELS(log1p, 1, TSI_MATH_SLEEF(log1p))
 TSI_MATH_KERNELS(asinh, 1, TSI_MATH_SLEEF(asinh))
 TSI_MATH_KERNELS(acosh, 1, TSI_MATH_SLEEF(acosh))
 TSI_MATH_KERNELS(atanh, 1, TSI_MATH_SLEEF(atanh))
-ADD_EXPONENTIALS(logaddexp, EXP, 1.0, f32, float)
-ADD_EXPONENTIALS(logaddexp, EXP, 1.0, f64, double)
-ADD_EXPONENTIALS(logaddexp2, EXP2, M_LOG2E, f32, float)
-ADD_EXPONENTIALS(logaddexp2, EXP2, M_LOG2E, f64, double)
+ADD_EXPONENTIALS(logaddexp, EXP, add_natural, f32, float)
+ADD_EXPONENTIALS(logaddexp, EXP, add_natural, f64, double)
+ADD_EXPONENTIALS(logaddexp2, EXP2, add_binary, f32, float)
+ADD_EXPONENTIALS(logaddexp2, EXP2, add_binary, f64, double)
 
 void
 TSI_ISA_NAME(tsi_isa_fill_log)(struct tsi_kernel_table *table)
 {
-    table->map[TSI_OP_LOG][TESS_F64] = log_f64;
-    table->map[TSI_OP_LOG2][TESS_F64] = log2_f64;
-    table->map[TSI_OP_LOG10][TESS_F64] = log10_f64;
+    TSI_MATH_SET(LOG, log);
+    TSI_MATH_SET(LOG2, log2);
+    TSI_MATH_SET(LOG10, log10);
     TSI_MATH_SET(LOG1P, log1p);
     TSI_MATH_SET(ASINH, asinh);
     TSI_MATH_SET(ACOSH, acosh);

@@ -99,4 +99,21 @@ tsi_log_short(struct tsi_log_parts p)
     return TSI_FMA(p.r * p.r, tsi_math_series(p.r, 6, c), p.high + p.r);
 }
 
+// The logarithm to about 65 bits. The terms r and −r²/2 are added without error; the polynomial
+// starts at r³.
+TSI_LANES_INLINE struct tsi_math_pair
+tsi_log_precise(struct tsi_log_parts p)
+{
+    static const double c[] = {0x1.5555555555555p-2,  -0x1.fffffffffffb6p-3, 0x1.999999999b7ecp-3,
+                               -0x1.55555555dc447p-3, 0x1.2492490f8425dp-3,  -0x1.fffff703d90c1p-4,
+                               0x1.c71ceb2a2bfb7p-4,  -0x1.99b7859c1eb8ep-4, 0x1.74761d2602e1ep-4,
+                               -0x1.3385cb4c97817p-4};
+    const struct tsi_math_pair first = tsi_math_add_ordered(p.high, p.r);
+    const tsi_vector_f64 half = p.r * -0.5;
+    const tsi_vector_f64 second = TSI_FMA(half, p.r, first.high);
+    const tsi_vector_f64 lost = TSI_FMA(half, p.r, first.high - second) + (first.low + p.low);
+    return tsi_math_add_ordered(second,
+                                TSI_FMA(p.r * p.r * p.r, tsi_math_series(p.r, 10, c), lost));
+}
+
 #endif

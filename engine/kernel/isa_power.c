@@ -61,29 +61,13 @@ hard_power(tsi_vector_f64 x, tsi_vector_f64 y)
     return z;
 }
 
-// The terms r and −r²/2 are added without error; the polynomial starts at r³.
-TSI_LANES_INLINE struct tsi_math_pair
-precise_log(struct tsi_log_parts p)
-{
-    static const double c[] = {0x1.5555555555555p-2,  -0x1.fffffffffffb6p-3, 0x1.999999999b7ecp-3,
-                               -0x1.55555555dc447p-3, 0x1.2492490f8425dp-3,  -0x1.fffff703d90c1p-4,
-                               0x1.c71ceb2a2bfb7p-4,  -0x1.99b7859c1eb8ep-4, 0x1.74761d2602e1ep-4,
-                               -0x1.3385cb4c97817p-4};
-    const struct tsi_math_pair first = tsi_math_add_ordered(p.high, p.r);
-    const tsi_vector_f64 half = p.r * -0.5;
-    const tsi_vector_f64 second = TSI_FMA(half, p.r, first.high);
-    const tsi_vector_f64 lost = TSI_FMA(half, p.r, first.high - second) + (first.low + p.low);
-    return tsi_math_add_ordered(second,
-                                TSI_FMA(p.r * p.r * p.r, tsi_math_series(p.r, 10, c), lost));
-}
-
 // x^y for x > 0.
 TSI_LANES_INLINE tsi_vector_f64
 positive_power(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
 {
     const struct tsi_log_parts parts = tsi_log_reduce(x, NULL);
     const struct tsi_math_pair logarithm =
-        is_short ? (struct tsi_math_pair){.high = tsi_log_short(parts)} : precise_log(parts);
+        is_short ? (struct tsi_math_pair){.high = tsi_log_short(parts)} : tsi_log_precise(parts);
     const tsi_vector_f64 z = y * logarithm.high;
     const struct tsi_exp_step step = tsi_exp_step(TSI_FMA(z, TSI_EXP_LOG2_E, TSI_EXP_ROUND));
     *is_hard = tsi_log_is_hard(x) | TSI_LESS(TSI_EXP_MAX, tsi_math_abs(z));

@@ -229,17 +229,31 @@ static const double tan_c[] = {0x1.5555555555555p-2,  0x1.1111111111136p-3,  0x1
                                0x1.7d91989724db4p-10, 0x1.369731981ac9ep-11, 0x1.dace8d2b68e61p-13,
                                0x1.17f922ff94c17p-13};
 
+// tan(h + low). The terms h and h³/3 are added without error unless `is_short`.
+TSI_LANES_INLINE struct tsi_math_pair
+small_tan(tsi_vector_f64 h, tsi_vector_f64 low, bool is_short)
+{
+    const tsi_vector_f64 s = h * h;
+    const tsi_vector_f64 cube = h * s;
+    const tsi_vector_f64 series = tsi_math_series(s, 9, tan_c + 1);
+    const tsi_vector_f64 shift = TSI_FMA(s, low, low);
+    if (is_short) {
+        return tsi_math_add_ordered(h, TSI_FMA(cube, TSI_FMA(s, series, tan_c[0]), shift));
+    }
+    const tsi_vector_f64 cube_low = TSI_FMA(h, TSI_FMA(h, h, -s), TSI_FMA(h, s, -cube));
+    const tsi_vector_f64 head = TSI_FMA(cube, tan_c[0], h);
+    const tsi_vector_f64 lost =
+        TSI_FMA(cube, tan_c[0], h - head) + TSI_FMA(cube_low, tan_c[0], shift);
+    return tsi_math_add_ordered(head, TSI_FMA(cube, TSI_FMA(s, series, tan_c[0] * 0x1p-54), lost));
+}
+
 // With t = tan(r/2), the result is 2·t/(1 − t²) for even k and (t² − 1)/(2·t) for odd k.
 TSI_LANES_INLINE tsi_vector_f64
 easy_tan(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
 {
     (void)y;
     const struct reduced r = reduce_near(x, 0);
-    const tsi_vector_f64 h = r.high * 0.5;
-    const tsi_vector_f64 s = h * h;
-    const tsi_vector_f64 series = TSI_FMA(s, tsi_math_series(s, 9, tan_c + 1), tan_c[0]);
-    const struct tsi_math_pair t =
-        tsi_math_add_ordered(h, TSI_FMA(h * s, series, TSI_FMA(s, r.low, r.low) * -0.5));
+    const struct tsi_math_pair t = small_tan(r.high * 0.5, r.low * -0.5, is_short);
     const tsi_vector_f64 twice = t.high + t.high;
     const tsi_vector_f64 rest = TSI_FMA(-t.high, t.high, 1.0);
     const tsi_vector_f64 rest_low = TSI_FMA(-twice, t.low, TSI_FMA(-t.high, t.high, 1.0 - rest));

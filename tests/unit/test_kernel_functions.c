@@ -71,11 +71,25 @@ element(tess_dtype dtype, const void *from, int i)
     return dtype == TESS_F32 ? (double)((const float *)from)[i] : ((const double *)from)[i];
 }
 
-// SLEEF is less accurate where its result is subnormal.
+// The largest errors of the easy forms in float64.
+static const double easy_ulps[] = {
+    [TSI_OP_EXP] = 0.67,   [TSI_OP_EXP2] = 0.56,   [TSI_OP_EXPM1] = 0.503, [TSI_OP_SINH] = 0.503,
+    [TSI_OP_COSH] = 0.502, [TSI_OP_TANH] = 0.503,  [TSI_OP_LOG] = 0.69,    [TSI_OP_LOG2] = 0.56,
+    [TSI_OP_LOG10] = 0.56, [TSI_OP_LOG1P] = 0.57,  [TSI_OP_ASIN] = 0.73,   [TSI_OP_ACOS] = 0.73,
+    [TSI_OP_ATAN] = 0.73,  [TSI_OP_ATAN2] = 0.73,  [TSI_OP_HYPOT] = 0.501, [TSI_OP_POWER] = 0.6,
+    [TSI_OP_TAN] = 0.61,   [TSI_OP_ASINH] = 0.505, [TSI_OP_ACOSH] = 0.505, [TSI_OP_ATANH] = 0.505,
+};
+
+// SLEEF computes some extreme cases, and is less accurate where its result is subnormal.
 static double
-allowed_ulps(tess_dtype dtype, long double exact)
+allowed_ulps(enum tsi_op op, tess_dtype dtype, double x, double y, long double exact)
 {
-    return dtype == TESS_F32 ? 0.6 : fabsl(exact) < 0x1p-1021L ? 1.5 : 1.0;
+    if (dtype == TESS_F32) {
+        return op != TSI_OP_EXP ? 0.501 : 0.53;
+    }
+    const bool is_easy = fmin(fabs(x), fabs(y)) > 0x1p-400 && fmax(fabs(x), fabs(y)) < 256 &&
+                         fabsl(exact) > 0x1p-900L && fabsl(exact) < 0x1p900L;
+    return is_easy ? easy_ulps[op] : fabsl(exact) < 0x1p-1021L ? 1.5 : 1.0;
 }
 
 static void
@@ -91,7 +105,7 @@ check(const struct function *f, tess_dtype dtype, const void *x, const void *y)
         const double b = element(dtype, y, i);
         const double z = element(dtype, wanted, i);
         const long double exact = f->of_one != NULL ? f->of_one(a) : f->of_two(a, b);
-        if (!(kernel_case_ulps(dtype, z, exact) <= allowed_ulps(dtype, exact)) ||
+        if (!(kernel_case_ulps(dtype, z, exact) <= allowed_ulps(f->op, dtype, a, b, exact)) ||
             (!isnan(z) && (signbit(z) != 0) != (signbit(exact) != 0))) {
             cr_assert_fail("%s(%a, %a) in %s = %a, not %La", name, a, b, tess_dtype_name(dtype), z,
                            exact);
