@@ -165,3 +165,10 @@ def test_options_of_sets():
 def test_mistakes_are_named(call, error, words):
     with pytest.raises(error, match=words):
         call(da.ones((3, 4)))
+
+
+def test_partition_does_not_sort_a_whole_chunk():
+    data = np.random.default_rng(5).permutation(50_000)
+    x = da.from_array(data, -1)
+    found = da.partition(x, 10).compute()
+    assert found[10] == 10 and (np.diff(found) < 0).any()

@@ -61,7 +61,8 @@ find_ranks(tess_array *x, struct options *options)
 static tess_array *
 sort_last_axis(tess_array *x, const struct options *options)
 {
-    if (!options->wants_indices && !options->is_top && !tsi_complex_is(x)) {
+    if (!options->wants_indices && !options->is_top && !options->is_partition &&
+        !tsi_complex_is(x)) {
         return tsi_fields_sort_values(x, options->descending);
     }
     struct tsi_fields table = {.has_index = options->wants_indices};
