@@ -4,6 +4,7 @@
 // expression may be a chain of any length, so there is no recursion.
 //
 // A persisted array is copied by value where its expression is forgotten or may give other values.
+// A call that was planned for the embedded session may be replaced by a substitute.
 
 #include <stdatomic.h>
 
@@ -26,8 +27,10 @@ struct values {
 struct copying {
     struct tess_session *session;
     void (*keep)(void *user);
-    bool is_forgotten;     // a part of the expression is
-    struct tsi_map copies; // node → its copy
+    bool is_forgotten;          // a part of the expression is
+    struct tsi_map copies;      // node → its copy
+    struct tsi_map substitutes; // node → its place in `held`
+    TSI_VEC(struct tess_array *) held;
     TSI_VEC(struct tess_array *) waiting;
 };
 
@@ -163,6 +166,31 @@ copy_values(const struct copying *copying, struct tess_array *node)
     return copy;
 }
 
+// What is copied in place of `node`, which is usually `node` itself.
+static struct tess_array *
+find_substitute(struct copying *copying, struct tess_array *node, bool *in_memory)
+{
+    if (node->kind != TSI_NODE_CALL || node->session->substitute == NULL) {
+        return node;
+    }
+    const uint64_t key = (uint64_t)(uintptr_t)node;
+    const uint64_t *found = tsi_map_get(&copying->substitutes, key);
+    if (found != NULL) {
+        return copying->held.items[*found];
+    }
+    struct tess_array *other = node->session->substitute(node, copying->session);
+    if (other == NULL) {
+        return node;
+    }
+    if (!tsi_vec_push(&copying->held, other)) {
+        tess_array_free(other);
+        *in_memory = false;
+        return node;
+    }
+    *in_memory = tsi_map_put(&copying->substitutes, key, copying->held.count - 1);
+    return other;
+}
+
 // The copy of `x`, or the failed array of the first node that could not be copied.
 static struct tess_array *
 copy_all(struct copying *copying, struct tess_array *x)
@@ -179,6 +207,13 @@ copy_all(struct copying *copying, struct tess_array *x)
         copy = find_copy(copying, node);
         if (copy == NULL) {
             copy = moves_by_value(copying, node) ? copy_values(copying, node) : NULL;
+            struct tess_array *other =
+                copy == NULL ? find_substitute(copying, node, &in_memory) : node;
+            copy = other != node ? find_copy(copying, other) : copy;
+            if (other != node && copy == NULL) {
+                in_memory = in_memory && tsi_vec_push(&copying->waiting, other);
+                continue;
+            }
             if (copy == NULL && !is_ready(copying, node, &in_memory)) {
                 continue;
             }
@@ -207,6 +242,11 @@ tess_array *(tess_array_copy_to)(tess_session *session, tess_array *x, void (*ke
     if (copy == NULL) {
         struct copying copying = {.session = session, .keep = keep};
         copy = copy_all(&copying, x);
+        for (size_t i = 0; i < copying.held.count; i++) {
+            tess_array_free(copying.held.items[i]);
+        }
+        tsi_vec_fini(&copying.held);
+        tsi_map_fini(&copying.substitutes);
         tsi_map_fini(&copying.copies);
         tsi_vec_fini(&copying.waiting);
     }

@@ -41,6 +41,9 @@ struct tess_session {
     void (*forget_part)(struct tess_session *session, uint64_t job, uint32_t base);
     // Copies the elements of a kept node to `out`, and reports whether it could.
     bool (*read_kept)(struct tess_array *x, void *out, size_t bytes);
+    // An equal array of this session that is to be copied to `target` in place of the call `x`,
+    // or NULL if `x` suits `target`. The caller frees it. Set by engine/ops/indexing/direct.c.
+    struct tess_array *(*substitute)(struct tess_array *x, struct tess_session *target);
     uint64_t stashed_bytes; // of the caller's memory that were ever copied for persisted arrays
     struct tess_session_options options;
     int (*watch)(void *user, const tess_progress *progress); // of tess_session_watch()

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A contiguous array in the memory of an embedded session reaches a task without a copy. The
-// scheduler still counts it as memory of each task, so it has to be small beside the limit.
+// scheduler still counts it as memory of each task, so it has to be small beside the limit. If
+// the expression moves to workers with less memory, the take is planned again for them.
 
 #include "engine/ops/indexing/direct.h"
 
+#include <string.h>
+
+#include "engine/graph/call_words.h"
 #include "engine/graph/session.h"
 #include "engine/runtime/backend.h"
 
@@ -13,6 +17,39 @@ enum {
     TASKS_ENOUGH = 8,      // fewer chunks of indices are split
     INDICES_MIN = 1 << 16, // but not into smaller ones than this
 };
+
+static bool
+fits_tasks(const tess_array *x, tess_session *session)
+{
+    struct tsi_backend *backend = session->backend;
+    return tess_array_bytes(x) <= backend->crew(backend).memory_bytes / (2 * TASKS_ENOUGH);
+}
+
+// An alias of the source is not in the caller's memory, so it is taken from in one of the other
+// ways.
+static tess_array *
+substitute(tess_array *rows, tess_session *target)
+{
+    if (strcmp(tsi_call_words_function(rows), tsi_gather_points_descriptor.name) != 0 ||
+        fits_tasks(rows->operand[0], target)) {
+        return NULL;
+    }
+    struct tsi_call_words words;
+    tsi_call_words_take(rows, &words);
+    struct tsi_builder builder;
+    tess_array *other = NULL;
+    if (tsi_builder_begin(&builder, rows->operand, rows->call.input_count, rows->name)) {
+        other = tess_take_points(tsi_node_alias(rows->operand[0]), rows->operand + 1,
+                                 rows->call.input_count - 1, words.inputs[1].axis[0].axis);
+        other = tsi_array_rechunk(other, &rows->grid);
+    }
+    other = tsi_builder_end(&builder, other);
+    if (other->status != TESS_OK) {
+        tess_array_free(other);
+        return NULL;
+    }
+    return other;
+}
 
 bool
 tsi_direct_is_possible(const tess_array *x)
@@ -27,15 +64,14 @@ tsi_direct_is_possible(const tess_array *x)
         is_span = x->grid.axis[a].size == 1 || (uint64_t)x->memory.stride[a] == bytes;
         bytes *= (uint64_t)x->grid.axis[a].size;
     }
-    struct tsi_backend *backend = x->session->backend;
-    return is_span && bytes / CHUNKS_MAX <= x->session->chunk_bytes &&
-           bytes <= backend->crew(backend).memory_bytes / (2 * TASKS_ENOUGH);
+    return is_span && bytes / CHUNKS_MAX <= x->session->chunk_bytes && fits_tasks(x, x->session);
 }
 
 tess_array *
 tsi_direct_take(struct tsi_builder *builder, tess_array *x, tess_array *const *indices, int count,
                 int axis, const struct tsi_grid *grid)
 {
+    x->session->substitute = substitute;
     struct tsi_grid tasks = *grid;
     const int64_t length = grid->axis[axis].size;
     if (tsi_grid_chunk_count(grid) < TASKS_ENOUGH &&

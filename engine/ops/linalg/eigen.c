@@ -32,7 +32,7 @@ decompose(struct tsi_builder *builder, tess_array *x, enum kind kind)
     if (kind == GENERAL) {
         in_one_task(has_vectors ? &tsi_dense_eig_descriptor : &tsi_dense_eigvals_descriptor,
                     tess_cast(a, tess_dtype_promote(a->dtype, TESS_C64)), builder->results);
-    } else if (tsi_jacobi_is_needed(a, has_vectors)) {
+    } else if (tsi_jacobi_is_needed(a, 1, has_vectors)) {
         tsi_jacobi_eigh(a, builder->results);
     } else if (tsi_phases_suit(a)) {
         tsi_phases_eigh(a, has_vectors, builder->results);

@@ -14,8 +14,12 @@
 
 #include <math.h>
 
+#include "engine/graph/session.h"
+#include "engine/runtime/backend.h"
+
 enum {
-    // LAPACK is ten times as fast, and at this size needs some gigabytes.
+    // LAPACK is ten times as fast. At the first size it needs 80 MB, at the second some gigabytes.
+    SMALL_ROWS_MAX = 1024,
     WHOLE_ROWS_MAX = 8192,
     WHOLE_TILES_MAX = 4,
     // Every round copies the matrix, and a sweep has as many as there are blocks.
@@ -25,14 +29,30 @@ enum {
     BLOCKS_MAX = 128,
 };
 
+// Whether each worker is known to have room for so many copies of a chunk of whole matrices.
+static bool
+fits_workers(const tess_array *x, int copies)
+{
+    const double n = (double)tsi_matrix_shorter(x);
+    double bytes = copies * n * n * (double)tess_dtype_bytes(x->dtype);
+    for (int a = 0; a < x->grid.ndim - 2; a++) {
+        bytes *= (double)tsi_axis_chunk_size_max(&x->grid.axis[a]);
+    }
+    struct tsi_backend *backend = x->session->backend;
+    return bytes <= (double)backend->crew(backend).memory_bytes;
+}
+
 bool
-tsi_jacobi_is_needed(const tess_array *x, bool wants_vectors)
+tsi_jacobi_is_needed(const tess_array *x, int sides, bool wants_vectors)
 {
     // Without vectors LAPACK takes twice the rows in less memory.
     const int64_t n = tsi_matrix_shorter(x);
     const int64_t rows = wants_vectors ? n : n / 2;
-    return rows > WHOLE_ROWS_MAX &&
-           (rows > WHOLE_TILES_MAX * tsi_matrix_tile(x) || n > TSI_DENSE_ELEMENTS_MAX / n);
+    if (rows <= SMALL_ROWS_MAX ||
+        (rows <= WHOLE_TILES_MAX * tsi_matrix_tile(x) && n <= TSI_DENSE_ELEMENTS_MAX / n)) {
+        return false;
+    }
+    return rows > WHOLE_ROWS_MAX || !fits_workers(x, wants_vectors ? 4 * sides : 3 + sides);
 }
 
 // The rows of `x` made orthogonal, in any order, with some of zeros among them.

@@ -9,7 +9,8 @@
 #include "engine/ops/linalg/matrix.h"
 
 // Whether a square of the shorter side of `x` is too large for one task, as its chunks have it.
-bool tsi_jacobi_is_needed(const tess_array *x, bool wants_vectors);
+// `sides` is 1 for eigenvalues and 2 for singular values.
+bool tsi_jacobi_is_needed(const tess_array *x, int sides, bool wants_vectors);
 
 // U, the singular values and Vᴴ.
 void tsi_jacobi_svd(tess_array *x, tess_array *made[3]);

@@ -40,7 +40,7 @@ of_whole(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
 static void
 of_square(tess_array *x, enum vectors vectors, tess_array *made[RESULT_COUNT])
 {
-    if (tsi_jacobi_is_needed(x, vectors != NO_VECTORS)) {
+    if (tsi_jacobi_is_needed(x, 2, vectors != NO_VECTORS)) {
         tsi_jacobi_svd(x, made);
     } else {
         of_whole(x, vectors, made);
