@@ -197,10 +197,10 @@ def test_large_operands_fit_small_workers():
     x = da.from_array(data, (1, 100_000, 2))
     built_before = x[:, rows], x[:, da.from_array(rows, 999) + 0] + 1, x.vindex[:, rows, columns]
     wanted = data[:, rows], data[:, rows] + 1, data[:, rows, columns].T
-    with LocalCluster(n_workers=1, threads_per_worker=1, memory_limit="80MiB") as small:
-        with Client(small):
-            for taken, values in zip(built_before, wanted, strict=True):
-                np.testing.assert_array_equal(taken.compute(), values)
-            for n, is_jacobi in ((1100, False), (2100, True)):
-                plan = da.linalg.eigh(da.ones((n, n), chunks=200))[1].explain()
-                assert (plan.count(" call ") > 3) == is_jacobi
+    small = LocalCluster(n_workers=1, threads_per_worker=1, memory_limit="80MiB")
+    with small, Client(small):
+        for taken, values in zip(built_before, wanted, strict=True):
+            np.testing.assert_array_equal(taken.compute(), values)
+        for n, is_jacobi in ((1100, False), (2100, True)):
+            plan = da.linalg.eigh(da.ones((n, n), chunks=200))[1].explain()
+            assert (plan.count(" call ") > 3) == is_jacobi
