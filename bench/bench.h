@@ -56,6 +56,7 @@ struct bench {
     const char *name;
     const char *topic; // the table that shows it; NULL: that of its suite
     const char *work;
+    bool is_core; // among the expressions that also run on a cluster
     // A unit of SI without prefix: s, B, tasks/s, s/element; empty for a plain number.
     const char *unit;
     bool more_is_better;

@@ -282,6 +282,11 @@ bench_process_run(struct bench_process *process, const char *request, double *va
         }
         explain(process, status, why, why_bytes);
     }
+    if (spoke && strncmp(line, "slow ", 5) == 0) {
+        process->hangs = true;
+        process->is_silent = true;
+        return BENCH_SLOW;
+    }
     return spoke && strncmp(line, "absent ", 7) == 0 ? BENCH_ABSENT : BENCH_FAILED;
 }
 

@@ -12,7 +12,8 @@
 
 struct bench_process;
 
-enum bench_answer { BENCH_ANSWERED, BENCH_ABSENT, BENCH_FAILED };
+// A contestant says `slow` while it is still at work, and must then be ended.
+enum bench_answer { BENCH_ANSWERED, BENCH_ABSENT, BENCH_FAILED, BENCH_SLOW };
 
 // Starts `arguments` (which end with NULL; the first is the path of the program or is looked up)
 // and waits until it is ready. Otherwise `*process` is NULL, and `why` says why: it is absent when

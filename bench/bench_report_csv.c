@@ -29,9 +29,7 @@ print_contestant(FILE *out, const json_t *bench, const struct bench_view *view)
                                  bench_view_text(bench, "name"),
                                  view->kind,
                                  view->name,
-                                 view->why == NULL ? "measured"
-                                 : view->absent    ? "absent"
-                                                   : "failed",
+                                 view->status,
                                  bench_view_text(bench, "unit"),
                                  bench_view_text(bench, "better")};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
@@ -41,11 +39,14 @@ print_contestant(FILE *out, const json_t *bench, const struct bench_view *view)
     fprintf(out, "%lld,%lld,", json_integer_value(json_object_get(bench, "size")),
             json_integer_value(json_object_get(bench, "threads")));
     if (view->why == NULL) {
-        fprintf(out, "%zu,%.9g,%.9g,%.9g,%.0f,", view->runs, view->min, view->median, view->max,
-                view->peak_bytes);
+        fprintf(out, "%zu,%.9g,%.9g,%.9g,", view->runs, view->min, view->median, view->max);
     } else {
-        fprintf(out, "0,,,,,");
+        fprintf(out, "0,,,,");
     }
+    if (view->peak_bytes > 0) {
+        fprintf(out, "%.0f", view->peak_bytes);
+    }
+    fputc(',', out);
     if (view->ratio > 0) {
         fprintf(out, "%.6g", view->ratio);
     }

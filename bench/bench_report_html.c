@@ -141,7 +141,10 @@ print_missing(FILE *out, const json_t *bench)
         if (rival.why != NULL) {
             fprintf(out, "<p class=\"note soft\">");
             bench_chart_escape(out, rival.name);
-            fprintf(out, rival.absent ? " is absent: " : " failed: ");
+            fprintf(out, "%s",
+                    rival.absent                        ? " is absent: "
+                    : strcmp(rival.status, "slow") == 0 ? " is slow: "
+                                                        : " failed: ");
             bench_chart_escape(out, rival.why);
             fprintf(out, "</p>\n");
         }
@@ -168,8 +171,11 @@ print_bench(FILE *out, const json_t *bench)
         fprintf(out, "</p>\n</section>\n");
         return;
     }
-    fprintf(out, "; %zu %s, peak %s</p>\n", own.runs, own.runs == 1 ? "run" : "runs",
-            bench_text_value(own.peak_bytes, "B", peak));
+    fprintf(out, "; %zu %s", own.runs, own.runs == 1 ? "run" : "runs");
+    if (own.peak_bytes > 0) {
+        fprintf(out, ", peak %s", bench_text_value(own.peak_bytes, "B", peak));
+    }
+    fprintf(out, "</p>\n");
     bench_chart_print(out, bench);
     print_missing(out, bench);
     print_targets(out, bench);

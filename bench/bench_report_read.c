@@ -40,7 +40,7 @@ is_series(const json_t *object)
         }
     }
     return json_is_array(values) && has_number(object, "min") && has_number(object, "median") &&
-           has_number(object, "max") && has_number(object, "peak_resident_bytes");
+           has_number(object, "max");
 }
 
 static bool

@@ -13,10 +13,10 @@ print_series(FILE *out, const struct bench_view *view, const char *unit)
     char min[BENCH_TEXT_BYTES];
     char max[BENCH_TEXT_BYTES];
     char peak[BENCH_TEXT_BYTES];
-    fprintf(out, "%s (%s … %s; %zu %s; peak %s)", bench_text_value(view->median, unit, median),
+    fprintf(out, "%s (%s … %s; %zu %s%s%s)", bench_text_value(view->median, unit, median),
             bench_text_value(view->min, unit, min), bench_text_value(view->max, unit, max),
-            view->runs, view->runs == 1 ? "run" : "runs",
-            bench_text_value(view->peak_bytes, "B", peak));
+            view->runs, view->runs == 1 ? "run" : "runs", view->peak_bytes > 0 ? "; peak " : "",
+            view->peak_bytes > 0 ? bench_text_value(view->peak_bytes, "B", peak) : "");
 }
 
 static void
@@ -58,7 +58,7 @@ bench_report_text(FILE *out, const json_t *bench)
         const struct bench_view rival = bench_view_rival(item);
         fprintf(out, "  %-5s %-18s ", rival.kind, rival.name);
         if (rival.why != NULL) {
-            fprintf(out, "%s: %s\n", rival.absent ? "absent" : "failed", rival.why);
+            fprintf(out, "%s: %s\n", rival.status, rival.why);
         } else {
             fprintf(out, "%7s  ", bench_view_ratio(&rival, ratio));
             print_series(out, &rival, unit);

@@ -33,7 +33,7 @@ struct contestant {
     struct bench_process *process;
     enum bench_answer answer;
     char why[WHY_BYTES];
-    double took_s; // its last run, as seen from here
+    double took_s; // its last run
     size_t count;
     double values[REPEAT_MAX];
     struct bench_note notes[BENCH_NOTES_MAX]; // of its last run
@@ -73,22 +73,21 @@ static void
 make_command(const struct contest *contest, const struct bench_rival *rival,
              struct command *command)
 {
-    const char *script = contest->bench->python_program;
-    const struct bench_rival in_python = {.kind = BENCH_PEER,
-                                          .program = script != NULL ? script : "python_jobs.py",
-                                          .job = contest->bench->python_job};
-    char home[PATH_MAX];
-    rival = rival == NULL && in_python.job != NULL ? &in_python : rival;
+    const bool is_own = rival == NULL || rival->kind == BENCH_SELF;
+    const struct bench *own = is_own && rival != NULL ? bench_find(rival->program) : contest->bench;
+    const char *script = own->python_program != NULL ? own->python_program : "python_jobs.py";
+    const struct bench_rival in_python = {
+        .kind = BENCH_PEER, .program = script, .job = own->python_job};
     const int threads = rival != NULL && rival->threads > 0 ? rival->threads : contest->threads;
+    char home[PATH_MAX];
+    rival = is_own && in_python.job != NULL ? &in_python : rival;
     bench_process_home(home, sizeof home);
     snprintf(command->size, sizeof command->size, "%lld", (long long)contest->size);
     snprintf(command->threads, sizeof command->threads, "%d", threads);
     if (rival == NULL || rival->kind == BENCH_SELF) {
         snprintf(command->path, sizeof command->path, "%s/tessera-bench", home);
-        set_arguments(command,
-                      (const char *const[]){command->path, "serve",
-                                            rival != NULL ? rival->program : contest->bench->name,
-                                            command->size, command->threads, NULL});
+        set_arguments(command, (const char *const[]){command->path, "serve", own->name,
+                                                     command->size, command->threads, NULL});
     } else if (rival->kind == BENCH_LIMIT) {
         snprintf(command->path, sizeof command->path, "%s/../libexec/tessera/limit-%s", home,
                  rival->program);
@@ -140,8 +139,7 @@ dismiss(struct contest *contest)
 {
     for (int i = 0; i < CONTESTANTS_MAX; i++) {
         struct contestant *contestant = &contest->contestants[i];
-        if (contest->bench->work_is_source && contestant->process != NULL &&
-            bench_process_is_responsive(contestant->process)) {
+        if (contest->bench->work_is_source && contestant->process != NULL) {
             waiting.bench = contest->bench;
             waiting.processes[i] = contestant->process;
         } else {
@@ -177,11 +175,17 @@ run_once(const struct bench *bench, struct contestant *contestant)
     contestant->answer =
         bench_process_run(contestant->process, bench->work_is_source ? bench->work : "go", &value,
                           contestant->notes, contestant->why, WHY_BYTES);
-    contestant->took_s = bench_now() - start_s;
     // A contestant that starts a process for each run reports the memory of that process.
     if (strcmp(contestant->notes[0].name, "peak") == 0 &&
         contestant->notes[0].value > (double)contestant->peak_bytes) {
         contestant->peak_bytes = (int64_t)contestant->notes[0].value;
+    }
+    // The answer to a source may also include making its operands and checking its result.
+    contestant->took_s = bench->work_is_source ? value : bench_now() - start_s;
+    if (!bench_process_is_responsive(contestant->process)) {
+        // It must not keep a processor busy while the others are measured.
+        (void)bench_process_end(contestant->process);
+        contestant->process = NULL;
     }
     return value;
 }
@@ -245,7 +249,7 @@ tell_notes(const struct bench_note *notes)
 static void
 add_series(json_t *object, const struct contestant *contestant)
 {
-    static const char *const names[] = {"measured", "absent", "failed"};
+    static const char *const names[] = {"measured", "absent", "failed", "slow"};
     const struct bench_summary summary = bench_summarize(contestant->values, contestant->count);
     json_object_set_new(object, "status", json_string(names[contestant->answer]));
     if (contestant->answer != BENCH_ANSWERED) {
@@ -261,7 +265,9 @@ add_series(json_t *object, const struct contestant *contestant)
     json_object_set_new(object, "median", json_real(summary.median));
     json_object_set_new(object, "max", json_real(summary.max));
     json_object_set_new(object, "noise", json_real(bench_noise(&summary)));
-    json_object_set_new(object, "peak_resident_bytes", json_integer(contestant->peak_bytes));
+    if (contestant->peak_bytes > 0) {
+        json_object_set_new(object, "peak_resident_bytes", json_integer(contestant->peak_bytes));
+    }
     if (contestant->notes[0].name[0] != '\0') {
         json_object_set_new(object, "notes", tell_notes(contestant->notes));
     }
@@ -336,6 +342,9 @@ tell(const struct contest *contest, const struct bench_suite *suite)
                                (json_int_t)contest->size, "threads", contest->threads);
     if (object != NULL && bench->topic != NULL) {
         json_object_set_new(object, "topic", json_string(bench->topic));
+    }
+    if (object != NULL && bench->is_core) {
+        json_object_set_new(object, "core", json_true());
     }
     if (object != NULL) {
         add_series(object, &contest->contestants[0]);

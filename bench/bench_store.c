@@ -68,6 +68,14 @@ bench_store_copy(const char *from, const char *to)
 }
 
 bool
+bench_store_leave(const char *name, const void *data, size_t bytes)
+{
+    return tsi_disk_put((struct tsi_access){0}, AT_FDCWD, bench_store_path(name),
+                        (struct tsi_span){data, bytes}, false, NULL) == TESS_OK ||
+           bench_fail("cannot write %s", name) > 0;
+}
+
+bool
 bench_store_make(tess_session *session, int64_t count, int64_t distinct, int64_t side,
                  const char *codecs)
 {

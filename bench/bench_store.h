@@ -25,6 +25,9 @@ bool bench_store_make_hdf5(int64_t count, int64_t side);
 // Copies the file `from` of the directory to `to`.
 bool bench_store_copy(const char *from, const char *to);
 
+// Writes the file `name` of the directory, for a peer to compare with its own result.
+bool bench_store_leave(const char *name, const void *data, size_t bytes);
+
 // Takes all files out of the page cache.
 void bench_store_evict(void);
 

@@ -25,8 +25,8 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_scaling,
     &bench_suite_exchange,
     &bench_suite_stores,
-    &bench_suite_workloads,
 #ifdef BENCH_HAS_PYTHON
+    &bench_suite_workloads,
     &bench_suite_python,
     &bench_suite_expressions,
     &bench_suite_cluster,

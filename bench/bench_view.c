@@ -25,8 +25,8 @@ number(const json_t *object, const char *key)
 static struct bench_view
 view(const json_t *object, const char *name, const char *kind)
 {
-    struct bench_view found = {.name = name, .kind = kind};
     const char *status = bench_view_text(object, "status");
+    struct bench_view found = {.name = name, .kind = kind, .status = status};
     if (strcmp(status, "measured") != 0) {
         found.why = bench_view_text(object, "why");
         found.absent = strcmp(status, "absent") == 0;

@@ -12,14 +12,15 @@
 struct bench_view {
     const char *name;
     const char *kind; // "own", "limit", "peer", "self"
-    const char *why;  // NULL: it was measured
-    bool absent;      // not measured, since it is not there
+    const char *status;
+    const char *why; // NULL: it was measured
+    bool absent;     // not measured, since it is not there
     size_t runs;
     double min;
     double median;
     double max;
-    double peak_bytes;
-    double ratio; // of a rival to the own side; 0 if unknown
+    double peak_bytes; // 0 if its process served other rows too
+    double ratio;      // of a rival to the own side; 0 if unknown
 };
 
 struct bench_view bench_view_own(const json_t *bench);

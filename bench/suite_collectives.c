@@ -4,7 +4,7 @@
 // Two workers stand for two ranks: `x` has a row of n float64 for each, and is kept. Results are
 // kept too, but for those that MPI gives to one rank: these come into this process's memory,
 // which is of tess_shared_new() unless the row says malloc. Each run has an `x` that no worker has
-// fetched yet.
+// fetched yet. All elements of the first result are checked.
 
 #include <stdlib.h>
 #include <tessera.h>
@@ -20,9 +20,11 @@ struct state {
     tess_session *session;
     tess_session *receiver;
     tess_array *x;
+    tess_array *kept; // the result of this run, unless it came into `memory`
     enum kind kind;
     int64_t n;
     bool is_shared;
+    bool is_checked;
     double *memory; // RANKS × n
 };
 
@@ -66,7 +68,8 @@ open_state(const struct bench_setup *setup)
     }
     state->session = tess_session_open(bench_cluster_file(state->cluster));
     state->receiver = tess_session_open(bench_cluster_file(state->cluster));
-    state->x = tess_random_normal(state->session, TESS_SHAPE(RANKS, n), TESS_CHUNKS(1, n), 0, 1);
+    tess_array *places = tess_arange(state->session, 0, RANKS * n, 1, TESS_CHUNKS(n), TESS_F64);
+    state->x = tess_negative(tess_reshape_chunks(places, TESS_SHAPE(RANKS, n), TESS_CHUNKS(1, n)));
     return state;
 }
 
@@ -93,6 +96,13 @@ for_all(tess_array *rows, int64_t count, int64_t n)
 }
 
 static tess_status
+keep(struct state *state, tess_array *result)
+{
+    state->kept = result;
+    return tess_persist(result);
+}
+
+static tess_status
 exchange(struct state *state)
 {
     const int64_t n = state->n;
@@ -100,27 +110,65 @@ exchange(struct state *state)
     tess_array *x = state->x;
     switch (state->kind) {
     case BROADCAST:
-        return tess_persist(for_all(own_rows(state, 1, 1), 1, n));
+        return keep(state, for_all(own_rows(state, 1, 1), 1, n));
     case SCATTER:
-        return tess_persist(own_rows(state, RANKS, 1));
+        return keep(state, own_rows(state, RANKS, 1));
     case GATHER:
         return tess_compute(x, &state->memory[0], RANKS * row_bytes);
     case ALLGATHER:
-        return tess_persist(for_all(x, RANKS, n));
+        return keep(state, for_all(x, RANKS, n));
     case REDUCE:
         return tess_compute(tess_sum(by_columns(x, n), TESS_AXIS(0)), &state->memory[0], row_bytes);
     case ALLREDUCE:
-        return tess_persist(for_all(tess_sum(by_columns(x, n), TESS_AXIS(0)), 1, n));
+        return keep(state, for_all(tess_sum(by_columns(x, n), TESS_AXIS(0)), 1, n));
     case ALLTOALL:
-        return tess_persist(by_columns(x, n));
+        return keep(state, by_columns(x, n));
     case SCAN:
-        return tess_persist(tess_cumsum(x, 0));
+        return keep(state, tess_cumsum(x, 0));
     default:
         return tess_send(own_rows(state, 1, RANKS), "row") != TESS_OK
                    ? TESS_EINTERNAL
                    : tess_compute(tess_receive(state->receiver, "row", 0), &state->memory[n],
                                   row_bytes);
     }
+}
+
+// Element i of `memory` starts as i, and that of `x` is -i.
+static int64_t
+expected(enum kind kind, int64_t n, int64_t i)
+{
+    switch (kind) {
+    case BROADCAST:
+    case MESSAGE:
+        return i % n;
+    case SCATTER:
+        return i;
+    case REDUCE:
+    case ALLREDUCE:
+        return -(2 * (i % n) + n);
+    case SCAN:
+        return i < n ? -i : n - 2 * i;
+    default:
+        return -(i % (RANKS * n));
+    }
+}
+
+static bool
+is_right(const struct state *state)
+{
+    const int64_t rows = state->kind == REDUCE      ? 1
+                         : state->kind == ALLGATHER ? RANKS * RANKS
+                                                    : RANKS;
+    const size_t bytes = (size_t)(rows * state->n) * sizeof(double);
+    double *fetched = malloc(bytes);
+    const double *found = state->kept != NULL ? fetched : state->memory;
+    bool is_same = fetched != NULL &&
+                   (state->kept == NULL || tess_compute(state->kept, fetched, bytes) == TESS_OK);
+    for (int64_t i = 0; i < rows * state->n && is_same; i++) {
+        is_same = found[i] == (double)expected(state->kind, state->n, i);
+    }
+    free(fetched);
+    return is_same;
 }
 
 static double
@@ -133,10 +181,15 @@ run(void *context)
     const double start = bench_now();
     status = status == TESS_OK ? exchange(state) : status;
     const double seconds = bench_now() - start;
+    const bool is_wrong = status == TESS_OK && !state->is_checked && !is_right(state);
+    state->is_checked = true;
     tess_scope_end(state->receiver);
     tess_scope_end(state->session);
     tess_release(state->x);
     status = status == TESS_OK ? tess_persist(state->x) : status;
+    if (is_wrong) {
+        return bench_fail("the result is wrong");
+    }
     return status == TESS_OK ? seconds
                              : bench_fail("%s%s", tess_session_error(state->session),
                                           tess_session_error(state->receiver));

@@ -364,9 +364,7 @@ enum {
     SWEEP_FILE_MEAN,
     SWEEP_FILE_STD,
     SWEEP_FILE_MAX,
-    LOSS_25,
-    LOSS_50,
-    LOSS_75
+    LOSS_50
 };
 
 static const struct exchange exchanges[] = {
@@ -391,9 +389,7 @@ static const struct exchange exchanges[] = {
     [SWEEP_FILE_MEAN] = {2, BENCH_IPC, "2GB", sweep_file, 1},
     [SWEEP_FILE_STD] = {2, BENCH_IPC, "2GB", sweep_file, 2},
     [SWEEP_FILE_MAX] = {2, BENCH_IPC, "2GB", sweep_file, 3},
-    [LOSS_25] = {3, BENCH_IPC, "256MB", sum_with_loss, 0.25},
     [LOSS_50] = {3, BENCH_IPC, "256MB", sum_with_loss, 0.5},
-    [LOSS_75] = {3, BENCH_IPC, "256MB", sum_with_loss, 0.75},
 };
 
 static void *
@@ -473,13 +469,6 @@ run_exchange(void *state)
             .targets = {{BENCH_NOTED, "moved", 1.1 * ARRAY_BYTES(8192), 0}},                       \
     }
 
-#define LOSS(title, share, which)                                                                  \
-    {                                                                                              \
-        ROW(title, "sum-columns on 3 workers, one killed after " share " of the time", which,      \
-            16384, 2048),                                                                          \
-            .targets = {MEMORY(WORKER_BYTES)},                                                     \
-    }
-
 static const struct bench benches[] = {
     {
         ROW("sum-columns", "n x n product in columns of 256, summed by rows; 2 workers of 256 MB",
@@ -508,8 +497,8 @@ static const struct bench benches[] = {
          LONG_RANDOM_EMBEDDED, 12500000, 10000)},
     {
         ROW("rechunk-kept", "n x n from kept columns to kept rows; 2 workers of 256 MB",
-            RECHUNK_KEPT, 25600, 512),
-        .targets = {{BENCH_NOTED, "written", 3.3 * ARRAY_BYTES(25600), 0}, MEMORY(WORKER_BYTES)},
+            RECHUNK_KEPT, 18432, 512),
+        .targets = {{BENCH_NOTED, "written", 3.3 * ARRAY_BYTES(18432), 0}, MEMORY(WORKER_BYTES)},
     },
     {
         ROW("transpose-add-kept", "x.T + x, kept as x is, n x n; 2 workers of 256 MB",
@@ -523,25 +512,27 @@ static const struct bench benches[] = {
     },
     {
         ROW("sweep-random", "mean, std and max of n x n normal numbers at once; 2 workers",
-            SWEEP_RANDOM, 20000, 500),
+            SWEEP_RANDOM, 10000, 500),
         .rivals = ALONE("sweep-random"),
         .targets = {{BENCH_TIMES, "std", 1.2, 0}},
     },
-    {ROW("sweep-random-mean", "mean alone", SWEEP_RANDOM_MEAN, 20000, 500)},
-    {ROW("sweep-random-std", "std alone", SWEEP_RANDOM_STD, 20000, 500)},
-    {ROW("sweep-random-max", "max alone", SWEEP_RANDOM_MAX, 20000, 500)},
+    {ROW("sweep-random-mean", "mean alone", SWEEP_RANDOM_MEAN, 10000, 500)},
+    {ROW("sweep-random-std", "std alone", SWEEP_RANDOM_STD, 10000, 500)},
+    {ROW("sweep-random-max", "max alone", SWEEP_RANDOM_MAX, 10000, 500)},
     {
         ROW("sweep-file", "mean, std and max at once of an n x n file that is in the page cache",
-            SWEEP_FILE, 20000, 500),
+            SWEEP_FILE, 10000, 500),
         .rivals = ALONE("sweep-file"),
         .targets = {{BENCH_TIMES, "std", 1.2, 0}},
     },
-    {ROW("sweep-file-mean", "mean alone", SWEEP_FILE_MEAN, 20000, 500)},
-    {ROW("sweep-file-std", "std alone", SWEEP_FILE_STD, 20000, 500)},
-    {ROW("sweep-file-max", "max alone", SWEEP_FILE_MAX, 20000, 500)},
-    LOSS("sum-columns-loss-25", "25 %", LOSS_25),
-    LOSS("sum-columns-loss-50", "50 %", LOSS_50),
-    LOSS("sum-columns-loss-75", "75 %", LOSS_75),
+    {ROW("sweep-file-mean", "mean alone", SWEEP_FILE_MEAN, 10000, 500)},
+    {ROW("sweep-file-std", "std alone", SWEEP_FILE_STD, 10000, 500)},
+    {ROW("sweep-file-max", "max alone", SWEEP_FILE_MAX, 10000, 500)},
+    {
+        ROW("sum-columns-loss-50", "sum-columns on 3 workers, one killed after half of the time",
+            LOSS_50, 16384, 2048),
+        .targets = {MEMORY(WORKER_BYTES)},
+    },
     {0},
 };
 

@@ -10,21 +10,34 @@
     .name = (name_), .topic = TOPIC, .work = (source), .unit = "s", .size = 16000000,              \
     .quick_size = 160000, .python_program = PROGRAM, .python_job = (job), .work_is_source = true
 
+#define AHEAD_OF(peer)                                                                             \
+    {                                                                                              \
+        BENCH_RATIO, (peer), 1, 0                                                                  \
+    }
+#define IN_PROCESS(name, source)                                                                   \
+    ROW("expr-" name, source, "tessera"),                                                          \
+        .rivals = {{BENCH_PEER, "dask-threads", PROGRAM, "dask", 0},                               \
+                   {BENCH_PEER, "numpy", PROGRAM, "numpy", 0}}
+
 static const struct bench in_process[] = {
+#define CORE(name, source)                                                                         \
+    {IN_PROCESS(name, source), .is_core = true,                                                    \
+     .targets = {AHEAD_OF("dask-threads"), AHEAD_OF("numpy")}},
+#define GRAPH(name, source)                                                                        \
+    {IN_PROCESS(name, source), .is_core = true, .targets = {AHEAD_OF("dask-threads")}},
 #define MORE(name, source)                                                                         \
-    {ROW("expr-" name, source, "tessera"),                                                         \
-     .rivals = {{BENCH_PEER, "dask-threads", PROGRAM, "dask", 0},                                  \
-                {BENCH_PEER, "numpy", PROGRAM, "numpy", 0}}},
-#define CORE MORE
+    {IN_PROCESS(name, source), .targets = {AHEAD_OF("dask-threads"), AHEAD_OF("numpy")}},
 #include "bench/expressions.def"
     {0},
 };
 
 static const struct bench on_cluster[] = {
 #define CORE(name, source)                                                                         \
-    {ROW("cluster-" name, source, "tessera-cluster"),                                              \
+    {ROW("cluster-" name, source, "tessera-cluster"), .is_core = true,                             \
      .rivals = {{BENCH_PEER, "dask-distributed", PROGRAM, "dask-cluster", 0},                      \
-                {BENCH_PEER, "frisky", PROGRAM, "frisky-cluster", 0}}},
+                {BENCH_PEER, "frisky", PROGRAM, "frisky-cluster", 0}},                             \
+     .targets = {AHEAD_OF("dask-distributed"), AHEAD_OF("frisky")}},
+#define GRAPH CORE
 #define MORE(name, source)
 #include "bench/expressions.def"
     {0},

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Fourier transforms from memory to memory, in chunks of 2^17 elements or one line, beside FFTW
-// with a measured plan, whose making is not counted, and SciPy, on as many threads.
+// with a measured plan, whose making is not counted, on as many threads. FFTW gets the same input,
+// and compares its result with Tessera's.
+
+#include <string.h>
 
 #include "bench/bench_job.h"
+#include "bench/bench_store.h"
+#include "engine/storage/backend/disk.h"
 
 #define CHUNK_ELEMENTS (1 << 17)
 
@@ -12,16 +17,6 @@ enum { LINES, NARROW, REAL, PRIME, LONG, PLANE };
 // The elements of a row, as bench/peer/fft_jobs.py has them.
 static const int64_t lengths[] = {[LINES] = 1024, [NARROW] = 1024,  [REAL] = 1000,
                                   [PRIME] = 1009, [LONG] = 1 << 18, [PLANE] = 2048};
-
-static void *
-open_job(const struct bench_setup *setup)
-{
-    struct bench_job *job = bench_job_input(bench_job_open(setup, 0), 0, 2 * setup->size);
-    for (int64_t i = 0; job != NULL && setup->variant == NARROW && i < 2 * setup->size; i++) {
-        ((float *)(void *)job->in[0])[i] = (float)(i % 1000);
-    }
-    return bench_job_output(job, 2 * (size_t)setup->size * sizeof(double));
-}
 
 static double
 run_transform(void *state)
@@ -41,13 +36,42 @@ run_transform(void *state)
         start);
 }
 
+static void
+close_job(void *state)
+{
+    tsi_disk_remove(bench_store_path(""));
+    bench_job_close(state);
+}
+
+static void *
+open_job(const struct bench_setup *setup)
+{
+    const size_t bytes = 2 * (size_t)setup->size * sizeof(double);
+    struct bench_job *job = bench_job_input(bench_job_open(setup, 0), 0, 2 * setup->size);
+    job = bench_job_output(job, bytes);
+    if (job == NULL) {
+        return NULL;
+    }
+    for (int64_t i = 0; setup->variant == NARROW && i < 2 * setup->size; i++) {
+        const float narrow = (float)job->in[0][i];
+        memcpy((char *)job->in[0] + (size_t)i * sizeof narrow, &narrow, sizeof narrow);
+    }
+    tsi_disk_remove(bench_store_path(""));
+    tsi_disk_make(bench_store_path(""), false, NULL);
+    if (run_transform(job) < 0 || !bench_store_leave("input", job->in[0], bytes) ||
+        !bench_store_leave("result", job->out, bytes)) {
+        close_job(job);
+        return NULL;
+    }
+    return job;
+}
+
 #define ROW(job, what, which)                                                                      \
     {                                                                                              \
         .name = "fft-" job, .work = (what), .unit = "s", .size = 1 << 22, .quick_size = 1 << 18,   \
-        .open = open_job, .run = run_transform, .close = bench_job_close, .variant = (which),      \
-        .rivals = {{BENCH_PEER, "fftw", "fft_jobs.py", "fftw-" job, 0},                            \
-                   {BENCH_PEER, "scipy", "fft_jobs.py", "scipy-" job, 0}},                         \
-        .targets = {{BENCH_TIMES, "fftw", 2, 0}, {BENCH_TIMES, "scipy", 2, 0}},                    \
+        .open = open_job, .run = run_transform, .close = close_job, .variant = (which),            \
+        .rivals = {{BENCH_PEER, "fftw", "fft_jobs.py", job, 0}},                                   \
+        .targets = {{BENCH_TIMES, "fftw", 2, 0}},                                                  \
     }
 
 static const struct bench benches[] = {

@@ -38,8 +38,7 @@ expression(int variant, tess_array *x)
     }
 }
 
-// A fresh random array each time, as in the peers: seconds from the expression to the result in
-// memory.
+// A fresh random array each time: seconds from the expression to the result in memory.
 static double
 run_normal(void *state)
 {
@@ -63,14 +62,8 @@ static const struct bench benches[] = {
         .run = run_normal,
         .close = bench_job_close,
         .variant = MEAN,
-        .rivals = {{BENCH_LIMIT, "normal-mean", "normal", "mean", 0},
-                   {BENCH_PEER, "dask-threads", "dask_threads.py", "normal_mean", 0},
-                   {BENCH_PEER, "dask-generator", "dask_threads.py", "generator_mean", 0},
-                   {BENCH_PEER, "dask-expr", "dask_expressions.py", "generator_mean", 0},
-                   {BENCH_PEER, "jax", "jax_jobs.py", "normal_mean", 0}},
-        .targets = {{BENCH_RATIO, "normal-mean", 0.9, 0},
-                    {BENCH_RATIO, "dask-threads", 12, 0},
-                    {BENCH_RATIO, "dask-generator", 8, 0}},
+        .rivals = {{BENCH_LIMIT, "normal-mean", "normal", "mean", 0}},
+        .targets = {{BENCH_RATIO, "normal-mean", 0.9, 0}},
     },
     {
         .name = "main-core",
@@ -83,8 +76,7 @@ static const struct bench benches[] = {
         .run = run_normal,
         .close = bench_job_close,
         .variant = MEAN_PER_ELEMENT,
-        .rivals = {{BENCH_LIMIT, "normal-mean", "normal", "element", 1},
-                   {BENCH_PEER, "numpy", "numpy_jobs.py", "normal_element", 1}},
+        .rivals = {{BENCH_LIMIT, "normal-mean", "normal", "element", 1}},
         .targets = {{BENCH_AT_MOST, NULL, 1.4e-9, 0}},
     },
     {
@@ -98,10 +90,8 @@ static const struct bench benches[] = {
         .run = run_normal,
         .close = bench_job_close,
         .variant = MEAN,
-        .rivals = {{BENCH_SELF, "embedded", "main-embedded", NULL, WORKERS},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "normal_mean", 0},
-                   {BENCH_PEER, "dask-generator", "dask_distributed.py", "generator_mean", 0}},
-        .targets = {{BENCH_TIMES, "embedded", 1.1, 2e-3}, {BENCH_RATIO, "dask-distributed", 15, 0}},
+        .rivals = {{BENCH_SELF, "embedded", "main-embedded", NULL, WORKERS}},
+        .targets = {{BENCH_TIMES, "embedded", 1.1, 2e-3}},
     },
     {
         .name = "std-all",
@@ -113,10 +103,8 @@ static const struct bench benches[] = {
         .run = run_normal,
         .close = bench_job_close,
         .variant = STD_ALL,
-        .rivals = {{BENCH_LIMIT, "normal-std", "normal", "std", 0},
-                   {BENCH_PEER, "dask-threads", "dask_threads.py", "normal_std", 0},
-                   {BENCH_PEER, "dask-generator", "dask_threads.py", "generator_std", 0}},
-        .targets = {{BENCH_RATIO, "dask-threads", 10, 0}, {BENCH_PEAK, NULL, PEAK_BYTES, 0}},
+        .rivals = {{BENCH_LIMIT, "normal-std", "normal", "std", 0}},
+        .targets = {{BENCH_PEAK, NULL, PEAK_BYTES, 0}},
     },
     {
         .name = "std-centred",
@@ -128,9 +116,7 @@ static const struct bench benches[] = {
         .run = run_normal,
         .close = bench_job_close,
         .variant = STD_CENTRED,
-        .rivals = {{BENCH_PEER, "dask-threads", "dask_threads.py", "normal_centred_std", 0},
-                   {BENCH_PEER, "dask-generator", "dask_threads.py", "generator_centred_std", 0}},
-        .targets = {{BENCH_RATIO, "dask-threads", 10, 0}, {BENCH_PEAK, NULL, PEAK_BYTES, 0}},
+        .targets = {{BENCH_PEAK, NULL, PEAK_BYTES, 0}},
     },
     {0},
 };

@@ -18,7 +18,6 @@ enum {
     STRIDED_SUM,
     NPY_SUM,
     NPY_SUM_SQUARE,
-    NPY_SAVE,
     NPY_SAVE_QUICK
 };
 
@@ -101,7 +100,7 @@ static double
 run_save(struct bench_job *job, double start)
 {
     tess_save_options options = TESS_SAVE_OPTIONS_INIT;
-    options.quick = job->setup.variant == NPY_SAVE_QUICK;
+    options.quick = true;
     if (tess_save_npy_with(job->kept[0], npy_path, &options) != TESS_OK) {
         return bench_job_fail(job);
     }
@@ -151,82 +150,50 @@ static const struct bench benches[] = {
     {
         ROW("transpose-add", "(x + x.T).mean(axis 1), x n x n float64 in memory", TRANSPOSE_ADD,
             open_memory, bench_job_close),
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0},
-                   {BENCH_PEER, "dask-threads", "dask_threads.py", "transpose_add", 0},
-                   {BENCH_PEER, "dask-expr", "dask_expressions.py", "transpose_add", 0},
-                   {BENCH_PEER, "jax", "jax_jobs.py", "transpose_add", 0},
-                   {BENCH_PEER, "numpy", "numpy_jobs.py", "transpose_add", 0}},
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
         .targets = {{BENCH_RATIO, "memory-copy", 0.5, 0}},
     },
     {
         ROW("transpose-add-cluster", "(x + x.T).mean(axis 1), x n x n float64 on 2 workers",
             TRANSPOSE_ADD, open_cluster, bench_job_close),
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "transpose_add", 0}},
-        .targets = {{BENCH_RATIO, "dask-distributed", 8, 0}},
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
     },
     {
         ROW("rechunk-sum", "columns to rows of chunks, then sum(axis 1), x n x n float64 in memory",
             RECHUNK_SUM, open_memory, bench_job_close),
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0},
-                   {BENCH_PEER, "dask-threads", "dask_threads.py", "rechunk_sum", 0}},
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
         .targets = {{BENCH_RATIO, "memory-copy", 0.5, 0}},
     },
     {
         ROW("rechunk-sum-cluster",
             "columns to rows of chunks, then sum(axis 1), x n x n float64 on 2 workers",
             RECHUNK_SUM, open_cluster, bench_job_close),
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "rechunk_sum", 0}},
-        .targets = {{BENCH_RATIO, "dask-distributed", 8, 0}},
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
     },
     {
         ROW("transpose", "x.T to memory, x n x n float64", TRANSPOSE, open_memory, bench_job_close),
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0},
-                   {BENCH_PEER, "numpy", "numpy_jobs.py", "transpose", 0}},
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
     },
     {
         ROW("strided-sum", "x[::2, ::3].sum(axis 1), x n x n float64 in memory", STRIDED_SUM,
             open_memory, bench_job_close),
-        .rivals = {{BENCH_LIMIT, "memory-read-half", "bandwidth", "read-half-square", 0},
-                   {BENCH_PEER, "dask-threads", "dask_threads.py", "strided_sum", 0},
-                   {BENCH_PEER, "dask-expr", "dask_expressions.py", "strided_sum", 0},
-                   {BENCH_PEER, "jax", "jax_jobs.py", "strided_sum", 0},
-                   {BENCH_PEER, "numpy", "numpy_jobs.py", "strided_sum", 0}},
-        .targets = {{BENCH_RATIO, "numpy", 1.2, 0}},
+        .rivals = {{BENCH_LIMIT, "memory-read-half", "bandwidth", "read-half-square", 0}},
     },
     {
         ROW("npy-sum", "sum(axis 1) of an n x n NPY file that is in the page cache", NPY_SUM,
             open_file, close_file),
-        .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-square", 0},
-                   {BENCH_PEER, "dask-threads", "dask_threads.py", "npy_sum", 0},
-                   {BENCH_PEER, "numpy", "numpy_jobs.py", "npy_sum", 0},
-                   {BENCH_PEER, "numpy-read", "numpy_jobs.py", "npy_sum_read", 0}},
-        .targets = {{BENCH_RATIO, "dask-threads", 1.5, 0}, {BENCH_RATIO, "numpy", 1.5, 0}},
+        .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-square", 0}},
     },
     {
         ROW("npy-sum-square", "sum(axis 1) of a cached n x n NPY file in 8 x 8 chunks",
             NPY_SUM_SQUARE, open_file, close_file),
-        .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-square", 0},
-                   {BENCH_PEER, "dask-threads", "dask_threads.py", "npy_sum_square", 0},
-                   {BENCH_PEER, "numpy", "numpy_jobs.py", "npy_sum", 0}},
-        .targets = {{BENCH_RATIO, "dask-threads", 1.5, 0}, {BENCH_RATIO, "numpy", 1.5, 0}},
-    },
-    {
-        ROW("npy-save", "x to an NPY file and to the disk, x n x n float64 in memory", NPY_SAVE,
-            open_file, close_file),
-        .repeat = 3,
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0},
-                   {BENCH_PEER, "numpy", "numpy_jobs.py", "npy_save", 0},
-                   {BENCH_PEER, "numpy-fsync", "numpy_jobs.py", "npy_save_durably", 0}},
+        .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-square", 0}},
     },
     {
         ROW("npy-save-quick",
             "n x n float64 to an NPY file, left to the page cache as np.save() does",
             NPY_SAVE_QUICK, open_file, close_file),
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0},
-                   {BENCH_PEER, "numpy", "numpy_jobs.py", "npy_save", 0}},
-        .targets = {{BENCH_RATIO, "numpy", 1, 0}},
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
     },
     {0},
 };

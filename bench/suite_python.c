@@ -1,117 +1,104 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The Python package. Its side of each row is a job of a script in peer/, as the peers' are.
+// The Python package. All contestants of a row run the same function of peer/python_jobs.py.
 
 #include "bench/bench.h"
 
+#define PEER(name, job)                                                                            \
+    {                                                                                              \
+        BENCH_PEER, (name), "python_jobs.py", (job), 0                                             \
+    }
+#define THREADS(job) PEER("dask-threads", "dask." job)
+#define DISTRIBUTED(job) PEER("dask-distributed", "dask-cluster." job)
+#define FRISKY(job) PEER("frisky", "frisky-cluster." job)
+
+#define ROW(title, job, what, n, quick)                                                            \
+    .name = (title), .python_job = (job), .work = (what), .size = (n), .quick_size = (quick)
+#define TIME(...) ROW(__VA_ARGS__), .unit = "s"
+#define RATE(...) ROW(__VA_ARGS__), .unit = "tasks/s", .more_is_better = true
+
+#define MEAN "normal(size=(n, n), chunks=n // 10).mean(axis=0)"
+
 static const struct bench benches[] = {
     {
-        .name = "python-main",
-        .work = "normal(n x n, 10 x 10 chunks).mean(axis 0), from Python",
-        .unit = "s",
-        .size = 10000,
-        .quick_size = 1000,
-        .python_job = "tessera.main",
-        .rivals = {{BENCH_SELF, "c", "main-embedded", NULL, 0},
-                   {BENCH_PEER, "dask-threads", "python_jobs.py", "dask.main", 0},
-                   {BENCH_PEER, "jax", "jax_jobs.py", "normal_mean", 0}},
-        .targets = {{BENCH_TIMES, "c", 1.05, 0}},
+        TIME("python-main", "tessera.main", "random." MEAN, 10000, 1000),
+        .rivals = {{BENCH_SELF, "c", "main-embedded", NULL, 0}, THREADS("main")},
+        .targets = {{BENCH_TIMES, "c", 1.05, 0}, {BENCH_RATIO, "dask-threads", 12, 0}},
     },
     {
-        .name = "python-import",
-        .work = "import tessera.array, in a new process that has imported NumPy",
-        .unit = "s",
-        .size = 1,
-        .quick_size = 1,
-        .python_job = "tessera.import",
-        .rivals = {{BENCH_PEER, "dask-threads", "python_jobs.py", "dask.import", 0},
-                   {BENCH_PEER, "jax", "python_jobs.py", "jax.import", 0}},
+        TIME("python-main-rng", "tessera.generator", "random.default_rng()." MEAN, 10000, 1000),
+        .rivals = {THREADS("generator")},
+        .targets = {{BENCH_RATIO, "dask-threads", 8, 0}},
+    },
+    {
+        TIME("python-cluster", "tessera-cluster.main", "random." MEAN " on 2 workers", 10000, 1000),
+        .rivals = {{BENCH_SELF, "embedded", "python-main", NULL, 2}, DISTRIBUTED("main")},
+        .targets = {{BENCH_TIMES, "embedded", 1.1, 2e-3}, {BENCH_RATIO, "dask-distributed", 15, 0}},
+    },
+    {
+        TIME("python-cluster-rng", "tessera-cluster.generator",
+             "random.default_rng()." MEAN " on 2 workers", 10000, 1000),
+        .rivals = {DISTRIBUTED("generator")},
+    },
+    {
+        TIME("python-import", "tessera.import",
+             "import the array module, in a new process that has imported NumPy", 1, 1),
+        .rivals = {THREADS("import")},
         .targets = {{BENCH_AT_MOST, NULL, 60e-3, 0}},
     },
     {
-        .name = "python-tiny",
-        .work = "(x + i).sum() of 10 elements, built and computed: median of n",
-        .unit = "s",
-        .size = 500,
-        .quick_size = 20,
-        .python_job = "tessera.tiny",
-        .rivals = {{BENCH_PEER, "dask-threads", "python_jobs.py", "dask.tiny", 0},
-                   {BENCH_PEER, "jax", "python_jobs.py", "jax.tiny", 0}},
+        TIME("python-tiny", "tessera.tiny",
+             "(x + i).sum() of 10 elements, built and computed: median of n", 200, 20),
+        .rivals = {THREADS("tiny")},
         .targets = {{BENCH_AT_MOST, NULL, 60e-6, 0}},
     },
     {
-        .name = "python-blocks",
-        .work = "x.map_blocks(np.sqrt).sum() of n x n in memory, 10 x 10 chunks",
-        .unit = "s",
-        .size = 5000,
-        .quick_size = 100,
-        .python_job = "tessera.blocks",
-        .rivals = {{BENCH_PEER, "dask-threads", "python_jobs.py", "dask.blocks", 0}},
+        TIME("python-latency", "tessera-cluster.tiny", "python-tiny on 2 workers", 30, 10),
+        .rivals = {DISTRIBUTED("tiny")},
     },
     {
-        .name = "python-chain",
-        .work = "five map_blocks(b + 1) and a sum of n x n in memory, 10 x 10 chunks",
-        .unit = "s",
-        .size = 4000,
-        .quick_size = 100,
-        .python_job = "tessera.chain",
-        .rivals = {{BENCH_PEER, "dask-threads", "python_jobs.py", "dask.chain", 0}},
+        RATE("python-chunks", "tessera-cluster.chunks",
+             "(arange(n, chunks=1) + i).persist() on 2 workers", 1000, 20),
+        .rivals = {DISTRIBUTED("chunks")},
     },
     {
-        .name = "python-chain-large",
-        .work = "five map_blocks(b + 1) and a sum of n x n in memory, 4 x 4 chunks",
-        .unit = "s",
-        .size = 4000,
-        .quick_size = 100,
-        .python_job = "tessera.chain-large",
-        .rivals = {{BENCH_PEER, "dask-threads", "python_jobs.py", "dask.chain-large", 0}},
+        RATE("python-map", "tessera-cluster.map",
+             "client.gather(client.map(add, ...)) of n calls on 2 workers", 1000, 20),
+        .rivals = {DISTRIBUTED("map")},
     },
     {
-        .name = "python-windows",
-        .work = "means of sliding windows of 30 rows of 3,650 x n in memory, 10 chunks",
-        .unit = "s",
-        .size = 1000,
-        .quick_size = 100,
-        .python_job = "tessera.windows",
-        .rivals = {{BENCH_PEER, "dask-threads", "python_jobs.py", "dask.windows", 0}},
+        TIME("python-chain", "tessera.chain",
+             "five map_blocks(lambda b: b + 1) and a sum of n x n in memory, 10 x 10 chunks", 4000,
+             100),
+        .rivals = {THREADS("chain")},
     },
     {
-        .name = "python-lambda",
-        .work =
-            "x.map_blocks(lambda b: sqrt(b) + sin(b)).sum() of n x n on 2 workers, 10 x 10 chunks",
-        .unit = "s",
-        .size = 4000,
-        .quick_size = 100,
-        .python_program = "cluster_jobs.py",
-        .python_job = "tessera.blocks",
-        .rivals = {{BENCH_PEER, "dask-distributed", "cluster_jobs.py", "dask.blocks", 0},
-                   {BENCH_PEER, "frisky", "cluster_jobs.py", "frisky.blocks", 0}},
+        TIME("python-chain-large", "tessera.chain-large", "python-chain with 4 x 4 chunks", 4000,
+             100),
+        .rivals = {THREADS("chain-large")},
+    },
+    {
+        TIME("python-lambda", "tessera-cluster.blocks",
+             "map_blocks(lambda b: sqrt(b) + sin(b)) and a sum of n x n on 2 workers, 10 x 10 "
+             "chunks",
+             3000, 100),
+        .rivals = {DISTRIBUTED("blocks"), FRISKY("blocks")},
         .targets = {{BENCH_RATIO, "dask-distributed", 1, 0}, {BENCH_RATIO, "frisky", 1, 0}},
     },
     {
-        .name = "python-map-busy",
-        .work = "client.map of 200 Python loops of n steps on 2 workers",
-        .unit = "s",
-        .size = 100000,
-        .quick_size = 100,
-        .python_program = "cluster_jobs.py",
-        .python_job = "tessera.calls",
-        .rivals = {{BENCH_PEER, "dask-distributed", "cluster_jobs.py", "dask.calls", 0},
-                   {BENCH_PEER, "frisky", "cluster_jobs.py", "frisky.calls", 0}},
+        TIME("python-map-busy", "tessera-cluster.calls",
+             "client.map of 100 Python loops of n steps on 2 workers", 100000, 100),
+        .rivals = {DISTRIBUTED("calls"), FRISKY("calls")},
         .targets = {{BENCH_RATIO, "dask-distributed", 1, 0}, {BENCH_RATIO, "frisky", 1, 0}},
     },
     {
-        .name = "python-pass",
-        .work = "one submitted call makes n float64, and the next sums them, on 2 workers",
-        .unit = "s",
-        .size = 12500000,
-        .quick_size = 200000,
-        .python_program = "cluster_jobs.py",
-        .python_job = "tessera.passing",
-        .rivals = {{BENCH_PEER, "dask-distributed", "cluster_jobs.py", "dask.passing", 0}},
+        TIME("python-pass", "tessera-cluster.passing",
+             "one submitted call makes n float64, and the next sums them, on 2 workers", 12500000,
+             200000),
+        .rivals = {DISTRIBUTED("passing")},
     },
     {0},
 };
 
 const struct bench_suite bench_suite_python = {
-    "python", "what the Python package adds to the library", benches};
+    "python", "the main job, small computes and functions, from Python", benches};

@@ -5,7 +5,7 @@
 #include "bench/bench_job.h"
 
 #define CHUNK 1000000
-enum { NORMAL_F64, NORMAL_F32, UNIFORM, INTEGERS_I64, INTEGERS_I32, INTEGERS_U8 };
+enum { NORMAL_F64, UNIFORM };
 
 static void *
 open_job(const struct bench_setup *setup)
@@ -19,20 +19,9 @@ source(struct bench_job *job)
     const tess_shape shape = TESS_SHAPE(job->setup.size);
     const tess_chunks chunks = TESS_CHUNKS(CHUNK);
     tess_session *session = job->session;
-    switch (job->setup.variant) {
-    case NORMAL_F64:
-        return tess_random_standard_normal(session, shape, chunks, TESS_F64);
-    case NORMAL_F32:
-        return tess_random_standard_normal(session, shape, chunks, TESS_F32);
-    case UNIFORM:
-        return tess_random_uniform(session, shape, chunks, 0.0, 1.0);
-    case INTEGERS_I64:
-        return tess_random_integers(session, shape, chunks, TESS_I64, 0, 1000);
-    case INTEGERS_I32:
-        return tess_random_integers(session, shape, chunks, TESS_I32, 0, 1000);
-    default:
-        return tess_random_integers(session, shape, chunks, TESS_U8, 0, 100);
-    }
+    return job->setup.variant == UNIFORM
+               ? tess_random_uniform(session, shape, chunks, 0.0, 1.0)
+               : tess_random_standard_normal(session, shape, chunks, TESS_F64);
 }
 
 static double
@@ -44,30 +33,19 @@ run_source(void *state)
     return seconds / (double)job->setup.size;
 }
 
-#define ROW(title, what, which, limit, peer)                                                       \
+#define ROW(title, what, which, limit)                                                             \
     {                                                                                              \
         .name = (title), .work = (what), .unit = "s/element", .size = 50000000,                    \
         .quick_size = 500000, .threads = 1, .open = open_job, .run = run_source,                   \
         .close = bench_job_close, .variant = (which),                                              \
         .rivals = {                                                                                \
             {BENCH_LIMIT, "philox", "normal", (limit), 1},                                         \
-            {BENCH_PEER, "numpy", "numpy_jobs.py", (peer), 1},                                     \
         },                                                                                         \
     }
 
 static const struct bench benches[] = {
-    ROW("normal-f64", "normal float64, by one thread, summed", NORMAL_F64, "normals",
-        "random_normal"),
-    ROW("normal-f32", "normal float32, by one thread, summed", NORMAL_F32, "normals",
-        "random_normal_f32"),
-    ROW("uniform-f64", "uniform float64, by one thread, summed", UNIFORM, "uniforms",
-        "random_uniform"),
-    ROW("integers-i64", "int64 below 1000, by one thread, summed", INTEGERS_I64, "uniforms",
-        "random_i64"),
-    ROW("integers-i32", "int32 below 1000, by one thread, summed", INTEGERS_I32, "uniforms",
-        "random_i32"),
-    ROW("integers-u8", "uint8 below 100, by one thread, summed", INTEGERS_U8, "uniforms",
-        "random_u8"),
+    ROW("normal-f64", "normal float64, by one thread, summed", NORMAL_F64, "normals"),
+    ROW("uniform-f64", "uniform float64, by one thread, summed", UNIFORM, "uniforms"),
     {0},
 };
 

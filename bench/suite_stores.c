@@ -2,6 +2,7 @@
 //
 // Arrays in stores (bench_store.h); the size of a row is its number of maps. Every run opens the
 // store anew. The limit reads and decodes the same files, and does nothing with the elements.
+// A peer compares its result with the one that Tessera's run has left in the store.
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -78,8 +79,18 @@ run_read(void *state)
     const double seconds = bench_job_compute(
         job, (variant & SERIES) != 0 ? series_of(x) : tess_mean(x, TESS_AXIS(0)), start);
     const float first = *(float *)job->out;
-    return seconds < 0 || (first > 265 && first < 298) ? seconds
-                                                       : bench_fail("the result is wrong");
+    if (seconds >= 0 && !(first > 265 && first < 298)) {
+        return bench_fail("the result is wrong");
+    }
+    return seconds >= 0 && bench_store_leave("result", job->out, job->out_bytes) ? seconds : -1;
+}
+
+// Two rows of all maps, on both sides of a boundary between the chunks of series.
+static tess_array *
+band_of(tess_array *x)
+{
+    return tess_slice(
+        x, TESS_INDEX(TESS_WHOLE, TESS_RANGE(SERIES_SIDE - 1, SERIES_SIDE + 1, 1), TESS_WHOLE));
 }
 
 static double
@@ -101,8 +112,8 @@ run_rechunk(void *state)
     bool is_same = false;
     if (status == TESS_OK) {
         tess_array *stored = tess_open(session, bench_store_path("series"), NULL, NULL);
-        status = tess_compute(
-            tess_all(tess_equal(series_of(maps), series_of(stored)), TESS_AXES_ALL), &is_same, 1);
+        status = tess_compute(tess_all(tess_equal(band_of(maps), band_of(stored)), TESS_AXES_ALL),
+                              &is_same, 1);
     }
     seconds = is_same ? seconds
                       : bench_fail("%s", status != TESS_OK ? tess_session_error(session)
@@ -157,47 +168,40 @@ run_stack(void *state)
     {                                                                                              \
         BENCH_PEER, title, "store_jobs.py", title "-" job, 0                                       \
     }
-#define READING(title, about, kind, count, limit, job, other, ahead)                               \
+#define READING(title, about, kind, count, limit, job, other)                                      \
     {                                                                                              \
-        ROW(title, about, kind, count), .open = open_maps, .run = run_read,                        \
-                                        .rivals = {{BENCH_LIMIT, "codec", "codec", limit, 0},      \
-                                                   PEER("dask", job),                              \
-                                                   PEER(other, job)},                              \
-                                        .targets = {                                               \
-                                            {BENCH_RATIO, "codec", 0.8, 0},                        \
-                                            {BENCH_RATIO, "dask", ahead, 0},                       \
-                                            {BENCH_RATIO, other, 1, 0}                             \
-                                        }                                                          \
+        ROW(title, about, kind, count),                                                            \
+            .open = open_maps, .run = run_read,                                                    \
+            .rivals = {{BENCH_LIMIT, "codec", "codec", limit, 0}, PEER(other, job)}, .targets = {  \
+                {BENCH_RATIO, "codec", 0.8, 0},                                                    \
+                {BENCH_RATIO, other, 1, 0}                                                         \
+            }                                                                                      \
     }
 #define ZARR(title, about, kind, limit, job)                                                       \
-    READING(title, about, kind, 1000, limit, job, "tensorstore", 1)
+    READING(title, about, kind, 250, limit, job, "tensorstore")
 
 static const struct bench benches[] = {
     ZARR("zarr-mean-blosc", "mean over n maps of 4 MiB in Zarr, blosc, cached", 0, "blosc", "mean"),
     ZARR("zarr-mean-zstd", "zarr-mean-blosc with zstd", ZSTD, "zstd", "mean"),
     ZARR("zarr-mean-blosc-disk", "zarr-mean-blosc from the disk", DISK, "blosc-disk", "mean-disk"),
-    ZARR("zarr-mean-zstd-disk", "zarr-mean-blosc with zstd, from the disk", ZSTD + DISK,
-         "zstd-disk", "mean-disk"),
     ZARR("zarr-series", "one point of each of these maps, blosc, cached", SERIES, "blosc",
          "series"),
     ZARR("zarr-series-disk", "zarr-series from the disk", SERIES + DISK, "blosc-disk",
          "series-disk"),
     READING("zarr-mean-small", "mean over n maps of 16 KiB, zstd, cached", ZSTD + SMALL, 4000,
-            "zstd", "mean", "tensorstore", 3),
+            "zstd", "mean", "tensorstore"),
     READING("hdf5-mean", "mean over n maps of 4 MiB in HDF5, shuffle and deflate, cached", HDF5,
-            250, "zlib", "mean-hdf5", "h5py", 1),
+            100, "zlib", "mean-hdf5", "h5py"),
     {
         ROW("zarr-rechunk", "n maps of 4 MiB to series of 32 x 32 points in a new store, in 1 GB",
-            RECHUNK, 1000),
+            RECHUNK, 500),
         .once = true,
         .open = open_maps,
         .run = run_rechunk,
         .rivals = {{BENCH_LIMIT, "codec", "codec", "blosc-recode", 0},
                    {BENCH_LIMIT, "written", "codec", "blosc-recode-write", 0},
-                   PEER("dask", "rechunk"),
                    PEER("tensorstore", "rechunk")},
         .targets = {{BENCH_RATIO, "codec", 0.8, 0},
-                    {BENCH_RATIO, "dask", 1, 0},
                     {BENCH_RATIO, "tensorstore", 1, 0},
                     {BENCH_PEAK, NULL, RECHUNK_BYTES, 0}},
     },

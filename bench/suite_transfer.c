@@ -45,7 +45,14 @@ run_add(void *state)
         tess_from_memory(job->session, job->in[0], TESS_F64, shape, NULL, TESS_CHUNKS_AUTO);
     tess_array *b =
         tess_from_memory(job->session, job->in[1], TESS_F64, shape, NULL, TESS_CHUNKS_AUTO);
-    return bench_job_compute(job, tess_add(a, b), start);
+    const double seconds = bench_job_compute(job, tess_add(a, b), start);
+    const double *sum = job->out;
+    for (int64_t i = 0; i < job->setup.size && seconds >= 0; i++) {
+        if (sum[i] != job->in[0][i] + job->in[1][i]) {
+            return bench_fail("element %lld of the sum is wrong", (long long)i);
+        }
+    }
+    return seconds;
 }
 
 // A square of elements in rows of chunks.
@@ -163,15 +170,13 @@ static const struct bench benches[] = {
     {
         ADDS("vector-add-8MB", "a + b by a worker: 2 x 8 MB to it, 8 MB back", 1000000, 100000,
              BENCH_IPC),
-        .rivals = {{BENCH_PEER, "mpi", "mpi_add.py", "add", 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "vector_add", 0}},
+        .rivals = {{BENCH_PEER, "mpi", "mpi_add.py", "add", 0}},
         .targets = {{BENCH_RATIO, "mpi", 1, 0}},
     },
     {
         ADDS("vector-add-80MB", "a + b by a worker: 2 x 80 MB to it, 80 MB back", 10000000, 200000,
              BENCH_IPC),
-        .rivals = {{BENCH_PEER, "mpi", "mpi_add.py", "add", 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "vector_add", 0}},
+        .rivals = {{BENCH_PEER, "mpi", "mpi_add.py", "add", 0}},
         .targets = {{BENCH_RATIO, "mpi", 1, 0}},
     },
     {
@@ -183,47 +188,44 @@ static const struct bench benches[] = {
         ADDS("vector-add-80MB-tcp", "vector-add-80MB over tcp, without encryption", 10000000,
              200000, BENCH_TCP_OPEN),
         .rivals = {{BENCH_SELF, "ipc", "vector-add-80MB-ipc", NULL, 0},
-                   {BENCH_PEER, "mpi-tcp", "mpi_add.py", "add_tcp", 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "vector_add", 0}},
+                   {BENCH_PEER, "mpi-tcp", "mpi_add.py", "add_tcp", 0}},
     },
     {
         ADDS("vector-add-80MB-curve", "vector-add-80MB with CURVE, as between hosts", 10000000,
              200000, BENCH_TCP_CURVE),
-        .rivals = {{BENCH_SELF, "tcp-open", "vector-add-80MB-tcp", NULL, 0},
-                   {BENCH_PEER, "dask-tls", "dask_distributed.py", "vector_add_tls", 0}},
+        .rivals = {{BENCH_SELF, "tcp-open", "vector-add-80MB-tcp", NULL, 0}},
     },
     {
         MOVES("scatter-1GB", "n float64 from the client to 2 workers, negated there", SCATTER,
               BENCH_IPC),
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-rate", 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "scatter", 0}},
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-rate", 0}},
         .targets = {{BENCH_AT_LEAST, NULL, 6e9, 0}},
     },
     {
         MOVES("gather-1GB", "n float64 from 2 workers to the client", GATHER, BENCH_IPC),
-        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-rate", 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "gather", 0}},
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-rate", 0}},
         .targets = {{BENCH_AT_LEAST, NULL, 6e9, 0}},
     },
     {
         MOVES("gather-1GB-ipc", "gather-1GB, sent over ipc instead of lent", GATHER,
               BENCH_IPC_SENT),
+        .repeat = 1,
         .rivals = {{BENCH_LIMIT, "unix-socket", "stream", "unix", 0},
                    {BENCH_LIMIT, "xxh3", "checksum", "xxh3", 0},
                    {BENCH_SELF, "lent", "gather-1GB", NULL, 0}},
     },
     {
         MOVES("gather-1GB-tcp", "gather-1GB over tcp, without encryption", GATHER, BENCH_TCP_OPEN),
+        .repeat = 1,
         .rivals = {{BENCH_LIMIT, "tcp-socket", "stream", "tcp", 0},
-                   {BENCH_SELF, "ipc", "gather-1GB-ipc", NULL, 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "gather", 0}},
+                   {BENCH_SELF, "ipc", "gather-1GB-ipc", NULL, 0}},
     },
     {
         MOVES("gather-1GB-curve", "gather-1GB with CURVE, as between hosts", GATHER,
               BENCH_TCP_CURVE),
+        .repeat = 1,
         .rivals = {{BENCH_LIMIT, "libsodium", "curve", "box", 0},
-                   {BENCH_SELF, "tcp-open", "gather-1GB-tcp", NULL, 0},
-                   {BENCH_PEER, "dask-tls", "dask_distributed.py", "gather_tls", 0}},
+                   {BENCH_SELF, "tcp-open", "gather-1GB-tcp", NULL, 0}},
     },
     {
         MOVES("exchange-1GB",
@@ -235,14 +237,12 @@ static const struct bench benches[] = {
     {
         BROADCASTS("broadcast-100MB", "n float64 that one of 2 workers has, summed by both",
                    BENCH_IPC),
-        .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-2", 0},
-                   {BENCH_PEER, "dask-distributed", "dask_distributed.py", "broadcast", 0}},
+        .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-2", 0}},
     },
     {
         BROADCASTS("broadcast-100MB-curve", "broadcast-100MB with CURVE, as between hosts",
                    BENCH_TCP_CURVE),
-        .rivals = {{BENCH_SELF, "lent", "broadcast-100MB", NULL, 0},
-                   {BENCH_PEER, "dask-tls", "dask_distributed.py", "broadcast_tls", 0}},
+        .rivals = {{BENCH_SELF, "lent", "broadcast-100MB", NULL, 0}},
     },
     {0},
 };

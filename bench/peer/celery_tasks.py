@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 
-from peer import SIZE, need, percentile, serve_job, tell, timed
+from peer import SIZE, checked, need, percentile, serve_job, tell
 
 PROCESSES = 2
 START_TIMEOUT_S = 30
@@ -56,15 +56,14 @@ def start_worker():
 
 def tasks():
     def work():
-        for result in [add.delay(i, 1) for i in range(SIZE)]:
-            result.get(timeout=60)
+        return [result.get(timeout=60) for result in [add.delay(i, 1) for i in range(SIZE)]]
 
-    return lambda: SIZE / timed(work)
+    return lambda: SIZE / checked(work, range(1, SIZE + 1))
 
 
 def latency():
     return lambda: percentile(
-        [timed(lambda: add.delay(2, 3).get(timeout=60)) for _ in range(SIZE)], 0.5)
+        [checked(lambda: add.delay(2, 3).get(timeout=60), 5) for _ in range(SIZE)], 0.5)
 
 
 def main():

@@ -4,6 +4,7 @@
 A job names the library, and ends in -cluster if it runs on two worker processes with one thread
 each. The arrays are then persisted on the workers beforehand. SIZE is the length of `v`; the other
 arrays grow with it. A time includes building the expression and bringing its result to the caller.
+The first run of a row gets fresh memory for its result, and is compared with NumPy.
 """
 
 import contextlib
@@ -14,11 +15,23 @@ import re
 import time
 import warnings
 
-from peer import JOB, SIZE, THREADS, assert_same, find_built_package, need, serve_sources
+from peer import (
+    JOB,
+    SIZE,
+    THREADS,
+    assert_on_workers,
+    assert_same,
+    find_built_package,
+    local_cluster,
+    need,
+    serve_sources,
+    time_limit,
+)
 
 LIBRARY, _, PLACE = JOB.partition("-")
 MODULES = {"numpy": "numpy", "dask": "dask.array", "tessera": "tessera.array", "frisky": "dask_array"}
 SCALE = SIZE / 16_000_000
+PEER_SECONDS_MAX = 20
 
 
 def scaled(size, power=0.5):
@@ -65,9 +78,10 @@ def repeat(count, step, x):
 
 
 class Evaluator:
-    def __init__(self, np, xp, wait):
-        self.np, self.xp, self.wait = np, xp, wait
+    def __init__(self, np, xp):
+        self.np, self.xp = np, xp
         self.source, self.first = None, 0
+        self.reuse = os.environ.get("TESSERA_REUSE_RESULTS", "1")
         self.values = functools.lru_cache(4)(self.make_values)
         self.arrays = functools.lru_cache(4)(self.make_array)
         rng = np.random.default_rng(0)
@@ -82,7 +96,7 @@ class Evaluator:
         x = self.xp.from_array(self.values(name), chunks=ARRAYS[name][1], name=False)
         if PLACE:
             x = x.persist()
-            self.wait(x)
+            x.sum().compute()  # waits for all chunks
         return x
 
     def run(self, xp, source):
@@ -92,27 +106,24 @@ class Evaluator:
         scope = self.names | {name: (self.arrays if is_lazy else self.values)(name) for name in used}
         scope |= {"xp": xp, "lazy": is_lazy, "keep": lambda x: x.persist() if is_lazy else x}
         *statements, last = source.split("; ")
-        start = time.perf_counter()
-        exec("\n".join(statements), scope)
-        result = eval(last, scope)
-        result = result.compute() if hasattr(result, "compute") else self.np.asarray(result, order="C")
-        return time.perf_counter() - start, result
+        with time_limit(PEER_SECONDS_MAX) if xp is self.xp else contextlib.nullcontext():
+            start = time.perf_counter()
+            try:
+                exec("\n".join(statements), scope)
+                result = eval(last, scope)
+            except (TypeError, ValueError) as error:  # it has the function, but not for this case
+                raise NotImplementedError(error) from error
+            result = result.compute() if hasattr(result, "compute") else self.np.asarray(result, order="C")
+            return time.perf_counter() - start, result
 
     def __call__(self, source):
+        os.environ["TESSERA_REUSE_RESULTS"] = self.reuse if source == self.source else "0"
         seconds, result = self.run(self.xp, source)
         if source != self.source:
             self.source, self.first = source, seconds
             if self.xp is not self.np:
                 assert_same(result, self.run(self.np, source)[1], is_random="random." in source)
         return f"{seconds} first={self.first}s"
-
-
-def start_cluster(stack):
-    module = need("frisky" if LIBRARY == "frisky" else f"{LIBRARY}.distributed")
-    cluster = module.LocalCluster(
-        n_workers=2, threads_per_worker=1, processes=True, dashboard_address="127.0.0.1:0"
-    )
-    stack.enter_context(stack.enter_context(cluster).get_client())
 
 
 def main():
@@ -124,8 +135,9 @@ def main():
     np, xp = need("numpy", MODULES[LIBRARY])
     with contextlib.ExitStack() as stack:
         if PLACE:
-            start_cluster(stack)
-        evaluator = Evaluator(np, xp, wait=lambda x: x.sum().compute())
+            stack.enter_context(local_cluster(LIBRARY))
+            assert_on_workers(xp)
+        evaluator = Evaluator(np, xp)
         if xp is not np:  # Dask imports much on first use
             (xp.from_array(np.ones(4), chunks=2) + 1).sum().compute()
         serve_sources(evaluator)

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The transforms of bench/suite_fft.c by FFTW and by SciPy.
+# The transforms of bench/suite_fft.c by FFTW, on Tessera's input and compared with its result.
 
 from functools import partial
 
-from peer import SIZE, THREADS, need, serve_job, timed
+from peer import SIZE, STORE, THREADS, assert_same, need, serve_job, timed
 
 np = need("numpy")
 
@@ -19,8 +19,8 @@ JOBS = {
 }
 
 
-def samples(n, dtype):
-    return np.random.default_rng(0).random((SIZE // n, n)).astype(dtype)
+def left_by_tessera(name, like):
+    return np.fromfile(f"{STORE}/{name}", like.dtype, like.size).reshape(like.shape)
 
 
 def fftw(n, dtype, axes):
@@ -28,16 +28,11 @@ def fftw(n, dtype, axes):
     x = pyfftw.empty_aligned((SIZE // n, n), dtype)
     kept = n // 2 + 1 if dtype == "float64" else n
     y = pyfftw.empty_aligned((SIZE // n, kept), np.result_type(dtype, 1j))
-    plan = pyfftw.FFTW(x, y, axes, flags=["FFTW_MEASURE"], threads=THREADS)
-    x[:] = samples(n, dtype)
+    plan = pyfftw.FFTW(x, y, axes, flags=["FFTW_MEASURE"], threads=THREADS, planning_timelimit=3)
+    x[:] = left_by_tessera("input", x)
+    plan.execute()
+    assert_same(y, left_by_tessera("result", y))
     return partial(timed, plan.execute)
 
 
-def scipy(n, dtype, axes):
-    fft = need("scipy.fft")
-    transform = fft.rfftn if dtype == "float64" else fft.fftn
-    return partial(timed, partial(transform, samples(n, dtype), axes=axes, workers=THREADS))
-
-
-serve_job({f"{library.__name__}-{name}": partial(library, *job)
-           for library in (fftw, scipy) for name, job in JOBS.items()})
+serve_job({name: partial(fftw, *job) for name, job in JOBS.items()})

@@ -9,7 +9,7 @@ import shutil
 import sys
 import time
 
-from peer import JOB, SIZE, need, serve, tell, timed
+from peer import JOB, SIZE, checked, need, serve, tell
 
 np = need("numpy")
 
@@ -49,8 +49,9 @@ def main():
         start_mpi()
     from mpi4py import MPI
     comm = MPI.COMM_WORLD
-    a = np.full(SIZE, 2.0)
-    b = np.full(SIZE, 3.0)
+    a = np.arange(SIZE, dtype=float)
+    b = 2 * a
+    expected = a + b
     out = np.zeros(SIZE)
     if comm.Get_rank() == 1:
         answer(comm, a, b)
@@ -61,12 +62,13 @@ def main():
         comm.Send(a, dest=1, tag=2)
         comm.Send(b, dest=1, tag=3)
         comm.Recv(out, source=1, tag=4)
+        return out
 
     def measure():
         # The other rank is awake and waits before the clock starts.
         comm.Send(flag, dest=1, tag=1)
         comm.Recv(flag, source=1, tag=1)
-        return timed(work)
+        return checked(work, expected)
 
     serve(measure)
     comm.Send(np.zeros(1, np.int8), dest=1, tag=1)

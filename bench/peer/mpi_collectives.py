@@ -7,7 +7,7 @@ import os
 import time
 
 from mpi_add import start_mpi
-from peer import JOB, SIZE, need, serve, timed
+from peer import JOB, SIZE, assert_same, need, serve, tell, timed
 
 np = need("numpy")
 
@@ -20,7 +20,8 @@ def main():
     # Ranks spin while they wait: two on one processor lose a time slice at each step.
     processors = sorted(os.sched_getaffinity(0))
     os.sched_setaffinity(0, {processors[comm.rank % len(processors)]})
-    row, out, rows = np.ones(SIZE), np.ones(SIZE), np.ones((2, SIZE))
+    both = np.arange(2.0 * SIZE).reshape(2, SIZE)
+    row, out, rows = both[comm.rank].copy(), np.ones(SIZE), -both
     collective = {
         "broadcast": lambda: comm.Bcast(row),
         "scatter": lambda: comm.Scatter(rows, out),
@@ -32,6 +33,25 @@ def main():
         "scan": lambda: comm.Scan(row, out),
         "message": lambda: comm.Send(row, 1) if comm.rank == 0 else comm.Recv(out, 0),
     }[JOB]
+
+    collective()
+    found, expected = {
+        "broadcast": (row, both[0]),
+        "scatter": (out, -both[comm.rank]),
+        "gather": (rows, -both if comm.rank else both),
+        "allgather": (rows, both),
+        "reduce": (out, out if comm.rank else both.sum(0)),
+        "allreduce": (out, both.sum(0)),
+        "alltoall": (out, both.reshape(2, 2, -1)[:, comm.rank].ravel()),
+        "scan": (out, both.cumsum(0)[comm.rank]),
+        "message": (out, both[0] if comm.rank else out),
+    }[JOB]
+    try:
+        assert_same(found, expected)
+    except ValueError as error:
+        tell("failed", error)
+        comm.Abort(1)
+    comm.Barrier()
 
     def measure():
         if comm.rank == 0:

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # What all peers share: the arguments JOB SIZE THREADS, and the words that tessera-bench understands:
-# `ready`, then for each line that is read a number; `absent` or `failed` and why.
+# `ready`, then for each line that is read a number; `absent`, `failed` or `slow` and why.
 
 import atexit
+import contextlib
 import importlib
 import os
 import shutil
 import sys
 import tempfile
+import threading
 import time
 
 # A peer may be imported by processes that it starts, which have arguments of their own.
@@ -16,10 +18,18 @@ ARGUMENTS = sys.argv[1:] if len(sys.argv) == 4 and sys.argv[2].isdigit() else ["
 JOB = ARGUMENTS[0]
 SIZE = int(ARGUMENTS[1])
 THREADS = int(ARGUMENTS[2])
+IS_TESSERA = JOB.startswith("tessera")
+STORE = f"/tmp/tessera-bench-store-{os.getppid()}"  # see bench_store.h
 
 
 def tell(word, why):
     print(word, str(why).splitlines()[0] if str(why) else why, flush=True)
+
+
+def tell_error(error):
+    """A peer may lack a function, but Tessera may not."""
+    is_absent = isinstance(error, (AttributeError, NotImplementedError)) and not IS_TESSERA
+    tell("absent" if is_absent else "failed", f"{type(error).__name__}: {error}")
 
 
 def need(*names):
@@ -70,18 +80,53 @@ def find_built_package():
     os.environ["PYTHONPATH"] = room
 
 
-def side():
-    """The rows of a matrix of SIZE elements, a power of two, that is as square as can be."""
-    n = 1
-    while n * n * 4 <= SIZE:
-        n *= 2
-    return n
+@contextlib.contextmanager
+def local_cluster(library, **options):
+    """Yield the client of two worker processes with one thread each, on this machine only."""
+    module = need("frisky" if library == "frisky" else f"{library}.distributed")
+    options |= {"n_workers": 2, "threads_per_worker": 1, "processes": True}
+    with (
+        module.LocalCluster(dashboard_address="127.0.0.1:0", **options) as cluster,
+        cluster.get_client() as client,
+    ):
+        yield client
+
+
+def assert_on_workers(xp):
+    """Fail if `xp` computes in this process. This also makes the workers import their modules."""
+    np = need("numpy")
+    x = xp.from_array(np.arange(8.0), chunks=1).persist()
+    pids = x.map_blocks(lambda block: np.full(block.shape, os.getpid()), dtype=int).compute()
+    if os.getpid() in pids:
+        raise RuntimeError("the cluster is not used")
+
+
+@contextlib.contextmanager
+def time_limit(seconds):
+    """Say `slow` if a peer takes longer, upon which tessera-bench ends it."""
+    timer = threading.Timer(seconds, tell, ("slow", f"more than {seconds} s"))
+    if not IS_TESSERA:
+        timer.start()
+    try:
+        yield
+    finally:
+        timer.cancel()
 
 
 def timed(work):
     start = time.perf_counter()
     work()
     return time.perf_counter() - start
+
+
+def checked(work, expected):
+    """Return the seconds that `work` takes, after comparing its result with `expected`."""
+    start = time.perf_counter()
+    found = work()
+    seconds = time.perf_counter() - start
+    if not isinstance(found, int) or found != expected:  # keeps pauses between tiny calls short
+        assert_same(found, expected)
+    return seconds
 
 
 def percentile(times, share):
@@ -108,8 +153,7 @@ def serve_job(jobs):
     try:
         measure = jobs[JOB]()
     except Exception as error:
-        tell("absent" if isinstance(error, AttributeError) else "failed",
-             f"{type(error).__name__}: {error}")
+        tell_error(error)
         sys.exit(1)
     serve(measure)
 
@@ -120,10 +164,8 @@ def serve_sources(measure):
     for line in sys.stdin:
         try:
             print(measure(line.strip()), flush=True)
-        except (AttributeError, NotImplementedError) as error:
-            tell("absent", f"{type(error).__name__}: {error}")
         except Exception as error:  # whatever it is, the row goes on without this contestant
-            tell("failed", f"{type(error).__name__}: {error}")
+            tell_error(error)
 
 
 def assert_same(found, expected, is_random=False):
@@ -144,4 +186,4 @@ def assert_same(found, expected, is_random=False):
         if not np.array_equal(x, y):
             atol = rtol / 100 * np.abs(y[np.isfinite(y)]).max(initial=0)
             if is_exact or not np.allclose(x, y, rtol, atol, equal_nan=True):
-                raise ValueError(f"the result differs from NumPy's near element {start}")
+                raise ValueError(f"the result differs from the expected one near element {start}")

@@ -1,30 +1,47 @@
 # SPDX-License-Identifier: Apache-2.0
-#
-# The same lines of Python with another import: a job is LIBRARY.WORK. Tessera is the package of the
-# build tree that has this script, or else the one that is installed.
+"""The jobs of bench/suite_python.c: the same functions with another import.
 
+A job is LIBRARY.WORK, or LIBRARY-cluster.WORK on two worker processes. Frisky runs Dask's arrays.
+Each function prepares a job and returns what measures it.
+"""
+
+import contextlib
+import itertools
 import os
 import subprocess
 import sys
+import time
 
-from peer import JOB, SIZE, THREADS, find_built_package, need, percentile, serve_job, timed
+from peer import (
+    IS_TESSERA,
+    JOB,
+    SIZE,
+    THREADS,
+    assert_on_workers,
+    assert_same,
+    checked,
+    find_built_package,
+    local_cluster,
+    need,
+    percentile,
+    serve_job,
+    timed,
+)
 
-LIBRARY = JOB.partition(".")[0]
-MODULE = "jax.numpy" if LIBRARY == "jax" else f"{LIBRARY}.array"
-
-if LIBRARY == "tessera":
-    find_built_package()
-os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:THREADS])
-os.environ["JAX_PLATFORMS"] = "cpu"
-os.environ.pop("TESSERA_SCHEDULER", None)
-np, da = need("numpy", MODULE)
+PREFIX = JOB.partition(".")[0]
+LIBRARY, _, PLACE = PREFIX.partition("-")
+MODULE = "tessera.array" if IS_TESSERA else "dask.array"
+CALLS = 100
+FRESH = itertools.count(1)  # arguments differ between runs, so that no result can be reused
 
 
-def main():
-    def work():
-        da.random.normal(size=(SIZE, SIZE), chunks=SIZE // 10).mean(axis=0).compute()
+def normal_mean(random):
+    def normal(n):
+        return random().normal(size=(n, n), chunks=n // 10)
 
-    return lambda: timed(work)
+    x = normal(1000)
+    assert_same(x.mean(axis=0).compute(), x.compute().mean(axis=0))
+    return lambda: timed(lambda: normal(SIZE).mean(axis=0).compute())
 
 
 def importing():
@@ -32,35 +49,122 @@ def importing():
     return lambda: float(subprocess.check_output([sys.executable, "-c", program]))
 
 
-def tiny():
+def tiny(da):
     x = da.ones(10)
-    finish = np.asarray if LIBRARY == "jax" else type(x).compute
-    return lambda: percentile([timed(lambda i=i: finish((x + i).sum())) for i in range(SIZE)], 0.5)
+
+    def once(i):
+        start = time.perf_counter()
+        total = (x + i).sum().compute()
+        seconds = time.perf_counter() - start
+        if total != 10 * (i + 1):
+            raise ValueError(f"the sum is {total}")
+        return seconds
+
+    return lambda: percentile([once(next(FRESH)) for _ in range(SIZE)], 0.5)
 
 
-def blocks():
-    x = da.from_array(np.random.default_rng(1).random((SIZE, SIZE)), SIZE // 10).persist()
-    return lambda: timed(lambda: x.map_blocks(np.sqrt).sum().compute())
+def chunks(np, da):
+    wait = need(f"{LIBRARY}.distributed").wait
+
+    def measure():
+        i = next(FRESH)
+        start = time.perf_counter()
+        wait(x := (da.arange(SIZE, chunks=1) + i).persist())
+        seconds = time.perf_counter() - start
+        if i == 1:
+            assert_same(x.compute(), np.arange(SIZE) + i)
+        return SIZE / seconds
+
+    return measure
 
 
-def chain(parts):
-    x = da.from_array(np.random.default_rng(1).random((SIZE, SIZE)), SIZE // parts).persist()
+def mapped_blocks(np, da, function, repeats, parts):
+    values = np.random.default_rng(1).random((SIZE, SIZE))
+    x = (da.from_array(values, SIZE // parts) + 1).persist()
+    values = values + 1
+    for _ in range(repeats):
+        values = function(values)
 
-    def work():
+    def build():
         y = x
-        for _ in range(5):
-            y = y.map_blocks(lambda block: block + 1, dtype=float)
-        y.sum().compute()
+        for _ in range(repeats):
+            y = y.map_blocks(function, dtype=float)
+        return y
 
-    return lambda: timed(work)
-
-
-def windows():
-    x = da.from_array(np.random.default_rng(1).random((3650, SIZE)), (365, SIZE)).persist()
-    slide = da.lib.stride_tricks.sliding_window_view
-    return lambda: timed(lambda: slide(x, 30, axis=0).mean(-1).compute())
+    assert_same(build().compute(), values)
+    total = values.sum()
+    return lambda: checked(lambda: build().sum().compute(), total)
 
 
-WORKS = {"main": main, "import": importing, "tiny": tiny, "blocks": blocks, "windows": windows}
-WORKS |= {"chain": lambda: chain(10), "chain-large": lambda: chain(4)}
-serve_job({f"{LIBRARY}.{name}": work for name, work in WORKS.items()})
+def add(x, y):
+    return x + y
+
+
+def mapped_calls(client):
+    def measure():
+        i = next(FRESH)
+        return SIZE / checked(
+            lambda: client.gather(client.map(add, range(SIZE), [i] * SIZE, pure=False)),
+            range(i, i + SIZE),
+        )
+
+    return measure
+
+
+def sum_of_squares(count):
+    total = 0
+    for i in range(count):
+        total += i * i % 7
+    return total
+
+
+def busy_calls(client):
+    def measure():
+        counts = [SIZE + next(FRESH) for _ in range(CALLS)]
+        sums = [count // 7 * sum_of_squares(7) + sum_of_squares(count % 7) for count in counts]
+        return checked(lambda: client.gather(client.map(sum_of_squares, counts)), sums)
+
+    return measure
+
+
+def passing(np, client):
+    def measure():
+        value = float(next(FRESH))
+        return checked(
+            lambda: client.submit(np.sum, client.submit(np.full, SIZE, value)).result(),
+            SIZE * value,
+        )
+
+    return measure
+
+
+def main():
+    if IS_TESSERA:
+        find_built_package()
+    os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:THREADS])
+    os.environ.pop("TESSERA_SCHEDULER", None)
+    np, da = need("numpy", MODULE)
+    if PLACE:
+        need("cloudpickle")
+    options = {"allow_pickle": True} if IS_TESSERA else {}
+    with local_cluster(LIBRARY, **options) if PLACE else contextlib.nullcontext() as client:
+        if PLACE:
+            assert_on_workers(da)
+        works = {
+            "main": lambda: normal_mean(lambda: da.random),
+            "generator": lambda: normal_mean(da.random.default_rng),
+            "import": importing,
+            "tiny": lambda: tiny(da),
+            "chunks": lambda: chunks(np, da),
+            "chain": lambda: mapped_blocks(np, da, lambda b: b + 1, 5, 10),
+            "chain-large": lambda: mapped_blocks(np, da, lambda b: b + 1, 5, 4),
+            "blocks": lambda: mapped_blocks(np, da, lambda b: np.sqrt(b) + np.sin(b), 1, 10),
+            "map": lambda: mapped_calls(client),
+            "calls": lambda: busy_calls(client),
+            "passing": lambda: passing(np, client),
+        }
+        serve_job({f"{PREFIX}.{name}": work for name, work in works.items()})
+
+
+if __name__ == "__main__":
+    main()

@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Tessera's side of the jobs of celery_tasks.py and of `map` in dask_distributed.py, with two runners
-# in Python.
+# Tessera's side of the jobs of celery_tasks.py, with two runners in Python.
 
 import os
 import subprocess
 import sys
 
-from peer import SIZE, find_built_package, need, percentile, scratch_file, serve_job, timed
+from peer import SIZE, checked, find_built_package, need, percentile, scratch_file, serve_job
 
 if __name__ == "__main__":
     find_built_package()
@@ -21,21 +20,14 @@ def add(x, y):
 
 def tasks():
     def work():
-        for result in [add.delay(i, 1) for i in range(SIZE)]:
-            result.get(timeout=60)
+        return [result.get(timeout=60) for result in [add.delay(i, 1) for i in range(SIZE)]]
 
-    return lambda: SIZE / timed(work)
-
-
-def mapped():
-    client = need("tessera.distributed").Client(os.environ["TESSERA_SCHEDULER"])
-    return lambda: SIZE / timed(
-        lambda: client.gather(client.map(add, range(SIZE), [1] * SIZE, pure=False)))
+    return lambda: SIZE / checked(work, range(1, SIZE + 1))
 
 
 def latency():
     return lambda: percentile(
-        [timed(lambda: add.delay(2, 3).get(timeout=60)) for _ in range(SIZE)], 0.5)
+        [checked(lambda: add.delay(2, 3).get(timeout=60), 5) for _ in range(SIZE)], 0.5)
 
 
 def main():
@@ -47,7 +39,7 @@ def main():
     daemons = [subprocess.Popen([*command, "--scheduler-file", file], stdout=subprocess.DEVNULL)
                for command in commands]
     try:
-        serve_job({"tasks": tasks, "map": mapped, "latency_p50": latency})
+        serve_job({"tasks": tasks, "latency_p50": latency})
     finally:
         for daemon in daemons:
             daemon.terminate()

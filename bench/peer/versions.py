@@ -11,14 +11,13 @@ import shutil
 import subprocess
 
 versions = {"Python": platform.python_version()}
-for title, name in (("NumPy", "numpy"), ("numexpr", "numexpr"), ("Dask", "dask"),
+for title, name in (("NumPy", "numpy"), ("Dask", "dask"),
                     ("Dask distributed", "distributed"), ("Frisky", "frisky"),
                     ("dask-array", "dask-array"), ("mpi4py", "mpi4py"),
                     ("pyFFTW", "pyfftw"), ("SciPy", "scipy"),
                     ("zarr-python", "zarr"), ("h5py", "h5py"), ("TensorStore", "tensorstore"),
                     ("xarray", "xarray"), ("flox", "flox"),
-                    ("Celery", "celery"), ("redis (Python)", "redis"),
-                    ("cryptography", "cryptography"), ("python-blosc2", "blosc2"), ("JAX", "jax")):
+                    ("Celery", "celery"), ("redis (Python)", "redis")):
     with contextlib.suppress(importlib.metadata.PackageNotFoundError):
         versions[title] = importlib.metadata.version(name)
 for title, program in (("Open MPI", "mpirun"), ("Redis", "redis-server")):

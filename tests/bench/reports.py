@@ -192,7 +192,7 @@ def check_damage(room):
         damaged = copy.deepcopy(whole)
         del damaged["benches"][0][key]
         path = write(room, "damaged.json", damaged)
-        code = 0 if key == "noise" else 1
+        code = 0 if key in ("noise", "peak_resident_bytes") else 1
         run("report", path, "--html", str(room / "x.html"), code=code)
     for key, value in (("values", ["a"]), ("name", 3), ("rivals", [1]), ("targets", [{}]),
                        ("status", None), ("min", "0")):

@@ -82,14 +82,13 @@ says "0 benches"
 runs 0 "$bench" --quick --only "$(printf 'x\377')" --json -
 says '"command": "tessera-bench"'
 
-# In a directory without daemons, limits and peers these are absent, what needs them fails, and the
+# In a directory without daemons and limits these are absent, what needs them fails, and the
 # rest goes on.
 mkdir -p alone/bin
 cp "$bench" alone/bin/tessera-bench
 alone=$room/alone/bin/tessera-bench
-runs 1 "$alone" run main-core latency-p50 first-result --quick --peers
+runs 1 "$alone" run main-core latency-p50 first-result --quick
 says "normal-mean        absent: not installed"
-says "numpy              absent: not installed"
 says "latency-p50           FAILED: "
 says "first-result          "
 says "3 benches"

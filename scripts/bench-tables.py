@@ -1,0 +1,262 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Writes the published run, its tables and its chart. bench-tables.sh describes the arguments."""
+
+import json
+import math
+import os
+import re
+import statistics
+import sys
+import textwrap
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parent.parent
+RESULTS = TOP / "bench/results/run.json"
+SOURCE_SUITES = ("expressions", "cluster", "xarray", "workloads")
+HEADLINES = ("python-main", "python-main-rng", "python-cluster", "python-cluster-rng",
+             "python-chunks", "python-map", "python-tasks")
+SWEEPS = {
+    "Core expressions": lambda row: row["suite"] == "expressions" and row.get("core"),
+    "Other expressions": lambda row: row["suite"] == "expressions" and not row.get("core"),
+    "Core expressions on two workers": lambda row: row["suite"] == "cluster",
+    "xarray jobs": lambda row: row["suite"] == "xarray",
+}
+COLOURS = {"dask-threads": "#e69f00", "numpy": "#0072b2", "dask-distributed": "#d55e00",
+           "frisky": "#009e73", "dask-flox": "#cc79a7", "others": "#666666"}
+
+
+def compact(value, key=None):
+    """Round numbers, and leave out file names and what nothing reads."""
+    if isinstance(value, dict):
+        return {k: compact(v, k) for k, v in value.items() if k != "noise"}
+    if isinstance(value, list):
+        return [compact(item) for item in value]
+    if key == "command":
+        return re.sub(r" --(json|csv|html|table|baseline)[ =].*?(?= --|$)", "", value)
+    if key == "why":
+        return re.sub(r"(?<!\w)/[\w./+-]+", "FILE", value)
+    return float(f"{value:.4g}") if isinstance(value, float) else value
+
+
+def join(paths):
+    parts = [compact(json.loads(Path(path).read_bytes())) for path in paths]
+    parts.sort(key=lambda part: part["started"])
+    versions = {name: text for part in parts for name, text in part["versions"].items()}
+    for part in parts:
+        if part["quick"]:
+            raise ValueError("a run with --quick is not a measurement")
+        if part["machine"] != parts[0]["machine"]:
+            raise ValueError("the documents are from different machines")
+        if part["started"][:10] != parts[0]["started"][:10]:
+            raise ValueError("the documents are from different days")
+        if not part["versions"].items() <= versions.items():
+            raise ValueError("the documents are from different versions")
+    rows = {row["name"]: row for part in parts for row in part["benches"]}
+    command = "; ".join(dict.fromkeys(part["command"] for part in parts))
+    return parts[0] | {"command": command, "versions": versions, "benches": list(rows.values())}
+
+
+def as_lines(run):
+    """Return the document as JSON with one line for each row."""
+    head = json.dumps({k: v for k, v in run.items() if k != "benches"}, ensure_ascii=False)
+    rows = (json.dumps(row, ensure_ascii=False, separators=(",", ":")) for row in run["benches"])
+    return head[:-1] + ', "benches": [\n' + ",\n".join(rows) + "\n]}\n"
+
+
+def digits(number):
+    return f"{number:.{0 if number >= 99.95 else 1 if number >= 9.995 else 2}f}"
+
+
+def quantity(value, unit):
+    power = math.floor(math.log10(value / 0.9995) / 3) if value > 0 and unit else 0
+    power = min(max(power, -3 if unit.startswith("s") else 0), 3)
+    prefix = ("n", "µ", "m", "", "k", "M", "G")[power + 3]
+    return f"{digits(value / 1000**power)} {prefix}{unit}".strip()
+
+
+def own(row):
+    return quantity(row["median"], row["unit"]) if "median" in row else row["status"]
+
+
+def note(side, name):
+    found = [quantity(n["value"], n["unit"]) for n in side.get("notes", ()) if n["name"] == name]
+    return found[0] if found else ""
+
+
+def work(row):
+    text = row["work"].replace("|", "\\|")
+    if row["suite"] in SOURCE_SUITES:
+        return f"`{text}`"
+    return f"{text}, n = {row['size']:,}" if row["size"] > 1 else text
+
+
+def peers(row):
+    return [rival for rival in row["rivals"] if rival["kind"] == "peer"]
+
+
+def ratio(rival):
+    if "ratio" not in rival:
+        return rival["why"] if rival["status"] == "slow" else rival["status"]
+    if rival["kind"] == "limit":
+        return f"{rival['ratio']:.0%}"
+    text = f"{digits(rival['ratio'])} ×"
+    return f"**{text}**" if rival["kind"] == "peer" and rival["ratio"] < 1 else text
+
+
+def markdown(lines):
+    """Return a table of dictionaries, without the columns that are empty."""
+    heads = [head for head in lines[0] if any(line[head] for line in lines)]
+    cells = [heads, ["---"] * len(heads), *([line[head] for head in heads] for line in lines)]
+    return "\n".join(f"| {' | '.join(line)} |" for line in cells)
+
+
+def table(rows):
+    names = dict.fromkeys(peer["name"] for row in rows for peer in peers(row))
+    shown_by_ratios = {f"≥ 1 × {name}" for name in names}
+    verdicts = {True: "met", False: "**missed**", None: "not judged"}
+
+    def line(row):
+        others = [f"{r['name']} {ratio(r)}" for r in row["rivals"] if r["kind"] != "peer"]
+        targets = [f"{target['text']}: {verdicts[target['met']]}"
+                   for target in row["targets"] if target["text"] not in shown_by_ratios]
+        return ({"Row": f"`{row['name']}`", "Work": work(row), "Tessera": own(row)}
+                | {"First run": note(row, "first")} | dict.fromkeys(names, "")
+                | {peer["name"]: ratio(peer) for peer in peers(row)}
+                | {"Beside it": "<br>".join(others), "Targets": "<br>".join(targets)})
+
+    return markdown([line(row) for row in rows])
+
+
+def tables(run):
+    topics = {}
+    for row in run["benches"]:
+        title = row["topic"] if row["suite"] == "expressions" else f"Suite `{row['suite']}`"
+        topics.setdefault(title, []).append(row)
+    order = sorted(topics, key=lambda title: topics[title][0]["suite"] not in SOURCE_SUITES[:3])
+    return "\n\n".join(f"### {title}\n\n{table(topics[title])}" for title in order)
+
+
+def over_better_peer(row):
+    """Return the lowest ratio among the peers that ran and that the row's targets name, if any."""
+    named = {target["text"].split()[-1] for target in row["targets"]}
+    held = [peer for peer in peers(row) if peer["name"] in named] or peers(row)
+    return min((peer["ratio"] for peer in held if "ratio" in peer), default=None)
+
+
+def summary(run):
+    lines = []
+    for title, is_in in SWEEPS.items():
+        rows = [row for row in run["benches"] if is_in(row)]
+        ratios = {row["name"]: found for row in rows if (found := over_better_peer(row))}
+        dask = [peer["ratio"] for row in rows for peer in peers(row)
+                if peer["name"].startswith("dask") and "ratio" in peer]
+        if not ratios:
+            continue
+        worst = min(ratios, key=ratios.get)
+        failed = sum(row["status"] != "measured" for row in rows)
+        lines.append({
+            "Rows": f"{title} ({len(rows)})",
+            "Behind the better peer": f"{sum(r < 1 for r in ratios.values())} of {len(ratios)}",
+            "Failed": str(failed or ""),
+            "Median over the better peer": f"{digits(statistics.median(ratios.values()))} ×",
+            "Geometric mean over Dask": f"{digits(statistics.geometric_mean(dask))} ×" if dask else "",
+            "Worst row": f"`{worst}` {digits(ratios[worst])} ×",
+        })
+    return markdown(lines) if lines else ""
+
+
+def headlines(run):
+    def beside(row):
+        return "<br>".join(f"{peer['name']} {quantity(peer['median'], row['unit'])}: {ratio(peer)}"
+                           for peer in peers(row) if "ratio" in peer)
+
+    lines = [{"Work": work(row), "Tessera": own(row), "Peer": beside(row)}
+             for name in HEADLINES for row in run["benches"] if row["name"] == name]
+    return markdown(lines) if lines else ""
+
+
+def xarray_table(run):
+    def cell(side):
+        return ", ".join(filter(None, (own(side | {"unit": "s"}), note(side, "peak"))))
+
+    lines = [{"Bench": f"`{row['name']}`", "Job": work(row),
+              "Dask": "".join(map(cell, peers(row))), "Tessera": cell(row)}
+             for row in run["benches"] if row["suite"] == "xarray"]
+    return markdown(lines) if lines else ""
+
+
+def chart(run):
+    """Return an SVG with one bar for each ratio against a peer."""
+    bars = sorted((peer["ratio"], peer["name"], row["name"])
+                  for row in run["benches"] for peer in peers(row) if peer.get("ratio"))
+    powers = [math.log10(bar[0]) for bar in bars]
+    low, high = math.floor(min([-1, *powers])), math.ceil(max([1, *powers]))
+    left, top, width, height = 60, 60, 820, 340
+    step = width / max(len(bars), 1)
+
+    def y(power):
+        return round(top + height * (high - power) / (high - low), 1)
+
+    def rect(x, y, w, h, colour):
+        return f'<rect x="{x:.2f}" y="{y}" width="{w:.2f}" height="{h:.1f}" fill="{colour}"/>'
+
+    def text(x, y, words, anchor="start"):
+        return f'<text x="{x}" y="{y}" text-anchor="{anchor}">{words}</text>'
+
+    behind = sum(power < 0 for power in powers)
+    parts = [rect(0, 0, 900, 440, "#ffffff"), text(left, 20, (
+        f"Tessera's speed as a multiple of a peer's: {len(bars)} ratios, of which {behind} are below 1"))]
+    for i, (name, colour) in enumerate(COLOURS.items()):
+        parts += [rect(left + 135 * i, 33, 10, 10, colour), text(left + 135 * i + 15, 43, name)]
+    for power in range(low, high + 1):
+        parts += [rect(left, y(power), width, 1, "#dddddd" if power else "#000000"),
+                  text(left - 6, y(power) + 4, f"{10**power:g} ×", "end")]
+    for i, (power, (_, peer, _)) in enumerate(zip(powers, bars, strict=True)):
+        colour = COLOURS.get(peer, COLOURS["others"])
+        parts.append(rect(left + i * step, y(max(power, 0)), step, abs(y(power) - y(0)), colour))
+    if bars:
+        for (value, peer, name), x, anchor in ((bars[0], left, "start"), (bars[-1], left + width, "end")):
+            parts.append(text(x, 425, f"{name}: {digits(value)} × {peer}", anchor))
+    return ('<svg xmlns="http://www.w3.org/2000/svg" width="900" height="440" viewBox="0 0 900 440" '
+            'font-family="sans-serif" font-size="13">\n' + "\n".join(parts) + "\n</svg>\n")
+
+
+def filled(page, **blocks):
+    """Return the text of a page with each block between the marks of its name."""
+    text = (TOP / page).read_text("utf-8")
+    for name, paragraphs in blocks.items():
+        begin, end = f"<!-- {name}: begin -->\n", f"<!-- {name}: end -->"
+        if text.count(begin) != 1 or text.count(end) != 1:
+            raise ValueError(f"{page} does not have one pair of marks '{name}'")
+        if body := "\n\n".join(filter(None, paragraphs)):
+            text = f"{text.partition(begin)[0]}{begin}{body}\n{end}{text.partition(end)[2]}"
+    return text
+
+
+def main(paths):
+    run = join(paths or [RESULTS])
+    machine = "{processor}, {processors} processors, {system}".format(**run["machine"])
+    where = f"{machine}, {run['versions']['kernels']} kernels, {run['started'][:10]}."
+    versions = "; ".join(f"{name} {text}" for name, text in run["versions"].items())
+    files = {
+        RESULTS: as_lines(run),
+        "docs/ratios.svg": chart(run),
+        "README.md": filled("README.md", bench=[where, headlines(run), summary(run)]),
+        "docs/xarray.md": filled("docs/xarray.md", xarray=[xarray_table(run)]),
+        "docs/PERFORMANCE.md": filled(
+            "docs/PERFORMANCE.md",
+            summary=[where, summary(run), "![All ratios against peers, sorted](ratios.svg)"],
+            bench=[tables(run), "### Commands and versions", f"`{run['command']}`",
+                   textwrap.fill(f"{versions}.", 120)],
+            profile=[os.environ.get("BENCH_PROFILE")]),
+    }
+    for name, text in files.items():
+        (TOP / name).write_text(text, "utf-8")
+
+
+if __name__ == "__main__":
+    try:
+        main(sys.argv[1:])
+    except (OSError, ValueError, KeyError) as error:
+        sys.exit(f"bench-tables.sh: {type(error).__name__}: {error}")

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Runs scripts/bench-tables.sh in a copy of the pages, on documents that are made here.
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import xml.etree.ElementTree as ET
+
+from reports import bench, document, run, series, write
+
+TOP = pathlib.Path(os.environ["TESSERA_SOURCE"])
+PAGES = ("README.md", "docs/PERFORMANCE.md", "docs/xarray.md")
+
+
+def expression(name, dask, numpy, held=("dask-threads", "numpy")):
+    rivals = [{"name": peer, "kind": "peer"} | (found if isinstance(found, dict)
+                                                else series([found]) | {"ratio": found})
+              for peer, found in (("dask-threads", dask), ("numpy", numpy))]
+    targets = [{"text": f"≥ 1 × {peer}", "found": "", "met": None} for peer in held]
+    return bench(name, [1.0], suite="expressions", topic="Sums", core=True, work="a | b",
+                 rivals=rivals, targets=targets, notes=[{"name": "first", "value": 0.0015, "unit": "s"}])
+
+
+def part(*rows, **changes):
+    return document(*rows) | {"versions": {"kernels": "avx2"},
+                              "command": "tessera-bench run all --json /home/me/a.json --peers"} | changes
+
+
+def publish(room, *parts):
+    paths = [write(room, f"{i}.json", one) for i, one in enumerate(parts)]
+    environment = {name: text for name, text in os.environ.items() if name != "TESSERA_BENCH"}
+    return subprocess.run(["sh", room / "scripts/bench-tables.sh", *paths], env=environment,
+                          capture_output=True, text=True, check=False)
+
+
+def check_one_run_is_published():
+    (path,) = (TOP / "bench/results").iterdir()
+    run("report", path)
+    page = (TOP / "docs/PERFORMANCE.md").read_text("utf-8")
+    tables = page.split("<!-- bench: begin -->")[1].split("<!-- bench: end -->")[0]
+    names = re.findall(r"^\| `(\S+)` \|", tables, re.MULTILINE)
+    assert names and len(names) == len(set(names))
+    assert set(names) <= {row["name"] for row in json.loads(path.read_bytes())["benches"]}
+
+
+def check_tables(room):
+    slow = {"status": "slow", "why": "more than 20 s"}
+    failed = {"status": "failed", "why": "no file /home/me/x.npy"}
+    first = part(expression("lost", 0.1, 0.1), expression("graph", 8.0, 0.01, ["dask-threads"]),
+                 expression("alone", slow, 3.0), expression("unmatched", failed, failed))
+    again = part(expression("lost", 2.0, 0.5), started="2026-01-01T01:00:00Z")
+    answer = publish(room, again, first)
+    assert answer.returncode == 0, answer.stderr
+    readme, page, _ = ((room / name).read_text("utf-8") for name in PAGES)
+    for text in (readme, page):
+        assert "| Core expressions (4) | 1 of 3 | 3.00 × | 4.00 × | `lost` 0.50 × |" in text
+    assert "| `lost` | `a \\| b` | 1.00 s | 1.50 ms | 2.00 × | **0.50 ×** |" in page
+    assert "| more than 20 s | 3.00 × |" in page
+    assert "5 ratios, of which 2" in "".join(ET.parse(room / "docs/ratios.svg").getroot().itertext())
+    results = room / "bench/results/run.json"
+    run("report", results, "--baseline", results)
+    assert "/home" not in results.read_text("utf-8") + page
+    assert publish(room).returncode == 0 and (room / PAGES[1]).read_text("utf-8") == page
+
+
+def check_refusals(room):
+    before = (room / "bench/results/run.json").read_bytes()
+    for word, change in (("days", {"started": "2026-01-02T00:00:00Z"}), ("quick", {"quick": True}),
+                         ("machines", {"machine": {"processor": "another"}}),
+                         ("versions", {"versions": {"kernels": "avx512"}})):
+        answer = publish(room, part(), part(**change))
+        assert answer.returncode == 1 and word in answer.stderr, answer.stderr
+    assert (room / "bench/results/run.json").read_bytes() == before
+
+
+def main():
+    check_one_run_is_published()
+    with tempfile.TemporaryDirectory() as name:
+        room = pathlib.Path(name)
+        for folder in ("docs", "scripts", "bench/results"):
+            (room / folder).mkdir(parents=True)
+        for file in (*PAGES, "scripts/bench-tables.sh", "scripts/bench-tables.py"):
+            shutil.copy(TOP / file, room / file)
+        check_tables(room)
+        check_refusals(room)
+
+
+main()

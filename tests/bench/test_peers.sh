@@ -1,0 +1,59 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+#
+# A peer that is too slow is dropped for one row, and the check of results sees misplaced elements.
+
+# shellcheck source=tests/cluster/common.sh
+. "${TESSERA_SOURCE:?}/tests/cluster/common.sh"
+
+cd "$room"
+"$bin/tessera-bench" list | grep -q '^expressions:' || exit 77
+
+# In place of Python: Dask never finishes `a + b`, and NumPy lacks it.
+cat >python <<'END'
+#!/bin/sh
+[ $# -eq 4 ] || exit 0
+echo ready
+while read -r source; do
+    case "$2 $source" in
+    "dask a + b") echo "slow more than 20 s" && sleep 600 ;;
+    "numpy a + b") echo "absent no such function" ;;
+    *) echo 0.5 ;;
+    esac
+done
+END
+chmod +x python
+runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run expr-add expr-power \
+    --peers --json run.json
+says "slow: more than 20 s"
+says "absent: no such function"
+says "of their targets 2 met, 0 missed"
+grep -q '"core": true' run.json || fail "core rows are not marked"
+
+# These rows share their processes, so they have no peak memory.
+runs 0 "$bin/tessera-bench" report run.json --html run.html --csv run.csv --baseline run.json
+says "0 regressions"
+grep -q 'expr-power,peer,numpy,measured,.*,0.5,,1' run.csv || fail "$(cat run.csv)"
+if grep 'peak 0' run.html; then
+    fail "the page shows a peak that was not measured"
+fi
+
+python=$TESSERA_SOURCE/build/python-env/bin/python
+[ -x "$python" ] || python=python3
+"$python" -c 'import numpy' 2>/dev/null || exit 77
+PYTHONPATH=$TESSERA_SOURCE/bench/peer "$python" -B - <<'END' || fail "assert_same is wrong"
+import numpy as np
+from peer import assert_same
+
+for dtype in ("f8", "f4", "c16", "i8"):
+    x = (1000 * np.random.default_rng(0).random((300, 300))).astype(dtype)
+    assert_same(x.copy(), x)
+    swapped = x.copy()
+    swapped[-1, -2:] = x[-1, :-3:-1]
+    for wrong in (swapped, x.T, x[::-1], np.roll(x, 1, 1), x.ravel()):
+        try:
+            assert_same(wrong, x)
+        except ValueError:
+            continue
+        raise AssertionError(f"a permutation of {dtype} was accepted")
+END
