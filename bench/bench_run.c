@@ -197,7 +197,7 @@ run_round(struct contest *contest, bool counts)
     for (int i = 0; i < contest->count; i++) {
         struct contestant *contestant = &contest->contestants[i];
         double value = 0;
-        if (contestant->answer == BENCH_ANSWERED && counts && !contest->bench->once &&
+        if (contestant->answer == BENCH_ANSWERED && counts && !contest->bench->once && !contest->options->quick &&
             contestant->took_s < (contest->bench->work_is_source ? QUICK_SOURCE_S : QUICK_S)) {
             (void)run_once(contest->bench, contestant);
         }

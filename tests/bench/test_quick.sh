@@ -11,18 +11,32 @@ cd "$room"
 # Under a sanitizer it would take minutes.
 [ -z "${TESSERA_SANITIZED:-}" ] || exit 77
 
+# The suite `far` mostly waits, and Python mostly starts processes, so both run beside the rest.
+suites=$("$bin/tessera-bench" list | sed -n 's/^\([a-z]*\): .*/\1/p')
+aside='far|python|xarray'
+quick()
+{
+    name=$1
+    shift
+    # shellcheck disable=SC2046
+    "$bin/tessera-bench" run $(echo "$suites" | grep -Ex "$@") --quick --repeat 1 \
+        --json "$name.json" --html "$name.html" >"$name.log" 2>&1
+}
+quick aside "$aside" &
+beside=$!
 code=0
-"$bin/tessera-bench" --quick --repeat 1 --json all.json --html all.html >all.log 2>&1 || code=$?
+quick rest -v "$aside" || code=$?
+wait "$beside" || code=$?
 [ "$code" -eq 0 ] || fail "it ended with $code"
-ran=$(grep -c '"suite"' all.json)
+ran=$(cat aside.json rest.json | grep -c '"suite"')
 listed=$("$bin/tessera-bench" list | grep -c '^  ')
 [ "$ran" -eq "$listed" ] || fail "$ran of $listed benches ran"
-if grep -E 'FAILED|failed:' all.log; then
+if grep -E 'FAILED|failed:' aside.log rest.log; then
     fail "a bench or a limit failed"
 fi
 
 # A second run against the first is compared, bench by bench.
 code=0
-output=$("$bin/tessera-bench" run first-result --quick --baseline all.json) || code=$?
+output=$("$bin/tessera-bench" run first-result --quick --baseline rest.json) || code=$?
 says "against the baseline:"
 says "noise"
