@@ -192,7 +192,7 @@ def chart(run):
                   for row in run["benches"] for peer in peers(row) if peer.get("ratio"))
     powers = [math.log10(bar[0]) for bar in bars]
     low, high = math.floor(min([-1, *powers])), math.ceil(max([1, *powers]))
-    left, top, width, height = 60, 60, 820, 340
+    left, top, width, height = 80, 60, 800, 340
     step = width / max(len(bars), 1)
 
     def y(power):

@@ -28,7 +28,7 @@ def expression(name, dask, numpy, held=("dask-threads", "numpy")):
 
 def part(*rows, **changes):
     return document(*rows) | {"versions": {"kernels": "avx2"},
-                              "command": "tessera-bench run all --json /home/me/a.json --peers"} | changes
+                              "command": "tessera-bench run all --json /elsewhere/a.json --peers"} | changes
 
 
 def publish(room, *parts):
@@ -50,7 +50,7 @@ def check_one_run_is_published():
 
 def check_tables(room):
     slow = {"status": "slow", "why": "more than 20 s"}
-    failed = {"status": "failed", "why": "no file /home/me/x.npy"}
+    failed = {"status": "failed", "why": "no file /elsewhere/x.npy"}
     first = part(expression("lost", 0.1, 0.1), expression("graph", 8.0, 0.01, ["dask-threads"]),
                  expression("alone", slow, 3.0), expression("unmatched", failed, failed))
     again = part(expression("lost", 2.0, 0.5), started="2026-01-01T01:00:00Z")
@@ -64,7 +64,7 @@ def check_tables(room):
     assert "5 ratios, of which 2" in "".join(ET.parse(room / "docs/ratios.svg").getroot().itertext())
     results = room / "bench/results/run.json"
     run("report", results, "--baseline", results)
-    assert "/home" not in results.read_text("utf-8") + page
+    assert "/elsewhere" not in results.read_text("utf-8") + page
     assert publish(room).returncode == 0 and (room / PAGES[1]).read_text("utf-8") == page
 
 
