@@ -194,10 +194,12 @@ run_once(const struct bench *bench, struct contestant *contestant)
 static bool
 run_round(struct contest *contest, bool counts)
 {
+    const bool warms_up =
+        counts && !contest->bench->once && !contest->bench->starts_cold && !contest->options->quick;
     for (int i = 0; i < contest->count; i++) {
         struct contestant *contestant = &contest->contestants[i];
         double value = 0;
-        if (contestant->answer == BENCH_ANSWERED && counts && !contest->bench->once && !contest->options->quick &&
+        if (contestant->answer == BENCH_ANSWERED && warms_up &&
             contestant->took_s < (contest->bench->work_is_source ? QUICK_SOURCE_S : QUICK_S)) {
             (void)run_once(contest->bench, contestant);
         }

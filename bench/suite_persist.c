@@ -59,7 +59,7 @@ run_loop(void *state)
 }
 
 #define LOOP(name_, work_, variant_)                                                               \
-    .name = (name_), .work = (work_), .unit = "s", .size = 2000, .quick_size = 20, .repeat = 3,   \
+    .name = (name_), .work = (work_), .unit = "s", .size = 2000, .quick_size = 20, .repeat = 3,    \
     .open = open_loop, .run = run_loop, .close = bench_job_close, .variant = (variant_)
 
 static const struct bench benches[] = {

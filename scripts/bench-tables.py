@@ -178,7 +178,8 @@ def headlines(run):
 
 def xarray_table(run):
     def cell(side):
-        return ", ".join(filter(None, (own(side | {"unit": "s"}), note(side, "peak"))))
+        peak = side.get("peak_resident_bytes")
+        return own(side | {"unit": "s"}) + (f", {peak / 1e6:,.0f} MB" if peak else "")
 
     lines = [{"Bench": f"`{row['name']}`", "Job": work(row),
               "Dask": "".join(map(cell, peers(row))), "Tessera": cell(row)}
