@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 #include "engine/kernel/chosen.h"
 #include "engine/kernel/fft_plan.h"
 
@@ -199,13 +200,16 @@ make_plan(struct room *room, int64_t length)
 }
 
 static struct tsi_fft_work
-make_work(struct room *room, const struct tsi_fft *fft)
+make_work(struct room *room, const struct tsi_fft *fft, int64_t inner)
 {
     const bool is_halved = fft->is_real && fft->length % 2 == 0;
     const int64_t length = is_halved ? fft->length / 2 : fft->length;
     struct tsi_fft_work work = {.fft = *fft, .plan = make_plan(room, length)};
-    if (fft->is_real) {
-        work.group = choose_group(room, length);
+    // Long lines are transformed one by one, so neighbours are first copied apart together.
+    const bool is_across = length > TSI_FFT_SHORT_MAX && inner > 1;
+    if (fft->is_real || is_across) {
+        work.group = is_across ? tsi_number_smaller(inner, choose_group(room, 1))
+                               : choose_group(room, length);
         work.buffer = take_pairs(room, work.group * (length + 1));
         work.roots = make_roots(room, is_halved ? length / 2 + 1 : 0, fft->length);
     }
@@ -213,10 +217,10 @@ make_work(struct room *room, const struct tsi_fft *fft)
 }
 
 size_t
-tsi_fft_workspace_bytes(const struct tsi_fft *fft)
+tsi_fft_workspace_bytes(const struct tsi_fft *fft, int64_t inner)
 {
     struct room room = {.part = fft->part};
-    (void)make_work(&room, fft);
+    (void)make_work(&room, fft, inner);
     return room.used;
 }
 
@@ -225,7 +229,7 @@ tsi_fft_run(const struct tsi_fft *fft, int64_t outer, int64_t inner, const void 
             void *workspace)
 {
     struct room room = {.base = workspace, .part = fft->part};
-    const struct tsi_fft_work work = make_work(&room, fft);
+    const struct tsi_fft_work work = make_work(&room, fft, inner);
     tsi_fft_loops *loops =
         fft->part == TESS_F32 ? TSI_CHOSEN(tsi_isa_fft_f32) : TSI_CHOSEN(tsi_isa_fft_f64);
     loops(&work, outer, inner, in, out);

@@ -25,7 +25,8 @@ struct tsi_fft {
     double scale; // of the result
 };
 
-size_t tsi_fft_workspace_bytes(const struct tsi_fft *fft);
+// Enough for any call with at most this `inner`.
+size_t tsi_fft_workspace_bytes(const struct tsi_fft *fft, int64_t inner);
 
 // Transforms the middle axis of outer × … × inner elements in C order. `workspace` begins on 64
 // bytes.

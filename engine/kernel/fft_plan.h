@@ -60,7 +60,7 @@ struct tsi_fft_plan {
 struct tsi_fft_work {
     struct tsi_fft fft;
     struct tsi_fft_plan *plan; // of half the length where that is even and the numbers are real
-    // Of real numbers.
+    // Of real numbers, and of long complex lines that lie side by side.
     int64_t group; // lines in the buffer, which has one element more for each than the plan
     void *buffer;
     void *roots; // of the order of the length, up to a quarter of it

@@ -167,6 +167,23 @@ transform_reals(const struct tsi_fft_work *work, struct reals samples, struct li
     }
 }
 
+static void
+transform_complex(const struct tsi_fft_work *work, struct lines in, struct lines out, int64_t count)
+{
+    if (work->group == 0 || in.step == 1) {
+        transform(work->plan, in, out, count);
+        return;
+    }
+    const int64_t n = work->plan->length;
+    const struct lines buffer = dense_lines(work->buffer, n + 1);
+    for (int64_t j = 0; j < count; j += work->group) {
+        const int64_t some = tsi_number_smaller(work->group, count - j);
+        copy_lines(buffer, lines_from(in, j), some, n);
+        transform(work->plan, buffer, buffer, some);
+        copy_lines(lines_from(out, j), buffer, some, n);
+    }
+}
+
 // Lines that have nothing inside of them are one set; otherwise there is one for each outer index.
 static void
 run_work(const struct tsi_fft_work *work, int64_t outer, int64_t inner, void *in, void *out)
@@ -187,9 +204,9 @@ run_work(const struct tsi_fft_work *work, int64_t outer, int64_t inner, void *in
                 (struct lines){spectra + o * kept * inner, inner, inner == 1 ? kept : 1, {1, 1}},
                 count);
         } else {
-            transform(work->plan, (struct lines){(pair *)in + at, inner, apart, mirror},
-                      (struct lines){(pair *)out + at, inner, apart, mirror * (real)fft->scale},
-                      count);
+            transform_complex(
+                work, (struct lines){(pair *)in + at, inner, apart, mirror},
+                (struct lines){(pair *)out + at, inner, apart, mirror * (real)fft->scale}, count);
         }
     }
 }

@@ -116,6 +116,18 @@ def test_no_chunk_holds_a_long_line(name, n, dtype):
     assert np.prod(got.chunksize) <= 2**18
 
 
+@pytest.mark.parametrize("types", [("float32", "complex64"), ("float64", "complex128")])
+@pytest.mark.parametrize("name", OF_ONE_AXIS[:4])
+def test_long_columns_have_the_bits_of_long_rows(name, types):
+    for n in (9 * 1001, 20014, 20480):
+        data = numbers((n, 11), name, types[name not in OF_REAL])
+        transform = getattr(da.fft, name)
+        rows = transform(da.from_array(data.T.copy(), chunks=(1, -1)), n, 1).compute()
+        columns = transform(da.from_array(data, chunks=(-1, 10)), n, 0)
+        check(columns, getattr(np.fft, name)(data, n, 0), 20, np.finfo(types[0]).eps)
+        same(columns, rows.T)
+
+
 def test_any_grid_and_dtype_gives_the_bits_of_one_chunk():
     for rng, a, x in cases(40):
         axis = some_axis(rng, a.ndim)

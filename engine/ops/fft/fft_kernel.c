@@ -35,7 +35,9 @@ tsi_resources_fft(const tess_task *task)
 {
     enum { ELEMENT_NS = 6 };
     const struct tsi_fft fft = transform_of(task);
-    return (struct tsi_resources){tsi_fft_workspace_bytes(&fft),
+    struct tsi_function_lines lines = {1, 1, 1};
+    (void)tsi_function_lines_of(task->results, TSI_PARAMETERS(fft, task)->axis, &lines);
+    return (struct tsi_resources){tsi_fft_workspace_bytes(&fft, lines.inner),
                                   tsi_saturate_multiply((uint64_t)task->results->count, ELEMENT_NS),
                                   false};
 }
@@ -59,7 +61,7 @@ tsi_function_fft(tess_task *task)
         return tsi_function_refuse(task);
     }
     const struct tsi_fft fft = transform_of(task);
-    void *workspace = task->take(task, tsi_fft_workspace_bytes(&fft));
+    void *workspace = task->take(task, tsi_fft_workspace_bytes(&fft, lines.inner));
     if (workspace == NULL) {
         return TESS_ENOMEM;
     }
