@@ -13,7 +13,7 @@
 #include "engine/runtime/backend.h"
 
 enum {
-    CHUNKS_MAX = 16,       // the size of a source, in chunks of the usual size
+    CHUNKS_MAX = 16,       // the size of a source that is sent to workers whole, in chunks
     TASKS_ENOUGH = 8,      // fewer chunks of indices are split
     INDICES_MIN = 1 << 16, // but not into smaller ones than this
 };
@@ -21,8 +21,12 @@ enum {
 static bool
 fits_tasks(const tess_array *x, tess_session *session)
 {
-    struct tsi_backend *backend = session->backend;
-    return tess_array_bytes(x) <= backend->crew(backend).memory_bytes / (2 * TASKS_ENOUGH);
+    const struct tsi_estimate_crew crew = session->backend->crew(session->backend);
+    const uint64_t bytes = tess_array_bytes(x);
+    const int64_t tasks =
+        session->is_local ? tsi_number_smaller(crew.threads, TASKS_ENOUGH) : TASKS_ENOUGH;
+    return bytes <= crew.memory_bytes / (uint64_t)(2 * tasks) &&
+           (session->is_local || bytes / CHUNKS_MAX <= session->chunk_bytes);
 }
 
 // An alias of the source is not in the caller's memory, so it is taken from in one of the other
@@ -64,7 +68,7 @@ tsi_direct_is_possible(const tess_array *x)
         is_span = x->grid.axis[a].size == 1 || (uint64_t)x->memory.stride[a] == bytes;
         bytes *= (uint64_t)x->grid.axis[a].size;
     }
-    return is_span && bytes / CHUNKS_MAX <= x->session->chunk_bytes && fits_tasks(x, x->session);
+    return is_span && fits_tasks(x, x->session);
 }
 
 tess_array *
