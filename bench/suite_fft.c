@@ -26,9 +26,9 @@ run_transform(void *state)
     const int64_t n = lengths[variant];
     const tess_dtype dtype = variant == NARROW ? TESS_C64 : variant == REAL ? TESS_F64 : TESS_C128;
     const double start = bench_now();
-    tess_array *x =
-        tess_from_memory(job->session, job->in[0], dtype, TESS_SHAPE(job->setup.size / n, n), NULL,
-                         TESS_CHUNKS((CHUNK_ELEMENTS - 1) / n + 1, n));
+    tess_array *x = tess_from_memory(job->session, (void *)job->in[0], dtype,
+                                     TESS_SHAPE(job->setup.size / n, n), NULL,
+                                     TESS_CHUNKS((CHUNK_ELEMENTS - 1) / n + 1, n));
     const tess_order axes = variant == PLANE ? TESS_ORDER(0, 1) : TESS_ORDER(1);
     return bench_job_compute(
         job,

@@ -11,9 +11,8 @@ cd "$room"
 # Under a sanitizer it would take minutes.
 [ -z "${TESSERA_SANITIZED:-}" ] || exit 77
 
-# The suite `far` mostly waits, and Python mostly starts processes, so both run beside the rest.
+# The suite `far` mostly waits, and Python mostly starts processes, so they run beside the rest.
 suites=$("$bin/tessera-bench" list | sed -n 's/^\([a-z]*\): .*/\1/p')
-aside='far|python|xarray'
 quick()
 {
     name=$1
@@ -22,16 +21,19 @@ quick()
     "$bin/tessera-bench" run $(echo "$suites" | grep -Ex "$@") --quick --repeat 1 \
         --json "$name.json" --html "$name.html" >"$name.log" 2>&1
 }
-quick aside "$aside" &
-beside=$!
+quick far far &
+far=$!
+quick python 'python|xarray' &
+python=$!
 code=0
-quick rest -v "$aside" || code=$?
-wait "$beside" || code=$?
+quick rest -v 'far|python|xarray' || code=$?
+wait "$far" || code=$?
+wait "$python" || code=$?
 [ "$code" -eq 0 ] || fail "it ended with $code"
-ran=$(cat aside.json rest.json | grep -c '"suite"')
+ran=$(cat far.json python.json rest.json | grep -c '"suite"')
 listed=$("$bin/tessera-bench" list | grep -c '^  ')
 [ "$ran" -eq "$listed" ] || fail "$ran of $listed benches ran"
-if grep -E 'FAILED|failed:' aside.log rest.log; then
+if grep -E 'FAILED|failed:' far.log python.log rest.log; then
     fail "a bench or a limit failed"
 fi
 
