@@ -44,6 +44,7 @@ tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_c
     slot->output = NULL;
     slot->place = NULL;
     slot->is_apart = false;
+    slot->is_made = false;
     atomic_store_explicit(&slot->cancelled, false, memory_order_relaxed);
     return slot;
 }
@@ -104,12 +105,14 @@ prepare_task(struct tsi_attempt_slot *slot, struct tsi_files *files, struct tsi_
     }
     // What is there already is copied to its part of an array by non-temporal stores, by whoever
     // delivers.
-    struct tsi_buf *made = slot->place == NULL || slot->is_apart ? tsi_exec_find_made(task) : NULL;
+    struct tsi_buf *made = slot->is_made                           ? slot->place
+                           : slot->place == NULL || slot->is_apart ? tsi_exec_find_made(task)
+                                                                   : NULL;
     slot->error.status = TESS_OK;
     if (made != NULL) {
+        slot->output = tsi_buf_ref(made);
         tsi_buf_unref(slot->place);
         slot->place = NULL;
-        slot->output = tsi_buf_ref(made);
         return false;
     }
     slot->output = slot->place != NULL ? slot->place : tsi_buf_new(slot->output_bytes);

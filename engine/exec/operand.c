@@ -150,12 +150,31 @@ gather(struct tsi_run *run, int input, size_t bytes, void *out, const int64_t *o
     return TESS_OK;
 }
 
+bool
+tsi_operand_is_inner_first(const struct tsi_run *run, int input)
+{
+    const struct tsi_index_map *const map = &run->op->inputs[input].map;
+    const int inner = run->op->loop.ndim - 1;
+    bool has_inner = false;
+    for (int i = 0; run->op->work == TSI_WORK_MATMUL && i < map->ndim; i++) {
+        if (map->axis[i].axis == inner - 2 + input) {
+            return has_inner;
+        }
+        has_inner = has_inner || map->axis[i].axis == inner;
+    }
+    return false;
+}
+
 // The strides of a dense block over the loop axes for which `varies` is not 0, and its bytes.
 static size_t
-dense_strides(const struct tsi_run *run, size_t bytes, const int64_t *varies, int64_t *stride)
+dense_strides(const struct tsi_run *run, int input, size_t bytes, const int64_t *varies,
+              int64_t *stride)
 {
+    const int inner = run->op->loop.ndim - 1;
+    const int outer = tsi_operand_is_inner_first(run, input) ? inner - 2 + input : inner;
     int64_t step = (int64_t)bytes;
-    for (int i = run->op->loop.ndim; i-- > 0;) {
+    for (int k = inner; k >= 0; k--) {
+        const int i = k == inner ? outer : k == outer ? inner : k;
         if (varies[i] == 0) {
             stride[i] = 0;
         } else {
@@ -177,7 +196,7 @@ bind_several(struct tsi_run *run, int input, struct tsi_operand *view)
         }
     }
     void *block = NULL;
-    const size_t bytes = dense_strides(run, view->bytes, varies, view->stride);
+    const size_t bytes = dense_strides(run, input, view->bytes, varies, view->stride);
     const tess_status status = tsi_run_take(run, bytes, &block);
     if (status != TESS_OK) {
         return status;
@@ -299,7 +318,7 @@ tsi_operand_reach(struct tsi_run *run, int input, int axis)
 }
 
 tess_status
-tsi_operand_pack(struct tsi_run *run, int first, int second, struct tsi_operand *view)
+tsi_operand_pack(struct tsi_run *run, int input, int first, int second, struct tsi_operand *view)
 {
     int64_t stride[TESS_NDIM_MAX] = {0};
     int64_t varies[TESS_NDIM_MAX];
@@ -311,7 +330,7 @@ tsi_operand_pack(struct tsi_run *run, int first, int second, struct tsi_operand 
     for (int i = 0; i < run->op->loop.ndim; i++) {
         varies[i] = i == first || i == second ? 1 : view->stride[i];
     }
-    const size_t bytes = dense_strides(run, view->bytes, varies, stride);
+    const size_t bytes = dense_strides(run, input, view->bytes, varies, stride);
     const tess_status status = tsi_run_take(run, bytes, &block);
     if (status != TESS_OK) {
         return status;

@@ -39,10 +39,15 @@ tess_status tsi_operand_see(struct tsi_run *run, int input, struct tsi_operand *
 // not empty.
 int64_t tsi_operand_reach(struct tsi_run *run, int input, int axis);
 
+// Whether `input` is a factor of a product whose source has the inner axis before the other axis
+// of its matrix. Blocks that are gathered or packed keep this order.
+bool tsi_operand_is_inner_first(const struct tsi_run *run, int input);
+
 // Puts a view's elements into one block, dense in the order of those loop axes along which it
 // varies, unswapped. It has all indices of the axes `first` and `second` too, where it repeats its
 // elements along them.
-tess_status tsi_operand_pack(struct tsi_run *run, int first, int second, struct tsi_operand *view);
+tess_status tsi_operand_pack(struct tsi_run *run, int input, int first, int second,
+                             struct tsi_operand *view);
 
 // Puts the input's elements of the whole loop chunk into `out`, in C order or with the strides of
 // the task's output, repeated where the input does not vary. Takes the place of tsi_operand_bind().

@@ -122,6 +122,19 @@ advance_factor(struct tsi_run *run, struct factor *factor)
     }
 }
 
+// Whether a matrix of floats in the caller's memory lies otherwise than in a chunk in C order,
+// which is how a worker would get it. The order of additions depends on that.
+static bool
+is_turned(const struct tsi_run *run, const struct factor *factor)
+{
+    const int source = run->op->inputs[factor->input].op;
+    const bool is_inner_first = factor->matrix.transposed == (factor->input == 0);
+    return run->task->program->ops[source].work == TSI_WORK_FOREIGN &&
+           (run->op->dtype == TESS_F32 || run->op->dtype == TESS_F64) &&
+           run->size[factor->rows] > 1 && run->size[factor->columns] > 1 &&
+           is_inner_first != tsi_operand_is_inner_first(run, factor->input);
+}
+
 // The matrix of the part that the run's loop chunk is cut to at present.
 static tess_status
 take_part(struct tsi_run *run, struct factor *factor)
@@ -140,10 +153,11 @@ take_part(struct tsi_run *run, struct factor *factor)
         return status;
     }
     factor->part.data += (run->start[inner] - factor->viewed) * factor->part.stride[inner];
-    if (find_matrix(run, &factor->part, factor->rows, factor->columns, &factor->matrix)) {
+    if (find_matrix(run, &factor->part, factor->rows, factor->columns, &factor->matrix) &&
+        !is_turned(run, factor)) {
         return TESS_OK;
     }
-    status = tsi_operand_pack(run, factor->rows, factor->columns, &factor->part);
+    status = tsi_operand_pack(run, factor->input, factor->rows, factor->columns, &factor->part);
     if (status == TESS_OK &&
         !find_matrix(run, &factor->part, factor->rows, factor->columns, &factor->matrix)) {
         status = tsi_run_internal(run, "an operand does not vary along its own axes");

@@ -162,18 +162,15 @@ find_functions(void *library)
     } wanted[] = {
         {"cblas_dgemm", &dgemm},
         {"cblas_sgemm", &sgemm},
+        {"openblas_set_num_threads", &set_num_threads},
         {"cblas_dsyrk", &dsyrk},
         {"cblas_ssyrk", &ssyrk},
-        {"openblas_set_num_threads", &set_num_threads},
     };
     for (size_t i = 0; i < sizeof(wanted) / sizeof(*wanted); i++) {
         void *const found = dlsym(library, wanted[i].name);
-        if (found == NULL) {
-            return false;
-        }
         memcpy(wanted[i].function, &found, sizeof(found));
     }
-    return true;
+    return dgemm != NULL && sgemm != NULL && set_num_threads != NULL;
 }
 
 // Lets this process have room for its buffers, where the library tells how.
@@ -371,7 +368,8 @@ tsi_blas_multiply(const struct tsi_kernel_stack *one)
         !takes_step(one->b.transposed ? k : n, one->b.step) || n > INT_MAX || !is_ready()) {
         return false;
     }
-    if (one->is_symmetric && n >= SYMMETRIC_MIN && k >= SYMMETRIC_MIN && k <= SIZE_MAX_BLAS) {
+    if (one->is_symmetric && n >= SYMMETRIC_MIN && k >= SYMMETRIC_MIN && k <= SIZE_MAX_BLAS &&
+        dsyrk != NULL && ssyrk != NULL) {
         multiply_symmetric(one);
         return true;
     }

@@ -109,7 +109,8 @@ bool tsi_local_deliver(struct tsi_local *local, struct tsi_local_job *job, uint3
 // it can be made there. What could not be settled for such chunks. And a chunk as one span, with
 // one reference: itself, or a copy of what lies in parts of the caller's rows; NULL when memory is
 // out.
-void tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot);
+void tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot,
+                     struct tsi_buf *only_input);
 void tsi_local_settle_unpinned(struct tsi_local *local);
 struct tsi_buf *tsi_local_span_of(struct tsi_buf *chunk);
 

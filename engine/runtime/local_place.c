@@ -9,8 +9,13 @@
 // A chunk that is a span there is as any other. One that lies in parts of rows is made there only
 // by tasks that store elements one by one (tsi_exec_takes_strides()), and only if no task reads it;
 // before it is written to disk it is made a span.
+//
+// A chunk that only a join reads is made at the place of the join's chunk. The join's task then
+// hands it on without reading it.
 
 #include "engine/runtime/local.h"
+
+#include <string.h>
 
 #include "engine/base/memory.h"
 #include "engine/runtime/scatter.h"
@@ -18,13 +23,18 @@
 // Smaller chunks are copied sooner than their places are found.
 #define PLACED_BYTES_MIN ((size_t)64 << 10)
 
-// A chunk in parts of rows.
+// A chunk in parts of rows, or one that was made for a join.
 struct apart {
     struct tsi_local_job *job;
     const struct tsi_grid *grid; // of the job's program
     int64_t chunk;
     size_t item_bytes;
     void *array;
+};
+
+struct destination {
+    int op;
+    int64_t chunk;
 };
 
 // By whoever drops the last reference, with the lock or without; the next pump looks.
@@ -44,32 +54,82 @@ unpin_apart(void *owner)
     unpin(job);
 }
 
-static bool
-is_read(const struct tsi_program *program, int op)
+static int
+count_readers(const struct tsi_program *program, int op)
 {
+    int count = 0;
     for (int i = op + 1; i < program->op_count; i++) {
         for (int k = 0; k < program->ops[i].input_count; k++) {
-            if (program->ops[i].inputs[k].op == op) {
-                return true;
+            count += program->ops[i].inputs[k].op == op;
+        }
+    }
+    return count;
+}
+
+static bool
+is_join(const struct tsi_chunk_op *op)
+{
+    return op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_PASS && op->input_count > 1;
+}
+
+// Whether a chunk of an input of `join` is all of one chunk of the join, and a part of no other.
+static bool
+find_joined(const struct tsi_chunk_op *join, const struct tsi_index_map *map,
+            const struct tsi_chunk_op *source, int64_t chunk, int64_t *joined)
+{
+    struct tsi_chunk_set users = tsi_index_map_users(map, &join->loop, &source->array, chunk);
+    if (source->dtype != join->dtype || source->array.ndim != join->array.ndim ||
+        tsi_chunk_set_count(&users) != 1 || !tsi_chunk_set_next(&users, joined)) {
+        return false;
+    }
+    int64_t start[TESS_NDIM_MAX];
+    int64_t size[2][TESS_NDIM_MAX];
+    (void)tsi_grid_box(&source->array, chunk, start, size[0]);
+    (void)tsi_grid_box(&join->array, *joined, start, size[1]);
+    const struct tsi_chunk_set deps = tsi_index_map_deps(map, &join->loop, &source->array, *joined);
+    return tsi_chunk_set_count(&deps) == 1 &&
+           memcmp(size[0], size[1], (size_t)join->array.ndim * sizeof(int64_t)) == 0;
+}
+
+// The chunk of a result that the task of `slot` makes, itself or for a join; else its own chunk.
+static struct destination
+find_destination(const struct tsi_program *program, const struct tsi_attempt_slot *slot)
+{
+    const struct destination own = {slot->op, slot->chunk};
+    struct destination found = own;
+    for (int t = 0; t < program->target_count; t++) {
+        const int op = program->targets[t].op;
+        const struct tsi_chunk_op *join = &program->ops[op];
+        if (op == slot->op) {
+            return own;
+        }
+        for (int k = 0; is_join(join) && k < join->input_count; k++) {
+            int64_t chunk = 0;
+            if (join->inputs[k].op == slot->op && count_readers(program, slot->op) == 1 &&
+                count_readers(program, op) == 0 &&
+                find_joined(join, &join->inputs[k].map, &program->ops[slot->op], slot->chunk,
+                            &chunk)) {
+                found = (struct destination){op, chunk};
             }
         }
     }
-    return false;
+    return found;
 }
 
 // A buffer over the place of a chunk in parts of rows of `array`; NULL if there is no memory.
 static struct tsi_buf *
-wrap_apart(struct tsi_local_job *job, struct tsi_attempt_slot *slot, size_t bytes, void *array)
+wrap_apart(struct tsi_local_job *job, struct tsi_attempt_slot *slot, struct destination to,
+           void *array)
 {
-    const struct tsi_chunk_op *made = &job->plan.program->ops[slot->op];
+    const struct tsi_chunk_op *made = &job->plan.program->ops[to.op];
     const size_t item_bytes = tess_dtype_bytes((tess_dtype)made->dtype);
     struct apart *apart = tsi_alloc(sizeof *apart);
     if (apart == NULL) {
         return NULL;
     }
-    *apart = (struct apart){job, &made->array, slot->chunk, item_bytes, array};
-    void *place = tsi_scatter_place(&made->array, slot->chunk, item_bytes, array);
-    struct tsi_buf *buf = tsi_buf_wrap(place, bytes, unpin_apart, apart);
+    *apart = (struct apart){job, &made->array, to.chunk, item_bytes, array};
+    void *place = tsi_scatter_place(&made->array, to.chunk, item_bytes, array);
+    struct tsi_buf *buf = tsi_buf_wrap(place, slot->output_bytes, unpin_apart, apart);
     if (buf == NULL) {
         tsi_free(apart);
         return NULL;
@@ -80,25 +140,36 @@ wrap_apart(struct tsi_local_job *job, struct tsi_attempt_slot *slot, size_t byte
 }
 
 void
-tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot)
+tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot,
+                struct tsi_buf *only_input)
 {
     const struct tsi_program *program = job->plan.program;
-    const struct tsi_chunk_op *made = &program->ops[slot->op];
     const size_t bytes = slot->output_bytes;
-    if (bytes < PLACED_BYTES_MIN || job->future == NULL || job->ends ||
-        !tsi_exec_makes_in_place(made)) {
+    // Only a join reads such a chunk, and it is already at the place of the join's.
+    if (only_input != NULL && only_input->on_free == unpin_apart) {
+        slot->place = tsi_buf_ref(only_input);
+        slot->is_made = true;
         return;
     }
-    void *array = tsi_future_place(job->future, slot->op);
+    if (bytes < PLACED_BYTES_MIN || job->future == NULL || job->ends ||
+        !tsi_exec_makes_in_place(&program->ops[slot->op])) {
+        return;
+    }
+    const struct destination to = find_destination(program, slot);
+    const struct tsi_chunk_op *made = &program->ops[to.op];
+    void *array = tsi_future_place(job->future, to.op);
     if (array == NULL) {
         return;
     }
-    if (tsi_chunk_is_span(&made->array, slot->chunk)) {
+    const bool is_span = tsi_chunk_is_span(&made->array, to.chunk);
+    if (is_span && to.op == slot->op) {
         const size_t item_bytes = tess_dtype_bytes((tess_dtype)made->dtype);
-        void *place = tsi_scatter_place(&made->array, slot->chunk, item_bytes, array);
+        void *place = tsi_scatter_place(&made->array, to.chunk, item_bytes, array);
         slot->place = tsi_buf_wrap(place, bytes, unpin, job);
-    } else if (tsi_exec_takes_strides(program, slot->op) && !is_read(program, slot->op)) {
-        slot->place = wrap_apart(job, slot, bytes, array);
+    } else if (is_span ||
+               (tsi_exec_takes_strides(program, slot->op) && count_readers(program, to.op) == 0)) {
+        slot->place = wrap_apart(job, slot, to, array);
+        slot->is_apart = slot->is_apart && !is_span;
     }
     if (slot->place != NULL) {
         atomic_fetch_add_explicit(&job->pins, 1, memory_order_relaxed);

@@ -95,7 +95,10 @@ tsi_sched_ready_resteer(struct tsi_sched *sched)
             const uint32_t slot =
                 tsi_sched_place_roomiest(sched, job, tsi_sched_job_op(job, place->task),
                                          place->task, tsi_sched_trouble_squeezes(job, place->task));
-            if (!tsi_sched_ready_steer(sched, job, place->task, slot)) {
+            // If no worker can take the task now, it waits with the loose ones.
+            if (!(slot != TSI_SLOT_NONE
+                      ? tsi_sched_ready_steer(sched, job, place->task, slot)
+                      : tsi_sched_ready_push(sched, job, place->task, TSI_SLOT_NONE))) {
                 tsi_sched_job_doom_memory(sched, job);
             }
         }

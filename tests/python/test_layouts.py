@@ -105,6 +105,25 @@ def test_thin_chunks_are_reduced_together_in_the_order_of_the_tree(dtype):
     same(x[:5].min(0), a[:5].min(0))
 
 
+@pytest.mark.parametrize("dtype", ["u1", "f4", "i8", "c16"])
+@pytest.mark.parametrize("chunks", [(300, 310), (300, -1), (-1, 200)])
+@pytest.mark.parametrize("axis", [0, 1])
+def test_joins_of_computed_parts(dtype, chunks, axis):
+    a = numbers((700, 650), dtype)
+    x = da.from_array(a, chunks)
+    parts = [x + 1, x.cumsum(1, dtype=dtype), x.map_blocks(np.negative), x, x[::-1]]
+    wanted = [a + 1, parts[1].compute(), -a, a, a[::-1]]
+    joined, whole = da.concatenate(parts, axis), np.concatenate(wanted, axis)
+    same(joined, whole)
+    same(da.stack(parts[:3], axis), np.stack(wanted[:3], axis))
+    same(da.concatenate(parts[:2] * 2, axis), np.concatenate(wanted[:2] * 2, axis))
+    found = da.compute(joined, parts[0], parts[1][5:])
+    for got, want in zip(found, (whole, wanted[0], wanted[1][5:]), strict=True):
+        np.testing.assert_array_equal(got, want)
+    for got, want in zip(da.compute(joined, joined[3:]), (whole, whole[3:]), strict=True):
+        np.testing.assert_array_equal(got, want)
+
+
 def test_large_results_with_narrow_or_few_chunks():
     a = numbers((1500, 1501), "f4")
     x = da.from_array(a, 500)
@@ -183,3 +202,20 @@ def test_a_function_may_change_a_chunk_that_is_part_of_a_larger_array():
     a = numbers((90, 200))
     same(da.from_array(a, (40, 70)).map_blocks(negate_in_place, dtype=float), -numbers((90, 200)))
     np.testing.assert_array_equal(a, numbers((90, 200)))
+
+
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+@pytest.mark.parametrize("chunks", [100, (70, -1), -1])
+def test_the_bits_of_a_product_do_not_depend_on_where_its_factors_lie(dtype, chunks):
+    rng = np.random.default_rng(2)
+    a, v = rng.normal(size=(1100, 1100)).astype(dtype), rng.normal(size=(1100, 3)).astype(dtype)
+
+    def products(x):
+        some = (x, x.T, x.rechunk(330), x.rechunk(330).T, x[::-1])
+        return da.compute([(y @ v[:, 0], v[:, 1] @ y, y @ v, v.T @ y) for y in some])[0]
+
+    wanted = products((da.from_array(a, chunks) * 1).persist())
+    np.testing.assert_allclose(wanted[3][2], a.T @ v, atol=1e-3)
+    for lying in (a, np.asfortranarray(a), a.repeat(2, 1)[:, ::2]):
+        for found, want in zip(products(da.from_array(lying, chunks)), wanted, strict=True):
+            assert [y.tobytes() for y in found] == [y.tobytes() for y in want]
