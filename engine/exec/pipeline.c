@@ -382,7 +382,7 @@ tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, vo
         } else if (call->of.step.data != NULL) {
             call->of.step.step->value =
                 call->of.step.data + tsi_tiling_offset(pipeline->tiling, at, call->of.step.stride);
-        } else if (call->of.step.step->is_thin) {
+        } else if (pipeline->thin != NULL && call->of.step.step->is_thin) {
             tsi_pipeline_step(&pipeline->thin->pipeline, &pipeline->thin->at, call->of.step.step,
                               NULL);
         } else {

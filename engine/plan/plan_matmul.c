@@ -27,6 +27,10 @@
 #define SLIGHT_RATIO 256
 #define SLIGHT_BLOCKS_MIN 16
 
+// A left operand is thin if the right one is this many times its size, and at least this large.
+#define THIN_RATIO 64
+#define THIN_BYTES_MIN ((int64_t)4 << 20)
+
 struct product {
     struct tsi_grid loop;
     int left_axes[TESS_NDIM_MAX]; // loop axis of each axis of the left operand
@@ -86,8 +90,8 @@ taken_bytes(const struct tsi_grid *loop, const struct tsi_input *input, tess_dty
     return bytes;
 }
 
-// Cuts the inner axis as the right operand has it if blocks have more bytes than a task may take,
-// and are smaller then.
+// Cuts the inner axis as the right operand has it, if that makes smaller blocks and either they
+// have more bytes than a task may take, or a few tasks would read a large matrix for a thin one.
 static void
 cut_inner_axis(struct tsi_grid *loop, const struct tess_array *array,
                const struct tsi_input inputs[2])
@@ -97,7 +101,9 @@ cut_inner_axis(struct tsi_grid *loop, const struct tess_array *array,
     struct tsi_axis *now = &loop->axis[loop->ndim - 1];
     const int64_t left_bytes = taken_bytes(loop, &inputs[0], array->dtype);
     const int64_t right_bytes = taken_bytes(loop, &inputs[1], array->dtype);
-    if ((left_bytes > GROUP_BYTES_MAX || right_bytes > GROUP_BYTES_MAX - left_bytes) &&
+    const bool is_thin = right_bytes >= THIN_BYTES_MIN && left_bytes <= right_bytes / THIN_RATIO &&
+                         tsi_grid_chunk_count(loop) < BLOCKS_MIN;
+    if ((is_thin || left_bytes > GROUP_BYTES_MAX || right_bytes > GROUP_BYTES_MAX - left_bytes) &&
         tsi_axis_chunk_size_max(inner) < tsi_axis_chunk_size_max(now)) {
         *now = *inner;
     }

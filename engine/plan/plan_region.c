@@ -237,25 +237,25 @@ add_cast(struct region *region, const struct tess_array *array, const struct tsi
     return add_value(region, array, frame, instruction);
 }
 
-// The operand that `where` takes throughout this frame, or NULL if that is not known. Complex
+// Which operand `where` takes throughout this frame, or −1 if that is not known. Complex
 // numbers are joined from their parts by such a `where`, so a view of one part computes only that.
-static const struct tess_array *
+static int
 find_taken(const struct tess_array *array, const struct tsi_index_map *frame)
 {
     const struct tess_array *condition = array->operand[0];
     if (array->op != TSI_OP_WHERE || condition->kind != TSI_NODE_SOURCE || condition->kept ||
         condition->source.source != TSI_SOURCE_ARANGE || condition->source.params.a != 0 ||
         condition->source.params.b != 1) {
-        return NULL;
+        return -1;
     }
     int64_t index = condition->source.first;
     for (int a = 0; a < frame->ndim; a++) {
         if (frame->axis[a].axis >= 0 && condition->source.step[a] != 0) {
-            return NULL;
+            return -1;
         }
         index = add_scaled(index, condition->source.step[a], frame->axis[a].offset);
     }
-    return index == 0 || index == 1 ? array->operand[2 - index] : NULL;
+    return index == 0 || index == 1 ? 2 - (int)index : -1;
 }
 
 // The value of `array` where the loop stands, made if it is not there yet. The depth is bounded by
@@ -277,12 +277,9 @@ visit(struct region *region, const struct tess_array *array, const struct tsi_in
     case TSI_NODE_SOURCE:
         return add_source(region, array, frame);
     case TSI_NODE_MAP: {
-        const struct tess_array *taken = find_taken(array, frame);
-        if (taken == NULL) {
-            return add_map(region, array, frame);
-        }
-
-        return visit(region, taken, frame);
+        const int taken = find_taken(array, frame);
+        return taken < 0 ? add_map(region, array, frame)
+                         : visit(region, array->operand[taken], frame);
     }
     case TSI_NODE_CAST:
         return add_cast(region, array, frame);
