@@ -364,7 +364,9 @@ enum {
     SWEEP_FILE_MEAN,
     SWEEP_FILE_STD,
     SWEEP_FILE_MAX,
-    LOSS_50
+    LOSS_25,
+    LOSS_50,
+    LOSS_75
 };
 
 static const struct exchange exchanges[] = {
@@ -389,7 +391,9 @@ static const struct exchange exchanges[] = {
     [SWEEP_FILE_MEAN] = {2, BENCH_IPC, "2GB", sweep_file, 1},
     [SWEEP_FILE_STD] = {2, BENCH_IPC, "2GB", sweep_file, 2},
     [SWEEP_FILE_MAX] = {2, BENCH_IPC, "2GB", sweep_file, 3},
+    [LOSS_25] = {3, BENCH_IPC, "256MB", sum_with_loss, 0.25},
     [LOSS_50] = {3, BENCH_IPC, "256MB", sum_with_loss, 0.5},
+    [LOSS_75] = {3, BENCH_IPC, "256MB", sum_with_loss, 0.75},
 };
 
 static void *
@@ -469,6 +473,13 @@ run_exchange(void *state)
             .targets = {{BENCH_NOTED, "moved", 1.1 * ARRAY_BYTES(8192), 0}},                       \
     }
 
+#define LOSS(title, share, which)                                                                  \
+    {                                                                                              \
+        ROW(title, "sum-columns on 3 workers, one killed after " share " of the time", which,      \
+            16384, 2048),                                                                          \
+            .targets = {MEMORY(WORKER_BYTES)},                                                     \
+    }
+
 static const struct bench benches[] = {
     {
         ROW("sum-columns", "n x n product in columns of 256, summed by rows; 2 workers of 256 MB",
@@ -528,11 +539,9 @@ static const struct bench benches[] = {
     {ROW("sweep-file-mean", "mean alone", SWEEP_FILE_MEAN, 10000, 500)},
     {ROW("sweep-file-std", "std alone", SWEEP_FILE_STD, 10000, 500)},
     {ROW("sweep-file-max", "max alone", SWEEP_FILE_MAX, 10000, 500)},
-    {
-        ROW("sum-columns-loss-50", "sum-columns on 3 workers, one killed after half of the time",
-            LOSS_50, 16384, 2048),
-        .targets = {MEMORY(WORKER_BYTES)},
-    },
+    LOSS("sum-columns-loss-25", "25 %", LOSS_25),
+    LOSS("sum-columns-loss-50", "50 %", LOSS_50),
+    LOSS("sum-columns-loss-75", "75 %", LOSS_75),
     {0},
 };
 

@@ -18,6 +18,7 @@ enum {
     STRIDED_SUM,
     NPY_SUM,
     NPY_SUM_SQUARE,
+    NPY_SAVE,
     NPY_SAVE_QUICK
 };
 
@@ -100,7 +101,7 @@ static double
 run_save(struct bench_job *job, double start)
 {
     tess_save_options options = TESS_SAVE_OPTIONS_INIT;
-    options.quick = true;
+    options.quick = job->setup.variant == NPY_SAVE_QUICK;
     if (tess_save_npy_with(job->kept[0], npy_path, &options) != TESS_OK) {
         return bench_job_fail(job);
     }
@@ -188,6 +189,12 @@ static const struct bench benches[] = {
         ROW("npy-sum-square", "sum(axis 1) of a cached n x n NPY file in 8 x 8 chunks",
             NPY_SUM_SQUARE, open_file, close_file),
         .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-square", 0}},
+    },
+    {
+        ROW("npy-save", "x to an NPY file and to the disk, x n x n float64 in memory", NPY_SAVE,
+            open_file, close_file),
+        .repeat = 3,
+        .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
     },
     {
         ROW("npy-save-quick",

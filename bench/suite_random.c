@@ -5,7 +5,7 @@
 #include "bench/bench_job.h"
 
 #define CHUNK 1000000
-enum { NORMAL_F64, UNIFORM };
+enum { NORMAL_F64, NORMAL_F32, UNIFORM, INTEGERS_I64, INTEGERS_I32, INTEGERS_U8 };
 
 static void *
 open_job(const struct bench_setup *setup)
@@ -19,9 +19,20 @@ source(struct bench_job *job)
     const tess_shape shape = TESS_SHAPE(job->setup.size);
     const tess_chunks chunks = TESS_CHUNKS(CHUNK);
     tess_session *session = job->session;
-    return job->setup.variant == UNIFORM
-               ? tess_random_uniform(session, shape, chunks, 0.0, 1.0)
-               : tess_random_standard_normal(session, shape, chunks, TESS_F64);
+    switch (job->setup.variant) {
+    case NORMAL_F64:
+        return tess_random_standard_normal(session, shape, chunks, TESS_F64);
+    case NORMAL_F32:
+        return tess_random_standard_normal(session, shape, chunks, TESS_F32);
+    case UNIFORM:
+        return tess_random_uniform(session, shape, chunks, 0.0, 1.0);
+    case INTEGERS_I64:
+        return tess_random_integers(session, shape, chunks, TESS_I64, 0, 1000);
+    case INTEGERS_I32:
+        return tess_random_integers(session, shape, chunks, TESS_I32, 0, 1000);
+    default:
+        return tess_random_integers(session, shape, chunks, TESS_U8, 0, 100);
+    }
 }
 
 static double
@@ -45,7 +56,11 @@ run_source(void *state)
 
 static const struct bench benches[] = {
     ROW("normal-f64", "normal float64, by one thread, summed", NORMAL_F64, "normals"),
+    ROW("normal-f32", "normal float32, by one thread, summed", NORMAL_F32, "normals"),
     ROW("uniform-f64", "uniform float64, by one thread, summed", UNIFORM, "uniforms"),
+    ROW("integers-i64", "int64 below 1000, by one thread, summed", INTEGERS_I64, "uniforms"),
+    ROW("integers-i32", "int32 below 1000, by one thread, summed", INTEGERS_I32, "uniforms"),
+    ROW("integers-u8", "uint8 below 100, by one thread, summed", INTEGERS_U8, "uniforms"),
     {0},
 };
 

@@ -184,6 +184,8 @@ static const struct bench benches[] = {
     ZARR("zarr-mean-blosc", "mean over n maps of 4 MiB in Zarr, blosc, cached", 0, "blosc", "mean"),
     ZARR("zarr-mean-zstd", "zarr-mean-blosc with zstd", ZSTD, "zstd", "mean"),
     ZARR("zarr-mean-blosc-disk", "zarr-mean-blosc from the disk", DISK, "blosc-disk", "mean-disk"),
+    ZARR("zarr-mean-zstd-disk", "zarr-mean-blosc with zstd, from the disk", ZSTD + DISK,
+         "zstd-disk", "mean-disk"),
     ZARR("zarr-series", "one point of each of these maps, blosc, cached", SERIES, "blosc",
          "series"),
     ZARR("zarr-series-disk", "zarr-series from the disk", SERIES + DISK, "blosc-disk",

@@ -42,6 +42,9 @@ static const struct bench benches[] = {
         "(u**2).mean(0) + (v**2).mean(0) + (u * v).mean(0)"),
     JOB("percentile",
         "xp.quantile(stored((1024, k * n // 32, k * n // 32), (256, n // 16, n // 16)), 0.9, 0)"),
+    JOB("image-median", "xp.median(stored((64, k * n // 8, k * n // 8), (16, n // 4, n // 4)), 0)"),
+    JOB("adjacent-groups", "stored((k * n, k * n), (2 * n, n // 2)).rechunk((n // 2, 2 * n))"),
+    JOB("healing", "stored((k * n, k * n), n // 4).rechunk(n)"),
     JOB("tiles-to-rows", "stored((k * n, k * n), n).rechunk((n // k, -1))"),
     {
         ROW("columns-to-rows", "stored((k * n, k * n), (-1, n // k)).rechunk((n // k, -1))", 5),
