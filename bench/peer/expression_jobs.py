@@ -77,6 +77,15 @@ def repeat(count, step, x):
     return x
 
 
+def wait_until_idle():
+    """OpenBLAS's threads spin for a while after a call, which would slow the next contestant."""
+    for _ in range(100):
+        start = time.process_time()
+        time.sleep(0.005)
+        if time.process_time() - start < 0.001:
+            return
+
+
 class Evaluator:
     def __init__(self, np, xp):
         self.np, self.xp = np, xp
@@ -123,6 +132,7 @@ class Evaluator:
             self.source, self.first = source, seconds
             if self.xp is not self.np:
                 assert_same(result, self.run(self.np, source)[1], is_random="random." in source)
+        wait_until_idle()
         return f"{seconds} first={self.first}s"
 
 
