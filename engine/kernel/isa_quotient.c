@@ -203,7 +203,9 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
         } else {                                                                                   \
             for (int64_t i = 0; i < count; i++) {                                                  \
                 const bool is_negation = (is_signed) && y[i] == (T)-1;                             \
-                const T q = y[i] == 0 ? 0 : is_negation ? (T)((U)0 - (U)x[i]) : (T)(x[i] / y[i]);  \
+                const T q = (T)(y[i] == 0     ? 0                                                  \
+                                : is_negation ? (T)((U)0 - (U)x[i])                                \
+                                              : (T)(x[i] / y[i]));                                 \
                 r[i] = y[i] == 0 ? 0 : of_truncated_##suffix(x[i], y[i], q, result);               \
             }                                                                                      \
         }                                                                                          \
