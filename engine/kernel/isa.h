@@ -99,8 +99,13 @@ void tsi_isa_fill_avx512(struct tsi_kernel_table *table);
 #define TSI_INDEPENDENT _Pragma("GCC ivdep")
 #endif
 
-// Put before a loop over a few registers, so that they are registers.
+// Put before a loop over a few registers, so that they are registers. With AddressSanitizer it
+// would only double the time of compilation.
+#if defined(__SANITIZE_ADDRESS__)
+#define TSI_UNROLL
+#else
 #define TSI_UNROLL _Pragma("GCC unroll 16")
+#endif
 
 // Vectors that fill one register.
 #if defined(TSI_ISA_avx512)

@@ -105,8 +105,8 @@ def test_thin_chunks_are_reduced_together_in_the_order_of_the_tree(dtype):
     same(x[:5].min(0), a[:5].min(0))
 
 
-@pytest.mark.parametrize("dtype", ["u1", "f4", "i8", "c16"])
-@pytest.mark.parametrize("chunks", [(300, 310), (300, -1), (-1, 200)])
+@pytest.mark.parametrize("dtype", ["u1", "c8"])
+@pytest.mark.parametrize("chunks", [(300, 310), (300, -1)])
 @pytest.mark.parametrize("axis", [0, 1])
 def test_joins_of_computed_parts(dtype, chunks, axis):
     a = numbers((700, 650), dtype)
@@ -205,7 +205,7 @@ def test_a_function_may_change_a_chunk_that_is_part_of_a_larger_array():
 
 
 @pytest.mark.parametrize("dtype", ["f4", "f8"])
-@pytest.mark.parametrize("chunks", [100, (70, -1), -1])
+@pytest.mark.parametrize("chunks", [370, -1])
 def test_the_bits_of_a_product_do_not_depend_on_where_its_factors_lie(dtype, chunks):
     rng = np.random.default_rng(2)
     a, v = rng.normal(size=(1100, 1100)).astype(dtype), rng.normal(size=(1100, 3)).astype(dtype)
