@@ -156,6 +156,20 @@ start(const struct contest *contest, struct contestant *contestant)
     if (contestant->process != NULL) {
         return;
     }
+    // A job that lacks a module is not started again for each of its hundreds of rows.
+    static struct {
+        const char *job;
+        char why[WHY_BYTES];
+    } lacking[CONTESTANTS_MAX];
+    const ptrdiff_t i = contestant - contest->contestants;
+    const char *job =
+        contestant->rival != NULL ? contestant->rival->job : contest->bench->python_job;
+    const bool repeats = contest->bench->work_is_source && job != NULL;
+    if (repeats && lacking[i].job != NULL && strcmp(lacking[i].job, job) == 0) {
+        contestant->answer = BENCH_ABSENT;
+        memcpy(contestant->why, lacking[i].why, WHY_BYTES);
+        return;
+    }
     make_command(contest, contestant->rival, &command);
     if (is_peer && access(command.path, R_OK) != 0) {
         contestant->answer = BENCH_ABSENT;
@@ -165,6 +179,10 @@ start(const struct contest *contest, struct contestant *contestant)
     contestant->answer =
         bench_process_start(&contestant->process, command.arguments, is_peer,
                             contest->options->timeout_s, contestant->why, WHY_BYTES);
+    if (repeats && contestant->answer == BENCH_ABSENT) {
+        lacking[i].job = job;
+        memcpy(lacking[i].why, contestant->why, WHY_BYTES);
+    }
 }
 
 static double
