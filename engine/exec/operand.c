@@ -171,7 +171,8 @@ dense_strides(const struct tsi_run *run, int input, size_t bytes, const int64_t 
               int64_t *stride)
 {
     const int inner = run->op->loop.ndim - 1;
-    const int outer = tsi_operand_is_inner_first(run, input) ? inner - 2 + input : inner;
+    const int outer =
+        inner >= 2 && tsi_operand_is_inner_first(run, input) ? inner - (input == 0 ? 2 : 1) : inner;
     int64_t step = (int64_t)bytes;
     for (int k = inner; k >= 0; k--) {
         const int i = k == inner ? outer : k == outer ? inner : k;
