@@ -322,7 +322,7 @@ tess_status
 tsi_operand_pack(struct tsi_run *run, int input, int first, int second, struct tsi_operand *view)
 {
     int64_t stride[TESS_NDIM_MAX] = {0};
-    int64_t varies[TESS_NDIM_MAX];
+    int64_t varies[TESS_NDIM_MAX] = {0};
     int64_t size[TESS_NDIM_MAX];
     void *block = NULL;
     if (view->data == NULL) {
