@@ -259,7 +259,7 @@ Test(plan, products_of_small_and_large_matrices_fit)
     // A large matrix that would fit one block is still divided among tasks, but a small one is not.
     x = tess_random_standard_normal(&session, TESS_SHAPE(3650, 18000), TESS_CHUNKS(365, 18000),
                                     TESS_F32);
-    cr_assert(most_taken(x) <= INT64_C(4) * 365 * 18000 * 4);
+    cr_assert_eq(most_taken(x), INT64_C(730) * 18000 * 4);
     x = tess_random_standard_normal(&session, TESS_SHAPE(3650, 180), TESS_CHUNKS(365, 180),
                                     TESS_F32);
     cr_assert_eq(most_taken(x), INT64_C(3650) * 180 * 4);
