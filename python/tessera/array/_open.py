@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._keywords import warn
-from tessera._session import current, is_embedded
+from tessera._session import current
 from tessera.array._chunks import Chunks, Size, normalize, shape_of
 from tessera.array._convert import asarray
 from tessera.array._create import from_npy
 from tessera.array._encoded import encoded
 from tessera.array._join import concatenate, stack
 from tessera.array._npy import has_encoded, open_raw
+from tessera.array._storage_options import server_of
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -27,30 +27,6 @@ if TYPE_CHECKING:
 __all__ = ["from_hdf5", "from_npy_stack", "from_raw", "open_store", "to_npy_stack"]
 
 Location = str | os.PathLike[str]
-S3_OPTIONS = ("endpoint_url", "region_name", "key", "secret", "token")
-BOTO_NAMES = {
-    "aws_access_key_id": "key",
-    "aws_secret_access_key": "secret",
-    "aws_session_token": "token",
-}
-
-
-def server_of(storage_options: Mapping[str, Any] | None) -> tuple[Any, ...]:
-    """tess_server_options and tess_s3_options, from options with the names of s3fs."""
-    options = dict(storage_options or {})
-    options |= options.pop("client_kwargs", {})
-    options = {BOTO_NAMES.get(name, name): value for name, value in options.items()}
-    settings = [options.pop(name, None) for name in S3_OPTIONS]
-    flags = options.pop("anon", False), options.pop("forbidden_is_missing", False)
-    limits = options.pop("attempts", 0), round(1000 * options.pop("timeout", 0))
-    if options:
-        raise TypeError(f"storage_options: there is no option {next(iter(options))!r}")
-    if any(settings[1:]) and not is_embedded():
-        warn(
-            "storage_options: keys and the region are not sent to a cluster. They are used for "
-            "metadata only; workers use the AWS_ variables of their own environment"
-        )
-    return (*flags, *limits, *settings)
 
 
 class Entry:

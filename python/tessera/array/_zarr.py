@@ -23,7 +23,8 @@ from tessera.array._chunks import Chunks, Cut, normalize
 from tessera.array._convert import asarray, from_array
 from tessera.array._create import zeros_like
 from tessera.array._methods import method
-from tessera.array._open import Location, open_store, server_of
+from tessera.array._open import Location, open_store
+from tessera.array._storage_options import server_of
 from tessera.array._store import store
 
 if TYPE_CHECKING:
