@@ -12,6 +12,8 @@
 
 #include "engine/storage/backend/url.h"
 #include "engine/storage/backend/zip.h"
+#include "engine/storage/hdf5/hdf5.h"
+#include "engine/storage/netcdf/netcdf3.h"
 #include "engine/storage/npy/npy_file.h"
 
 #define FILE_SCHEME "file://"
@@ -197,14 +199,23 @@ recognize_file(struct tess_dataset *dataset, const struct tsi_disk_file *file,
     if (has_at(file, 0, "PK")) {
         return recognize_zip(dataset, file, error);
     }
-    dataset->describe = has_at(file, 0, "\x93NUMPY") ? tsi_entry_of_npy
-                        : has_at(file, 0, "CDF")     ? tsi_entry_of_netcdf3
-                        : is_hdf5(file)              ? tsi_entry_of_hdf5
-                                                     : NULL;
-    return dataset->describe != NULL
-               ? TESS_OK
-               : tsi_error_set(error, TESS_EFORMAT, "%s is no file of HDF5, NetCDF, NPY or zip%s",
-                               file->name, guess_other(file));
+    if (has_at(file, 0, "\x93NUMPY")) {
+        dataset->describe = tsi_entry_of_npy;
+        return TESS_OK;
+    }
+    if (has_at(file, 0, "CDF")) {
+        const tess_status status = tsi_netcdf3_new(file, &dataset->netcdf3, error);
+        if (status != TESS_OK) {
+            tsi_error_prefix(error, "%s", dataset->path);
+        }
+        return status;
+    }
+    if (!is_hdf5(file)) {
+        return tsi_error_set(error, TESS_EFORMAT, "%s is no file of HDF5, NetCDF, NPY or zip%s",
+                             file->name, guess_other(file));
+    }
+    dataset->hdf5 = tsi_hdf5_catalog_new();
+    return dataset->hdf5 != NULL ? TESS_OK : tsi_entry_no_memory(error);
 }
 
 tess_status
@@ -238,6 +249,8 @@ tess_dataset_close(tess_dataset *dataset)
 {
     if (dataset != NULL) {
         tsi_zarr_node_fini(&dataset->root);
+        tsi_netcdf3_free(dataset->netcdf3);
+        tsi_hdf5_catalog_free(dataset->hdf5);
         tsi_free(dataset);
     }
 }
@@ -256,6 +269,21 @@ describe_zarr(const struct tess_dataset *dataset, const struct tsi_objects *obje
                : status;
 }
 
+static tess_status
+describe_in(const struct tess_dataset *dataset, struct tsi_objects *objects, const char *name,
+            struct tsi_entry *entry, struct tsi_error *error)
+{
+    if (dataset->hdf5 != NULL) {
+        objects->root.name = dataset->given;
+        return tsi_hdf5_describe(dataset->hdf5, objects, name, entry, error);
+    }
+    if (dataset->netcdf3 != NULL) {
+        return tsi_netcdf3_describe(dataset->netcdf3, &objects->root, name, entry, error);
+    }
+    return dataset->describe != NULL ? dataset->describe(objects, name, entry, error)
+                                     : describe_zarr(dataset, objects, name, entry, error);
+}
+
 tess_status
 tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struct tsi_entry **entry,
                      struct tsi_error *error)
@@ -271,10 +299,7 @@ tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struc
     status = status == TESS_OK ? tsi_dataset_name(plain, whole, error) : status;
     status = status == TESS_OK ? tsi_objects_open(&objects, error) : status;
     if (status == TESS_OK) {
-        objects.root.name =
-            dataset->describe == tsi_entry_of_hdf5 ? dataset->given : objects.root.name;
-        status = dataset->describe != NULL ? dataset->describe(&objects, plain, *entry, error)
-                                           : describe_zarr(dataset, &objects, plain, *entry, error);
+        status = describe_in(dataset, &objects, plain, *entry, error);
         if (status != TESS_OK) {
             tsi_error_prefix(error, "%s", dataset->path);
         }

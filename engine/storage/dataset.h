@@ -13,8 +13,11 @@ struct tess_dataset {
     char inner[TSI_PATH_MAX];  // the name that followed a file in the location
     char folder[TSI_PATH_MAX]; // of a zip file that has the store in one
     struct tsi_location location;
-    tsi_entry_describe *describe; // NULL: Zarr
-    struct tsi_zarr_node root;    // of Zarr on a server
+    // At most one of the next three is set; with none it is Zarr.
+    tsi_entry_describe *describe;
+    struct tsi_netcdf3 *netcdf3;
+    struct tsi_hdf5_catalog *hdf5;
+    struct tsi_zarr_node root; // of Zarr on a server
     bool decodes_cf;
     bool missing_is_error;
 };

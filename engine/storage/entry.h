@@ -51,6 +51,6 @@ tess_status tsi_entry_not_found(const char *name, struct tsi_error *error);
 // Each fills a new entry with what is called `name` in what `objects` has open; both outlive it.
 typedef tess_status tsi_entry_describe(const struct tsi_objects *objects, const char *name,
                                        struct tsi_entry *entry, struct tsi_error *error);
-tsi_entry_describe tsi_entry_of_hdf5, tsi_entry_of_netcdf3, tsi_entry_of_npy, tsi_entry_of_npz;
+tsi_entry_describe tsi_entry_of_npy, tsi_entry_of_npz;
 
 #endif

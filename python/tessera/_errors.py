@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import errno
 import itertools
+import os
 import re
 import sys
 
@@ -12,6 +14,18 @@ import numpy as np
 
 class SizeError(ValueError, OverflowError):
     """A size or a number that is too large."""
+
+
+class UnsupportedError(ValueError):
+    """A store that is not damaged, but has a codec or a feature that the native reader lacks."""
+
+
+class MissingStoreError(FileNotFoundError, ValueError):
+    """There is no store in a directory or at an address."""
+
+
+class MissingConnectionFileError(FileNotFoundError, ConnectionError):
+    """No scheduler has written the connection file."""
 
 
 # RuntimeError stands for all others.
@@ -36,6 +50,18 @@ ERRORS: dict[str, type[Exception]] = {
     "TESS_ETIMEOUT": TimeoutError,
     "TESS_EACCESS": PermissionError,
 }
+
+# Narrower exceptions, which the library tells apart only by words in the message.
+NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
+    ("TESS_EIO", ": No such file or directory", FileNotFoundError),
+    ("TESS_EIO", f": {os.strerror(errno.ENOENT)}", FileNotFoundError),
+    ("TESS_EIO", ": a link leads nowhere", FileNotFoundError),
+    ("TESS_EIO", "the array is gone", FileNotFoundError),
+    ("TESS_EIO", "the file is gone", FileNotFoundError),
+    ("TESS_EINVAL", ": no zarr.json, .zarray or .zgroup", MissingStoreError),
+    ("TESS_ECONNECT", "has written this connection file", MissingConnectionFileError),
+    ("TESS_EFORMAT", " not supported", UnsupportedError),
+)
 
 NOT_ON_WORKERS = (
     "a lambda, a local function or an object of this process (such as an open file) cannot run on "
@@ -70,6 +96,14 @@ def keep(error: BaseException) -> str:
     return f"exception #{number} {summary(error)}"
 
 
+def _of_library(status: str, message: str) -> Exception:
+    narrower = (kind for of, words, kind in NARROWER if of == status and words in message)
+    error = next(narrower, ERRORS.get(status, RuntimeError))(message)
+    if isinstance(error, FileNotFoundError):
+        error.errno = errno.ENOENT
+    return error
+
+
 def exception_of(status: str, message: str) -> BaseException:
     """What is raised for a status of the library, given by its name."""
     if '"python.local"' in message and "there is no function" in message:
@@ -80,7 +114,7 @@ def exception_of(status: str, message: str) -> BaseException:
     if raised is None and ": the matrix is " in message:
         return np.linalg.LinAlgError(message)
     if raised is None:
-        return ERRORS.get(status, RuntimeError)(message)
+        return _of_library(status, message)
     if (own := _kept.pop(int(raised[2] or 0), None)) is not None:
         own.add_note(message.replace(raised[1], ""))
         return own

@@ -3,7 +3,7 @@
 // Headers of NetCDF-3. The last element of the variable "v", if that is taken, is inside of the
 // file.
 
-#include "engine/storage/entry.h"
+#include "engine/storage/netcdf/netcdf3.h"
 #include "tests/fuzz/store_file.h"
 
 unsigned long fuzz_taken;
@@ -11,10 +11,13 @@ unsigned long fuzz_taken;
 int
 LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
 {
-    const struct tsi_objects objects = {.root = file_of(bytes, byte_count)};
+    const struct tsi_disk_file file = file_of(bytes, byte_count);
+    struct tsi_netcdf3 *header = NULL;
     struct tsi_entry *entry = tsi_entry_new();
     require(entry != NULL, "no memory");
-    if (tsi_entry_of_netcdf3(&objects, byte_count % 2 == 0 ? "v" : "", entry, NULL) == TESS_OK &&
+    if (tsi_netcdf3_new(&file, &header, NULL) == TESS_OK &&
+        tsi_netcdf3_describe(header, &file, byte_count % 2 == 0 ? "v" : "", entry, NULL) ==
+            TESS_OK &&
         entry->refusal.status == TESS_OK) {
         double end = (double)entry->file.offset + (double)tess_dtype_bytes(entry->told.dtype);
         bool is_empty = false;
@@ -26,5 +29,6 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
         fuzz_taken++;
     }
     tess_entry_free(&entry->told);
+    tsi_netcdf3_free(header);
     return 0;
 }

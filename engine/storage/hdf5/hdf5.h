@@ -5,7 +5,16 @@
 #ifndef TSI_STORAGE_HDF5_HDF5_H
 #define TSI_STORAGE_HDF5_HDF5_H
 
-#include "engine/storage/layout.h"
+#include "engine/storage/entry.h"
+
+// What is kept of a file between descriptions of its members. Several threads may use it. Of
+// hdf5_entry.c, as the next two.
+struct tsi_hdf5_catalog *tsi_hdf5_catalog_new(void);
+void tsi_hdf5_catalog_free(struct tsi_hdf5_catalog *catalog);
+
+// As a tsi_entry_describe.
+tess_status tsi_hdf5_describe(struct tsi_hdf5_catalog *catalog, const struct tsi_objects *objects,
+                              const char *name, struct tsi_entry *entry, struct tsi_error *error);
 
 // What the library takes for an open file, with its cache of metadata.
 #define TSI_HDF5_FILE_BYTES ((size_t)3 << 20)

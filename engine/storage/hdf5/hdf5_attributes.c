@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A dataset refers to the scales of its axes in DIMENSION_LIST, and each scale back to its users in
-// REFERENCE_LIST. A scale is its own first dimension; NetCDF numbers any further ones.
+// Attributes become JSON. Those by which HDF5 and NetCDF keep dimensions are hidden.
 
 #include "engine/storage/hdf5/hdf5_attributes.h"
 
@@ -11,15 +10,6 @@
 
 #define BARE_DIMENSION "This is a netCDF dimension but not a netCDF variable"
 
-// The elements of an attribute in memory.
-struct values {
-    hid_t attribute;
-    hid_t type;
-    hid_t space;
-    size_t count; // 0 if there is no such attribute, or it cannot be read
-    void *data;
-};
-
 struct gathering {
     struct tsi_entry *entry;
     bool is_scale;
@@ -27,17 +17,10 @@ struct gathering {
     struct tsi_error *error;
 };
 
-// A line of REFERENCE_LIST.
-struct use {
-    hobj_ref_t dataset;
-    int axis;
-};
-
-// Reads it as `type`, which it takes over; 0: as it is.
-static struct values
-read_values(hid_t object, const char *name, hid_t type)
+struct tsi_hdf5_values
+tsi_hdf5_read_values(hid_t object, const char *name, hid_t type)
 {
-    struct values values = {.type = type};
+    struct tsi_hdf5_values values = {.type = type};
     if (tsi_hdf5.H5Aexists(object, name) <= 0) {
         return values;
     }
@@ -53,8 +36,8 @@ read_values(hid_t object, const char *name, hid_t type)
     return values;
 }
 
-static void
-drop_values(const struct values *values)
+void
+tsi_hdf5_drop_values(const struct tsi_hdf5_values *values)
 {
     if (values->count > 0) {
         tsi_hdf5.H5Dvlen_reclaim(values->type, values->space, H5P_DEFAULT, values->data);
@@ -66,7 +49,7 @@ drop_values(const struct values *values)
 }
 
 static json_t *
-text_at(const struct values *values, size_t index)
+text_at(const struct tsi_hdf5_values *values, size_t index)
 {
     if (index >= values->count) {
         return json_string("");
@@ -103,11 +86,10 @@ nest(json_t *list, hid_t space)
     return list;
 }
 
-// JSON's null if there is none, or it is neither numbers nor text; NULL when memory is out.
-static json_t *
-value_of(hid_t object, const char *name, tess_dtype *dtype)
+json_t *
+tsi_hdf5_value_of(hid_t object, const char *name, tess_dtype *dtype)
 {
-    const struct values values = read_values(object, name, 0);
+    const struct tsi_hdf5_values values = tsi_hdf5_read_values(object, name, 0);
     json_t *value = json_null();
     bool is_big_endian = false;
     *dtype = values.type > 0 ? tsi_hdf5_dtype(values.type, &is_big_endian) : TESS_NONE;
@@ -122,7 +104,7 @@ value_of(hid_t object, const char *name, tess_dtype *dtype)
         }
     }
     value = json_is_array(value) ? nest(value, values.space) : value;
-    drop_values(&values);
+    tsi_hdf5_drop_values(&values);
     return value;
 }
 
@@ -130,15 +112,15 @@ static bool
 has_text(hid_t object, const char *name, const char *start)
 {
     tess_dtype dtype = TESS_NONE;
-    json_t *value = value_of(object, name, &dtype);
+    json_t *value = tsi_hdf5_value_of(object, name, &dtype);
     const bool has =
         json_is_string(value) && strncmp(json_string_value(value), start, strlen(start)) == 0;
     json_decref(value);
     return has;
 }
 
-static bool
-is_scale(hid_t object)
+bool
+tsi_hdf5_is_scale(hid_t object)
 {
     return has_text(object, "CLASS", "DIMENSION_SCALE");
 }
@@ -164,7 +146,7 @@ gather(hid_t object, const char *name, const H5A_info_t *info, void *user)
     (void)info;
     tess_dtype dtype = TESS_NONE;
     if (!is_hidden) {
-        json_t *value = value_of(object, name, &dtype);
+        json_t *value = tsi_hdf5_value_of(object, name, &dtype);
         gathering->status =
             tsi_entry_set_attribute(gathering->entry, name, value, dtype, gathering->error);
     }
@@ -174,7 +156,7 @@ gather(hid_t object, const char *name, const H5A_info_t *info, void *user)
 tess_status
 tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *error)
 {
-    struct gathering gathering = {entry, is_scale(object), TESS_OK, error};
+    struct gathering gathering = {entry, tsi_hdf5_is_scale(object), TESS_OK, error};
     // The first way fails at once where the order of creation is not kept.
     return tsi_hdf5.H5Aiterate2(object, H5_INDEX_CRT_ORDER, H5_ITER_INC, NULL, gather,
                                 &gathering) >= 0 ||
@@ -182,123 +164,4 @@ tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *err
                                         &gathering) >= 0
                ? gathering.status
                : tsi_hdf5_fail(error);
-}
-
-// Makes `*size` that of `axis` of `dataset` if this is greater.
-static void
-raise_size(hid_t dataset, int axis, int64_t *size)
-{
-    int64_t sizes[H5S_MAX_RANK];
-    uint32_t unlimited = 0;
-    if (axis >= 0 && axis < tsi_hdf5_sizes(dataset, sizes, &unlimited) && sizes[axis] > *size) {
-        *size = sizes[axis];
-    }
-}
-
-static void
-raise_to_longest(hid_t scale, int64_t *size)
-{
-    const hid_t type = tsi_hdf5.H5Tcreate(H5T_COMPOUND, sizeof(struct use));
-    tsi_hdf5.H5Tinsert(type, "dataset", offsetof(struct use, dataset), *tsi_hdf5.H5T_STD_REF_OBJ_g);
-    tsi_hdf5.H5Tinsert(type, "dimension", offsetof(struct use, axis), *tsi_hdf5.H5T_NATIVE_INT_g);
-    const struct values values = read_values(scale, "REFERENCE_LIST", type);
-    const struct use *uses = values.data;
-    raise_size(scale, 0, size);
-    for (size_t i = 0; i < values.count; i++) {
-        const hid_t user =
-            tsi_hdf5.H5Rdereference2(scale, H5P_DEFAULT, H5R_OBJECT, &uses[i].dataset);
-        raise_size(user, uses[i].axis, size);
-        tsi_hdf5_drop(user);
-    }
-    drop_values(&values);
-}
-
-// These return false when memory is out.
-static bool
-set_name(struct tsi_entry *entry, int axis, const char *name)
-{
-    if (name == NULL || name[0] == '\0') {
-        return true;
-    }
-    entry->told.dimensions[axis] = tsi_arena_strdup(&entry->arena, name);
-    return entry->told.dimensions[axis] != NULL;
-}
-
-static bool
-set_scale(struct tsi_entry *entry, int axis, hid_t scale)
-{
-    char path[TSI_PATH_MAX] = "";
-    if ((entry->told.unlimited >> axis & 1) != 0 &&
-        tsi_hdf5.H5Aexists(scale, "_Netcdf4Dimid") > 0) {
-        raise_to_longest(scale, &entry->told.shape.size[axis]);
-    }
-    tsi_hdf5.H5Iget_name(scale, path, sizeof path);
-    const char *slash = strrchr(path, '/');
-    return set_name(entry, axis, slash != NULL ? slash + 1 : path);
-}
-
-// The axes of a scale with several, by the scales in `group` that have their `numbers`.
-static bool
-set_numbered(struct tsi_entry *entry, hid_t group, const json_t *numbers)
-{
-    char name[TSI_PATH_MAX];
-    bool is_done = true;
-    for (hsize_t i = 0; tsi_hdf5.H5Lget_name_by_idx(group, ".", H5_INDEX_NAME, H5_ITER_NATIVE, i,
-                                                    name, sizeof name, H5P_DEFAULT) > 0;
-         i++) {
-        tess_dtype dtype = TESS_NONE;
-        const hid_t member = tsi_hdf5.H5Oopen(group, name, H5P_DEFAULT);
-        json_t *number = is_scale(member) ? value_of(member, "_Netcdf4Dimid", &dtype) : NULL;
-        for (int a = 1; a < entry->told.shape.ndim; a++) {
-            is_done &= json_equal(number, json_array_get(numbers, (size_t)a)) == 0 ||
-                       set_scale(entry, a, member);
-        }
-        json_decref(number);
-        tsi_hdf5_drop(member);
-    }
-    return is_done;
-}
-
-static bool
-set_own_scale(struct tsi_entry *entry, hid_t dataset)
-{
-    char path[TSI_PATH_MAX] = "";
-    tess_dtype dtype = TESS_NONE;
-    json_t *numbers = value_of(dataset, "_Netcdf4Coordinates", &dtype);
-    bool is_done = set_scale(entry, 0, dataset);
-    tsi_hdf5.H5Iget_name(dataset, path, sizeof path);
-    for (char *slash; json_is_array(numbers) && (slash = strrchr(path, '/')) != NULL;) {
-        *slash = '\0';
-        const hid_t group = tsi_hdf5.H5Oopen(dataset, slash > path ? path : "/", H5P_DEFAULT);
-        is_done &= set_numbered(entry, group, numbers);
-        tsi_hdf5_drop(group);
-    }
-    json_decref(numbers);
-    return is_done;
-}
-
-tess_status
-tsi_hdf5_dimensions(hid_t dataset, struct tsi_entry *entry, struct tsi_error *error)
-{
-    const int ndim = entry->told.shape.ndim;
-    tess_dtype dtype = TESS_NONE;
-    json_t *labels = value_of(dataset, "DIMENSION_LABELS", &dtype);
-    const struct values values = read_values(dataset, "DIMENSION_LIST",
-                                             tsi_hdf5.H5Tvlen_create(*tsi_hdf5.H5T_STD_REF_OBJ_g));
-    const hvl_t *scales = values.data;
-    bool is_done = true;
-    for (int a = 0; a < ndim; a++) {
-        is_done &= set_name(
-            entry, a, json_string_value(ndim == 1 ? labels : json_array_get(labels, (size_t)a)));
-        if ((size_t)a < values.count && scales[a].len > 0) {
-            const hid_t scale =
-                tsi_hdf5.H5Rdereference2(dataset, H5P_DEFAULT, H5R_OBJECT, scales[a].p);
-            is_done &= set_scale(entry, a, scale);
-            tsi_hdf5_drop(scale);
-        }
-    }
-    drop_values(&values);
-    json_decref(labels);
-    is_done &= ndim == 0 || !is_scale(dataset) || set_own_scale(entry, dataset);
-    return is_done ? TESS_OK : tsi_entry_no_memory(error);
 }

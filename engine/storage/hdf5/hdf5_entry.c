@@ -9,7 +9,8 @@
 
 #include "engine/base/dtype.h"
 #include "engine/kernel/kernel.h"
-#include "engine/storage/hdf5/hdf5_attributes.h"
+#include "engine/storage/hdf5/hdf5.h"
+#include "engine/storage/hdf5/hdf5_scales.h"
 
 // Of the pieces in which the library reads what has no chunks.
 #define PIECE_BYTES (INT64_C(1) << 20)
@@ -28,33 +29,48 @@ static const struct {
     {32015, TSI_CODEC_ZSTD},
 };
 
+struct tsi_hdf5_catalog {
+    struct tsi_hdf5_scales scales; // under TSI_LOCK_HDF5
+};
+
+struct listing {
+    struct tsi_entry *entry;
+    tess_status status;
+    struct tsi_error *error;
+};
+
+static herr_t
+list_member(hid_t group, const char *name, const struct tsi_hdf5_link *link, void *user)
+{
+    struct listing *listing = user;
+    const hid_t member = tsi_hdf5.H5Oopen(group, name, H5P_DEFAULT);
+    const H5I_type_t kind = tsi_hdf5.H5Iget_type(member);
+    (void)link;
+    if (member < 0 || kind == H5I_GROUP ||
+        (kind == H5I_DATASET && !tsi_hdf5_is_bare_dimension(member))) {
+        const char *shown =
+            strstr(name, TSI_HDF5_NO_SCALE) == name ? name + strlen(TSI_HDF5_NO_SCALE) : name;
+        listing->status =
+            tsi_names_add(&listing->entry->members, shown, strlen(shown), listing->error);
+    }
+    tsi_hdf5_drop(member);
+    return listing->status != TESS_OK;
+}
+
 static tess_status
 list_members(hid_t group, struct tsi_entry *entry, struct tsi_error *error)
 {
-    H5G_info_t info = {0};
-    tess_status status = tsi_hdf5.H5Gget_info(group, &info) >= 0 ? TESS_OK : tsi_hdf5_fail(error);
+    struct listing listing = {entry, TESS_OK, error};
     entry->told.is_group = true;
-    entry->has_order = tsi_hdf5.H5Lget_name_by_idx(group, ".", H5_INDEX_CRT_ORDER, H5_ITER_INC, 0,
-                                                   NULL, 0, H5P_DEFAULT) >= 0;
-    const H5_index_t index = entry->has_order ? H5_INDEX_CRT_ORDER : H5_INDEX_NAME;
-    const H5_iter_order_t order = entry->has_order ? H5_ITER_INC : H5_ITER_NATIVE;
-    for (hsize_t i = 0; i < info.nlinks && status == TESS_OK; i++) {
-        char name[TSI_PATH_MAX];
-        if (tsi_hdf5.H5Lget_name_by_idx(group, ".", index, order, i, name, sizeof name,
-                                        H5P_DEFAULT) < 0) {
+    // This fails at once where the order of creation is not kept.
+    entry->has_order = tsi_hdf5_each_link(group, H5_INDEX_CRT_ORDER, list_member, &listing) >= 0;
+    if (!entry->has_order) {
+        entry->members.list.count = 0;
+        if (tsi_hdf5_each_link(group, H5_INDEX_NAME, list_member, &listing) < 0) {
             return tsi_hdf5_fail(error);
         }
-        const hid_t member = tsi_hdf5.H5Oopen(group, name, H5P_DEFAULT);
-        const H5I_type_t kind = tsi_hdf5.H5Iget_type(member);
-        if (member < 0 || kind == H5I_GROUP ||
-            (kind == H5I_DATASET && !tsi_hdf5_is_bare_dimension(member))) {
-            const char *shown =
-                strstr(name, TSI_HDF5_NO_SCALE) == name ? name + strlen(TSI_HDF5_NO_SCALE) : name;
-            status = tsi_names_add(&entry->members, shown, strlen(shown), error);
-        }
-        tsi_hdf5_drop(member);
     }
-    return status;
+    return listing.status;
 }
 
 static tess_status
@@ -80,9 +96,10 @@ add_filter(struct tsi_entry *entry, hid_t creation, unsigned index)
     }
     layout->is_for_library = true;
     if (tsi_hdf5.H5Zfilter_avail(number) <= 0) {
-        return tsi_error_set(refusal, TESS_EFORMAT,
-                             "the filter '%s' (%d) needs a plug-in of HDF5, in HDF5_PLUGIN_PATH",
-                             name, number);
+        return tsi_error_set(
+            refusal, TESS_EFORMAT,
+            "the filter '%s' (%d) is not supported without a plug-in of HDF5, in HDF5_PLUGIN_PATH",
+            name, number);
     }
     return TESS_OK;
 }
@@ -238,7 +255,8 @@ find_home(hid_t dataset, struct tsi_entry *entry, struct tsi_disk_file *file,
 }
 
 static tess_status
-describe_dataset(hid_t dataset, struct tsi_entry *entry, struct tsi_error *error)
+describe_dataset(struct tsi_hdf5_catalog *catalog, hid_t dataset, struct tsi_entry *entry,
+                 struct tsi_error *error)
 {
     int64_t size[H5S_MAX_RANK] = {0};
     const int ndim = tsi_hdf5_sizes(dataset, size, &entry->told.unlimited);
@@ -250,8 +268,14 @@ describe_dataset(hid_t dataset, struct tsi_entry *entry, struct tsi_error *error
     entry->told.shape.ndim = ndim;
     memcpy(entry->told.shape.size, size, sizeof entry->told.shape.size);
     struct tsi_disk_file file = {0};
-    tess_status status = tsi_hdf5_dimensions(dataset, entry, error);
-    status = status == TESS_OK ? find_home(dataset, entry, &file, error) : status;
+    tess_status status = find_home(dataset, entry, &file, error);
+    if (status == TESS_OK) {
+        struct tsi_hdf5_scales foreign = {0};
+        const bool is_here = strcmp(file.name, entry->layout.location.path) == 0;
+        status =
+            tsi_hdf5_scales_apply(is_here ? &catalog->scales : &foreign, dataset, entry, error);
+        tsi_hdf5_scales_fini(&foreign);
+    }
     if (status == TESS_OK) {
         const hid_t type = tsi_hdf5.H5Dget_type(dataset);
         set_storage(entry, dataset, type, &file);
@@ -277,7 +301,8 @@ open_object(hid_t file, const char *name)
 }
 
 static tess_status
-describe(hid_t file, const char *name, struct tsi_entry *entry, struct tsi_error *error)
+describe(struct tsi_hdf5_catalog *catalog, hid_t file, const char *name, struct tsi_entry *entry,
+         struct tsi_error *error)
 {
     const hid_t object = open_object(file, name);
     if (object < 0) {
@@ -293,16 +318,32 @@ describe(hid_t file, const char *name, struct tsi_entry *entry, struct tsi_error
     }
     tess_status status = tsi_hdf5_attributes(object, entry, error);
     if (status == TESS_OK) {
-        status = tsi_hdf5.H5Iget_type(object) == H5I_GROUP ? list_members(object, entry, error)
-                                                           : describe_dataset(object, entry, error);
+        status = tsi_hdf5.H5Iget_type(object) == H5I_GROUP
+                     ? list_members(object, entry, error)
+                     : describe_dataset(catalog, object, entry, error);
     }
     tsi_hdf5_drop(object);
     return status;
 }
 
+struct tsi_hdf5_catalog *
+tsi_hdf5_catalog_new(void)
+{
+    return tsi_calloc(1, sizeof(struct tsi_hdf5_catalog));
+}
+
+void
+tsi_hdf5_catalog_free(struct tsi_hdf5_catalog *catalog)
+{
+    if (catalog != NULL) {
+        tsi_hdf5_scales_fini(&catalog->scales);
+        tsi_free(catalog);
+    }
+}
+
 tess_status
-tsi_entry_of_hdf5(const struct tsi_objects *objects, const char *name, struct tsi_entry *entry,
-                  struct tsi_error *error)
+tsi_hdf5_describe(struct tsi_hdf5_catalog *catalog, const struct tsi_objects *objects,
+                  const char *name, struct tsi_entry *entry, struct tsi_error *error)
 {
     hid_t file = 0;
     entry->told.format = "hdf5";
@@ -310,7 +351,7 @@ tsi_entry_of_hdf5(const struct tsi_objects *objects, const char *name, struct ts
     tess_status status = tsi_hdf5_enter(error);
     if (status == TESS_OK) {
         status = tsi_hdf5_open_file(objects->root.name, &file, error);
-        status = status == TESS_OK ? describe(file, name, entry, error) : status;
+        status = status == TESS_OK ? describe(catalog, file, name, entry, error) : status;
         tsi_hdf5_drop(file);
         tsi_hdf5_leave();
     }

@@ -19,11 +19,19 @@
 
 struct tsi_hdf5 tsi_hdf5;
 
+// Of the library that was loaded, such as 110 for 1.10.
+static unsigned version;
+
 // Packages of Python point HDF5_PLUGIN_PATH at plug-ins for an HDF5 of their own, which hides the
 // system's.
 static void
 start_library(void)
 {
+    unsigned major = 0;
+    unsigned minor = 0;
+    unsigned release = 0;
+    tsi_hdf5.H5get_libversion(&major, &minor, &release);
+    version = 100 * major + minor;
     if (access(H5_DEFAULT_PLUGINDIR, R_OK) == 0) {
         tsi_hdf5.H5PLprepend(H5_DEFAULT_PLUGINDIR);
     }
@@ -32,6 +40,13 @@ start_library(void)
 static struct tsi_library library = {TSI_HDF5_FILES "\0", TSI_HDF5_SYMBOLS(TSI_LIBRARY_NAME),
                                      &tsi_hdf5, start_library, false};
 
+// Version 1.12 renamed the function that visits links.
+static herr_t (*iterate)(hid_t, H5_index_t, H5_iter_order_t, hsize_t *, tsi_hdf5_visit *, void *);
+static struct tsi_library iterators[] = {
+    {TSI_HDF5_FILES "\0", "H5Literate\0", (void *)&iterate, NULL, false},
+    {TSI_HDF5_FILES "\0", "H5Literate2\0", (void *)&iterate, NULL, false},
+};
+
 // How a program that uses the library itself wants errors printed; under TSI_LOCK_HDF5.
 static H5E_auto2_t printer;
 static void *printer_data;
@@ -39,7 +54,8 @@ static void *printer_data;
 tess_status
 tsi_hdf5_enter(struct tsi_error *error)
 {
-    const tess_status status = tsi_library_load(&library, error);
+    tess_status status = tsi_library_load(&library, error);
+    status = status == TESS_OK ? tsi_library_load(&iterators[version >= 112], error) : status;
     if (status == TESS_OK) {
         tsi_lock_take(TSI_LOCK_HDF5);
         tsi_hdf5.H5open();
@@ -67,7 +83,15 @@ tsi_hdf5_drop(hid_t handle)
 static herr_t
 tell_cause(unsigned depth, const H5E_error2_t *cause, void *error)
 {
-    if (depth == 0 && cause->desc != NULL) {
+    if (depth > 0 || cause->desc == NULL) {
+        return 0;
+    }
+    if (strstr(cause->desc, "version number") != NULL) {
+        tsi_error_set(
+            error, TESS_EFORMAT,
+            "its format is not supported: the installed HDF5 %u.%u is too old for it (%s)",
+            version / 100, version % 100, cause->desc);
+    } else {
         tsi_error_set(error, TESS_EFORMAT, "HDF5: %s", cause->desc);
     }
     return 0;
@@ -110,6 +134,12 @@ tsi_hdf5_open_file(const char *path, hid_t *file, struct tsi_error *error)
     const tess_status status = *file >= 0 ? TESS_OK : tsi_hdf5_fail(error);
     tsi_hdf5_drop(settings);
     return status;
+}
+
+herr_t
+tsi_hdf5_each_link(hid_t group, H5_index_t index, tsi_hdf5_visit *visit, void *user)
+{
+    return iterate(group, index, H5_ITER_INC, NULL, visit, user);
 }
 
 int

@@ -21,7 +21,7 @@
 #define TSI_HDF5_SYMBOLS(ROW) \
     ROW(H5open) ROW(H5free_memory) ROW(H5Eget_auto2) ROW(H5Eset_auto2) ROW(H5Ewalk2) \
     ROW(H5Idec_ref) ROW(H5Iget_type) ROW(H5Iget_name) ROW(H5Fopen) ROW(H5Fget_name) ROW(H5Oopen) \
-    ROW(H5Gget_info) ROW(H5Lget_name_by_idx) ROW(H5Rdereference2) ROW(H5Zfilter_avail) \
+    ROW(H5get_libversion) ROW(H5Rdereference2) ROW(H5Zfilter_avail) \
     ROW(H5Dopen2) ROW(H5Dget_space) ROW(H5Dget_type) ROW(H5Dget_create_plist) ROW(H5Dget_offset) \
     ROW(H5Dget_storage_size) ROW(H5Dget_chunk_storage_size) ROW(H5Dread_chunk) ROW(H5Dread) \
     ROW(H5Dvlen_reclaim) ROW(H5Pcreate) ROW(H5Pset_file_locking) ROW(H5Pset_elink_cb) \
@@ -56,6 +56,20 @@ tess_status tsi_hdf5_fail(struct tsi_error *error);
 
 // Opens a file to be read. Fails with TESS_EIO if a writer has it locked.
 tess_status tsi_hdf5_open_file(const char *path, hid_t *file, struct tsi_error *error);
+
+// The start of H5L_info_t, which all versions of the library share.
+struct tsi_hdf5_link {
+    H5L_type_t type;
+    bool has_order;
+    int64_t order;
+    H5T_cset_t encoding;
+    uint64_t address; // of a hard link
+};
+
+// Visits the links of a group until `visit` returns other than 0, which is then the result.
+typedef herr_t tsi_hdf5_visit(hid_t group, const char *name, const struct tsi_hdf5_link *link,
+                              void *user);
+herr_t tsi_hdf5_each_link(hid_t group, H5_index_t index, tsi_hdf5_visit *visit, void *user);
 
 // The sizes of a dataset, and its unlimited axes. Returns their number, or −1.
 int tsi_hdf5_sizes(hid_t dataset, int64_t size[H5S_MAX_RANK], uint32_t *unlimited);

@@ -4,10 +4,12 @@
 // lists dimensions, attributes and variables; all numbers are big-endian. Variables along the
 // unlimited dimension take turns, one record of each, so they are flat with a longer first stride.
 
+#include "engine/storage/netcdf/netcdf3.h"
+
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/saturate.h"
-#include "engine/storage/entry.h"
 
 enum { TAG_DIMENSIONS = 10, TAG_VARIABLES = 11, TAG_ATTRIBUTES = 12 };
 
@@ -23,23 +25,33 @@ struct dimension {
     int64_t size; // 0: unlimited
 };
 
-struct header {
+struct variable {
+    const char *name;
+    size_t at; // in the header
+};
+
+// A description parses its part of the header again, with a shallow copy of this.
+struct tsi_netcdf3 {
+    struct tsi_arena arena;
     const struct tsi_disk_file *file;
     TSI_VEC(unsigned char) bytes; // of the file, as far as it was read
     size_t at;
     size_t count_width;
     size_t offset_width;
     TSI_VEC(struct dimension) dimensions;
+    TSI_VEC(struct variable) variables; // sorted by name
+    size_t attributes_at;               // those of the file, which the variables follow
+    uint64_t record_count;
     uint64_t record_bytes;  // of all variables that have records
     uint64_t padding_bytes; // of these, if there is only one such variable: it has none
     int64_t first_record;
-    struct tsi_entry *entry;
-    tess_status status; // after a failure all numbers are 0
+    struct tsi_entry *entry; // NULL while the header is indexed
+    tess_status status;      // after a failure all numbers are 0
     struct tsi_error *error;
 };
 
 static void
-require(struct header *header, bool holds)
+require(struct tsi_netcdf3 *header, bool holds)
 {
     if (!holds && header->status == TESS_OK) {
         header->status = tsi_error_set(header->error, TESS_EFORMAT,
@@ -48,7 +60,7 @@ require(struct header *header, bool holds)
 }
 
 static void
-require_memory(struct header *header, bool is_there)
+require_memory(struct tsi_netcdf3 *header, bool is_there)
 {
     if (!is_there && header->status == TESS_OK) {
         header->status = tsi_entry_no_memory(header->error);
@@ -57,7 +69,7 @@ require_memory(struct header *header, bool is_there)
 
 // The next `bytes`, which are padded to four, until the next call; NULL after a failure.
 static const unsigned char *
-take(struct header *header, uint64_t bytes)
+take(struct tsi_netcdf3 *header, uint64_t bytes)
 {
     const size_t size = (size_t)header->file->info.st_size;
     const size_t end = tsi_saturate_add(bytes, header->at + 3) / 4 * 4;
@@ -80,7 +92,7 @@ take(struct header *header, uint64_t bytes)
 }
 
 static uint64_t
-take_number(struct header *header, size_t width)
+take_number(struct tsi_netcdf3 *header, size_t width)
 {
     const unsigned char *data = take(header, width);
     uint64_t number = 0;
@@ -91,7 +103,7 @@ take_number(struct header *header, size_t width)
 }
 
 static int64_t
-take_size(struct header *header, size_t width)
+take_size(struct tsi_netcdf3 *header, size_t width)
 {
     const uint64_t size = take_number(header, width);
     require(header, size <= TSI_RECIPE_SIZE_MAX);
@@ -99,18 +111,19 @@ take_size(struct header *header, size_t width)
 }
 
 static const char *
-take_name(struct header *header)
+take_name(struct tsi_netcdf3 *header)
 {
     const size_t count = take_number(header, header->count_width);
     const unsigned char *data = take(header, count);
-    char *name = data != NULL ? tsi_arena_alloc(&header->entry->arena, count + 1) : NULL;
+    struct tsi_arena *arena = header->entry != NULL ? &header->entry->arena : &header->arena;
+    char *name = data != NULL ? tsi_arena_alloc(arena, count + 1) : NULL;
     require_memory(header, name != NULL);
     return name != NULL ? memcpy(name, data, count) : "";
 }
 
 // The length of the list that has `tag`.
 static int64_t
-take_list(struct header *header, uint64_t tag)
+take_list(struct tsi_netcdf3 *header, uint64_t tag)
 {
     const uint64_t found = take_number(header, 4);
     const int64_t count = take_size(header, header->count_width);
@@ -119,7 +132,7 @@ take_list(struct header *header, uint64_t tag)
 }
 
 static tess_dtype
-take_type(struct header *header, size_t *item_bytes)
+take_type(struct tsi_netcdf3 *header, size_t *item_bytes)
 {
     const uint64_t index = take_number(header, 4) - 1;
     const bool is_known = index < sizeof types / sizeof types[0];
@@ -130,12 +143,15 @@ take_type(struct header *header, size_t *item_bytes)
 }
 
 static void
-take_attributes(struct header *header, bool are_wanted)
+take_attributes(struct tsi_netcdf3 *header, bool are_wanted)
 {
     for (int64_t left = take_list(header, TAG_ATTRIBUTES); left > 0 && header->status == TESS_OK;
          left--) {
         size_t item_bytes = 0;
-        const char *name = take_name(header);
+        const char *name = are_wanted ? take_name(header) : "";
+        if (!are_wanted) {
+            take(header, take_number(header, header->count_width));
+        }
         const tess_dtype dtype = take_type(header, &item_bytes);
         const size_t count = (size_t)take_size(header, header->count_width);
         const unsigned char *data = take(header, count * item_bytes);
@@ -151,7 +167,7 @@ take_attributes(struct header *header, bool are_wanted)
 // Returns the elements of the variable, or of one of its records. Of too many axes `ndim` is one
 // more than there may be.
 static uint64_t
-take_axes(struct header *header, tess_entry *variable)
+take_axes(struct tsi_netcdf3 *header, tess_entry *variable)
 {
     const int64_t ndim = take_size(header, header->count_width);
     uint64_t count = 1;
@@ -172,40 +188,46 @@ take_axes(struct header *header, tess_entry *variable)
     return count;
 }
 
-// Returns whether it is the one called `wanted`, which then is the entry.
-static bool
-take_variable(struct header *header, const char *wanted)
+// What the header says of a variable, apart from its attributes.
+struct facts {
+    const char *name;
+    tess_entry told;
+    uint64_t bytes; // of all elements, or of one record
+    int64_t offset;
+};
+
+static struct facts
+take_variable(struct tsi_netcdf3 *header, bool wants_attributes)
 {
-    struct tsi_entry *entry = header->entry;
-    const char *name = take_name(header);
-    const bool is_wanted = !entry->told.is_group && strcmp(name, wanted) == 0;
-    tess_entry variable = {.format = entry->told.format};
+    struct facts facts = {.name = take_name(header), .told = {.format = "netcdf3"}};
     size_t item_bytes = 0;
-    const uint64_t count = take_axes(header, &variable);
-    take_attributes(header, is_wanted);
-    variable.dtype = take_type(header, &item_bytes);
+    const uint64_t count = take_axes(header, &facts.told);
+    take_attributes(header, wants_attributes);
+    facts.told.dtype = take_type(header, &item_bytes);
+    facts.bytes = tsi_saturate_multiply(count, item_bytes);
     take_number(header, header->count_width); // its size, which is wrong beyond 4 GiB
-    const int64_t offset = take_size(header, header->offset_width);
-    if (variable.unlimited != 0) {
-        const uint64_t bytes = tsi_saturate_multiply(count, item_bytes);
-        header->padding_bytes = header->record_bytes == 0 ? -bytes % 4 : 0;
-        header->first_record = header->record_bytes == 0 ? offset : header->first_record;
-        header->record_bytes = tsi_saturate_add(header->record_bytes + -bytes % 4, bytes);
-        require(header, header->record_bytes <= TSI_RECIPE_SIZE_MAX);
-    }
-    if (entry->told.is_group) {
-        require_memory(header, tsi_vec_push(&entry->members.list, name));
-    } else if (is_wanted && variable.shape.ndim > TESS_NDIM_MAX) {
-        tsi_error_set(&entry->refusal, TESS_ESHAPE, "it has more than %d axes", TESS_NDIM_MAX);
-    } else if (is_wanted) {
-        entry->told = variable;
-        tsi_entry_set_flat(entry, header->file, offset, false, true);
-    }
-    return is_wanted;
+    facts.offset = take_size(header, header->offset_width);
+    return facts;
 }
 
 static void
-finish_variable(struct header *header, uint64_t record_count)
+index_variable(struct tsi_netcdf3 *header)
+{
+    const size_t at = header->at;
+    const struct facts facts = take_variable(header, false);
+    const struct variable variable = {facts.name, at};
+    require_memory(header, tsi_vec_push(&header->variables, variable));
+    if (facts.told.unlimited != 0) {
+        const uint64_t bytes = facts.bytes;
+        header->padding_bytes = header->record_bytes == 0 ? -bytes % 4 : 0;
+        header->first_record = header->record_bytes == 0 ? facts.offset : header->first_record;
+        header->record_bytes = tsi_saturate_add(header->record_bytes + -bytes % 4, bytes);
+        require(header, header->record_bytes <= TSI_RECIPE_SIZE_MAX);
+    }
+}
+
+static void
+finish_variable(struct tsi_netcdf3 *header, uint64_t record_count)
 {
     struct tsi_entry *entry = header->entry;
     const int64_t size = header->file->info.st_size;
@@ -227,35 +249,119 @@ finish_variable(struct header *header, uint64_t record_count)
     }
 }
 
-tess_status
-tsi_entry_of_netcdf3(const struct tsi_objects *objects, const char *name, struct tsi_entry *entry,
-                     struct tsi_error *error)
+static int
+compare_names(const void *a, const void *b)
 {
-    struct header header = {.file = &objects->root, .entry = entry, .error = error};
-    const uint64_t version = take_number(&header, 4) & 0xFF;
-    require(&header, version == 1 || version == 2 || version == 5);
-    header.count_width = version == 5 ? 8 : 4;
-    header.offset_width = version == 1 ? 4 : 8;
-    entry->told.format = "netcdf3";
+    return strcmp(((const struct variable *)a)->name, ((const struct variable *)b)->name);
+}
+
+static void
+index_header(struct tsi_netcdf3 *header)
+{
+    const uint64_t version = take_number(header, 4) & 0xFF;
+    require(header, version == 1 || version == 2 || version == 5);
+    header->count_width = version == 5 ? 8 : 4;
+    header->offset_width = version == 1 ? 4 : 8;
+    header->record_count = take_number(header, header->count_width);
+    for (int64_t left = take_list(header, TAG_DIMENSIONS); left > 0 && header->status == TESS_OK;
+         left--) {
+        struct dimension dimension = {.name = take_name(header)};
+        dimension.size = take_size(header, header->count_width);
+        require_memory(header, tsi_vec_push(&header->dimensions, dimension));
+    }
+    header->attributes_at = header->at;
+    take_attributes(header, false);
+    for (int64_t left = take_list(header, TAG_VARIABLES); left > 0 && header->status == TESS_OK;
+         left--) {
+        index_variable(header);
+    }
+    if (header->variables.count > 0) {
+        qsort(header->variables.items, header->variables.count, sizeof(struct variable),
+              compare_names);
+    }
+}
+
+tess_status
+tsi_netcdf3_new(const struct tsi_disk_file *file, struct tsi_netcdf3 **header,
+                struct tsi_error *error)
+{
+    *header = tsi_calloc(1, sizeof **header);
+    if (*header == NULL) {
+        return tsi_entry_no_memory(error);
+    }
+    (*header)->file = file;
+    (*header)->error = error;
+    index_header(*header);
+    return (*header)->status;
+}
+
+void
+tsi_netcdf3_free(struct tsi_netcdf3 *header)
+{
+    if (header != NULL) {
+        tsi_arena_fini(&header->arena);
+        tsi_vec_fini(&header->bytes);
+        tsi_vec_fini(&header->dimensions);
+        tsi_vec_fini(&header->variables);
+        tsi_free(header);
+    }
+}
+
+static void
+describe_root(struct tsi_netcdf3 *header)
+{
+    struct tsi_entry *entry = header->entry;
     entry->has_order = true;
-    entry->told.is_group = name[0] == '\0';
-    const uint64_t record_count = take_number(&header, header.count_width);
-    for (int64_t left = take_list(&header, TAG_DIMENSIONS); left > 0 && header.status == TESS_OK;
+    entry->told.is_group = true;
+    header->at = header->attributes_at;
+    take_attributes(header, true);
+    for (int64_t left = take_list(header, TAG_VARIABLES); left > 0 && header->status == TESS_OK;
          left--) {
-        struct dimension dimension = {.name = take_name(&header)};
-        dimension.size = take_size(&header, header.count_width);
-        require_memory(&header, tsi_vec_push(&header.dimensions, dimension));
+        const char *name = take_variable(header, false).name;
+        require_memory(header, tsi_vec_push(&entry->members.list, name));
     }
-    take_attributes(&header, entry->told.is_group);
-    bool is_found = entry->told.is_group;
-    for (int64_t left = take_list(&header, TAG_VARIABLES); left > 0 && header.status == TESS_OK;
-         left--) {
-        is_found |= take_variable(&header, name);
+}
+
+static void
+describe_variable(struct tsi_netcdf3 *header)
+{
+    struct tsi_entry *entry = header->entry;
+    const struct facts facts = take_variable(header, true);
+    if (facts.told.shape.ndim > TESS_NDIM_MAX) {
+        tsi_error_set(&entry->refusal, TESS_ESHAPE, "it has more than %d axes", TESS_NDIM_MAX);
+    } else if (header->status == TESS_OK) {
+        entry->told = facts.told;
+        for (int a = 0; a < facts.told.shape.ndim; a++) {
+            entry->told.dimensions[a] = tsi_arena_strdup(&entry->arena, facts.told.dimensions[a]);
+            require_memory(header, entry->told.dimensions[a] != NULL);
+        }
+        tsi_entry_set_flat(entry, header->file, facts.offset, false, true);
+        finish_variable(header, header->record_count);
     }
-    if (header.status == TESS_OK && entry->is_flat) {
-        finish_variable(&header, record_count);
+}
+
+tess_status
+tsi_netcdf3_describe(const struct tsi_netcdf3 *header, const struct tsi_disk_file *file,
+                     const char *name, struct tsi_entry *entry, struct tsi_error *error)
+{
+    struct tsi_netcdf3 cursor = *header;
+    cursor.file = file;
+    cursor.entry = entry;
+    cursor.error = error;
+    entry->told.format = "netcdf3";
+    if (name[0] == '\0') {
+        describe_root(&cursor);
+        return cursor.status;
     }
-    tsi_vec_fini(&header.bytes);
-    tsi_vec_fini(&header.dimensions);
-    return header.status == TESS_OK && !is_found ? tsi_entry_not_found(name, error) : header.status;
+    const struct variable key = {.name = name};
+    const struct variable *variable =
+        header->variables.count > 0 ? bsearch(&key, header->variables.items,
+                                              header->variables.count, sizeof key, compare_names)
+                                    : NULL;
+    if (variable == NULL) {
+        return tsi_entry_not_found(name, error);
+    }
+    cursor.at = variable->at;
+    describe_variable(&cursor);
+    return cursor.status;
 }
