@@ -245,6 +245,9 @@ tsi_pipeline_terms(const struct tsi_pipeline *pipeline, const struct tsi_tile_at
     }
     if (pipeline->split >= 0) {
         find_rows(pipeline, at, terms);
+    } else if (terms->is_stream) {
+        const struct tsi_step *const step = &pipeline->steps[pipeline->term[0]];
+        terms->term[0].ahead = tsi_tiling_ahead(pipeline->tiling, at, step->step);
     }
 }
 
@@ -258,6 +261,8 @@ tsi_pipeline_begin_terms(const struct tsi_pipeline *pipeline, struct tsi_tile_te
         terms->term[k].data = step->value;
         terms->term[k].is_square = pipeline->square[0] >= 0;
     }
+    terms->is_stream =
+        pipeline->term[1] < 0 && is_span(pipeline->tiling, &pipeline->steps[pipeline->term[0]]);
     terms->term[0].scale = pipeline->scale[0];
     terms->term[1].scale = pipeline->scale[1];
 }

@@ -61,6 +61,7 @@ struct tsi_tile_terms {
     struct tsi_kernel_term term[2];
     const void *const *value[2]; // what becomes the data of a term; NULL: it does not change
     bool has_rows[2];
+    bool is_stream; // the only term is one span of an input
     int split;
 };
 

@@ -16,6 +16,8 @@
 // Rows of so many bytes that lie apart are summed two at a time: two streams that the processor
 // prefetches by itself come faster than one that is prefetched for it.
 #define TWIN_BYTES 6000
+// For the same reason, a span of at least two pages is prefetched as four streams.
+#define QUARTERED_BYTES 8192
 
 #define ALWAYS static inline __attribute__((always_inline))
 
@@ -36,6 +38,14 @@ fold_lanes(tsi_vector_f64 *acc)
         }
     }
     return lane[0];
+}
+
+// The element that takes the place of `t` if the four quarters of a span are visited in turn.
+ALWAYS int64_t
+in_quarters(int64_t t, int64_t count)
+{
+    const uint64_t turn = (uint64_t)t / LANES;
+    return (int64_t)(turn % 4 * ((uint64_t)count / 4) + turn / 4 * LANES);
 }
 
 // What a call is like; each form that is worth it has loops of its own.
@@ -154,10 +164,13 @@ form_of(const struct tsi_kernel_term *terms)
         if (count < LANES) {                                                                       \
             return short_##suffix(count, x, form);                                                 \
         }                                                                                          \
+        const bool is_quartered =                                                                  \
+            (form & TWO) == 0 && count * (int64_t)sizeof(T) >= QUARTERED_BYTES;                    \
         int64_t t = 0;                                                                             \
         for (; t + LANES <= count; t += LANES) {                                                   \
             if ((form & PREFETCH) != 0) {                                                          \
-                prefetch_##suffix(x.a + t, terms[0].ahead);                                        \
+                prefetch_##suffix(x.a + (is_quartered ? in_quarters(t, count) : t),                \
+                                  terms[0].ahead);                                                 \
             }                                                                                      \
             if ((form & PREFETCH_BOTH) != 0) {                                                     \
                 prefetch_##suffix(x.b + t, terms[1].ahead);                                        \

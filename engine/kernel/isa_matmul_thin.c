@@ -15,10 +15,12 @@
 #include "engine/kernel/matmul.h"
 
 enum {
-    STREAMS = 4,
+    STREAMS = 8,
     LINE_BYTES = 64,
     PARTS = LINE_BYTES / TSI_VECTOR_BYTES,
     AHEAD_BYTES = 2048,
+    // The processor prefetches a run of this length faster than it executes requests to do so.
+    LONG_RUN_BYTES = 4096,
     // Elements of the vector or of the result that are held at a time.
     SPAN = 2048,
     // Columns of each stream whose sum is formed before it is added to the result.
@@ -44,14 +46,17 @@ steps_of(const struct tsi_kernel_matrix *matrix, bool is_turned)
 INLINE void
 prefetch(const void *at, int64_t ahead_bytes)
 {
-    __builtin_prefetch((const void *)((uintptr_t)at + (uintptr_t)ahead_bytes), 0, 2); // NOLINT
+    if (ahead_bytes != 0) {
+        __builtin_prefetch((const void *)((uintptr_t)at + (uintptr_t)ahead_bytes), 0, 2); // NOLINT
+    }
 }
 
-// The distance to prefetch at, in a matrix of which runs of `length` bytes are read, `step` apart.
+// The distance to prefetch at, in a matrix of which runs of `length` bytes are read, `step` apart;
+// 0 if that is left to the processor.
 static int64_t
 choose_ahead(int64_t length, int64_t step)
 {
-    return step <= length ? AHEAD_BYTES : (AHEAD_BYTES / length + 1) * step;
+    return step <= length || length >= LONG_RUN_BYTES ? 0 : (AHEAD_BYTES / length + 1) * step;
 }
 
 // y += a·x, where `a` has dense rows or is a single row.
@@ -125,12 +130,18 @@ choose_ahead(int64_t length, int64_t step)
         }                                                                                          \
     }
 
+#define SUM_OF_STREAMS(t)                                                                          \
+    ((((t)[0] + (t)[1]) + ((t)[2] + (t)[3])) + (((t)[4] + (t)[5]) + ((t)[6] + (t)[7])))
+
 // y += a·x, where `a` has dense columns that are `step` apart.
 #define COLUMN_SUMS(T)                                                                             \
-    INLINE void add_four_##T(int64_t m, const T *a, int64_t step, const T *x, int64_t x_step,      \
-                             T *y, int64_t ahead)                                                  \
+    INLINE void add_streams_##T(int64_t m, const T *a, int64_t step, const T *x, int64_t x_step,   \
+                                T *y, int64_t ahead)                                               \
     {                                                                                              \
-        const T w[STREAMS] = {x[0], x[x_step], x[2 * x_step], x[3 * x_step]};                      \
+        T w[STREAMS];                                                                              \
+        for (int s = 0; s < STREAMS; s++) {                                                        \
+            w[s] = x[s * x_step];                                                                  \
+        }                                                                                          \
         const int64_t width = sizeof(lanes_##T) / sizeof(T);                                       \
         int64_t i = 0;                                                                             \
         for (; i + width <= m; i += width) {                                                       \
@@ -140,11 +151,14 @@ choose_ahead(int64_t length, int64_t step)
                 prefetch(a + s * step + i, ahead);                                                 \
                 terms[s] = *(const lanes_##T *)(a + s * step + i) * w[s];                          \
             }                                                                                      \
-            *(lanes_##T *)(y + i) += (terms[0] + terms[1]) + (terms[2] + terms[3]);                \
+            *(lanes_##T *)(y + i) += SUM_OF_STREAMS(terms);                                        \
         }                                                                                          \
         for (; i < m; i++) {                                                                       \
-            y[i] += (a[i] * w[0] + a[step + i] * w[1]) +                                           \
-                    (a[2 * step + i] * w[2] + a[3 * step + i] * w[3]);                             \
+            T terms[STREAMS];                                                                      \
+            for (int s = 0; s < STREAMS; s++) {                                                    \
+                terms[s] = a[s * step + i] * w[s];                                                 \
+            }                                                                                      \
+            y[i] += SUM_OF_STREAMS(terms);                                                         \
         }                                                                                          \
     }                                                                                              \
     static void add_columns_##T(int64_t m, int64_t k, const T *a, int64_t step, const T *x,        \
@@ -156,8 +170,8 @@ choose_ahead(int64_t length, int64_t step)
         for (int64_t first = 0; first < apart; first += DEPTH) {                                   \
             memset(sums, 0, (size_t)m * sizeof(T));                                                \
             for (int64_t l = first; l < first + DEPTH && l < apart; l++) {                         \
-                add_four_##T(m, a + l * step, apart * step, x + l * x_step, apart * x_step, sums,  \
-                             ahead);                                                               \
+                add_streams_##T(m, a + l * step, apart * step, x + l * x_step, apart * x_step,     \
+                                sums, ahead);                                                      \
             }                                                                                      \
             for (int64_t i = 0; i < m; i++) {                                                      \
                 y[i] += sums[i];                                                                   \

@@ -109,7 +109,18 @@ tsi_call_cost_ns(const struct tsi_program *program, const struct tsi_chunk_op *o
                      : (double)all_bytes(program, op) / computed_bytes_per_ns;
 }
 
-// OpenBLAS packs no more than the matrices that it is given, in a buffer of 128 MiB.
+// Bytes of the largest of the inputs, the results and the workspace.
+static size_t
+largest_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op)
+{
+    uint64_t bytes = tsi_number_larger_u64(tsi_chunk_op_bytes_max(op), op->call.workspace_bytes);
+    for (int i = 0; i < op->input_count; i++) {
+        bytes = tsi_number_larger_u64(bytes, box_bytes(program, op, i));
+    }
+    return bytes;
+}
+
+// OpenBLAS packs at most one whole matrix and a block of another, in a buffer of 128 MiB.
 size_t
 tsi_call_library_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
@@ -118,6 +129,8 @@ tsi_call_library_bytes(const struct tsi_program *program, const struct tsi_chunk
     if (!op->call.uses_blas) {
         return 0;
     }
-    const size_t bytes = tsi_saturate_add(all_bytes(program, op), beside_bytes);
+    const size_t matrix =
+        tsi_number_smaller_u64(largest_bytes(program, op), all_bytes(program, op));
+    const size_t bytes = tsi_saturate_add(matrix, beside_bytes);
     return bytes < buffer_bytes ? bytes : buffer_bytes;
 }
