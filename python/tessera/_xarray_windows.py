@@ -65,7 +65,8 @@ def reduce(windows: Any, given: Any) -> Any:
         return function and windows._bottleneck_reduce(function, keep_attrs)
     if options.keys() - {"skipna"}:
         return None
-    floats = x.astype(x.dtype if x.dtype.kind == "f" else float, copy=False)
+    is_narrow = x.dtype.kind in "iu" and x.dtype.itemsize <= 2 and name in ("min", "max")
+    floats = x.astype(x.dtype if x.dtype.kind == "f" else "f4" if is_narrow else "f8", copy=False)
     if windows.min_periods == math.prod(windows.window):  # one NaN makes the result NaN
         return _labelled(windows, _moved(windows, floats, MOVING[name][0], np.nan), keep_attrs)
     move, neutral = MOVING["sum" if name == "mean" else name]

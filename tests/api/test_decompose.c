@@ -49,7 +49,7 @@ Test(decompose, the_factors_make_the_matrix_again)
     tess_session_close(session);
 }
 
-// Public calls come to Jacobi's method above 8192 rows alone, which would take many minutes.
+// Public calls use Jacobi's method only for matrices that are too large for a quick test.
 static void
 expect_jacobi(tess_array *x)
 {

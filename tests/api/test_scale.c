@@ -13,11 +13,11 @@
 
 // Plans `x` in milliseconds of the processor; the bytes of the program in `*bytes`.
 static uint64_t
-plan(tess_array *x, size_t *bytes, uint32_t *tasks)
+plan_as(enum tsi_target_mode mode, tess_array *x, size_t *bytes, uint32_t *tasks)
 {
     struct tsi_plan plan = {0};
     struct tsi_error error = {.status = TESS_OK};
-    const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_KEEP};
+    const struct tsi_plan_target target = {.array = x, .mode = mode};
     unsigned char *encoded = NULL;
     const clock_t start = clock();
     cr_assert_eq(tsi_plan_make(&target, 1, &plan, &error), TESS_OK, "%s", error.text);
@@ -28,6 +28,18 @@ plan(tess_array *x, size_t *bytes, uint32_t *tasks)
     tsi_free(encoded);
     tsi_plan_fini(&plan);
     return elapsed;
+}
+
+// The worse figures of a result that is delivered and of one that is persisted. `*tasks` are those
+// of the latter, because a delivered result may be made in bands.
+static uint64_t
+plan(tess_array *x, size_t *bytes, uint32_t *tasks)
+{
+    size_t delivered_bytes = 0;
+    const uint64_t delivered = plan_as(TSI_TARGET_DELIVER, x, &delivered_bytes, tasks);
+    const uint64_t kept = plan_as(TSI_TARGET_KEEP, x, bytes, tasks);
+    *bytes = delivered_bytes > *bytes ? delivered_bytes : *bytes;
+    return delivered > kept ? delivered : kept;
 }
 
 Test(api_scale, ten_million_chunks_are_a_small_program)

@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Group-by with flox's arguments gives what a loop over the groups gives in NumPy."""
 
+import hashlib
+import os
+import subprocess
+import sys
 import warnings
 
 import numpy as np
@@ -140,3 +144,30 @@ def test_times_skip_or_spread_nat():
     }.items():
         found = groupby_reduce(da.from_array(times, 2), labels, func=func)[0]
         np.testing.assert_array_equal(found, np.array(expected, "m8[s]"), func)
+
+
+def check_wide_rows():
+    """Compare sums and moments of rows that are longer than a tile; return a digest of them."""
+    rng, digest = np.random.default_rng(8), hashlib.sha256()
+    labels = np.repeat([0, 1, -1, 2, 0, 1], [1, 7, 2, 37, 4, 3])
+    for dtype in ("f4", "f8", "i2", "u8", "bool"):
+        data = (rng.random((2051, labels.size)) * 50).astype("u1" if dtype == "bool" else dtype)
+        data = data > 20 if dtype == "bool" else data
+        if dtype[0] == "f":
+            data[rng.random(data.shape) < 0.02] = np.nan
+        x = da.from_array(np.ascontiguousarray(data.T), (50, -1)).T
+        for func in ("sum", "nansum", "mean", "nanmean", "var", "nanvar"):
+            found = groupby_reduce(x, labels, func=func, expected_groups=np.arange(3))[0].compute()
+            np.testing.assert_allclose(found, by_loop(data, labels, func, 3), 1e-6, 1e-9)
+            digest.update(np.nan_to_num(found).tobytes())
+    return digest.hexdigest()
+
+
+def test_wide_rows_have_the_same_bits_on_each_instruction_set():
+    code = [sys.executable, "-c", "import test_groups; print(test_groups.check_wide_rows())"]
+    path = os.pathsep.join([os.path.dirname(__file__), *sys.path])
+    for isa in ("baseline", "avx2"):
+        environment = os.environ | {"TESSERA_ISA": isa, "PYTHONPATH": path}
+        assert (
+            subprocess.check_output(code, env=environment, text=True).strip() == check_wide_rows()
+        )

@@ -172,3 +172,11 @@ def test_partition_does_not_sort_a_whole_chunk():
     x = da.from_array(data, -1)
     found = da.partition(x, 10).compute()
     assert found[10] == 10 and (np.diff(found) < 0).any()
+
+
+@pytest.mark.parametrize("shape", [(0,), (3, 0), (0, 3)])
+def test_an_empty_array_is_partitioned_at_any_place(shape):
+    data = np.empty(shape)
+    for name in ("partition", "argpartition"):
+        found, wanted = getattr(da, name)(da.from_array(data), 5), getattr(np, name)(data, 5)
+        np.testing.assert_array_equal(found.compute(), wanted, strict=True)

@@ -269,3 +269,16 @@ def test_interp_has_the_dtype_that_it_has_in_memory(dtype, labels, method, dims)
     expected = x.interp(points, method)
     assert found.dtype == expected.dtype
     np.testing.assert_array_equal(found.values, expected.values, strict=True)
+
+
+@pytest.mark.parametrize("dtype", ["i1", "u2", "i4", "bool"])
+@pytest.mark.parametrize("name", ["min", "max", "sum", "mean"])
+def test_rolling_integers_have_the_dtype_that_xarray_gives(dtype, name):
+    plain = xr.DataArray((np.arange(12) % 5).astype(dtype), dims="t")
+    for least in (None, 2):
+        with xr.set_options(use_bottleneck=False):
+            wanted = getattr(plain.rolling(t=3, min_periods=least), name)()
+        lazy = plain.chunk(t=4, chunked_array_type="tessera").rolling(t=3, min_periods=least)
+        found = getattr(lazy, name)().compute()
+        xr.testing.assert_allclose(found, wanted)
+        assert found.dtype == wanted.dtype

@@ -134,3 +134,9 @@ kernel_case_ulps(tess_dtype dtype, double x, long double exact)
     exponent = exponent < exponent_min ? exponent_min : exponent;
     return (double)(fabsl((long double)x - exact) / ldexpl(1.0L, exponent - digits));
 }
+
+double
+kernel_case_float(tess_dtype dtype, const void *from, int i)
+{
+    return dtype == TESS_F32 ? (double)((const float *)from)[i] : ((const double *)from)[i];
+}

@@ -20,6 +20,9 @@ enum kernel_values {
 void kernel_case_fill(enum kernel_values values, tess_dtype dtype, int64_t count, void *out,
                       uint64_t seed);
 
+// Element `i` of an array of TESS_F32 or TESS_F64.
+double kernel_case_float(tess_dtype dtype, const void *from, int i);
+
 // Whether two elements have the same bits, or are both NaN.
 bool kernel_case_same(tess_dtype dtype, const void *x, const void *y);
 

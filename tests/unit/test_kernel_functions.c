@@ -65,12 +65,6 @@ fill(tess_dtype dtype, void *out, int range, struct test_random *state)
     }
 }
 
-static double
-element(tess_dtype dtype, const void *from, int i)
-{
-    return dtype == TESS_F32 ? (double)((const float *)from)[i] : ((const double *)from)[i];
-}
-
 // The largest errors of the easy forms in float64.
 static const double easy_ulps[] = {
     [TSI_OP_EXP] = 0.67,   [TSI_OP_EXP2] = 0.56,   [TSI_OP_EXPM1] = 0.503, [TSI_OP_SINH] = 0.503,
@@ -101,9 +95,9 @@ check(const struct function *f, tess_dtype dtype, const void *x, const void *y)
     const size_t bytes = tess_dtype_bytes(dtype);
     tsi_kernel()->map[f->op][dtype](COUNT, wanted, x, y, NULL);
     for (int i = 0; i < COUNT; i++) {
-        const double a = element(dtype, x, i);
-        const double b = element(dtype, y, i);
-        const double z = element(dtype, wanted, i);
+        const double a = kernel_case_float(dtype, x, i);
+        const double b = kernel_case_float(dtype, y, i);
+        const double z = kernel_case_float(dtype, wanted, i);
         const long double exact = f->of_one != NULL ? f->of_one(a) : f->of_two(a, b);
         if (!(kernel_case_ulps(dtype, z, exact) <= allowed_ulps(f->op, dtype, a, b, exact)) ||
             (!isnan(z) && (signbit(z) != 0) != (signbit(exact) != 0))) {

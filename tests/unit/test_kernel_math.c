@@ -100,12 +100,6 @@ fill(tess_dtype dtype, void *out, uint64_t seed)
     }
 }
 
-static double
-element(tess_dtype dtype, const void *from, int i)
-{
-    return dtype == TESS_F32 ? (double)((const float *)from)[i] : ((const double *)from)[i];
-}
-
 Test(kernel_math, functions_are_within_one_ulp_at_every_size)
 {
     static double x[COUNT];
@@ -117,8 +111,9 @@ Test(kernel_math, functions_are_within_one_ulp_at_every_size)
             fill(dtype, x, seed);
             tsi_kernel()->map[op][dtype](COUNT, y, x, NULL, NULL);
             for (int i = 0; i < COUNT; i++) {
-                const double of = element(dtype, x, i);
-                const double ulps = kernel_case_ulps(dtype, element(dtype, y, i), exactly(op, of));
+                const double of = kernel_case_float(dtype, x, i);
+                const double ulps =
+                    kernel_case_ulps(dtype, kernel_case_float(dtype, y, i), exactly(op, of));
                 cr_assert(ulps <= 0.9, "%s of %s %a: %g ulp", tsi_op_row(op)->name,
                           tess_dtype_name(dtype), of, ulps);
             }
@@ -144,7 +139,7 @@ Test(kernel_math, all_instruction_sets_give_the_same_bits)
                     cr_assert(kernel_case_same(dtype, (const char *)y[0] + (size_t)i * bytes,
                                                (const char *)y[1] + (size_t)i * bytes),
                               "%s: %s of %s %a", table->isa, tsi_op_row(op)->name,
-                              tess_dtype_name(dtype), element(dtype, x, i));
+                              tess_dtype_name(dtype), kernel_case_float(dtype, x, i));
                 }
             }
         }
@@ -263,7 +258,7 @@ Test(kernel_math, every_processor_gives_the_same_bits)
         fill(dtype, x, 7);
         tsi_kernel()->map[ops[which / 2]][dtype](COUNT, y, x, NULL, NULL);
         for (int i = 0; i < COUNT; i++) {
-            const double value = element(dtype, y, i);
+            const double value = kernel_case_float(dtype, y, i);
             uint64_t bits = 0;
             if (!isnan(value)) {
                 memcpy(&bits, &value, sizeof(bits));

@@ -45,7 +45,8 @@ find_ranks(tess_array *x, struct options *options)
                               options->kth_count);
     }
     options->from = length;
-    for (int64_t i = 0; i < options->kth_count; i++) {
+    // As in NumPy, any place will do for an empty array.
+    for (int64_t i = 0; i < options->kth_count && tsi_grid_element_count(&x->grid) > 0; i++) {
         const int64_t rank = options->kth[i] < 0 ? options->kth[i] + length : options->kth[i];
         if (rank < 0 || rank >= length) {
             return TSI_ARRAY_FAIL(x, TESS_EINDEX,

@@ -8,6 +8,8 @@
 
 #include "engine/base/dtype.h"
 #include "engine/base/number.h"
+#include "engine/kernel/chosen.h"
+#include "engine/ops/statistics/group_rows_kernel.h"
 #include "engine/ops/statistics/group_states_kernel.h"
 
 #define PLANES_MAX 3
@@ -28,6 +30,7 @@ struct slab {
     uint64_t first_group;
     uint64_t groups;
     struct states states;
+    struct tsi_group_sums sums;
 };
 
 // A NaN that is not left out is less than everything; the key 0 is that of a NaN too.
@@ -89,34 +92,16 @@ slot_of(const struct slab *slab, int64_t row)
     return group < slab->groups ? (int64_t)group * slab->inner : INT64_MIN;
 }
 
-// Where nothing is left out, a row of a mean is counted once, and float64 are added as they lie.
 static void
 sweep_rows(const struct slab *slab, struct states tile)
 {
-    const struct tsi_group_rule *rule = slab->rule;
-    const bool counts_rows = rule->merge == TSI_GROUP_ADD_COUNTED && !rule->skips_nan;
-    const enum tsi_group_merge merge = counts_rows ? TSI_GROUP_ADD_REAL : rule->merge;
-    const bool in_place =
-        merge == TSI_GROUP_ADD_REAL && !rule->skips_nan && rule->dtype == TESS_F64;
-    union tsi_group_word *counts = slab->states.first + slab->states.step;
     for (int64_t row = 0; row < slab->labels->count; row++) {
         const int64_t slot = slot_of(slab, row);
         for (int64_t i = 0; slot >= 0 && i < slab->inner; i += TSI_ORDINAL_TILE) {
             const int64_t count = tsi_ordinal_tile(slab->inner - i);
-            if (in_place) {
-                tile.first =
-                    (union tsi_group_word *)slab->x->data + slab->start + row * slab->inner + i;
-            } else {
-                lift(slab, row * slab->inner + i, count, tile);
-            }
-            merge_row(merge, count, states_at(slab->states, slot + i), tile);
+            lift(slab, row * slab->inner + i, count, tile);
+            merge_row(slab->rule->merge, count, states_at(slab->states, slot + i), tile);
         }
-        if (counts_rows && slot >= 0) {
-            counts[slot].real++;
-        }
-    }
-    for (int64_t slot = 0; counts_rows && slot < slab->states.step; slot += slab->inner) {
-        fill(counts + slot, slab->inner, counts[slot]);
     }
 }
 
@@ -167,40 +152,70 @@ sweep_extremes(const struct slab *slab, struct states tile)
     }
 }
 
-typedef double pair __attribute__((vector_size(16), aligned(8), may_alias));
-typedef int64_t pair_mask __attribute__((vector_size(16)));
+// Adds up `rows` rows of `count` elements from `at` on, at most RUN_TILE: their squared distances
+// if there are `means`. Integers are converted a row at a time.
+static void
+add_run(const struct slab *slab, int64_t at, int64_t rows, int64_t count, const double *means,
+        double *sums, double *counts)
+{
+    const tess_dtype dtype = slab->rule->dtype;
+    const bool is_float = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT;
+    double converted[RUN_TILE];
+    struct tsi_group_rows x = {converted, TESS_F64, 1, count, slab->inner, slab->rule->skips_nan};
+    if (is_float) {
+        x.data = (const char *)slab->x->data + (size_t)(slab->start + at) * tess_dtype_bytes(dtype);
+        x.dtype = dtype;
+        x.rows = rows;
+    }
+    for (int64_t r = 0; r < rows; r += x.rows) {
+        if (!is_float) {
+            tsi_ordinal_read_as(slab->x, slab->start + at + r * slab->inner, count, TESS_F64,
+                                converted);
+        }
+        if (means != NULL) {
+            slab->sums.add_squares(&x, means, sums);
+        } else {
+            slab->sums.add(&x, sums, counts);
+        }
+    }
+}
+
+// Sums and means in float64. Where nothing is left out, a row of a mean is counted once.
+static void
+sweep_sums(const struct slab *slab, struct states tile)
+{
+    const bool is_mean = slab->rule->merge == TSI_GROUP_ADD_COUNTED;
+    const bool counts_rows = is_mean && !slab->rule->skips_nan;
+    union tsi_group_word *counts = slab->states.first + slab->states.step;
+    (void)tile;
+    for (int64_t row = 0, end = 0; row < slab->labels->count; row = end) {
+        const int64_t slot = slot_of(slab, row);
+        end = end_of_run(slab, row, INT64_MAX);
+        for (int64_t i = 0; slot >= 0 && i < slab->inner; i += RUN_TILE) {
+            add_run(slab, row * slab->inner + i, end - row,
+                    tsi_number_smaller(slab->inner - i, RUN_TILE), NULL,
+                    &slab->states.first[slot + i].real,
+                    is_mean && !counts_rows ? &counts[slot + i].real : NULL);
+        }
+        if (counts_rows && slot >= 0) {
+            counts[slot].real += (double)(end - row);
+        }
+    }
+    for (int64_t slot = 0; counts_rows && slot < slab->states.step; slot += slab->inner) {
+        fill(counts + slot, slab->inner, counts[slot]);
+    }
+}
 
 // The moments of `rows` rows of `count` elements from `at` on: first the means, then the distances.
 static void
 lift_moments(const struct slab *slab, int64_t at, int64_t rows, int64_t count, struct states tile)
 {
-    double row[TSI_ORDINAL_TILE] = {0};
-    pair *means = (pair *)tile.first;
-    pair *counts = (pair *)(tile.first + tile.step);
-    pair *squares = (pair *)(tile.first + 2 * tile.step);
-    const pair *values = (const pair *)row;
-    const pair_mask keeps_nan = (pair_mask){0} - !slab->rule->skips_nan;
-    const int64_t pairs = (count + 1) / 2;
+    double *means = &tile.first->real;
+    double *counts = means + tile.step;
     clear(slab->rule, tile);
-    for (int64_t r = 0; r < rows; r++) {
-        tsi_ordinal_read_as(slab->x, slab->start + at + r * slab->inner, count, TESS_F64, row);
-        for (int64_t i = 0; i < pairs; i++) {
-            const pair_mask is_kept = (values[i] == values[i]) | keeps_nan;
-            means[i] += (pair)(is_kept & (pair_mask)values[i]);
-            counts[i] += (pair)(is_kept & (pair_mask)(pair){1, 1});
-        }
-    }
-    for (int64_t i = 0; i < pairs; i++) {
-        means[i] /= counts[i];
-    }
-    for (int64_t r = 0; r < rows; r++) {
-        tsi_ordinal_read_as(slab->x, slab->start + at + r * slab->inner, count, TESS_F64, row);
-        for (int64_t i = 0; i < pairs; i++) {
-            const pair_mask is_kept = (values[i] == values[i]) | keeps_nan;
-            const pair apart = (pair)(is_kept & (pair_mask)(values[i] - means[i]));
-            squares[i] += apart * apart;
-        }
-    }
+    add_run(slab, at, rows, count, NULL, means, counts);
+    tsi_kernel()->map[TSI_OP_DIVIDE][TESS_F64](count, means, means, counts, NULL);
+    add_run(slab, at, rows, count, means, counts + tile.step, NULL);
 }
 
 // Neighbouring rows of one group make one state, which saves a division for each element.
@@ -236,6 +251,24 @@ sweep_elements(const struct slab *slab, struct states tile)
     }
 }
 
+typedef void sweep_function(const struct slab *slab, struct states tile);
+
+static sweep_function *
+choose_sweep(const struct tsi_group_rule *rule, int64_t inner)
+{
+    if (inner < ROW_MIN) {
+        return sweep_elements;
+    }
+    if (rule->merge == TSI_GROUP_ADD_REAL || rule->merge == TSI_GROUP_ADD_COUNTED) {
+        return sweep_sums;
+    }
+    if (tsi_dtype_kind(rule->dtype) == TSI_KIND_FLOAT &&
+        (rule->statistic == TESS_STATISTIC_MIN || rule->statistic == TESS_STATISTIC_MAX)) {
+        return sweep_extremes;
+    }
+    return rule->merge == TSI_GROUP_MOMENTS ? sweep_moments : sweep_rows;
+}
+
 // The states of the result's groups. Inputs: elements, labels.
 tess_status
 tsi_function_group_sweep(tess_task *task)
@@ -259,19 +292,13 @@ tsi_function_group_sweep(tess_task *task)
     slab.inner = in.inner;
     slab.first_group = (uint64_t)out->start[axis + 1];
     slab.groups = (uint64_t)out->size[axis + 1];
-    const bool is_extreme =
-        tsi_dtype_kind(rule.dtype) == TSI_KIND_FLOAT &&
-        (rule.statistic == TESS_STATISTIC_MIN || rule.statistic == TESS_STATISTIC_MAX);
-    void (*sweep)(const struct slab *, struct states) = is_extreme ? sweep_extremes
-                                                        : rule.merge == TSI_GROUP_MOMENTS
-                                                            ? sweep_moments
-                                                            : sweep_rows;
+    slab.sums = TSI_CHOSEN(tsi_group_sums);
+    sweep_function *const sweep = choose_sweep(&rule, in.inner);
     for (int64_t outer = 0; outer < in.outer; outer++) {
         slab.start = outer * in.length * in.inner;
         slab.states = planes_at(out, made, outer, 0);
         clear(&rule, slab.states);
-        (in.inner >= ROW_MIN ? sweep : sweep_elements)(&slab,
-                                                       (struct states){tile, TSI_ORDINAL_TILE});
+        sweep(&slab, (struct states){tile, TSI_ORDINAL_TILE});
     }
     return TESS_OK;
 }
