@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#define READER TSI_FUNCTION_OWN "read_"
+
 static const char *
 work_name(const struct tsi_chunk_op *op)
 {
@@ -67,6 +69,9 @@ add_op(const struct tsi_program *program, int i, int workers, struct tsi_text *t
     }
     if (op->work == TSI_WORK_TILE) {
         tsi_text_add(text, ", %d instructions", op->tile.instruction_count);
+    }
+    if (op->work == TSI_WORK_CALL && strncmp(op->call.function, READER, strlen(READER)) == 0) {
+        tsi_text_add(text, "; native reader");
     }
     add_inputs(program, op, text);
     const uint64_t moved = tsi_estimate_moved(program, i, workers);

@@ -123,6 +123,22 @@ TESS_API void tess_entry_free(tess_entry *entry);
 TESS_API tess_array *tess_dataset_array(tess_session *session, const tess_dataset *dataset,
                                         const char *name, tess_chunks chunks);
 
+// The bytes of an object of a store, as they are stored.
+typedef struct tess_object {
+    const void *data;
+    size_t bytes;
+} tess_object;
+
+// Reads the object `key`, such as "station/c/0", of a Zarr store in a directory, in a zip file or
+// on a server. This lets a program decode what Tessera cannot. With `bytes` of −1 it reads all of
+// the object, up to 2 GiB; otherwise so many from `offset` on, or the last ones if that is −1.
+// `*object` is NULL if there is no such key, and after a failure. Free accepts NULL.
+TESS_NODISCARD TESS_API tess_status tess_dataset_read(tess_session *session,
+                                                      const tess_dataset *dataset, const char *key,
+                                                      int64_t offset, int64_t bytes,
+                                                      tess_object **object);
+TESS_API void tess_object_free(tess_object *object);
+
 // What becomes of an array that has the name already.
 typedef enum tess_store_mode {
     TESS_STORE_CREATE,  // there must be none
@@ -216,6 +232,7 @@ TESS_END
     TESS_SITED_ARRAY((tess_open_stack)(TESS_ARGS_6(_, _, _, AXIS, _, _, __VA_ARGS__)))
 #define tess_dataset_open(...) TESS_SITED_STATUS((tess_dataset_open)(__VA_ARGS__))
 #define tess_dataset_describe(...) TESS_SITED_STATUS((tess_dataset_describe)(__VA_ARGS__))
+#define tess_dataset_read(...) TESS_SITED_STATUS((tess_dataset_read)(__VA_ARGS__))
 #define tess_dataset_array(...) TESS_SITED_ARRAY((tess_dataset_array)(__VA_ARGS__))
 #define tess_store(...) TESS_SITED_STATUS((tess_store)(__VA_ARGS__))
 #define tess_store_begin(...) TESS_SITED_ARRAY((tess_store_begin)(__VA_ARGS__))

@@ -157,6 +157,34 @@ dataset_describe(PyObject *module, PyObject *args)
 }
 
 static PyObject *
+dataset_read(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    tess_dataset *dataset = NULL;
+    const char *key = NULL;
+    long long offset = 0;
+    long long bytes = 0;
+    tess_object *object = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O&yLL:dataset_read", tsi_py_home, &home, convert_dataset,
+                          &dataset, &key, &offset, &bytes) ||
+        !tsi_py_enter(home)) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    const tess_status status =
+        (tess_dataset_read)(home->session, dataset, key, offset, bytes, &object);
+    PyEval_RestoreThread(state);
+    PyObject *made = NULL;
+    if (leave(home, status)) {
+        made = object != NULL ? PyBytes_FromStringAndSize(object->data, (Py_ssize_t)object->bytes)
+                              : Py_NewRef(Py_None);
+    }
+    tess_object_free(object);
+    return made;
+}
+
+static PyObject *
 dataset_array(PyObject *module, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
@@ -364,6 +392,8 @@ PyMethodDef tsi_py_store_methods[] = {
      "dataset_open(session, location, decode_cf, missing_is_error, server, /)\n--\n\n"},
     {"dataset_describe", dataset_describe, METH_VARARGS,
      "dataset_describe(session, dataset, name, /)\n--\n\n"},
+    {"dataset_read", dataset_read, METH_VARARGS,
+     "dataset_read(session, dataset, key, offset, count, /)\n--\n\n"},
     {"dataset_array", dataset_array, METH_VARARGS,
      "dataset_array(session, dataset, name, chunks, /)\n--\n\n"},
     {"open_stack", open_stack, METH_VARARGS,

@@ -67,7 +67,8 @@ NOT_ON_WORKERS = (
     "a lambda, a local function or an object of this process (such as an open file) cannot run on "
     "a cluster that does not allow pickle. Start the workers with tessera-worker --allow-pickle, "
     "and the client without allow_pickle=False. Or define the function at the top of a file, pass "
-    "it plain data, and start them with tessera-worker --python-module FILE"
+    "it plain data, and start them with tessera-worker --python-module FILE. A store that "
+    "is read through zarr-python, fsspec or h5py, as explain() shows, needs --allow-pickle too"
 )
 KEPT_MAX = 64  # a compute tells of one failure, though all its threads may have had one
 

@@ -16,7 +16,7 @@ from typing import Any, cast
 
 import numpy as np
 
-from tessera import _core, _pickling, _progress, _session
+from tessera import _core, _pickling, _progress, _readers, _session
 from tessera._early import early_values
 from tessera._keywords import warn
 from tessera._results import Results
@@ -140,7 +140,9 @@ def _run_with_functions(
 def explained(x: Any, optimize_graph: bool) -> str:
     """Return the plan of an array as text."""
     disabled = disabled_passes(optimize_graph)
-    return str(without_passes(disabled, _session.current(), _core.routines.explain, x))
+    text = str(without_passes(disabled, _session.current(), _core.routines.explain, x))
+    *operations, summary = text.splitlines(keepends=True)
+    return "".join([*operations, *_readers.lines(x), summary])
 
 
 def run_routine(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:

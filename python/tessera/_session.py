@@ -28,15 +28,15 @@ def embedded() -> _core.Session:
 def local() -> _core.Session:
     """Return a session whose tasks run on threads of this process."""
     if _core.is_called_back():
-        return _inner_session()
+        return of_thread()
     if not _own:
         is_remote = os.environ.get("TESSERA_SCHEDULER", "") not in ("", "embedded")
         _own.append(_core.Session("embedded") if is_remote else embedded())
     return _own[0]
 
 
-def _inner_session() -> _core.Session:
-    """A function on chunks that computes has a thread for that: the others may all be waiting."""
+def of_thread() -> _core.Session:
+    """Return a session for this thread alone, for work that tasks of other sessions may wait for."""
     thread = threading.get_ident()
     if thread not in _inner:
         _inner[thread] = _core.Session("embedded", threads=1)
@@ -46,7 +46,7 @@ def _inner_session() -> _core.Session:
 def current() -> _core.Session:
     """The session of the client that was opened last and is open, else that of this process."""
     if _core.is_called_back():
-        return _inner_session()
+        return of_thread()
     return _chosen.get() or (_clients[-1] if _clients else embedded())
 
 

@@ -23,6 +23,7 @@ import numpy as np
 from tessera import _core, _modules, _pickling
 from tessera._captured import Captured
 from tessera._recipe import Calls, Stored
+from tessera._secrets import for_cluster
 
 PART_BYTES_MIN = 2**12  # of a function or an argument
 INLINE_BYTES_MAX = 2**16  # of the rest
@@ -70,7 +71,8 @@ class _Pickler(_pickling.pickler_class()):  # type: ignore[misc]
         return super().reducer_override(value)
 
     def dumps(self, value: Any) -> bytes:
-        self.dump(value)
+        with for_cluster():
+            self.dump(value)
         return self._file.getvalue()
 
 

@@ -46,6 +46,10 @@ def _place(value: Any) -> tuple[str | None, Any]:
     library = type(value).__module__.partition(".")[0]
     if (location := zarr_location(value)) is not None:
         return location, None
+    if library == "tessera" and (source := getattr(value, "source", value)) is not value:
+        return _place(source)
+    if library == "tessera" and (path := getattr(value, "path", None)):  # of a fallback reader
+        return os.path.realpath(path), id(value)
     if library == "h5py" and hasattr(value, "file"):
         return os.path.realpath(value.file.filename), hash(value.id)
     if library == "netCDF4" and hasattr(value, "group"):
@@ -73,14 +77,15 @@ class Sources:
         return _core.lenders(current(), self._arrays)
 
     @functools.cached_property
-    def _objects(self) -> list[Any]:
+    def objects(self) -> list[Any]:
+        """The array-like objects that Python tasks read."""
         found = (x for one in self._lenders for x in getattr(one, "objects", [one]))
         captured = (one.original for one in leaves(list(self._recipe.calls), Captured))
         return [_unwrapped(x) for x in (*found, *captured) if hasattr(x, "shape")]
 
     @functools.cached_property
     def _places(self) -> set[tuple[str | None, Any]]:
-        return set(map(_place, self._objects))
+        return set(map(_place, self.objects))
 
     @functools.cached_property
     def paths(self) -> set[str]:
@@ -111,7 +116,7 @@ class Sources:
         path, name = _place(target)
         if (path, name) in self._places or (path is not None and self.opened(path)):
             return True
-        memory = (x for x in self._objects if isinstance(x, np.ndarray))
+        memory = (x for x in self.objects if isinstance(x, np.ndarray))
         return isinstance(target, np.ndarray) and any(
             np.may_share_memory(x, target) for x in memory
         )

@@ -15,6 +15,7 @@ from typing import Any
 import numpy as np
 
 import tessera.array as da
+from tessera.array._entry import Entry, NativeDataset
 
 NETCDF_ARRAYS = ("NetCDF4ArrayWrapper", "H5NetCDFArrayWrapper")
 NETCDF_BYTES_MIN = 2**22  # for less, opening the file a second time does not pay
@@ -47,7 +48,10 @@ def stored_array(data: Any, chunks: Any) -> Any:
         place = _place(data)
         if place is None or data.dtype.kind not in "biufc" or data.dtype.metadata:
             return None
-        x = da.open_store(os.path.abspath(place[0]), place[1]).array(chunks)
+        entry = Entry(NativeDataset(os.path.abspath(place[0]), None), place[1])
+        if entry.refusal:
+            return None
+        x = entry.array(chunks)
     except Exception:  # the engine knows a codec, a layout or a version that Tessera does not
         return None
     return x if (x.shape, x.dtype) == (data.shape, data.dtype.newbyteorder("=")) else None
@@ -56,7 +60,8 @@ def stored_array(data: Any, chunks: Any) -> Any:
 def _masked(x: Any, encoded_fill_values: Any, decoded_fill_value: Any, dtype: Any) -> Any:
     x = x.astype(dtype, copy=False)
     for value in encoded_fill_values:
-        x = da.where(x == value, np.array(decoded_fill_value, dtype), x)
+        if not isinstance(value, (str, bytes)):  # a missing_value of text equals no number
+            x = da.where(x == value, np.array(decoded_fill_value, dtype), x)
     return x
 
 
@@ -78,4 +83,6 @@ def decoded(x: Any, func: Any, dtype: Any) -> Any:
     if type(func) is not functools.partial or func.args or np.dtype(dtype).kind not in "iuf":
         return None
     name = f"{getattr(func.func, '__module__', '')}.{getattr(func.func, '__name__', '')}"
-    return DECODERS[name](x, **func.keywords) if name in DECODERS else None
+    if name not in DECODERS:
+        return None
+    return DECODERS[name](x, **func.keywords | {"dtype": np.dtype(dtype).newbyteorder("=")})

@@ -218,6 +218,10 @@ Test(store, a_dataset_tells_what_it_has_and_heeds_the_cf_conventions)
     succeeds(tess_dataset_describe(session, dataset, NULL, &group));
     succeeds(tess_dataset_describe(session, dataset, group->members[0], &array));
     tess_array *t = tess_dataset_array(session, dataset, "t", TESS_CHUNKS_AUTO);
+    tess_object *object = NULL;
+    succeeds(tess_dataset_read(session, dataset, "t/absent", 0, -1, &object));
+    cr_assert(object == NULL);
+    cr_assert(tess_dataset_read(session, dataset, "../t", 0, -1, &object) == TESS_EINVAL);
     tess_dataset_close(dataset);
     cr_assert(group->is_group && group->member_count == 1 &&
               strstr(group->attributes, ": NaN") != NULL);

@@ -172,7 +172,7 @@ def test_hdf5_with_registered_filters_and_a_plug_in(tmp_path):
         same(da.from_hdf5(tmp_path / "a.h5", str(number)), a)
 
 
-def test_hdf5_that_cannot_be_read(tmp_path):
+def test_hdf5_that_cannot_be_read(tmp_path, monkeypatch):
     path = tmp_path / "a.h5"
     with h5py.File(path, "w") as file:
         file.create_dataset("a", data=A, chunks=(5, 4), compression=1).id.write_direct_chunk(
@@ -183,12 +183,14 @@ def test_hdf5_that_cannot_be_read(tmp_path):
     for name, words in {
         "a": "chunk 1.2: damaged",
         "odd": "399",
-        "text": "string",
         "b": "no array",
         "": "a, odd",
     }.items():
         with pytest.raises((ValueError, TypeError), match=words):
             da.from_hdf5(path, name).compute()
+    monkeypatch.setitem(sys.modules, "h5py", None)
+    with pytest.raises(TypeError, match="string"):
+        da.from_hdf5(path, "text")
     path.write_bytes(path.read_bytes()[:999])
     with pytest.raises(ValueError, match="truncated"):
         da.open_store(path)
@@ -387,7 +389,7 @@ def test_a_mask_of_nan_hides_no_packed_zero_in_a_copy(tmp_path, name):
 def test_xarray_does_not_leave_out_a_coordinate(tmp_path, monkeypatch):
     stations().to_zarr(tmp_path)
     xr.testing.assert_identical(xr.load_dataset(tmp_path, engine="tessera"), xr.open_zarr(tmp_path))
-    monkeypatch.setattr("tessera._xarray_backend._read_elsewhere", lambda *unused: None)
+    monkeypatch.setitem(sys.modules, "zarr", None)
     with pytest.raises(ValueError, match="drop_variables='station'"):
         xr.open_dataset(tmp_path, engine="tessera")
     assert "red" in xr.open_dataset(tmp_path, engine="tessera", drop_variables="station")

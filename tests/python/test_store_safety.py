@@ -344,8 +344,8 @@ def test_workers_do_not_use_another_endpoint_than_the_call_names(server, tmp_pat
 
 def test_a_chained_address_is_no_local_path(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    with pytest.raises(ValueError, match="'simplecache' are not supported"):
-        da.to_zarr(A, "simplecache::memory://b/a")
+    da.to_zarr(A, "simplecache::memory://b/a")
+    equal(zarr.open_array("memory://b/a")[...], A)
     assert os.listdir() == []
 
 

@@ -17,6 +17,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from tessera import _core, _pickling
+from tessera._secrets import for_cluster
 from tessera._values import Kept
 
 INLINE_BYTES_MAX = 2**17
@@ -94,7 +95,8 @@ def dumps(
     file.write(_pickling.header())
     pickler = _pickler()(file, 5, buffer_callback=is_in_band)
     pickler.reference, pickler.references, pickler.equivalent = reference, [], equivalent
-    pickler.dump(value)
+    with for_cluster():
+        pickler.dump(value)
     return file.getvalue(), pickler.references
 
 

@@ -30,7 +30,7 @@ BORROWED = (
     *("size", "itemsize", "nbytes", "chunksize", "npartitions", "device", "item", "_scalar"),
     *("__array_namespace__", "__len__", "__bool__", "__int__"),
     *("__float__", "__copy__", "__deepcopy__", "__repr__", "_repr_html_", "__array_priority__"),
-    *("dask", "visualize", "map_blocks", "store"),
+    *("dask", "visualize", "map_blocks", "store", "to_zarr"),
 )
 NOT_BY_COPY = ("fill", "partition", "put", "sort", "view")  # which change or share an array
 

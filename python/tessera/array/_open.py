@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -14,10 +14,11 @@ from tessera._session import current
 from tessera.array._chunks import Chunks, Size, normalize, shape_of
 from tessera.array._convert import asarray
 from tessera.array._create import from_npy
-from tessera.array._encoded import encoded
+from tessera.array._entry import Entry as Entry
+from tessera.array._entry import NativeDataset, is_lacking, or_else
+from tessera.array._files import native_text
 from tessera.array._join import concatenate, stack
 from tessera.array._npy import has_encoded, open_raw
-from tessera.array._storage_options import server_of
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -29,65 +30,8 @@ __all__ = ["from_hdf5", "from_npy_stack", "from_raw", "open_store", "to_npy_stac
 Location = str | os.PathLike[str]
 
 
-class Entry:
-    """A group or an array of a store. A group gives its members by their names."""
-
-    def __init__(self, dataset: object, name: str) -> None:
-        import json
-
-        told = _core.dataset_describe(current(), dataset, os.fsencode(name))
-        self._dataset = dataset
-        self._fill_bytes: bytes | None = told["fill_value"]
-        self._dtype_name: str | None = told["dtype"]
-        self.name = name.strip("/")
-        self.format: str = told["format"]
-        self.attrs: dict[str, Any] = json.loads(told["attributes"])
-        self.attr_dtypes: dict[str, str | None] = json.loads(told["attribute_dtypes"])
-        self.ordered_members: tuple[str, ...] = told["ordered_members"]
-        self.deflate_level: int = told["deflate_level"]
-        self.has_shuffle: bool = told["has_shuffle"]
-        self.has_fletcher32: bool = told["has_fletcher32"]
-        self.is_group: bool = told["is_group"]
-        self.members: tuple[str, ...] = told["members"]
-        self.refusal: str | None = told["refusal"]
-        self.time_type: str | None = told["time_type"]
-        self.shape: tuple[int, ...] = told["shape"]
-        self.chunks: tuple[int, ...] | None = told["chunks"] or None
-        self.shards: tuple[int, ...] | None = told["shards"] or None
-        self.dimensions: tuple[str | None, ...] = told["dimensions"]
-        self.unlimited = tuple(a for a in range(len(self.shape)) if told["unlimited"] >> a & 1)
-
-    @property
-    def dtype(self) -> np.dtype[Any] | None:
-        """Of the elements as they are stored."""
-        return np.dtype(self._dtype_name) if self._dtype_name else None
-
-    @property
-    def fill_value(self) -> Any:
-        return np.frombuffer(self._fill_bytes, self.dtype)[0] if self._fill_bytes else None
-
-    def array(self, chunks: Chunks = None) -> Array:
-        """The lazy array. Chunks follow those of the store; "auto" puts 16 MiB of them together."""
-        is_cut = chunks is not None and self._dtype_name and not self.refusal
-        cut = normalize(chunks, self.shape, np.dtype(self.dtype).itemsize) if is_cut else ()
-        x: Array = _core.dataset_array(current(), self._dataset, os.fsencode(self.name), cut)
-        return encoded(x, self.time_type) if self.time_type else x
-
-    def __getitem__(self, name: str) -> Entry:
-        return Entry(self._dataset, f"{self.name}/{name}")
-
-    def __iter__(self) -> Iterator[str]:
-        if self.refusal and self.is_group:
-            raise ValueError(f"open_store: /{self.name}: {self.refusal}")
-        return iter(self.members)
-
-    def __repr__(self) -> str:
-        what = ", ".join(self.members) if self.is_group else f"{self._dtype_name} {self.shape}"
-        return f"<{self.format} /{self.name}: {self.refusal or what}>"
-
-
 def open_store(
-    location: Location,
+    location: Any,
     name: str | None = None,
     *,
     decode_cf: bool = False,
@@ -96,21 +40,39 @@ def open_store(
 ) -> Entry:
     """The root, or `name`, of a store of Zarr, HDF5, NetCDF, NPZ or NPY.
 
+    `location` is a path or a URL. It may also be any URL, mapper or open file of fsspec, or a store
+    or group of zarr-python or h5py; those libraries then read it.
+
     With `decode_cf` arrays are masked and scaled as xarray does it. With `missing_is_error` a chunk
     of Zarr that is not there is an error instead of the fill value.
     """
-    server = server_of(storage_options)
-    path = os.fsencode(os.path.expanduser(location))
-    return Entry(
-        _core.dataset_open(current(), path, decode_cf, missing_is_error, server), name or ""
-    )
+    flags = decode_cf, missing_is_error
+    text = native_text(location, storage_options)
+    if text is None:
+        from tessera.array._fallback import dataset_of
+
+        return Entry(dataset_of(location, storage_options, *flags), name or "")
+    dataset = NativeDataset(text, storage_options, *flags)
+    try:
+        return Entry(dataset, name or "")
+    except ValueError as error:
+        if not is_lacking(error) or "hdf5" not in str(error).lower():
+            raise
+        entry: Entry = or_else(error, lambda: Entry(dataset.other("hdf5"), name or ""))
+        return entry
 
 
 def from_hdf5(
-    path: Location, name: str, chunks: Chunks = None, *, decode_cf: bool = False
+    path: Any,
+    name: str,
+    chunks: Chunks = None,
+    *,
+    decode_cf: bool = False,
+    storage_options: Mapping[str, Any] | None = None,
 ) -> Array:
-    """A dataset of HDF5, or a variable of NetCDF."""
-    return open_store(path, name, decode_cf=decode_cf).array(chunks)
+    """A dataset of HDF5, or a variable of NetCDF. `path` is a location as in `open_store`."""
+    entry = open_store(path, name, decode_cf=decode_cf, storage_options=storage_options)
+    return entry.array(chunks)
 
 
 def from_raw(

@@ -8,8 +8,9 @@ from typing import Any
 
 from tessera import _core
 from tessera._session import current
-from tessera.array._open import open_store, server_of
-from tessera.array._zarr import REGION, _Options
+from tessera.array._open import open_store
+from tessera.array._storage_options import server_of
+from tessera.array._zarr_settings import REGION, Options
 
 
 def _class_of(value: Any) -> tuple[str, str]:
@@ -30,7 +31,7 @@ def begin(x: Any, target: Any, start: tuple[int, ...]) -> tuple[Any, Any] | None
     if config is None or target.fill_value is None or x.dtype != target.dtype:
         return None
     path = os.path.abspath(os.path.join(target.store.root, target.path))
-    options = _Options(REGION, start, keep_fill=config.write_empty_chunks, server=server_of(None))
+    options = Options(REGION, start, keep_fill=config.write_empty_chunks, server=server_of(None))
     try:
         if open_store(path).shape != target.shape:
             return None

@@ -1,0 +1,219 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Groups and arrays of a store, as the library or another reader describes them.
+
+Another reader is asked only for what the library lacks. Damage and denied access stay errors.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera import _core, _session
+from tessera._secrets import StorageOptions
+from tessera.array._chunks import Chunks, normalize
+from tessera.array._encoded import encoded
+from tessera.array._files import is_url, library, split_at_file
+from tessera.array._storage_options import server_of
+
+if TYPE_CHECKING:
+    from tessera.array._array import Array
+
+# The words with which the library refuses something that is not damaged.
+LACKING = re.compile(
+    r"not supported|ha(s|ve) no dtype|needs a plug-in|the library \S+ (is needed|has no)"
+    r"|(more than|at most) \d+ axes|too old|HDF5: .*(version|[Uu]nknown|[Uu]nsupported)"
+)
+UNDESCRIBED = {
+    **dict.fromkeys(("refusal", "time_type", "chunks", "shards", "source", "fill", "dtype")),
+    **dict.fromkeys(("members", "shape", "dimensions"), ()),
+    **dict.fromkeys(("has_shuffle", "has_fletcher32"), False),
+    **dict.fromkeys(("deflate_level", "unlimited"), 0),
+}
+
+
+def is_lacking(reason: Any) -> bool:
+    """Whether a refusal or an error of the library is one that another reader may overcome."""
+    # numcodecs accepts a shuffle of a wrong size, and returns wrong numbers.
+    return LACKING.search(str(reason)) is not None and "'elementsize'" not in str(reason)
+
+
+class NativeDataset:
+    """A store that the library has opened. A pickle opens it again."""
+
+    def __init__(
+        self,
+        location: str,
+        storage_options: Mapping[str, Any] | None,
+        decode_cf: bool = False,
+        missing_is_error: bool = False,
+    ) -> None:
+        self.location, self.decode_cf, self.missing_is_error = location, decode_cf, missing_is_error
+        self.options = StorageOptions(storage_options or {})
+        self._handle: object = None
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return NativeDataset, (self.location, self.options, self.decode_cf, self.missing_is_error)
+
+    @property
+    def handle(self) -> object:
+        if self._handle is None:
+            flags = self.decode_cf, self.missing_is_error
+            path, server = os.fsencode(self.location), server_of(self.options)
+            self._handle = _core.dataset_open(_session.current(), path, *flags, server)
+        return self._handle
+
+    def describe(self, name: str) -> dict[str, Any]:
+        import json
+
+        told = _core.dataset_describe(_session.current(), self.handle, os.fsencode(name))
+        fill = told["fill_value"]
+        return told | {
+            "attrs": json.loads(told["attributes"]),
+            "attr_dtypes": json.loads(told["attribute_dtypes"]),
+            "fill": np.frombuffer(fill, told["dtype"])[0] if fill else None,
+            "source": None,
+        }
+
+    def describe_apart(self, name: str) -> dict[str, Any]:
+        """Like `describe`, from a thread for which a compute of the current session may wait."""
+        with _session.using(_session.of_thread()):
+            return self.describe(name)
+
+    def read(self, key: str, offset: int = 0, count: int = -1) -> bytes | None:
+        """Return an object of a Zarr store or a range of it, from any thread."""
+        with _session.using(session := _session.of_thread()):
+            return _core.dataset_read(session, self.handle, os.fsencode(key), offset, count)
+
+    def zarr_store(self) -> Any:
+        """Return the same store for zarr-python."""
+        if os.path.isdir(self.location):
+            return self.location
+        library("zarr", "this Zarr dtype or codec")
+        from tessera.array._zarr_stores import NativeStore
+
+        return NativeStore(self)
+
+    def other(self, kind: str) -> ForeignDataset:
+        """Return the same store, whose format is `kind`, as another reader opens it."""
+        from tessera.array import _fallback
+
+        flags = self.decode_cf, self.missing_is_error
+        if kind.startswith("zarr"):
+            return _fallback.of_zarr(self.zarr_store(), *flags)
+        path, inner = split_at_file(self.location)
+        file = _fallback.File(path, self.options if is_url(path) else None)
+        return _fallback.of_file(file, kind, *flags, inner)
+
+
+class ForeignDataset:
+    """A store that another reader has opened. `describe` gives the fields that apply to a node."""
+
+    def __init__(
+        self,
+        describe: Callable[[str], dict[str, Any]],
+        kind: str,
+        opened: Any,
+        decode_cf: bool,
+        prefix: str = "",
+    ) -> None:
+        self._describe, self.kind, self.opened = describe, kind, opened
+        self.decode_cf, self.prefix = decode_cf, prefix
+
+    def describe(self, name: str) -> dict[str, Any]:
+        told = self._describe("/".join(filter(None, f"{self.prefix}/{name}".split("/"))))
+        members, source = told.get("members", ()), told.get("source")
+        known = {"format": self.kind, "attr_dtypes": {}, "is_group": "members" in told}
+        if source is not None:
+            known |= {"shape": tuple(source.shape), "dtype": source.dtype}
+        order = {"members": tuple(sorted(members)), "ordered_members": members}
+        return UNDESCRIBED | known | told | order
+
+
+class Entry:
+    """A group or an array of a store. A group gives its members by their names."""
+
+    def __init__(self, dataset: NativeDataset | ForeignDataset, name: str) -> None:
+        told = dataset.describe(name)
+        self._dataset = dataset
+        self._source: Any = told["source"]  # what another reader slices
+        self.name = name.strip("/")
+        self.format: str = told["format"]
+        self.attrs: dict[str, Any] = told["attrs"]
+        self.attr_dtypes: dict[str, str | None] = told["attr_dtypes"]
+        self.ordered_members: tuple[str, ...] = told["ordered_members"]
+        self.deflate_level: int = told["deflate_level"]
+        self.has_shuffle: bool = told["has_shuffle"]
+        self.has_fletcher32: bool = told["has_fletcher32"]
+        self.is_group: bool = told["is_group"]
+        self.members: tuple[str, ...] = told["members"]
+        self.refusal: str | None = told["refusal"]
+        self.time_type: str | None = told["time_type"]
+        self.dtype = None if told["dtype"] is None else np.dtype(told["dtype"])  # as it is stored
+        self.fill_value: Any = told["fill"]
+        self.shape: tuple[int, ...] = told["shape"]
+        self.chunks: tuple[int, ...] | None = told["chunks"] or None
+        self.shards: tuple[int, ...] | None = told["shards"] or None
+        self.dimensions: tuple[str | None, ...] = told["dimensions"]
+        self.unlimited = tuple(a for a in range(len(self.shape)) if told["unlimited"] >> a & 1)
+
+    def _by_other_reader(self) -> Entry:
+        """Return this entry as another reader describes it. It raises if that fails too."""
+        dataset: Any = self._dataset
+        return Entry(dataset.other(self.format), self.name)
+
+    @property
+    def _can_fall_back(self) -> bool:
+        is_native = isinstance(self._dataset, NativeDataset)
+        return is_native and is_lacking(self.refusal) and self.format not in ("npy", "npz")
+
+    def _native_array(self, chunks: Chunks) -> Array:
+        is_cut = chunks is not None and self.dtype is not None and not self.refusal
+        cut = normalize(chunks, self.shape, np.dtype(self.dtype).itemsize) if is_cut else ()
+        dataset: Any = self._dataset
+        name = os.fsencode(self.name)
+        x: Array = _core.dataset_array(_session.current(), dataset.handle, name, cut)
+        return encoded(x, self.time_type) if self.time_type else x
+
+    def array(self, chunks: Chunks = None) -> Array:
+        """The lazy array. Chunks follow those of the store; "auto" puts 16 MiB of them together.
+
+        What the library refuses is read through zarr-python or h5py, if they can read it.
+        """
+        if isinstance(self._dataset, ForeignDataset):
+            from tessera.array._fallback import array_of
+
+            return array_of(self, chunks, self._dataset.decode_cf)
+        try:
+            return self._native_array(chunks)
+        except (ValueError, TypeError) as error:
+            if not self._can_fall_back:
+                raise
+            return or_else(error, lambda: self._by_other_reader().array(chunks))  # type: ignore[no-any-return]
+
+    def __getitem__(self, name: str) -> Entry:
+        return Entry(self._dataset, f"{self.name}/{name}")
+
+    def __iter__(self) -> Iterator[str]:
+        if self.refusal and self.is_group:
+            raise ValueError(f"open_store: /{self.name}: {self.refusal}")
+        return iter(self.members)
+
+    def __repr__(self) -> str:
+        what = ", ".join(self.members) if self.is_group else f"{self.dtype} {self.shape}"
+        return f"<{self.format} /{self.name}: {self.refusal or what}>"
+
+
+def or_else(refusal: Exception, attempt: Callable[[], Any]) -> Any:
+    """Return what another reader makes. If that fails too, raise the library's `refusal`."""
+    try:
+        return attempt()
+    except PermissionError:
+        raise
+    except Exception as error:  # each library has its own kinds
+        refusal.add_note(f"The fallback failed too: {type(error).__name__}: {error}")
+        raise refusal from error

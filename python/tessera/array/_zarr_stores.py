@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stores for zarr-python. This module imports it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from importlib import import_module
+from typing import Any, NoReturn
+
+from zarr.abc.store import OffsetByteRequest, RangeByteRequest, Store
+from zarr.storage import FsspecStore
+
+from tessera.array._files import library
+
+
+class NativeStore(Store):
+    """Reads objects through the library, so that a server needs no other package or options."""
+
+    supports_writes = supports_deletes = False
+    supports_listing = True
+
+    def __init__(self, dataset: Any) -> None:
+        super().__init__(read_only=True)
+        self.dataset = dataset
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, NativeStore) and other.dataset is self.dataset
+
+    def __hash__(self) -> int:
+        return id(self.dataset)
+
+    def __str__(self) -> str:
+        return str(self.dataset.location)
+
+    def _read(self, key: str, part: Any) -> Any:
+        if isinstance(part, RangeByteRequest):
+            return self.dataset.read(key, part.start, part.end - part.start)
+        if part is not None and not isinstance(part, OffsetByteRequest):
+            return self.dataset.read(key, -1, part.suffix)
+        data = self.dataset.read(key)
+        return data if data is None or part is None else data[part.offset :]
+
+    async def get(self, key: str, prototype: Any, byte_range: Any = None) -> Any:
+        data = await asyncio.to_thread(self._read, key, byte_range)
+        return None if data is None else prototype.buffer.from_bytes(data)
+
+    async def get_partial_values(self, prototype: Any, key_ranges: Any) -> Any:
+        return await asyncio.gather(*(self.get(key, prototype, part) for key, part in key_ranges))
+
+    async def exists(self, key: str) -> bool:
+        return await asyncio.to_thread(self.dataset.read, key) is not None
+
+    def _members(self, name: str) -> Any:
+        told = self.dataset.describe_apart(name)
+        if not told["refusal"]:
+            return told["members"]
+        # A web server may still have an index page, which fsspec understands.
+        refusal = ValueError(f"open_store: /{name}: {told['refusal']}")
+        if not self.dataset.location.startswith(("http://", "https://")):
+            raise refusal
+        try:
+            system = library("fsspec", "listing").filesystem("http")
+            found = system.ls(f"{self.dataset.location}/{name}".rstrip("/") + "/", detail=False)
+        except Exception as error:
+            raise refusal from error
+        if not found:
+            raise refusal
+        return sorted({url.rstrip("/").rpartition("/")[2] for url in found})
+
+    async def list_dir(self, prefix: str) -> AsyncIterator[str]:
+        for name in await asyncio.to_thread(self._members, prefix.strip("/")):
+            yield name
+
+    def _refuse(self, *unused: Any, **keywords: Any) -> NoReturn:
+        raise NotImplementedError(f"{self} is open only for reading arrays")
+
+    set = delete = list = list_prefix = _refuse
+
+
+class UrlStore(FsspecStore):
+    """A store of fsspec that is pickled as its URL and options, from which keys can be left out."""
+
+    arguments: tuple[Any, ...] = ()
+
+    def __reduce_ex__(self, protocol: Any) -> Any:
+        return (url_store, self.arguments) if self.arguments else super().__reduce_ex__(protocol)
+
+
+def url_store(url: str, options: Any, is_read_only: bool) -> UrlStore:
+    """Open a URL. A file system on top of another one runs in threads, since that may not be async."""
+    fsspec = library("fsspec", f"{url.partition('://')[0]}://")
+    is_layered = "::" in url or "fo" in options
+    is_async = options.get("asynchronous") or options.get("remote_options", {}).get("asynchronous")
+    if is_layered and not is_async:
+        system, path = fsspec.url_to_fs(url, **options)
+        wrapper = import_module("fsspec.implementations.asyn_wrapper").AsyncFileSystemWrapper
+        store: Any = UrlStore(wrapper(system, asynchronous=True), is_read_only, path)
+    else:
+        store = UrlStore.from_url(url, storage_options=dict(options), read_only=is_read_only)
+    store.arguments = url, options, is_read_only
+    return store  # type: ignore[no-any-return]
