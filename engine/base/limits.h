@@ -29,6 +29,11 @@ enum {
     // Short tasks that wait in the queue of an executor's threads: enough to keep them busy while
     // the cores are asked for more, few enough that they can still be given to others.
     TSI_RUNS_AHEAD = 192,
+    // Tasks of one executor that wait for a server at once, each on an extra thread: enough to hide
+    // the delay of a distant one, few enough for a limit of 1,024 descriptors.
+    TSI_WAITS_MAX = 96,
+    // Beyond one for each thread, such tasks take at most this fraction of a worker's memory.
+    TSI_WAITS_MEMORY_PART = 4,
     // Characters of one error message, the final zero included.
     TSI_ERROR_TEXT_MAX = 1024,
     // A result chunk of at most this many bytes travels inside the message that reports it.

@@ -145,6 +145,22 @@ execute(struct tsi_attempt_slot *slot, struct tsi_files *files)
     }
 }
 
+static void
+execute_in_gate(struct tsi_attempts *attempts, uint32_t run, bool is_extra)
+{
+    tsi_gate_enter(attempts->gate, is_extra, &attempts->slots[run].cancelled);
+    execute(&attempts->slots[run], attempts->files);
+    tsi_gate_leave();
+}
+
+void
+tsi_attempts_execute_waiting(struct tsi_attempts *attempts, uint32_t run)
+{
+    const uint64_t start = tsi_clock_ns();
+    execute_in_gate(attempts, run, true);
+    attempts->slots[run].duration_us = (uint32_t)((tsi_clock_ns() - start) / 1000);
+}
+
 void
 tsi_attempt_batch_begin(struct tsi_attempt_batch *batch)
 {
@@ -178,7 +194,11 @@ tsi_attempt_batch_next(struct tsi_attempt_batch *batch, struct tsi_attempts *att
         !tsi_ring_take(&attempts->ring, &run)) {
         return false;
     }
-    execute(&attempts->slots[run], attempts->files);
+    if (atomic_load_explicit(&attempts->waiting_count, memory_order_relaxed) > 0) {
+        execute_in_gate(attempts, run, false);
+    } else {
+        execute(&attempts->slots[run], attempts->files);
+    }
     batch->runs[batch->count++] = run;
     if (tsi_clock_ticks() - batch->last_ticks >= TICKS_TOGETHER) {
         tsi_attempt_batch_end(batch, attempts);

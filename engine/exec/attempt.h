@@ -12,6 +12,7 @@
 
 #include "engine/base/buf.h"
 #include "engine/base/error.h"
+#include "engine/base/gate.h"
 #include "engine/base/limits.h"
 #include "engine/base/ring.h"
 #include "engine/exec/exec.h"
@@ -50,6 +51,9 @@ struct tsi_attempt_slot {
 struct tsi_attempts {
     struct tsi_ring ring;
     struct tsi_files *files;
+    // While extra threads have runs (waiters.h), every task passes through the gate.
+    atomic_int waiting_count;
+    struct tsi_gate *gate;
     struct tsi_attempt_slot slots[TSI_ATTEMPT_SLOTS];
 };
 
@@ -63,6 +67,9 @@ struct tsi_attempt_slot *tsi_attempts_prepare(struct tsi_attempts *attempts, uin
 void tsi_attempts_start(struct tsi_attempts *attempts, uint32_t run);
 // Makes all that is executed, or was given to the threads, end soon.
 void tsi_attempts_cancel(struct tsi_attempts *attempts);
+
+// Executes a run on an extra thread, and notes how long it took.
+void tsi_attempts_execute_waiting(struct tsi_attempts *attempts, uint32_t run);
 
 // What one thread executed and has not told of.
 struct tsi_attempt_batch {

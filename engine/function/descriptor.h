@@ -32,6 +32,7 @@ struct tsi_resources {
     uint64_t workspace_bytes; // for task->take()
     uint64_t cost_ns;         // 0: estimated from the number of elements
     bool uses_blas;
+    bool waits; // mostly for a server, between tsi_gate_pause() and tsi_gate_resume()
 };
 
 // Changes `result`, which begins as the grid of the first input, into that of the result.

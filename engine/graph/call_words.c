@@ -123,6 +123,7 @@ tsi_call_words_put(const struct tsi_call *call, const tess_dtype *dtypes, int64_
     put(&out, (int64_t)call->workspace_bytes);
     put(&out, (int64_t)call->cost_ns);
     put(&out, call->uses_blas);
+    put(&out, call->waits);
     put(&out, call->is_sliceable);
     put_grid(&out, &call->loop);
     for (int i = 0; i < call->input_count; i++) {
@@ -154,6 +155,7 @@ tsi_call_words_take(const struct tess_array *node, struct tsi_call_words *out)
     call->workspace_bytes = (uint64_t)take(&in);
     call->cost_ns = (uint64_t)take(&in);
     call->uses_blas = take(&in) != 0;
+    call->waits = take(&in) != 0;
     call->is_sliceable = take(&in) != 0;
     take_grid(&in, &call->loop);
     for (int i = 0; i < call->input_count; i++) {

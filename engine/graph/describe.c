@@ -69,5 +69,6 @@ tsi_describe_call(struct tsi_call *call, const struct tsi_descriptor *descriptor
     call->workspace_bytes = resources.workspace_bytes;
     call->cost_ns = resources.cost_ns;
     call->uses_blas = resources.uses_blas;
+    call->waits = resources.waits;
     return true;
 }

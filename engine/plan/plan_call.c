@@ -78,6 +78,7 @@ set_call(struct tsi_arena *arena, const struct tsi_call_words *words, struct tsi
         .workspace_bytes = call->workspace_bytes,
         .cost_ns = call->cost_ns,
         .uses_blas = call->uses_blas,
+        .waits = call->waits,
     };
     if (strncmp(call->function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) != 0) {
         op->label = tsi_arena_printf(arena, "%s(%s)", call->name, call->function);

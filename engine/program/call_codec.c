@@ -7,6 +7,7 @@
 #include "engine/program/call.h"
 
 enum { SOURCE_COMPLEX = 1, SOURCE_ORIGIN = 2, SOURCE_HALF = 4, SOURCE_FLAGS_MAX = 11 };
+enum { CALL_BLAS = 1, CALL_WAITS = 2 };
 
 static void
 put_source(struct tsi_packer *out, const struct tsi_call_source *source, int ndim)
@@ -28,7 +29,7 @@ tsi_call_put(struct tsi_packer *out, const struct tsi_chunk_op *op)
     tsi_packer_put_uint(out, call->complex_results | (uint64_t)call->half_results << 32);
     tsi_packer_put_uint(out, call->workspace_bytes);
     tsi_packer_put_uint(out, call->cost_ns);
-    tsi_packer_put_byte(out, call->uses_blas);
+    tsi_packer_put_byte(out, (call->uses_blas ? CALL_BLAS : 0) | (call->waits ? CALL_WAITS : 0));
     for (int i = 0; i < op->input_count; i++) {
         put_source(out, &call->sources[i], op->inputs[i].map.ndim);
     }
@@ -87,7 +88,9 @@ tsi_call_take(struct tsi_unpacker *in, struct tsi_budget *budget, struct tsi_chu
     call->half_results = (uint32_t)(kinds >> 32);
     call->workspace_bytes = tsi_unpacker_take_uint(in);
     call->cost_ns = tsi_unpacker_take_uint(in);
-    call->uses_blas = tsi_unpacker_take_bool(in);
+    const uint64_t traits = tsi_unpacker_take_up_to(in, CALL_BLAS | CALL_WAITS);
+    call->uses_blas = (traits & CALL_BLAS) != 0;
+    call->waits = (traits & CALL_WAITS) != 0;
     call->sources = tsi_budget_take(budget, (size_t)op->input_count, sizeof *call->sources);
     if (call->sources == NULL || in->failed) {
         tsi_unpacker_fail(in);

@@ -127,6 +127,7 @@ struct tsi_work_call {
     uint64_t workspace_bytes;
     uint64_t cost_ns; // 0: not known
     bool uses_blas;
+    bool waits; // mostly for a server, so its tasks run beside those that have the threads
 };
 
 // One of several results of a task. They lie in its output one after the other, each on 64 bytes.

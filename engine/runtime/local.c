@@ -187,6 +187,7 @@ expected_bytes(const struct tsi_local *local)
 static void
 local_free(struct tsi_local *local)
 {
+    tsi_waiters_free(local->waiters);
     tsi_local_spill_close(local);
     tsi_worker_free(local->worker, release_chunk, NULL, NULL);
     tsi_sched_free(local->sched);
@@ -257,7 +258,10 @@ make_cores(struct tsi_local *local, uint64_t memory_bytes)
     if (local->attempts.files != NULL) {
         tsi_files_are_own(local->attempts.files);
     }
-    return local->sched != NULL && local->worker != NULL && local->attempts.files != NULL;
+    local->waiters = tsi_waiters_new(&local->attempts, local->thread_count, NULL,
+                                     tsi_local_report_waiting, local);
+    return local->sched != NULL && local->worker != NULL && local->attempts.files != NULL &&
+           local->waiters != NULL;
 }
 
 // Starts the threads; if not all start, those that did are joined.

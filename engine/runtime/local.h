@@ -11,7 +11,7 @@
 #include "engine/base/buf.h"
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
-#include "engine/exec/attempt.h"
+#include "engine/exec/waiters.h"
 #include "engine/program/tally.h"
 #include "engine/runtime/backend.h"
 #include "engine/storage/spill/spill.h"
@@ -47,6 +47,7 @@ struct tsi_local {
     pthread_t threads[TSI_THREADS_MAX];
 
     struct tsi_attempts attempts; // started under the lock, executed without it
+    struct tsi_waiters *waiters;  // the extra threads
     atomic_int idle;              // threads that wait for `work`; changed under the lock
 
     pthread_mutex_t lock; // of all that follows
@@ -147,6 +148,8 @@ void tsi_local_free_job(struct tsi_local_job *job);
 
 // local_thread.c: what each thread runs; `argument` is the struct tsi_local.
 void *tsi_local_thread(void *argument);
+// Takes the end of a run from an extra thread. The lock is not held.
+tsi_waiters_report tsi_local_report_waiting;
 // Does what `future` needs on the session's thread, which is about to wait for it, as long as that
 // is little and no other thread is awake. The lock is held.
 void tsi_local_help(struct tsi_local *local, const struct tess_future *future);

@@ -338,6 +338,9 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
     note_cost(local, slot->is_long, action->execute.cost_ns);
     slot->reader = fill_inputs(job, action, slot->inputs) ? job : NULL;
     job->pins += slot->reader != NULL ? 1 : 0;
+    if (action->execute.waits && tsi_waiters_start(local->waiters, run)) {
+        return;
+    }
     tsi_attempts_start(&local->attempts, run);
 }
 

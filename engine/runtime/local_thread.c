@@ -115,6 +115,17 @@ report(struct tsi_local *local, uint32_t run)
     tsi_local_worker_event(local, &event);
 }
 
+void
+tsi_local_report_waiting(void *context, uint32_t run)
+{
+    struct tsi_local *local = context;
+    pthread_mutex_lock(&local->lock);
+    local->now_ns = tsi_clock_ns();
+    report(local, run);
+    tsi_local_pump(local);
+    pthread_mutex_unlock(&local->lock);
+}
+
 // Notes how long the tasks of a batch took.
 static void
 note_duration(struct tsi_local *local, const struct tsi_attempt_batch *batch)

@@ -6,6 +6,8 @@
 
 #include <pthread.h>
 
+#include "engine/base/gate.h"
+
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static pthread_mutex_t mutexes[TSI_LOCK_COUNT];
 
@@ -38,7 +40,12 @@ void
 tsi_lock_take(enum tsi_lock lock)
 {
     pthread_once(&once, start);
-    pthread_mutex_lock(&mutexes[lock]);
+    if (pthread_mutex_trylock(&mutexes[lock]) != 0) {
+        // The holder may be waiting for a server, and then needs a permit to go on.
+        tsi_gate_pause();
+        pthread_mutex_lock(&mutexes[lock]);
+        tsi_gate_resume();
+    }
 }
 
 void

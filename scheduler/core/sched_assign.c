@@ -8,6 +8,9 @@
 // away get all at once, since what is kept back for them comes late by the whole way. A task is
 // given only if what it needs fits beside all that the worker holds and was promised; a worker with
 // nothing to do is given one that does not fit as well, so that something always goes on.
+//
+// Tasks that wait for a server take no thread and count for no time, so a worker gets many of them
+// as part of what it has ready. Their number and their memory are limited instead.
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
@@ -146,6 +149,18 @@ fits(const struct tsi_sched_worker *worker, uint64_t bytes)
             has_room(all, taken, bytes));
 }
 
+// Whether a worker may have one more task that waits for a server. Reading ahead must not push
+// chunks to the disk, so it stops well before the memory is full.
+static bool
+may_wait(const struct tsi_sched_worker *worker, uint64_t bytes)
+{
+    const uint64_t part = worker->memory_bytes / TSI_WAITS_MEMORY_PART;
+    return worker->waiting < (uint32_t)worker->threads ||
+           (worker->waiting < TSI_WAITS_MAX && has_room(part, worker->reserved_bytes, bytes) &&
+            has_room(worker->memory_bytes - part, worker->held_bytes + worker->reserved_bytes,
+                     bytes));
+}
+
 // How long a task is taken to run. Before one of its operation was measured it may be anything, so
 // few are given at once; where it takes longer to hear of them than to take some back, more are.
 // It takes at least the time to fill its `bytes`, and so does one that gathers parts: given far
@@ -180,7 +195,8 @@ record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         .job_slot = job->slot,
         .task = task,
         .rank = job->tasks[task].where,
-        .estimate_us = estimate(&job->ops[op], worker, bytes),
+        .estimate_us = job->ops[op].waits ? 0 : estimate(&job->ops[op], worker, bytes),
+        .waits = job->ops[op].waits,
         .bytes = bytes,
     };
     if (worker->outstanding == 0 && worker->delay_us > 0) {
@@ -236,9 +252,9 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
     struct tsi_sched_pick pick;
     const enum tsi_sched_steal steal =
-        worker->outstanding < (uint32_t)worker->threads ? TSI_STEAL_ALL
-        : tsi_sched_link_is_long(worker->delay_us)      ? TSI_STEAL_STRIPES
-                                                        : TSI_STEAL_NOTHING;
+        tsi_sched_worker_busy(worker) < (uint32_t)worker->threads ? TSI_STEAL_ALL
+        : tsi_sched_link_is_long(worker->delay_us)                ? TSI_STEAL_STRIPES
+                                                                  : TSI_STEAL_NOTHING;
     if (!tsi_sched_ready_peek(sched, worker, steal, &pick)) {
         return NOTHING;
     }
@@ -257,6 +273,10 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
                         list_locations(sched, worker, job, op, pick.task, &missing);
     const uint64_t bytes =
         missing.bytes + tsi_sched_job_bytes(job, op, pick.task) + job->ops[op].workspace;
+    if (listed && job->ops[op].waits && !may_wait(worker, bytes)) {
+        worker->locations.count = location_first;
+        return NOTHING;
+    }
     if (!listed || !fits(worker, bytes)) {
         worker->locations.count = location_first;
         if (listed) {
@@ -285,7 +305,7 @@ prefetch_of(const struct tsi_sched *sched, const struct tsi_sched_worker *worker
             : sched->queued / sched->worker_count + 1;
     const uint64_t most =
         tsi_sched_prefetch_max((uint64_t)sched->config.prefetch, worker->delay_us);
-    return (uint32_t)(share < most ? share : most);
+    return (uint32_t)tsi_number_smaller_u64(share + worker->waiting, most);
 }
 
 // How long all that a worker has may take.
@@ -298,7 +318,8 @@ enough_us(const struct tsi_sched_worker *worker)
 static bool
 is_busy_for_long(const struct tsi_sched_worker *worker)
 {
-    return worker->outstanding > (uint32_t)worker->threads && worker->queued_us > enough_us(worker);
+    return tsi_sched_worker_busy(worker) > (uint32_t)worker->threads &&
+           worker->queued_us > enough_us(worker);
 }
 
 // Whether so little is missing that it is not worth a message yet.
@@ -306,19 +327,23 @@ static bool
 is_nearly_full(const struct tsi_sched_worker *worker)
 {
     const uint64_t most = enough_us(worker);
-    if (worker->outstanding <= (uint32_t)worker->threads || worker->queued_us < most / 2) {
+    const uint32_t busy = tsi_sched_worker_busy(worker);
+    if (busy <= (uint32_t)worker->threads || worker->queued_us < most / 2) {
         return false;
     }
-    const uint64_t each = worker->queued_us / worker->outstanding;
+    const uint64_t each = worker->queued_us / busy;
     return each >= REFILL_US_MIN && worker->queued_us + REFILL_TASKS * each > most;
 }
 
-// Fills one worker up to `most` tasks; false if it got none.
+// Fills one worker up to `most` tasks; false if it got none. Tasks that wait are dealt a few in
+// each round, so that all workers get about as many.
 static bool
 fill(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t most, bool *looked)
 {
+    const uint32_t waiting_max = worker->waiting + (uint32_t)worker->threads;
     bool any = false;
-    while (worker->outstanding < most && !is_busy_for_long(worker)) {
+    while (worker->outstanding < most && worker->waiting < waiting_max &&
+           !is_busy_for_long(worker)) {
         const enum outcome outcome = give_next(sched, worker);
         if (outcome == GIVEN) {
             any = true;
@@ -373,7 +398,9 @@ tsi_sched_assign_run(struct tsi_sched *sched)
                 const uint32_t most = most_at(sched, worker, level, queued);
                 any = fill(sched, worker, most, &looked) || any;
             }
-            if (level == PREFETCH && !looked) {
+            const bool has_free_thread =
+                worker->waiting > 0 && tsi_sched_worker_busy(worker) < (uint32_t)worker->threads;
+            if (level == PREFETCH && !looked && !has_free_thread) {
                 tsi_sched_bits_clear(sched->hungry.items, slot);
             }
         }
@@ -429,11 +456,11 @@ most_loaded(const struct tsi_sched *sched)
     for (size_t i = 0; i < sched->workers.count; i++) {
         struct tsi_sched_worker *worker = sched->workers.items[i];
         if (worker->peer == TSI_PEER_NONE ||
-            worker->outstanding - worker->retracting <= (uint32_t)worker->threads ||
+            tsi_sched_worker_busy(worker) <= worker->retracting + (uint32_t)worker->threads ||
             newest_stays(sched, worker)) {
             continue;
         }
-        const uint64_t waiting = worker->outstanding - worker->retracting;
+        const uint64_t waiting = tsi_sched_worker_busy(worker) - worker->retracting;
         const uint64_t each_us = newest_us(sched, worker);
         const uint64_t us = waiting * each_us / (uint64_t)worker->threads;
         if (each_us >= BALANCE_US_MIN && us > most_us) {

@@ -252,9 +252,11 @@ static void
 requeue_attempts(struct tsi_sched *sched, struct tsi_sched_worker *worker, const char *text)
 {
     uint32_t at = worker->attempt_first;
-    for (int i = 0; text != NULL && i < worker->threads && at != TSI_ATTEMPT_NONE; i++) {
+    while (text != NULL && at != TSI_ATTEMPT_NONE) {
         const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
-        blame(sched, sched->jobs.items[attempt->job_slot], attempt->task, worker, text);
+        if (tsi_sched_worker_may_run(worker, at)) {
+            blame(sched, sched->jobs.items[attempt->job_slot], attempt->task, worker, text);
+        }
         at = attempt->next;
     }
     while (worker->attempt_last != TSI_ATTEMPT_NONE) {

@@ -225,6 +225,7 @@ tsi_sched_worker_add_attempt(struct tsi_sched_worker *worker,
     }
     worker->attempt_last = at;
     worker->outstanding++;
+    worker->waiting += attempt->waits ? 1 : 0;
     worker->queued_us += attempt->estimate_us;
     worker->reserved_bytes += attempt->bytes;
     tsi_sched_peak_note(worker);
@@ -247,6 +248,7 @@ tsi_sched_worker_remove_attempt(struct tsi_sched_worker *worker, uint32_t attemp
         items[gone->next].previous = gone->previous;
     }
     worker->outstanding--;
+    worker->waiting -= gone->waits ? 1 : 0;
     worker->retracting -= gone->retracting ? 1 : 0;
     worker->queued_us -= gone->estimate_us;
     worker->reserved_bytes -= TSI_PLANTED(leaked_reservation) ? 0 : gone->bytes;
@@ -259,13 +261,14 @@ bool
 tsi_sched_worker_may_run(const struct tsi_sched_worker *worker, uint32_t attempt)
 {
     uint32_t at = worker->attempt_first;
-    for (int i = 0; i < worker->threads && at != TSI_ATTEMPT_NONE; i++) {
+    for (int i = 0; i < worker->threads && at != TSI_ATTEMPT_NONE;) {
         if (at == attempt) {
             return true;
         }
+        i += worker->attempts.items[at].waits ? 0 : 1;
         at = worker->attempts.items[at].next;
     }
-    return false;
+    return worker->attempts.items[attempt].waits;
 }
 
 bool

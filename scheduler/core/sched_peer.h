@@ -28,6 +28,7 @@ struct tsi_sched_attempt {
     uint32_t next;
     uint32_t estimate_us;
     bool retracting;
+    bool waits;     // for a server, without a thread
     bool has_copy;  // the worker has what is to be made, from elsewhere
     uint64_t bytes; // reserved for it, and of the copy
 };
@@ -69,6 +70,7 @@ struct tsi_sched_worker {
     uint32_t attempt_first;
     uint32_t attempt_last;
     uint32_t outstanding;
+    uint32_t waiting; // of those, the attempts that wait for a server
     uint32_t retracting;
     uint32_t next_sequence;
     uint64_t queued_us;
@@ -129,7 +131,14 @@ uint32_t tsi_sched_worker_add_attempt(struct tsi_sched_worker *worker,
                                       const struct tsi_sched_attempt *attempt);
 void tsi_sched_worker_remove_attempt(struct tsi_sched_worker *worker, uint32_t attempt);
 
-// Whether an attempt is among the first as many as the worker has threads, so it may be running.
+// The outstanding attempts that need one of the worker's threads.
+static inline uint32_t
+tsi_sched_worker_busy(const struct tsi_sched_worker *worker)
+{
+    return worker->outstanding - worker->waiting;
+}
+
+// Whether an attempt may be running: it needs no thread, or is among the first that get one.
 bool tsi_sched_worker_may_run(const struct tsi_sched_worker *worker, uint32_t attempt);
 
 // Notes that the worker knows of a job; false when memory is out.

@@ -76,19 +76,22 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
     uint64_t estimates = 0;
     uint32_t count = 0;
     uint32_t retracting = 0;
+    uint32_t waiting = 0;
     uint32_t at = worker->attempt_first;
     while (at != TSI_ATTEMPT_NONE && verify->broken == NULL) {
         check_attempt(verify, worker, at);
         reserved += worker->attempts.items[at].bytes;
         estimates += worker->attempts.items[at].estimate_us;
         retracting += worker->attempts.items[at].retracting ? 1 : 0;
+        waiting += worker->attempts.items[at].waits ? 1 : 0;
         count++;
         at = worker->attempts.items[at].next;
     }
     tsi_verify_that(verify, reserved == worker->reserved_bytes, "I5: reserved bytes add up");
     tsi_verify_that(verify,
                     count == worker->outstanding && estimates == worker->queued_us &&
-                        retracting == worker->retracting,
+                        retracting == worker->retracting && waiting == worker->waiting &&
+                        waiting <= TSI_WAITS_MAX,
                     "I5: outstanding counts add up");
     return count;
 }

@@ -407,6 +407,10 @@ sim_program_random(struct sim_random *random, const struct sim_program_shape *sh
     struct tsi_error error;
     TSI_CHECK(tsi_program_number(b.program, &error) == TESS_OK);
     check_maps(b.program);
+    // In some programs every other operation waits for a server.
+    for (int i = 0; i < b.program->op_count && b.program->task_count % 4 == 0; i += 2) {
+        b.program->ops[i].call.waits = true;
+    }
     return b.program;
 }
 

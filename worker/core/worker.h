@@ -36,7 +36,8 @@ struct tsi_worker;
 struct tsi_worker_config {
     int threads;
     // Short tasks that may be given to the driver beyond its threads, for it to keep in a queue of
-    // its own; none while a long task runs, behind which they would wait.
+    // its own; none while a long task runs, behind which they would wait. Up to TSI_WAITS_MAX of
+    // these runs may instead be tasks that wait for a server.
     int runs_ahead;
     uint64_t memory_bytes; // that chunks and workspaces may take
     int fetches_max;       // under way at once; 0: 64
@@ -176,6 +177,7 @@ struct tsi_worker_action {
             uint64_t output_bytes;
             uint64_t cost_ns; // how long it is expected to take
             bool is_checked;  // the scheduler wants the checksum of the output
+            bool waits;       // for a server: it runs at once, beside those that have the threads
         } execute;
         struct {
             uint32_t run;

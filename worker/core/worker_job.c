@@ -164,6 +164,7 @@ tsi_worker_job_needs(struct tsi_worker_job *job, int op)
         needs->cost_ns = tsi_chunk_op_cost_ns(job->program, chunk_op);
         needs->even_bytes = even_bytes(chunk_op);
         needs->is_short = needs->cost_ns <= SHORT_NS;
+        needs->waits = chunk_op->call.waits;
         needs->is_checked = tsi_program_is_checked(job->program, op);
     }
     return needs;

@@ -39,6 +39,7 @@ struct tsi_worker_needs {
     int64_t frontier;    // no task of this chunk number or a higher one was assigned here
     bool is_short;
     bool is_checked;
+    bool waits;
 };
 
 // `detached`: dropped, and not known by its number any more; what is left of it are running tasks
@@ -140,6 +141,7 @@ struct tsi_worker_task {
     uint64_t output_bytes;
     uint64_t reserved; // while it runs: output and workspace
     bool is_short;
+    bool waits;                      // it runs without one of the threads
     struct tsi_worker_chunk *output; // once it is done
     struct tsi_completion completion;
     struct tsi_attempt end;
@@ -167,8 +169,9 @@ struct tsi_worker_lost_copy {
 
 struct tsi_worker {
     int threads;
-    size_t run_count;  // threads and runs ahead
-    size_t long_count; // tasks that run and are not short
+    size_t run_count;     // threads and runs ahead
+    size_t long_count;    // tasks that run and are not short, on the threads
+    size_t waiting_count; // tasks that run without one
     uint64_t memory_bytes;
     bool is_over; // the limit was changed, and more may be taken than that since
     size_t fetches_max;

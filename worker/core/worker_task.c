@@ -5,10 +5,12 @@
 // A task is ready when all its inputs are in memory. Ready tasks run by rank, then by sequence. The
 // first one starts when a run is free and its output and workspace fit beside what is held; later
 // ones never overtake it. What it cannot have room for at all is given back (worker_stuck.c).
+// A task that waits for a server reserves memory like any other, but takes none of the threads.
 
 #include "worker/core/worker_state.h"
 
 #include "engine/base/check.h"
+#include "engine/base/limits.h"
 #include "engine/base/planted.h"
 
 static void
@@ -200,8 +202,10 @@ tsi_worker_task_start(struct tsi_worker *worker)
                                 ? needs->even_bytes
                                 : tsi_chunk_op_bytes(&job->program->ops[task->op], task->chunk);
     const uint64_t reserved = output + needs->workspace;
-    const size_t busy = worker->run_count - worker->free_run_count;
-    const bool goes_ahead = busy >= (size_t)worker->threads;
+    const size_t busy = worker->run_count - worker->free_run_count - worker->waiting_count;
+    const bool waits = needs->waits && worker->waiting_count < TSI_WAITS_MAX &&
+                       worker->waiting_count < worker->run_count - (size_t)worker->threads;
+    const bool goes_ahead = !waits && busy >= (size_t)worker->threads;
     if (goes_ahead && (!needs->is_short || worker->long_count > 0)) {
         return NULL;
     }
@@ -224,7 +228,9 @@ tsi_worker_task_start(struct tsi_worker *worker)
     worker->bytes_reserved += reserved;
     worker->bytes_counted += reserved;
     task->is_short = needs->is_short;
-    worker->long_count += needs->is_short ? 0 : 1;
+    task->waits = waits;
+    worker->long_count += needs->is_short || waits ? 0 : 1;
+    worker->waiting_count += waits ? 1 : 0;
     job->running++;
     return task;
 }
@@ -240,7 +246,8 @@ leave_run(struct tsi_worker *worker, struct tsi_worker_task *task)
     worker->free_runs[worker->free_run_count++] = task->run;
     worker->bytes_reserved -= TSI_PLANTED(worker_leaked_memory) ? 0 : task->reserved;
     worker->bytes_counted -= task->job->detached || task->orphan ? 0 : task->reserved;
-    worker->long_count -= task->is_short ? 0 : 1;
+    worker->long_count -= task->is_short || task->waits ? 0 : 1;
+    worker->waiting_count -= task->waits ? 1 : 0;
     task->job->running--;
 }
 

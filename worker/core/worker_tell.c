@@ -149,6 +149,7 @@ tell_execute(struct tsi_worker *worker, struct tsi_worker_action *action)
     const struct tsi_worker_needs *needs = tsi_worker_job_needs(task->job, task->op);
     action->execute.cost_ns = needs->cost_ns;
     action->execute.is_checked = needs->is_checked;
+    action->execute.waits = task->waits;
     return true;
 }
 

@@ -211,7 +211,12 @@ check_sums(const struct tsi_worker *worker, const struct count *count)
     if (count->pins != count->uses) {
         return "W2: pins and uses differ";
     }
-    if (count->running + worker->free_run_count != worker->run_count) {
+    size_t waiting = 0;
+    for (size_t run = 0; run < worker->run_count; run++) {
+        waiting += worker->runs[run] != NULL && worker->runs[run]->waits ? 1 : 0;
+    }
+    if (count->running + worker->free_run_count != worker->run_count ||
+        waiting != worker->waiting_count) {
         return "W5: runs are lost";
     }
     if (count->mapped != worker->chunks.count || count->unstarted != worker->sequences.count ||

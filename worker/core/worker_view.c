@@ -30,13 +30,14 @@ struct tsi_stall
 tsi_worker_view_stall(const struct tsi_worker *worker)
 {
     const size_t running = worker->run_count - worker->free_run_count;
+    const size_t busy = running - worker->waiting_count;
     const struct tsi_worker_task *task =
-        running < (size_t)worker->threads && worker->assignments > running ? find_stalled(worker)
-                                                                           : NULL;
+        busy < (size_t)worker->threads && worker->assignments > running ? find_stalled(worker)
+                                                                        : NULL;
     if (task == NULL) {
         return (struct tsi_stall){0};
     }
-    const size_t still = (size_t)worker->threads - running;
+    const size_t still = (size_t)worker->threads - busy;
     const size_t waiting = worker->assignments - running;
     const bool is_fetched = task->state == TSI_WORKER_NEEDS_INPUTS && worker->fetching_count > 0;
     return (struct tsi_stall){.threads = (uint32_t)(waiting < still ? waiting : still),

@@ -56,6 +56,10 @@ execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
     slot->output_bytes = (size_t)action->execute.output_bytes;
     const struct tsi_chunk_op *op = &slot->program->ops[slot->op];
     *tsi_pool_checksum(loop->pool, run) = action->execute.is_checked ? 1 : 0;
+    if (action->execute.waits) {
+        tsi_pool_start_waiting(loop->pool, run);
+        return;
+    }
     tsi_pool_start(loop->pool, run,
                    touches_files(slot->program, op) ? UINT64_MAX : action->execute.cost_ns);
 }

@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
+#include "engine/exec/waiters.h"
 
 // What the loop executes itself may take so long, as expected; and when it took longer than the
 // second, it leaves that to the threads for a while.
@@ -26,6 +27,7 @@
 
 struct tsi_pool {
     struct tsi_attempts attempts;
+    struct tsi_waiters *waiters;
     uint64_t started_ns;   // the loop's: expected time of what was started and nobody was woken for
     uint64_t here_from_ns; // likewise: the loop executes nothing before
     pthread_t threads[TSI_THREADS_MAX];
@@ -54,6 +56,47 @@ add_ended(struct tsi_pool *pool, const struct tsi_attempt_batch *batch)
     pool->ended_count += batch->count;
 }
 
+static void
+take_checksum(struct tsi_pool *pool, uint32_t run)
+{
+    const struct tsi_buf *output = pool->attempts.slots[run].output;
+    if (pool->checksums[run] != 0 && output != NULL) {
+        pool->checksums[run] = tsi_checksum(output->data, output->bytes) | 1; // 0 is none
+    }
+}
+
+// The lock is held.
+static void
+wake_loop(struct tsi_pool *pool)
+{
+    if (!pool->woken) {
+        pool->woken = true;
+        (void)!write(pool->fd, &(uint64_t){1}, sizeof(uint64_t));
+    }
+}
+
+// This precedes a report, so a client that has its result finds the tasks' files closed.
+static void
+rest_if_done(struct tsi_pool *pool)
+{
+    if (pool->rest != NULL && !pool->has_more && tsi_ring_count(&pool->attempts.ring) == 0 &&
+        pool->attempts.waiting_count == 0) {
+        pool->rest();
+    }
+}
+
+static void
+report_waiting(void *context, uint32_t run)
+{
+    struct tsi_pool *pool = context;
+    take_checksum(pool, run);
+    rest_if_done(pool);
+    pthread_mutex_lock(&pool->lock);
+    pool->ended[pool->ended_count++] = run;
+    wake_loop(pool);
+    pthread_mutex_unlock(&pool->lock);
+}
+
 // Executes the next task, and takes the checksum while the output is still in the caches.
 static bool
 run_next(struct tsi_pool *pool, struct tsi_attempt_batch *batch)
@@ -61,11 +104,7 @@ run_next(struct tsi_pool *pool, struct tsi_attempt_batch *batch)
     const size_t first = batch->count;
     const bool has_run = tsi_attempt_batch_next(batch, &pool->attempts);
     for (size_t i = first; i < batch->count; i++) {
-        const uint32_t run = batch->runs[i];
-        const struct tsi_buf *output = pool->attempts.slots[run].output;
-        if (pool->checksums[run] != 0 && output != NULL) {
-            pool->checksums[run] = tsi_checksum(output->data, output->bytes) | 1; // 0 is none
-        }
+        take_checksum(pool, batch->runs[i]);
     }
     return has_run;
 }
@@ -81,15 +120,11 @@ run_some(struct tsi_pool *pool)
     while (run_next(pool, &batch) && atomic_load_explicit(&pool->idle, memory_order_relaxed) == 0) {
     }
     tsi_attempt_batch_end(&batch, &pool->attempts);
-    // This precedes the report, so a client that has its result finds the tasks' files closed.
-    if (pool->rest != NULL && !pool->has_more && tsi_ring_count(&pool->attempts.ring) == 0) {
-        pool->rest();
-    }
+    rest_if_done(pool);
     pthread_mutex_lock(&pool->lock);
     add_ended(pool, &batch);
-    if (batch.count > 0 && !pool->woken) {
-        pool->woken = true;
-        (void)!write(pool->fd, &(uint64_t){1}, sizeof(uint64_t));
+    if (batch.count > 0) {
+        wake_loop(pool);
     }
 }
 
@@ -124,7 +159,9 @@ tsi_pool_new(int threads, struct tsi_files *files, void (*rest)(void))
     pool->attempts.files = files;
     pool->rest = rest;
     pool->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    while (pool->fd >= 0 && pool->thread_count < threads &&
+    pool->waiters =
+        tsi_waiters_new(&pool->attempts, threads, tsi_pages_may_wait, report_waiting, pool);
+    while (pool->fd >= 0 && pool->waiters != NULL && pool->thread_count < threads &&
            pthread_create(&pool->threads[pool->thread_count], NULL, run_tasks, pool) == 0) {
         pool->thread_count++;
     }
@@ -149,6 +186,7 @@ tsi_pool_free(struct tsi_pool *pool)
     for (int i = 0; i < pool->thread_count; i++) {
         pthread_join(pool->threads[i], NULL);
     }
+    tsi_waiters_free(pool->waiters);
     for (size_t i = 0; i < pool->ended_count; i++) {
         tsi_buf_unref(pool->attempts.slots[pool->ended[i]].output);
     }
@@ -181,11 +219,20 @@ tsi_pool_start(struct tsi_pool *pool, uint32_t run, uint64_t cost_ns)
     tsi_attempts_start(&pool->attempts, run);
 }
 
+void
+tsi_pool_start_waiting(struct tsi_pool *pool, uint32_t run)
+{
+    if (!tsi_waiters_start(pool->waiters, run)) {
+        tsi_pool_start(pool, run, UINT64_MAX);
+    }
+}
+
 bool
 tsi_pool_run_here(struct tsi_pool *pool)
 {
     struct tsi_attempt_batch batch;
     if (tsi_ring_count(&pool->attempts.ring) == 0 || pool->started_ns > HERE_NS ||
+        pool->attempts.waiting_count > 0 ||
         atomic_load_explicit(&pool->idle, memory_order_relaxed) < pool->thread_count) {
         return false;
     }

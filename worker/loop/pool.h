@@ -22,6 +22,9 @@ struct tsi_attempts *tsi_pool_attempts(struct tsi_pool *pool);
 // wait for something.
 void tsi_pool_start(struct tsi_pool *pool, uint32_t run, uint64_t cost_ns);
 
+// Gives a run that waits for a server to an extra thread, or else as above.
+void tsi_pool_start_waiting(struct tsi_pool *pool, uint32_t run);
+
 // Executes what was started since the threads were woken, in the thread of the loop, if all of them
 // sleep and it takes less time than to wake one. True if there is something to collect.
 bool tsi_pool_run_here(struct tsi_pool *pool);

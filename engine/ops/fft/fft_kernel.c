@@ -37,9 +37,9 @@ tsi_resources_fft(const tess_task *task)
     const struct tsi_fft fft = transform_of(task);
     struct tsi_function_lines lines = {1, 1, 1};
     (void)tsi_function_lines_of(task->results, TSI_PARAMETERS(fft, task)->axis, &lines);
-    return (struct tsi_resources){tsi_fft_workspace_bytes(&fft, lines.inner),
-                                  tsi_saturate_multiply((uint64_t)task->results->count, ELEMENT_NS),
-                                  false};
+    return (struct tsi_resources){
+        .workspace_bytes = tsi_fft_workspace_bytes(&fft, lines.inner),
+        .cost_ns = tsi_saturate_multiply((uint64_t)task->results->count, ELEMENT_NS)};
 }
 
 // The samples may be real.

@@ -12,6 +12,8 @@
 
 #define DISK_WAIT_NS 20000
 #define SERVER_WAIT_NS 20000000
+// The stack of the extra thread on which a task waits for a server.
+#define WAITING_THREAD_BYTES ((size_t)256 << 10)
 
 static struct tsi_access
 access_of(const tess_task *task)
@@ -79,8 +81,8 @@ bytes_of(const tess_box *box)
 struct tsi_resources
 tsi_resources_read_flat(const tess_task *task)
 {
-    return (struct tsi_resources){TSI_FLAT_WORKSPACE_BYTES,
-                                  DISK_WAIT_NS + bytes_of(task->results) / 4, false};
+    return (struct tsi_resources){.workspace_bytes = TSI_FLAT_WORKSPACE_BYTES,
+                                  .cost_ns = DISK_WAIT_NS + bytes_of(task->results) / 4};
 }
 
 // Of reading the result, or of writing the input if there is one.
@@ -101,11 +103,13 @@ tsi_resources_read_chunks(const tess_task *task)
         (writes ? tsi_layout_write_memory : tsi_layout_read_memory)(&layout);
     const uint64_t coded = layout.codecs.bytes[0];
     const uint64_t bytes = writes ? (uint64_t)layout.inner_count * coded : bytes_of(task->results);
+    const bool waits = tsi_backend_of(&layout.location)->is_remote;
     const uint64_t cost_ns =
-        (bytes > coded ? bytes : coded) +
-        (tsi_backend_of(&layout.location)->is_remote ? SERVER_WAIT_NS : DISK_WAIT_NS);
-    return (struct tsi_resources){memory.own_bytes + memory.library_bytes,
-                                  (writes ? 3 : 1) * cost_ns, false};
+        (bytes > coded ? bytes : coded) + (waits ? SERVER_WAIT_NS : DISK_WAIT_NS);
+    return (struct tsi_resources){.workspace_bytes = memory.own_bytes + memory.library_bytes +
+                                                     (waits ? WAITING_THREAD_BYTES : 0),
+                                  .cost_ns = (writes ? 3 : 1) * cost_ns,
+                                  .waits = waits};
 }
 
 tess_status

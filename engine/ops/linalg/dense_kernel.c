@@ -78,9 +78,10 @@ tsi_dense_resources(const tess_task *task, tsi_dense_scratch *scratch)
         elements = tsi_number_larger(elements, task->inputs[i].count);
     }
     const int64_t each_ns = 4 + tsi_number_smaller(input.rows, input.columns) / PRODUCTS_A_NS;
-    return (struct tsi_resources){(size_t)count * tess_dtype_bytes(dtype) + PIECES_MAX * ALIGNMENT,
-                                  tsi_saturate_multiply((uint64_t)elements, (uint64_t)each_ns),
-                                  true};
+    return (struct tsi_resources){
+        .workspace_bytes = (size_t)count * tess_dtype_bytes(dtype) + PIECES_MAX * ALIGNMENT,
+        .cost_ns = tsi_saturate_multiply((uint64_t)elements, (uint64_t)each_ns),
+        .uses_blas = true};
 }
 
 static tess_status

@@ -51,8 +51,8 @@ next_span(const tess_box *box, int ndim, struct span *span)
 struct tsi_resources
 tsi_resources_draw(const tess_task *task)
 {
-    return (struct tsi_resources){sizeof(struct tsi_supply),
-                                  (uint64_t)task->results->count * VARIATE_NS, false};
+    return (struct tsi_resources){.workspace_bytes = sizeof(struct tsi_supply),
+                                  .cost_ns = (uint64_t)task->results->count * VARIATE_NS};
 }
 
 struct tsi_resources

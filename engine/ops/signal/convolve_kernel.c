@@ -57,9 +57,9 @@ tsi_resources_correlate(const tess_task *task)
 {
     enum { PRODUCTS_A_NS = 8 };
     const uint64_t weights = (uint64_t)task->inputs[1].count;
-    return (struct tsi_resources){
-        weights * sizeof(int64_t),
-        tsi_saturate_multiply((uint64_t)task->results->count, weights / PRODUCTS_A_NS + 1), false};
+    return (struct tsi_resources){.workspace_bytes = weights * sizeof(int64_t),
+                                  .cost_ns = tsi_saturate_multiply((uint64_t)task->results->count,
+                                                                   weights / PRODUCTS_A_NS + 1)};
 }
 
 tess_status

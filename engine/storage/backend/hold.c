@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
+#include "engine/base/gate.h"
 #include "engine/storage/lock.h"
 
 #define PAUSE_US 1000
@@ -109,9 +110,11 @@ take_remote(struct tsi_hold *hold, const char *path, bool waits, struct tsi_erro
     const uint64_t words[] = {tsi_checksum(url, strlen(url)), location->choice.endpoint,
                               (uint64_t)getpid()};
     const uint64_t claim = tsi_checksum(words, sizeof words) | 1;
+    tsi_gate_pause();
     while ((status = try_claim(claim)) == TESS_RUNNING && waits) {
         usleep(PAUSE_US);
     }
+    tsi_gate_resume();
     if (status != TESS_OK) {
         return status != TESS_ENOMEM ? refuse(hold, error)
                                      : tsi_error_set(error, status, "out of memory");
