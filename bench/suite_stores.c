@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "bench/bench_delay.h"
 #include "bench/bench_job.h"
 #include "bench/bench_store.h"
 #include "engine/storage/backend/disk.h"
@@ -21,6 +22,10 @@
 
 // A variant is a sum of these; none is a mean of large maps in blosc, in the page cache.
 enum { ZSTD = 1, HDF5 = 2, SMALL = 4, DISK = 8, SERIES = 16, RECHUNK = 32, EMPTY = 64 };
+// On a server with a delay; and there with a task for each map, as xarray's `chunks={}` cuts it.
+enum { HTTP = 128, BY_MAP = 256 };
+
+static const char *server;
 
 static void
 close_store(void *state)
@@ -49,6 +54,11 @@ open_maps(const struct bench_setup *setup)
         close_store(job);
         return NULL;
     }
+    server = job != NULL && (variant & HTTP) != 0 ? bench_delay_serve() : NULL;
+    if (job != NULL && (variant & HTTP) != 0 && server == NULL) {
+        close_store(job);
+        return NULL;
+    }
     return job;
 }
 
@@ -63,15 +73,18 @@ run_read(void *state)
 {
     struct bench_job *job = state;
     const int variant = job->setup.variant;
-    const tess_open_options automatic = {.struct_bytes = sizeof automatic,
-                                         .chunks = TESS_CHUNKS_AUTO};
+    const tess_open_options cut = {.struct_bytes = sizeof cut,
+                                   .chunks = (variant & BY_MAP) != 0
+                                                 ? TESS_CHUNKS(1, SMALL_SIDE, SMALL_SIDE)
+                                                 : TESS_CHUNKS_AUTO};
+    const bool is_cut = (variant & BY_MAP) != 0 || (variant & (SERIES | EMPTY | HTTP)) == 0;
     if ((variant & DISK) != 0) {
         bench_store_evict();
     }
+    const char *location =
+        server != NULL ? server : bench_store_path((variant & HDF5) != 0 ? "maps.h5" : "");
     const double start = bench_now();
-    tess_array *x =
-        tess_open(job->session, bench_store_path((variant & HDF5) != 0 ? "maps.h5" : ""), "maps",
-                  (variant & (SERIES | EMPTY)) != 0 ? NULL : &automatic);
+    tess_array *x = tess_open(job->session, location, "maps", is_cut ? &cut : NULL);
     if (variant == EMPTY) {
         return tess_array_chunks_total(x) == job->setup.size ? bench_now() - start
                                                              : bench_job_fail(job);
@@ -179,6 +192,15 @@ run_stack(void *state)
     }
 #define ZARR(title, about, kind, limit, job)                                                       \
     READING(title, about, kind, 250, limit, job, "tensorstore")
+#define DELAYED(title, about, kind, count)                                                         \
+    {                                                                                              \
+        ROW(title, about, HTTP + (kind), count),                                                   \
+            .open = open_maps, .run = run_read,                                                    \
+            .rivals = {PEER("tensorstore", "mean-http"), PEER("dask", "mean-http")}, .targets = {  \
+                {BENCH_RATIO, "tensorstore", 1, 0},                                                \
+                {BENCH_RATIO, "dask", 1, 0}                                                        \
+            }                                                                                      \
+    }
 
 static const struct bench benches[] = {
     ZARR("zarr-mean-blosc", "mean over n maps of 4 MiB in Zarr, blosc, cached", 0, "blosc", "mean"),
@@ -194,6 +216,11 @@ static const struct bench benches[] = {
             "zstd", "mean", "tensorstore"),
     READING("hdf5-mean", "mean over n maps of 4 MiB in HDF5, shuffle and deflate, cached", HDF5,
             100, "zlib", "mean-hdf5", "h5py"),
+    DELAYED("zarr-http", "mean over n maps of 4 MiB, blosc, from a server with 50 ms of delay", 0,
+            250),
+    DELAYED("zarr-http-small", "zarr-http with maps of 16 KiB, zstd", ZSTD + SMALL, 1000),
+    DELAYED("zarr-http-tasks", "zarr-http-small with a task for each map", ZSTD + SMALL + BY_MAP,
+            1000),
     {
         ROW("zarr-rechunk", "n maps of 4 MiB to series of 32 x 32 points in a new store, in 1 GB",
             RECHUNK, 500),

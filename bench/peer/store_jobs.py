@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The suite `stores` by h5py and by TensorStore, on the store that the row has made (bench_store.h).
-# A job is WHO-WHAT, and perhaps -disk or -hdf5. TensorStore has no planner, so it rechunks in bands
-# that fit 1 GB.
+# The suite `stores` by h5py, TensorStore and Dask, on the store that the row has made
+# (bench_store.h). A job is WHO-WHAT, and perhaps -disk, -hdf5 or -http. TensorStore has no planner,
+# so it rechunks in bands that fit 1 GB. Dask gets automatic chunks, with which zarr-python has many
+# requests under way; with its default of one map a task it has one for each thread.
 
 import collections
 import os
@@ -16,9 +17,15 @@ ROOM = pathlib.Path(peer.STORE)
 WHO, WHAT, *HOW = peer.JOB.split("-")
 SERIES = (peer.SIZE, 32, 32)
 BAND_ROWS = 128
-READS_AHEAD = 8
+READS_AHEAD = 64 if "http" in HOW else 8
 MEAN_ERROR_MAX = 0.05  # of sums in float32; neighbouring elements differ by more
-np, library = peer.need("numpy", WHO)
+np, library = peer.need("numpy", "dask.array" if WHO == "dask" else WHO)
+if WHO == "dask":
+    peer.need("zarr", "aiohttp", "requests")
+
+
+def root():
+    return (ROOM / "address").read_text() if "http" in HOW else f"file://{ROOM}"
 
 
 def mean_of(maps):
@@ -33,6 +40,11 @@ def by_h5py():
         return mean_of(iter(file["maps"]))
 
 
+def by_dask():
+    maps = library.from_zarr(f"{root()}/maps", chunks="auto")
+    return maps.mean(axis=0).compute(num_workers=peer.THREADS)
+
+
 def read_ahead(x):
     reads = collections.deque()
     for index in range(peer.SIZE):
@@ -44,7 +56,7 @@ def read_ahead(x):
 
 def open_zarr(name, **options):
     context = {"data_copy_concurrency": {"limit": peer.THREADS}, "file_io_sync": False}
-    spec = {"driver": "zarr3", "context": context, "kvstore": f"file://{ROOM}/{name}"}
+    spec = {"driver": "zarr3", "context": context, "kvstore": f"{root()}/{name}"}
     return library.open(spec, **options).result()
 
 
@@ -76,7 +88,7 @@ def measure():
         with open(path, "rb") as file:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     start = time.perf_counter()
-    result = by_h5py() if WHO == "h5py" else by_tensorstore()
+    result = {"h5py": by_h5py, "dask": by_dask, "tensorstore": by_tensorstore}[WHO]()
     seconds = time.perf_counter() - start
     check(result)
     shutil.rmtree(ROOM / "series", ignore_errors=True)
