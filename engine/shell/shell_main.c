@@ -31,7 +31,7 @@ static const char help[] =
     "  check   read and decode every chunk\n"
     "  copy    to Zarr (a directory, NAME.zip, an address), or one array to NAME.npy\n"
     "\n"
-    "STORE is a path or an address of http, https or s3. STORE/NAME is a part of it.\n"
+    "STORE is a path or an address of http, https, s3 or gs. STORE/NAME is a part of it.\n"
     "\n"
     "  --attributes          list: print them too\n"
     "  --chunks SIZES        copy: by dimension (time=-1,x=32; -1 is all of it), or by place\n"

@@ -59,7 +59,7 @@ make_absolute(char path[TSI_PATH_MAX], const char *text, struct tsi_error *error
 tess_status
 tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX], const char *text,
                    const tess_server_options *server, const tess_s3_options *s3,
-                   struct tsi_error *error)
+                   const char *s3_profile, struct tsi_error *error)
 {
     *location = (struct tsi_location){.path = path,
                                       .is_anonymous = server->anonymous,
@@ -75,7 +75,7 @@ tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX], const
                              server->attempts, server->timeout_ms);
     }
     text += strstr(text, FILE_SCHEME "/") == text ? strlen(FILE_SCHEME) : 0;
-    tess_status status = tsi_url_choose(text, s3, &location->choice, error);
+    tess_status status = tsi_bucket_choose(text, s3, s3_profile, &location->choice, error);
     if (status != TESS_OK) {
         return status;
     }
@@ -225,8 +225,9 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
     struct tsi_objects objects = {.location = &dataset->location, .prefix = ""};
     dataset->decodes_cf = options->decode_cf;
     dataset->missing_is_error = options->missing_is_error;
-    tess_status status = tsi_dataset_locate(&dataset->location, dataset->path, location,
-                                            &options->server, options->s3, error);
+    tess_status status =
+        tsi_dataset_locate(&dataset->location, dataset->path, location, &options->server,
+                           options->s3, options->s3_profile, error);
     if (status == TESS_OK && !tsi_backend_of(&dataset->location)->is_remote) {
         split_at_file(dataset);
     }

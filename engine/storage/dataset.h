@@ -39,6 +39,7 @@ tess_status tsi_dataset_name(char out[TSI_PATH_MAX], const char *name, struct ts
 // directory, by an absolute path, whether it is there or not.
 tess_status tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX],
                                const char *text, const tess_server_options *server,
-                               const tess_s3_options *s3, struct tsi_error *error);
+                               const tess_s3_options *s3, const char *s3_profile,
+                               struct tsi_error *error);
 
 #endif

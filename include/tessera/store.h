@@ -6,7 +6,7 @@
 //     tess_array *t = tess_open(session, "climate.nc", "temperature", NULL);
 //     tess_store(tess_mean(t, TESS_AXIS(0)), "means.zarr", "temperature", NULL);
 //
-// A *location* is a path, or an address of http, https or s3; it must mean the same to every
+// A *location* is a path, or an address of http, https, s3 or gs; it must mean the same to every
 // worker. A *name* is that of an array or a group in it, such as "ocean/salt"; NULL and "" are its
 // root. To be read, a name may also follow the location: "climate.nc/temperature". Metadata is read
 // at once, elements by the tasks that need them.
@@ -34,8 +34,9 @@ typedef struct tess_server_options {
     int timeout_ms;            // without progress; 0: 30 s
 } tess_server_options;
 
-// What is NULL comes from the environment: AWS_ENDPOINT_URL, AWS_REGION, and, without `access_key`,
-// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
+// What is NULL is found as the AWS command line finds it: in the environment (AWS_ENDPOINT_URL,
+// AWS_REGION, AWS_ACCESS_KEY_ID and so on), and then in the profile of the shared credentials and
+// config files.
 typedef struct tess_s3_options {
     const char *endpoint;
     const char *region;
@@ -57,6 +58,8 @@ typedef struct tess_open_options {
     // For this store and its arrays only, in place of tess_s3_configure(). Workers of a cluster use
     // their own keys, and fail with TESS_EACCESS if their endpoint is not the one given here.
     const tess_s3_options *s3;
+    // In place of AWS_PROFILE, and of keys in the environment. Workers use their own profile.
+    const char *s3_profile;
 } tess_open_options;
 
 // The array `name` at `location`, whose format is told by what is there.
@@ -112,8 +115,8 @@ TESS_NODISCARD TESS_API tess_status tess_dataset_open(tess_session *session, con
                                                       tess_dataset **dataset);
 TESS_API void tess_dataset_close(tess_dataset *dataset);
 
-// Describes `name`. Members of a group on a server are known from consolidated metadata alone:
-// without that the group has none, and a `refusal`. Free accepts NULL.
+// Describes `name`. Members of a group on a server are known from consolidated metadata, or from a
+// listing of its bucket; without either the group has none, and a `refusal`. Free accepts NULL.
 TESS_NODISCARD TESS_API tess_status tess_dataset_describe(tess_session *session,
                                                           const tess_dataset *dataset,
                                                           const char *name, tess_entry **entry);
@@ -176,6 +179,8 @@ typedef struct tess_store_options {
     // What an array of int64 counts, such as "datetime64[ns]" or "timedelta64[15m]"; or NULL. A new
     // array gets that type, and one that is written into must have it.
     const char *time_type;
+
+    const char *s3_profile; // as in tess_open_options
 } tess_store_options;
 
 // Computes `x` and writes it as Zarr; a path that ends in ".zip" is a zip file. Groups on the way
@@ -215,8 +220,8 @@ TESS_NODISCARD TESS_API tess_status tess_store_group(tess_session *session, cons
                                                      const char *name,
                                                      const tess_store_options *options);
 
-// Gathers the metadata of all that is below a group of Zarr in that group. Not for servers, where
-// a store that tess_store() began is consolidated anyway.
+// Gathers the metadata of all that is below a group of Zarr in that group. Of servers, only buckets
+// can be listed for that; a store that tess_store() began there is consolidated anyway.
 TESS_NODISCARD TESS_API tess_status tess_consolidate(tess_session *session, const char *location);
 
 // Says how this process reaches what is below `prefix`, such as "s3://bucket"; NULL takes that

@@ -11,6 +11,7 @@
 struct server {
     tess_server_options options;
     tess_s3_options s3;
+    const char *profile;
 };
 
 // Converters for "O&". What they point to belongs to the object.
@@ -20,9 +21,10 @@ convert_server(PyObject *object, void *out)
     tess_server_options *server = &((struct server *)out)->options;
     tess_s3_options *s3 = &((struct server *)out)->s3;
     int flags[2] = {0};
-    const int is_good = PyArg_ParseTuple(
-        object, "ppiizzzzz", &flags[0], &flags[1], &server->attempts, &server->timeout_ms,
-        &s3->endpoint, &s3->region, &s3->access_key, &s3->secret_key, &s3->session_token);
+    const int is_good =
+        PyArg_ParseTuple(object, "ppiizzzzzz", &flags[0], &flags[1], &server->attempts,
+                         &server->timeout_ms, &s3->endpoint, &s3->region, &s3->access_key,
+                         &s3->secret_key, &s3->session_token, &((struct server *)out)->profile);
     server->anonymous = flags[0] != 0;
     server->forbidden_is_missing = flags[1] != 0;
     return is_good;
@@ -78,6 +80,7 @@ dataset_open(PyObject *module, PyObject *args)
         return NULL;
     }
     options.server = server.options;
+    options.s3_profile = server.profile;
     PyThreadState *state = PyEval_SaveThread();
     const tess_status status = (tess_dataset_open)(home->session, location, &options, &dataset);
     PyEval_RestoreThread(state);
@@ -276,6 +279,7 @@ convert_writing(PyObject *object, void *out)
     }
     options->server = writing->server.options;
     options->s3 = &writing->server.s3;
+    options->s3_profile = writing->server.profile;
     options->mode = (tess_store_mode)mode;
     memcpy(options->start, start.size, (size_t)start.ndim * sizeof start.size[0]);
     if (fill_bytes > 0 && (size_t)fill_bytes <= sizeof writing->fill) {

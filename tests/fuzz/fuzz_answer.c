@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Answers of servers. An input is six bytes for the wish and the head, a Content-Range up to a
-// zero, and a body. What is taken for the object is the right part of that body.
+// Answers of servers. An input is six bytes for the wish and the head, a text up to a zero that
+// serves as every header, and a body. What is taken for the object is the right part of that body.
 
 #include <string.h>
 
@@ -27,12 +27,19 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
     struct tsi_get get = {.is_range = (bytes[FLAGS] & 1) != 0,
                           .offset = bytes[OFFSET] - 1,
                           .bytes = bytes[BYTES] + 1U};
-    struct tsi_answer answer = {.get = &get,
-                                .grows = (bytes[FLAGS] & 2) != 0,
-                                .forbidden_is_missing = (bytes[FLAGS] & 4) != 0};
+    struct tsi_answer answer = {
+        .get = &get,
+        .grows = (bytes[FLAGS] & 2) != 0,
+        .forbidden_is_missing = (bytes[FLAGS] & 4) != 0,
+        .plan = {.omits_range = (bytes[FLAGS] & 16) != 0,
+                 .ignores_encoding = (bytes[FLAGS] & 32) != 0,
+                 .object_bytes = (bytes[FLAGS] & 64) != 0 ? bytes[LENGTH] : 0}};
     get.into = answer.grows ? NULL : tsi_alloc(get.bytes);
     tsi_url_check_form(range, NULL);
-    tsi_answer_begin(&answer, code, bytes[LENGTH] == 0 ? (int64_t)body.bytes : -1, range, range);
+    tsi_url_check_redirect("https://origin.invalid", range, NULL);
+    const struct tsi_answer_head head = {
+        code, bytes[LENGTH] == 0 ? (int64_t)body.bytes : -1, range, range, range, range};
+    tsi_answer_begin(&answer, &head);
     bool goes_on = true;
     for (size_t at = 0, piece = bytes[PIECE] + 1U; at < body.bytes && goes_on; at += piece) {
         goes_on = tsi_answer_take(
@@ -51,6 +58,7 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
         fuzz_taken++;
     }
     require(!get.is_missing || code == 404 || code == 403, "a failure is taken for absence");
+    require(strpbrk(answer.region, "./:@") == NULL, "a region may name another host");
     tsi_free(get.into);
     return 0;
 }

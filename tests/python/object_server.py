@@ -9,6 +9,7 @@ import ssl
 import threading
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from xml.sax.saxutils import escape
 
 from daemons import PATIENCE
 
@@ -47,9 +48,10 @@ class Handler(BaseHTTPRequestHandler):
         lines = "".join(
             f"{name}:{self.headers[name]}\n" for name in sorted({*names.split(";"), *needed})
         )
-        path = urllib.parse.quote(urllib.parse.unquote(self.path))
+        path = urllib.parse.quote(f"/{self.key}")
+        query = urllib.parse.urlencode(sorted(self.query.items()), quote_via=urllib.parse.quote)
         request = "\n".join(
-            [self.command, path, "", lines, names, self.headers["x-amz-content-sha256"]]
+            [self.command, path, query, lines, names, self.headers["x-amz-content-sha256"]]
         )
         text = [
             "AWS4-HMAC-SHA256",
@@ -88,6 +90,28 @@ class Handler(BaseHTTPRequestHandler):
         if fault == "stall":
             self.rfile.read(1)  # until the client gives up
 
+    def send_listing(self, bucket):
+        """A page of ListObjectsV2. Its token is the last name, with characters to be escaped."""
+        prefix, names = self.query["prefix"], set()
+        for key in (str(path.relative_to(bucket)) for path in bucket.rglob("*") if path.is_file()):
+            if key.startswith(prefix):
+                end = key.find("/", len(prefix)) if "delimiter" in self.query else -1
+                names.add(key[: end + 1 or None])
+        after = self.query.get("continuation-token", "").removeprefix("&+ =")
+        names = sorted(name for name in names if name > after)
+        page = names[: self.server.page_keys]
+        rows = [
+            f"<CommonPrefixes><Prefix>{name}</Prefix></CommonPrefixes>"
+            if name.endswith("/")
+            else f"<Contents><Key>{name}</Key></Contents>"
+            for name in map(escape, page)
+        ]
+        rows.append(f"<IsTruncated>{str(page != names).lower()}</IsTruncated>")
+        if page != names:
+            rows.append(f"<NextContinuationToken>&amp;+ ={escape(page[-1])}</NextContinuationToken>")
+        body = f"<ListBucketResult>{''.join(rows)}</ListBucketResult>"
+        self.answer(200, body.encode("ascii", "xmlcharrefreplace"))
+
     def put(self, path, content):
         """Replaces the object at once if the request's condition holds, and returns the status."""
         with self.server.lock:
@@ -103,7 +127,10 @@ class Handler(BaseHTTPRequestHandler):
         return 200
 
     def serve(self):
-        server, key = self.server, urllib.parse.unquote(self.path[1:])
+        target, _, query = self.path[1:].partition("?")
+        self.key = urllib.parse.unquote(target)
+        self.query = dict(urllib.parse.parse_qsl(query, keep_blank_values=True))
+        server, key = self.server, self.key
         path, content = (
             server.root / key,
             self.rfile.read(int(self.headers.get("Content-Length", 0))),
@@ -112,12 +139,16 @@ class Handler(BaseHTTPRequestHandler):
         fault = next(server.faults.get(key, iter(())), None)
         if isinstance(fault, threading.Barrier):
             fault.wait(PATIENCE)
-        if server.keys and not self.is_signed(*server.keys):
+        if answer := server.hook(self):
+            self.answer(*answer)
+        elif server.keys and not self.is_signed(*server.keys):
             self.answer(403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
         elif isinstance(fault, int):
             self.answer(fault, headers={"Location": f"{server.moved_to}/moved"})
         elif fault == "silent":
             self.close_connection = True
+        elif "list-type" in self.query:
+            self.send_listing(path)
         elif self.command == "PUT":
             self.answer(self.put(path, content))
         elif not path.is_file():
@@ -145,6 +176,8 @@ class Server(ThreadingHTTPServer):
         self.moved_to = self.url
         self.log = []
         self.faults = {}  # for a key, an iterator of what happens to its next requests
+        self.hook = lambda request: None  # may return the code, body and headers of the answer
+        self.page_keys = 1000
         self.keys = None
         self.code_of_missing = 404
         self.code_of_conditions = None  # of every conditional write, where they are not supported

@@ -32,8 +32,11 @@ def server(tmp_path, monkeypatch):
     for name in list(os.environ):
         if name.startswith(("AWS_", "CURL_", "SSL_")) or name.lower().endswith("_proxy"):
             monkeypatch.delenv(name)
+    monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+    monkeypatch.setenv("HOME", str(tmp_path))
     with Server(tmp_path / "served") as server:
         monkeypatch.setenv("AWS_ENDPOINT_URL", server.url)
+        monkeypatch.setenv("STORAGE_EMULATOR_HOST", server.url)
         da.to_zarr(A, server.root / "plain", chunks=(5, 3), codecs=None)
         da.to_zarr(A, server.root / "shards", chunks=(5, 3), shards=(10, 12), codecs=None)
         yield server

@@ -67,9 +67,9 @@ tess_store_is_source(tess_array *const *arrays, int count, const char *location)
 {
     struct tsi_location found;
     struct search search = {.is_found = false};
-    bool is_valid =
-        arrays != NULL && tsi_dataset_locate(&found, search.path, location,
-                                             &(tess_server_options){0}, NULL, NULL) == TESS_OK;
+    bool is_valid = arrays != NULL &&
+                    tsi_dataset_locate(&found, search.path, location, &(tess_server_options){0},
+                                       NULL, NULL, NULL) == TESS_OK;
     for (int i = 0; i < count && is_valid; i++) {
         is_valid = tess_array_status(arrays[i]) == TESS_OK;
     }
@@ -107,9 +107,12 @@ make_independent(tess_array *x, tess_storing *storing, const tess_store_options 
     const tess_store_options writing = {.struct_bytes = sizeof writing,
                                         .server = options->server,
                                         .codecs = "lz4",
-                                        .s3 = options->s3};
-    const tess_open_options reading = {
-        .struct_bytes = sizeof reading, .server = options->server, .s3 = options->s3};
+                                        .s3 = options->s3,
+                                        .s3_profile = options->s3_profile};
+    const tess_open_options reading = {.struct_bytes = sizeof reading,
+                                       .server = options->server,
+                                       .s3 = options->s3,
+                                       .s3_profile = options->s3_profile};
     tess_status status = name_copy(storing, copy, &error);
     if (status != TESS_OK) {
         return tsi_store_fail(x->session, status, &error);

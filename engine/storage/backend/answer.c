@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "engine/base/checksum.h"
 
@@ -17,7 +18,6 @@ enum {
     FORBIDDEN = 403,
     NOT_FOUND = 404,
     TOO_SLOW = 408,
-    CONFLICT = 409,
     BEYOND_THE_END = 416,
     TOO_MANY = 429,
     SERVER_FAILED = 500,
@@ -27,6 +27,10 @@ enum {
 // A body that nobody wants is read so far, to keep the connection.
 #define UNWANTED_BYTES_MAX 65536
 
+// An object is read so far to find its end, which bounds the time that an endless body takes.
+#define COUNTED_BYTES_MAX ((uint64_t)2 << 30)
+
+#define NOT_DECODED "its Content-Encoding cannot be decoded"
 #define TOO_SHORT "damaged: it has too few bytes"
 
 static void
@@ -47,7 +51,7 @@ static void
 check_range(struct tsi_answer *answer, const char *range)
 {
     const struct tsi_get *get = answer->get;
-    if (!get->is_range || range == NULL || strncmp(range, "bytes ", 6) != 0) {
+    if (!tsi_answer_asks_range(answer) || range == NULL || strncmp(range, "bytes ", 6) != 0) {
         refuse(answer, TESS_RUNNING, "the server sent another range than was asked for");
         return;
     }
@@ -64,12 +68,84 @@ check_range(struct tsi_answer *answer, const char *range)
     }
 }
 
+bool
+tsi_answer_asks_range(const struct tsi_answer *answer)
+{
+    return answer->get != NULL && answer->get->is_range && !answer->plan.omits_range;
+}
+
+bool
+tsi_answer_is_decoded(const struct tsi_answer *answer)
+{
+    return answer->get != NULL && !tsi_answer_asks_range(answer) && !answer->plan.ignores_encoding;
+}
+
+static void
+change_plan(struct tsi_answer *answer, bool *flag)
+{
+    *flag = true;
+    answer->has_new_plan = true;
+    refuse(answer, TESS_RUNNING, "the object has to be requested in another way");
+}
+
+// Uploaders leave all kinds of words in this header, such as "utf-8" and "aws-chunked".
+static bool
+names_compression(const char *encoding)
+{
+    static const char *const names[] = {"gzip", "x-gzip", "deflate", "br", "zstd"};
+    bool does = false;
+    for (const char *word = encoding; word != NULL && *word != '\0'; word += strspn(word, ", \t")) {
+        const size_t length = strcspn(word, ", \t");
+        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+            does |= length == strlen(names[i]) && strncasecmp(word, names[i], length) == 0;
+        }
+        word += length;
+    }
+    return does;
+}
+
+// A region becomes a part of a host name, so nothing but a plain word is taken.
+static void
+note_region(struct tsi_answer *answer, const char *text, char end)
+{
+    const size_t length = text != NULL ? strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-") : 0;
+    if (length > 0 && length < sizeof answer->region && text[length] == end) {
+        memcpy(answer->region, text, length);
+        answer->region[length] = '\0';
+    }
+}
+
+// Finds where the range begins in a whole object of `length` bytes, or of an unknown length.
+static void
+place_range(struct tsi_answer *answer, int64_t length)
+{
+    const struct tsi_get *get = answer->get;
+    const uint64_t bytes = length >= 0 ? (uint64_t)length : answer->plan.object_bytes;
+    if (length >= 0 && get->offset > length) {
+        refuse(answer, TESS_EFORMAT, TOO_SHORT);
+    } else if (get->offset >= 0) {
+        answer->skip_bytes = (uint64_t)get->offset;
+    } else if (length < 0 && bytes == 0) {
+        answer->is_counting = true;
+    } else if (bytes > get->bytes) {
+        answer->skip_bytes = bytes - get->bytes;
+    }
+}
+
 void
-tsi_answer_begin(struct tsi_answer *answer, int code, int64_t length, const char *range,
-                 const char *tag)
+tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head)
 {
     struct tsi_get *get = answer->get;
-    answer->code = code;
+    const char *tag = head->tag;
+    answer->code = head->code;
+    answer->is_encoded = names_compression(head->encoding);
+    note_region(answer, head->region, '\0');
+    // A range beyond the end may be inside of the decoded object.
+    if (tsi_answer_asks_range(answer) &&
+        (head->code == BEYOND_THE_END || (brings_object(answer) && answer->is_encoded))) {
+        change_plan(answer, &answer->plan.omits_range);
+        return;
+    }
     if (!brings_object(answer)) {
         return;
     }
@@ -78,14 +154,22 @@ tsi_answer_begin(struct tsi_answer *answer, int code, int64_t length, const char
         strncmp(tag, "W/", 2) != 0) {
         memcpy(get->tag, tag, strlen(tag) + 1);
     }
-    if (code == PARTIAL) {
-        check_range(answer, range);
-    } else if (get->is_range && get->offset >= 0) {
-        answer->skip_bytes = (uint64_t)get->offset;
-    } else if (get->is_range && length < 0) {
-        refuse(answer, TESS_EIO, "the server tells neither ranges nor sizes");
-    } else if (get->is_range && (uint64_t)length > get->bytes) {
-        answer->skip_bytes = (uint64_t)length - get->bytes;
+    if (answer->is_encoded && answer->plan.ignores_encoding) {
+        refuse(answer, TESS_EFORMAT, NOT_DECODED);
+    } else if (head->code == PARTIAL) {
+        check_range(answer, head->range);
+    } else if (get->is_range) {
+        place_range(answer, answer->is_encoded ? -1 : head->length);
+    }
+}
+
+void
+tsi_answer_fail_decoding(struct tsi_answer *answer)
+{
+    if (answer->plan.ignores_encoding || (answer->is_encoded && brings_object(answer))) {
+        refuse(answer, TESS_EFORMAT, NOT_DECODED);
+    } else {
+        change_plan(answer, &answer->plan.ignores_encoding);
     }
 }
 
@@ -118,6 +202,10 @@ tsi_answer_take(struct tsi_answer *answer, struct tsi_span body)
             answer->complaint[before + i] = (char)body.data[i];
         }
         answer->is_enough = answer->seen_bytes > UNWANTED_BYTES_MAX;
+    } else if (answer->is_counting) {
+        if (answer->seen_bytes > COUNTED_BYTES_MAX) {
+            refuse(answer, TESS_EFORMAT, "it is too large to be read without ranges");
+        }
     } else if (answer->refusal == TESS_OK && answer->seen_bytes > answer->skip_bytes) {
         const size_t skipped = answer->skip_bytes > before ? answer->skip_bytes - before : 0;
         const size_t wanted = answer->get->bytes - answer->kept_bytes;
@@ -130,6 +218,30 @@ tsi_answer_take(struct tsi_answer *answer, struct tsi_span body)
         }
     }
     return answer->refusal == TESS_OK && !answer->is_enough;
+}
+
+// Whether S3's name for a failure, which ends at a '<', is one that its own clients retry.
+static bool
+is_transient(const char *cause)
+{
+    static const char *const names[] = {"RequestTimeout<",
+                                        "RequestTimeoutException<",
+                                        "SlowDown<",
+                                        "InternalError<",
+                                        "Throttling<",
+                                        "ThrottlingException<",
+                                        "RequestThrottled<",
+                                        "RequestLimitExceeded<",
+                                        "BandwidthLimitExceeded<",
+                                        "PriorRequestNotComplete<",
+                                        "OperationAborted<",
+                                        "IncompleteBody<",
+                                        "ConditionalRequestConflict<"};
+    bool is = false;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        is |= strncmp(cause, names[i], strlen(names[i])) == 0;
+    }
+    return is;
 }
 
 // Of an answer without an object. S3 names the cause, by which a key that is not there is told from
@@ -154,10 +266,8 @@ judge_code(const struct tsi_answer *answer, struct tsi_error *error)
     if (code == BEYOND_THE_END) {
         return tsi_error_set(error, TESS_EFORMAT, TOO_SHORT);
     }
-    const bool may_pass =
-        code == TOO_SLOW || code == TOO_MANY || strstr(cause, "RequestTimeout<") == cause ||
-        (code == CONFLICT && strstr(cause, "ConditionalRequestConflict<") == cause) ||
-        (code >= SERVER_FAILED && code != NOT_IMPLEMENTED);
+    const bool may_pass = code == TOO_SLOW || code == TOO_MANY || is_transient(cause) ||
+                          (code >= SERVER_FAILED && code != NOT_IMPLEMENTED);
     const bool is_denied = code == UNAUTHORIZED || code == FORBIDDEN;
     return tsi_error_set(error,
                          may_pass    ? TESS_RUNNING
@@ -178,7 +288,20 @@ tsi_answer_end(struct tsi_answer *answer, const char *trouble, struct tsi_error 
         return tsi_error_set(error, TESS_RUNNING, "%s", trouble);
     }
     if (!brings_object(answer)) {
+        const char *region =
+            answer->region[0] == '\0' ? strstr(answer->complaint, "<Region>") : NULL;
+        note_region(answer, region != NULL ? region + strlen("<Region>") : NULL, '<');
         return judge_code(answer, error);
+    }
+    if (answer->is_counting && answer->seen_bytes > 0) {
+        answer->plan.object_bytes = answer->seen_bytes;
+        answer->has_new_plan = true;
+        return tsi_error_set(error, TESS_RUNNING, "the server tells neither ranges nor sizes");
+    }
+    if (answer->code == WHOLE && answer->plan.object_bytes != 0 &&
+        answer->plan.object_bytes != answer->seen_bytes) {
+        answer->plan.object_bytes = 0;
+        return tsi_error_set(error, TESS_RUNNING, "its size has changed");
     }
     if (get->is_range && answer->kept_bytes < get->bytes) {
         return answer->code == PARTIAL

@@ -7,11 +7,35 @@
 
 #include "engine/storage/backend/objects.h"
 
-// Begin each attempt with the first three fields and zeros.
+// How an object is requested, after what earlier answers have shown. It begins as all zero.
+struct tsi_answer_plan {
+    // A range is taken from the whole object: ranges of one with a Content-Encoding would count
+    // encoded bytes.
+    bool omits_range;
+    bool ignores_encoding; // its Content-Encoding is no compression
+    uint64_t object_bytes; // as counted in an earlier answer without a length; 0: not known
+};
+
+// The status and the headers of an answer. A header that is not there is NULL.
+struct tsi_answer_head {
+    int code;
+    int64_t length; // Content-Length, or −1
+    const char *range;
+    const char *tag;
+    const char *encoding;
+    const char *region; // x-amz-bucket-region
+};
+
+// Begin each attempt with the first four fields and zeros.
 struct tsi_answer {
     struct tsi_get *get; // NULL for the answer to a change
     bool grows;          // the request has no memory of its own
     bool forbidden_is_missing;
+    struct tsi_answer_plan plan;
+    bool has_new_plan; // the request is to be sent again, which does not count as an attempt
+    bool is_counting;  // the body is only measured
+    bool is_encoded;
+    char region[TSI_BUCKET_REGION_MAX]; // that the server names for the bucket, or ""
     int code;
     uint64_t skip_bytes; // of the body, before those that are wanted
     uint64_t seen_bytes;
@@ -20,12 +44,18 @@ struct tsi_answer {
     bool is_enough;      // the rest of the body does not matter
     tess_status refusal; // of what has come so far
     const char *reason;
-    char complaint[256]; // the beginning of a body that tells of a failure
+    char complaint[1024]; // the beginning of a body that tells of a failure
 };
 
-// The head: status, Content-Length or −1, Content-Range and ETag or NULL.
-void tsi_answer_begin(struct tsi_answer *answer, int code, int64_t length, const char *range,
-                      const char *tag);
+// Whether the request has a Range header, and whether its body is to be decoded before it is given
+// to tsi_answer_take().
+bool tsi_answer_asks_range(const struct tsi_answer *answer);
+bool tsi_answer_is_decoded(const struct tsi_answer *answer);
+
+void tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head);
+
+// The body could not be decoded.
+void tsi_answer_fail_decoding(struct tsi_answer *answer);
 
 // More of the body; false if no more is wanted.
 bool tsi_answer_take(struct tsi_answer *answer, struct tsi_span body);

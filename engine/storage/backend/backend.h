@@ -7,8 +7,8 @@
 #ifndef TSI_STORAGE_BACKEND_BACKEND_H
 #define TSI_STORAGE_BACKEND_BACKEND_H
 
+#include "engine/storage/backend/bucket.h"
 #include "engine/storage/backend/disk.h"
-#include "engine/storage/backend/url.h"
 #include "engine/storage/codec/blocks.h"
 #include "engine/storage/recipe.h"
 
@@ -26,9 +26,9 @@ enum tsi_backend_id { TSI_BACKENDS(TSI_BACKEND_ID) TSI_BACKEND_COUNT };
 // Where objects are, and how they are requested. It holds no secret.
 struct tsi_location {
     enum tsi_backend_id backend;
-    const char *path;             // absolute, or a URL without a trailing slash
-    struct tsi_file_state state;  // of a local backend
-    struct tsi_url_choice choice; // of a remote one
+    const char *path;                // absolute, or a URL without a trailing slash
+    struct tsi_file_state state;     // of a local backend
+    struct tsi_bucket_choice choice; // of a remote one
     bool is_durable;
     bool is_anonymous;
     bool forbidden_is_missing;
@@ -59,6 +59,9 @@ struct tsi_objects {
     struct tsi_disk_file root; // of a local backend
     struct tsi_zip *zip;
 };
+
+typedef tess_status tsi_backend_visit(void *context, const struct tsi_names *keys,
+                                      struct tsi_error *error);
 
 // The functions behave as their namesakes in objects.h. Only `open` is required.
 struct tsi_backend {
@@ -97,9 +100,17 @@ struct tsi_backend {
     // reading it.
     bool (*is_unchanged)(const struct tsi_objects *objects, const char *key);
 
-    // Without it, groups are listed from consolidated metadata.
     tess_status (*list)(const struct tsi_objects *objects, const char *folder,
                         struct tsi_names *names, struct tsi_error *error);
+
+    // Whether `list` and `walk` may work at this location. Without this function they do, if the
+    // backend has them.
+    bool (*can_list)(const struct tsi_location *location);
+
+    // Calls `visit` with all keys below `folder`, relative to it, some at a time. `visit` may
+    // remove them.
+    tess_status (*walk)(const struct tsi_objects *objects, const char *folder,
+                        tsi_backend_visit *visit, void *context, struct tsi_error *error);
 
     // Unless `tag` is "", the object must have that ETag, or with "*" be missing; otherwise the
     // result is TESS_RUNNING.

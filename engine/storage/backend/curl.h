@@ -11,9 +11,6 @@
 
 #include "engine/storage/library.h"
 
-// Requests of one pool that are under way at once.
-#define TSI_CURL_RUNNING_MAX 32
-
 #define TSI_CURL_SYMBOLS(ROW)                                                                      \
     ROW(curl_global_init)                                                                          \
     ROW(curl_easy_init)                                                                            \
@@ -22,6 +19,11 @@
     ROW(curl_easy_getinfo)                                                                         \
     ROW(curl_easy_header)                                                                          \
     ROW(curl_easy_strerror)                                                                        \
+    ROW(curl_free)                                                                                 \
+    ROW(curl_url)                                                                                  \
+    ROW(curl_url_set)                                                                              \
+    ROW(curl_url_get)                                                                              \
+    ROW(curl_url_cleanup)                                                                          \
     ROW(curl_multi_init)                                                                           \
     ROW(curl_multi_cleanup)                                                                        \
     ROW(curl_multi_setopt)                                                                         \
@@ -42,10 +44,17 @@ tess_status tsi_curl_load(struct tsi_error *error);
 struct tsi_curl_pool {
     CURLM *multi;
     pid_t owner;
+    int running_count;
+    int connection_count; // that it keeps, at most
 };
 
 // NULL when memory is out.
 struct tsi_curl_pool *tsi_curl_take(void);
 void tsi_curl_give(struct tsi_curl_pool *pool);
+
+// Counts one more request of the pool; false if it has its share of the process's connections. A
+// pool may always have one. Each request that was counted ends with tsi_curl_release().
+bool tsi_curl_admit(struct tsi_curl_pool *pool);
+void tsi_curl_release(struct tsi_curl_pool *pool);
 
 #endif

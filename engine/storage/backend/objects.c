@@ -107,6 +107,14 @@ tsi_objects_put(const struct tsi_objects *objects, const char *key, struct tsi_s
                : tsi_error_set(error, TESS_EIO, "cannot write %s: the store is read-only", key);
 }
 
+bool
+tsi_objects_can_list(const struct tsi_objects *objects)
+{
+    const struct tsi_backend *backend = tsi_backend_of(objects->location);
+    return backend->list != NULL &&
+           (backend->can_list == NULL || backend->can_list(objects->location));
+}
+
 tess_status
 tsi_objects_list(const struct tsi_objects *objects, const char *folder, struct tsi_names *names,
                  struct tsi_error *error)

@@ -27,8 +27,11 @@ tess_status tsi_objects_get(const struct tsi_objects *objects, struct tsi_get *g
 tess_status tsi_objects_put(const struct tsi_objects *objects, const char *key,
                             struct tsi_span content, const char *tag, struct tsi_error *error);
 
-// Adds the names that follow `folder` and a slash in keys, up to the next slash. The backend must
-// have `list`.
+// Whether objects can be listed at the location. A server may still refuse.
+bool tsi_objects_can_list(const struct tsi_objects *objects);
+
+// Adds the names that follow `folder` and a slash in keys, up to the next slash. Requires
+// tsi_objects_can_list().
 tess_status tsi_objects_list(const struct tsi_objects *objects, const char *folder,
                              struct tsi_names *names, struct tsi_error *error);
 

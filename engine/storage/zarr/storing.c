@@ -62,7 +62,7 @@ climb_to_root(struct tess_storing *storing, struct tsi_error *error)
     char name[TSI_PATH_MAX];
     tess_status status = TESS_OK;
     for (char *slash; status == TESS_OK && (slash = strrchr(storing->root, '/')) != NULL;) {
-        if (slash == storing->root || slash[-1] == '/' || tsi_url_is_configured(storing->root)) {
+        if (slash == storing->root || slash[-1] == '/' || tsi_bucket_is_configured(storing->root)) {
             break;
         }
         *slash = '\0';
@@ -112,9 +112,10 @@ tsi_storing_open(struct tess_storing *storing, const char *location, const char 
     storing->pid = getpid();
     storing->objects = (struct tsi_objects){.location = &storing->location, .prefix = ""};
     tess_status status = tsi_dataset_name(storing->name, name, error);
-    status = status == TESS_OK ? tsi_dataset_locate(&storing->location, storing->root, location,
-                                                    &options->server, options->s3, error)
-                               : status;
+    status = status == TESS_OK
+                 ? tsi_dataset_locate(&storing->location, storing->root, location, &options->server,
+                                      options->s3, options->s3_profile, error)
+                 : status;
     storing->location.is_durable = options->durable;
     if (status == TESS_OK) {
         status = tsi_backend_of(&storing->location)->is_remote

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finding nodes. On a disk a node's own documents are the truth, since consolidated metadata may be
-// out of date. Of a server, where each question takes long and nothing can be listed, consolidated
-// metadata is asked first.
+// out of date. Of a server, where each question takes long, consolidated metadata is asked first.
 
 #include "engine/storage/zarr/zarr.h"
 
@@ -63,6 +62,24 @@ node_of(json_t *const found[KEY_COUNT])
                                         json_incref(found[SUMMARY_2])};
 }
 
+// Many web servers forbid all names that begin with a dot, which format 3 does not need.
+static tess_status
+get_documents(const struct tsi_objects *objects, struct tsi_get gets[KEY_COUNT],
+              struct tsi_error *error)
+{
+    const tess_status status = tsi_objects_get(objects, gets, KEY_COUNT, error);
+    if (status != TESS_EACCESS || !tsi_backend_of(objects->location)->is_remote) {
+        return status;
+    }
+    for (int i = 0; i < KEY_COUNT; i++) {
+        tsi_free(gets[i].into);
+        gets[i] = (struct tsi_get){.key = keys[i], .bytes = TSI_JSON_BYTES_MAX, .is_missing = true};
+    }
+    const bool is_found = tsi_objects_get(objects, &gets[DOCUMENT_3], 1, NULL) == TESS_OK &&
+                          !gets[DOCUMENT_3].is_missing;
+    return is_found ? TESS_OK : status;
+}
+
 tess_status
 tsi_zarr_fetch(const struct tsi_objects *objects, const char *name, struct tsi_zarr_node *node,
                struct tsi_error *error)
@@ -74,7 +91,7 @@ tsi_zarr_fetch(const struct tsi_objects *objects, const char *name, struct tsi_z
     for (int i = 0; i < KEY_COUNT; i++) {
         gets[i] = (struct tsi_get){.key = keys[i], .bytes = TSI_JSON_BYTES_MAX};
     }
-    tess_status status = tsi_objects_get(&inside, gets, KEY_COUNT, error);
+    tess_status status = get_documents(&inside, gets, error);
     for (int i = 0; i < KEY_COUNT && status == TESS_OK; i++) {
         status = gets[i].is_missing ? TESS_OK
                                     : tsi_json_parse((struct tsi_span){gets[i].into, gets[i].bytes},
@@ -146,20 +163,77 @@ is_node(const struct tsi_objects *objects, const char *name, const char *member)
     return is;
 }
 
+// Keeps the members that have a document of `format`. A server is asked about many at once.
+static tess_status
+keep_remote_nodes(const struct tsi_objects *group, int format, struct tsi_names *members,
+                  struct tsi_error *error)
+{
+    const int first_key = format == 3 ? DOCUMENT_3 : ARRAY_2;
+    const size_t each = format == 3 ? 1 : 2;
+    const size_t all = members->list.count * each;
+    const char **names = members->list.items;
+    struct tsi_arena arena = {0};
+    tess_status status = TESS_OK;
+    size_t kept = 0;
+    for (size_t first = 0; first < all && status == TESS_OK; first += TSI_OBJECTS_GETS_MAX) {
+        struct tsi_get gets[TSI_OBJECTS_GETS_MAX];
+        size_t count = 0;
+        for (; count < TSI_OBJECTS_GETS_MAX && first + count < all; count++) {
+            const char *key = tsi_arena_printf(&arena, "%s/%s", names[(first + count) / each],
+                                               keys[first_key + (int)(count % each)]);
+            gets[count] = (struct tsi_get){.key = key, .bytes = TSI_JSON_BYTES_MAX};
+            status = key != NULL ? status : tsi_entry_no_memory(error);
+        }
+        status = status == TESS_OK ? tsi_objects_get(group, gets, (int)count, error) : status;
+        for (size_t i = 0; i < count; i++) {
+            if (i % each == 0 && !(gets[i].is_missing && gets[i + each - 1].is_missing)) {
+                names[kept++] = names[(first + i) / each];
+            }
+            tsi_free(gets[i].into);
+        }
+    }
+    members->list.count = kept;
+    tsi_arena_fini(&arena);
+    return status;
+}
+
+// A group that cannot be listed is refused, but its members can still be opened by name.
+static tess_status
+list_remote(const struct tsi_objects *objects, const struct tsi_zarr_node *root,
+            const struct tsi_zarr_node *group, const char *name, struct tsi_entry *entry,
+            struct tsi_error *error)
+{
+    const bool root_knows = tsi_zarr_consolidated(root) != NULL;
+    if (root_knows || tsi_zarr_consolidated(group) != NULL) {
+        return list_recalled(root_knows ? root : group, root_knows ? name : "", &entry->members,
+                             error);
+    }
+    struct tsi_objects inside = *objects;
+    struct tsi_error cause;
+    inside.prefix = name;
+    tess_status status = tsi_objects_can_list(objects)
+                             ? tsi_objects_list(objects, name, &entry->members, &cause)
+                             : tsi_error_set(&cause, TESS_EFORMAT, "the server is no bucket");
+    tsi_names_sort(&entry->members);
+    status = status == TESS_OK ? keep_remote_nodes(&inside, group->format, &entry->members, &cause)
+                               : status;
+    if (status != TESS_OK) {
+        entry->members.list.count = 0;
+        tsi_error_set(&entry->refusal, TESS_EFORMAT,
+                      "the group has no consolidated metadata and cannot be listed: %s",
+                      cause.text);
+    }
+    return status == TESS_ENOMEM ? tsi_entry_no_memory(error) : TESS_OK;
+}
+
 static tess_status
 list_members(const struct tsi_objects *objects, const struct tsi_zarr_node *root,
              const struct tsi_zarr_node *group, const char *name, struct tsi_entry *entry,
              struct tsi_error *error)
 {
     struct tsi_names *members = &entry->members;
-    if (tsi_backend_of(objects->location)->list == NULL) {
-        const bool root_knows = tsi_zarr_consolidated(root) != NULL;
-        if (!root_knows && tsi_zarr_consolidated(group) == NULL) {
-            tsi_error_set(
-                &entry->refusal, TESS_EFORMAT,
-                "a group on a server is listed by its consolidated metadata, and it has none");
-        }
-        return list_recalled(root_knows ? root : group, root_knows ? name : "", members, error);
+    if (tsi_backend_of(objects->location)->is_remote) {
+        return list_remote(objects, root, group, name, entry, error);
     }
     const tess_status status = tsi_objects_list(objects, name, members, error);
     size_t kept = 0;

@@ -3,6 +3,7 @@
 // What belongs to an array of Zarr: which files may be deleted with it, which keys it has on a
 // server, and whether its document still describes the chunks as it did when it was opened.
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/storage/zarr/zarr.h"
@@ -176,6 +177,59 @@ remove_chunks(const struct tsi_objects *objects, const struct tsi_layout *layout
     return status;
 }
 
+struct removal {
+    const struct tsi_objects *objects;
+    struct naming naming;
+    const struct tsi_layout *kept;
+};
+
+static bool
+has_key(const struct tsi_layout *layout, const char *key)
+{
+    int64_t place[TESS_NDIM_MAX] = {0};
+    char own[TSI_LAYOUT_KEY_MAX];
+    const char *rest = key;
+    for (int a = 0; a < layout->shape.ndim; a++) {
+        char *end = NULL;
+        place[a] = strtoll(rest + strcspn(rest, DIGITS), &end, 10);
+        rest = end;
+    }
+    tsi_layout_key(layout, place, own);
+    return strcmp(own, key) == 0 && is_key_of(layout, layout, place);
+}
+
+static tess_status
+remove_listed(void *context, const struct tsi_names *listed, struct tsi_error *error)
+{
+    const struct removal *removal = context;
+    const char *keys[TSI_OBJECTS_GETS_MAX];
+    tess_status status = TESS_OK;
+    for (size_t i = 0; i < listed->list.count && status == TESS_OK;) {
+        int count = 0;
+        for (; i < listed->list.count && count < TSI_OBJECTS_GETS_MAX; i++) {
+            const char *key = listed->list.items[i];
+            if (count_indices(key, removal->naming.keys) == removal->naming.index_count &&
+                (removal->kept == NULL || !has_key(removal->kept, key))) {
+                keys[count++] = key;
+            }
+        }
+        status = tsi_backend_of(removal->objects->location)
+                     ->remove(removal->objects, keys, count, error);
+    }
+    return status;
+}
+
+// A listing also finds the chunks beyond the shape, and does not ask for those never written.
+static bool
+remove_by_listing(const struct tsi_objects *objects, const struct tsi_zarr_node *node,
+                  const struct tsi_layout *kept)
+{
+    const struct tsi_backend *backend = tsi_backend_of(objects->location);
+    struct removal removal = {objects, naming_of(node), kept};
+    return backend->walk != NULL && tsi_objects_can_list(objects) &&
+           backend->walk(objects, "", remove_listed, &removal, NULL) == TESS_OK;
+}
+
 tess_status
 tsi_zarr_remove(const struct tsi_objects *objects, const char *name, const struct tsi_layout *kept,
                 struct tsi_error *error)
@@ -191,7 +245,8 @@ tsi_zarr_remove(const struct tsi_objects *objects, const char *name, const struc
         tsi_zarr_parse(&node, entry);
         status = tsi_backend_of(objects->location)
                      ->remove(&inside, documents, node.format == 2 ? 2 : 1, error);
-        if (status == TESS_OK && entry->refusal.status == TESS_OK) {
+        if (status == TESS_OK && !remove_by_listing(&inside, &node, kept) &&
+            entry->refusal.status == TESS_OK) {
             status = remove_chunks(&inside, &entry->layout, kept, error);
         }
     }

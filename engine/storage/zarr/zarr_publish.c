@@ -226,7 +226,7 @@ static tess_status
 put_new_group(const struct tsi_objects *objects, const char *name, struct tsi_zarr_node *group,
               struct tsi_error *error)
 {
-    const bool is_consolidated = name[0] == '\0' && tsi_backend_of(objects->location)->list == NULL;
+    const bool is_consolidated = name[0] == '\0' && tsi_backend_of(objects->location)->is_remote;
     tess_status status = tsi_zarr_new(group, NULL, &(tess_store_options){0}, error);
     status = status == TESS_OK && is_consolidated ? clear_summary(group, error) : status;
     status =
@@ -327,8 +327,8 @@ tess_status
 tsi_zarr_consolidate(const struct tsi_objects *objects, const char *name, struct tsi_error *error)
 {
     struct tsi_zarr_node group = {0};
-    if (tsi_backend_of(objects->location)->list == NULL) {
-        return tsi_error_set(error, TESS_EINVAL, "a server cannot be listed");
+    if (!tsi_objects_can_list(objects)) {
+        return tsi_error_set(error, TESS_EINVAL, "a server that is no bucket cannot be listed");
     }
     tess_status status = tsi_zarr_fetch(objects, name, &group, error);
     if (status == TESS_OK && (group.format == 0 || group.is_array)) {

@@ -9,20 +9,40 @@ from typing import Any
 from tessera._keywords import warn
 from tessera._session import is_embedded
 
-SCHEMES = ("http", "https", "s3")
-S3_OPTIONS = ("endpoint_url", "region_name", "key", "secret", "token")
+BUCKET_SCHEMES = ("s3", "gs", "gcs")
+S3_OPTIONS = ("endpoint_url", "region_name", "key", "secret", "token", "profile")
 SERVER_OPTIONS = ("anon", "forbidden_is_missing", "attempts", "timeout")
 ALIASES = {
     "aws_access_key_id": "key",
     "aws_secret_access_key": "secret",
     "aws_session_token": "token",
+    "username": "key",
+    "password": "secret",
+}
+# Options of s3fs that are supported only with the value that they have by default.
+DEFAULTS = {
+    "requester_pays": False,
+    "verify": True,
+    "use_ssl": True,
+    "version_aware": False,
+    "config_kwargs": {},
+    "s3_additional_kwargs": {},
 }
 
 
 def _flattened(storage_options: Mapping[str, Any] | None) -> dict[str, Any]:
-    options = dict(storage_options or {})
-    options |= options.pop("client_kwargs", None) or {}
-    return {ALIASES.get(name, name): value for name, value in options.items()}
+    """The options under their usual names, without those that change nothing."""
+    outer = dict(storage_options or {})
+    inner = outer.pop("client_kwargs", None) or {}
+    options = {
+        ALIASES.get(name, name): value
+        for name, value in (*outer.items(), *inner.items())
+        if value is not None and value != DEFAULTS.get(name)
+    }
+    if options.get("token") == "anon":  # as gcsfs spells it
+        del options["token"]
+        options["anon"] = True
+    return options
 
 
 def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -> bool:
@@ -34,21 +54,27 @@ def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -
     if not separator:
         return True
     known = SERVER_OPTIONS + (S3_OPTIONS if scheme == "s3" else ())
-    is_plain = scheme == "s3" or not ("?" in rest or "@" in rest.partition("/")[0])
-    return scheme in SCHEMES and is_plain and all(n in known for n in _flattened(storage_options))
+    is_plain = scheme in ("http", "https") and "?" not in rest and "@" not in rest.split("/")[0]
+    return (is_plain or scheme in BUCKET_SCHEMES) and set(_flattened(storage_options)) <= set(known)
 
 
 def server_of(storage_options: Mapping[str, Any] | None) -> tuple[Any, ...]:
-    """The fields of tess_server_options and tess_s3_options. Unknown options raise TypeError."""
+    """The fields of tess_server_options and tess_s3_options, and the profile.
+
+    Options that are not supported raise TypeError.
+    """
     options = _flattened(storage_options)
     settings = [options.pop(name, None) for name in S3_OPTIONS]
     flags = options.pop("anon", False), options.pop("forbidden_is_missing", False)
     limits = options.pop("attempts", 0), round(1000 * options.pop("timeout", 0))
     if options:
-        raise TypeError(f"storage_options: there is no option {next(iter(options))!r}")
+        name = next(iter(options))
+        if name in DEFAULTS:
+            raise TypeError(f"storage_options: {name} is supported only as {DEFAULTS[name]!r}")
+        raise TypeError(f"storage_options: there is no option {name!r}")
     if any(settings[1:]) and not is_embedded():
         warn(
-            "storage_options: keys and the region are not sent to a cluster. They are used for "
-            "metadata only; workers use the AWS_ variables of their own environment"
+            "storage_options: keys, the profile and the region are not sent to a cluster. They are "
+            "used for metadata only; workers use their own AWS_ variables and profile"
         )
     return (*flags, *limits, *settings)

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The files are read anew each time, so keys that another program has renewed are used at once.
+// No service is asked for keys, and no program is run for them.
+
+#include "engine/storage/backend/aws.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "engine/storage/backend/ini.h"
+
+#define FILE_BYTES_MAX ((off_t)16 << 20)
+
+struct profile {
+    const char *name;
+    const char *section; // in the config file
+    struct tsi_ini credentials;
+    struct tsi_ini config;
+};
+
+static const char *
+either(const char *first, const char *second)
+{
+    if (first != NULL && first[0] != '\0') {
+        return first;
+    }
+    return second != NULL && second[0] != '\0' ? second : NULL;
+}
+
+static tess_status
+no_memory(struct tsi_error *error)
+{
+    return tsi_error_set(error, TESS_ENOMEM, "no memory for the settings of S3");
+}
+
+// A file that does not exist is an empty one.
+static tess_status
+load(struct tsi_arena *arena, const char *path, struct tsi_ini *ini, struct tsi_error *error)
+{
+    struct stat info;
+    if (strncmp(path, "~/", 2) == 0) {
+        const char *home = either(getenv("HOME"), NULL);
+        path = home != NULL ? tsi_arena_printf(arena, "%s%s", home, path + 1) : "";
+    }
+    if (path == NULL || stat(path, &info) != 0 || !S_ISREG(info.st_mode)) {
+        return path != NULL ? TESS_OK : no_memory(error);
+    }
+    if (info.st_size > FILE_BYTES_MAX) {
+        return tsi_error_set(error, TESS_EFORMAT, "%s is too large for a file of settings", path);
+    }
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return tsi_error_set(error, TESS_EACCESS, "cannot read %s: %s", path, strerror(errno));
+    }
+    char *text = tsi_arena_alloc(arena, (size_t)info.st_size + 1);
+    if (text != NULL) {
+        text[fread(text, 1, (size_t)info.st_size, file)] = '\0';
+    }
+    (void)fclose(file);
+    const tess_status status = text != NULL ? tsi_ini_parse(ini, text, error) : no_memory(error);
+    if (status != TESS_OK) {
+        tsi_error_prefix(error, "%s", path);
+    }
+    return status;
+}
+
+// `name` is NULL if no profile was named; then the default one need not exist.
+static tess_status
+open_profile(struct tsi_arena *arena, const char *name, struct profile *profile,
+             struct tsi_error *error)
+{
+    const char *credentials = either(getenv("AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials");
+    const char *config = either(getenv("AWS_CONFIG_FILE"), "~/.aws/config");
+    profile->name = name != NULL ? name : "default";
+    profile->section = tsi_arena_printf(arena, "profile %s", profile->name);
+    if (profile->section == NULL) {
+        return no_memory(error);
+    }
+    tess_status status = load(arena, credentials, &profile->credentials, error);
+    status = status == TESS_OK ? load(arena, config, &profile->config, error) : status;
+    if (status != TESS_OK || tsi_ini_find(&profile->config, profile->section, "", "") != NULL) {
+        return status;
+    }
+    if (strcmp(profile->name, "default") == 0) {
+        profile->section = "default";
+    } else if (tsi_ini_find(&profile->credentials, profile->name, "", "") == NULL) {
+        return tsi_error_set(error, TESS_EACCESS, "there is no AWS profile '%s' in %s or %s",
+                             profile->name, credentials, config);
+    }
+    return TESS_OK;
+}
+
+static const char *
+setting_of(const struct profile *profile, const char *name)
+{
+    return either(tsi_ini_find(&profile->credentials, profile->name, "", name),
+                  tsi_ini_find(&profile->config, profile->section, "", name));
+}
+
+static const char *
+find_endpoint(const struct profile *profile)
+{
+    const char *ignores = either(getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"),
+                                 setting_of(profile, "ignore_configured_endpoint_urls"));
+    if (ignores != NULL && strcasecmp(ignores, "true") == 0) {
+        return NULL;
+    }
+    char section[256];
+    const char *services = setting_of(profile, "services");
+    snprintf(section, sizeof section, "services %s", services != NULL ? services : "");
+    return either(either(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL")),
+                  either(tsi_ini_find(&profile->config, section, "s3", "endpoint_url"),
+                         setting_of(profile, "endpoint_url")));
+}
+
+// False if the section has no key.
+static bool
+take_keys(const struct tsi_ini *ini, const char *section, tess_s3_options *s3)
+{
+    s3->access_key = either(tsi_ini_find(ini, section, "", "aws_access_key_id"), NULL);
+    s3->secret_key = either(tsi_ini_find(ini, section, "", "aws_secret_access_key"), NULL);
+    s3->session_token = either(tsi_ini_find(ini, section, "", "aws_session_token"),
+                               tsi_ini_find(ini, section, "", "aws_security_token"));
+    return s3->access_key != NULL;
+}
+
+// The setting by which the profile gets its keys from elsewhere, or NULL. The command line prefers
+// all of these to keys in the config file, and some to those in the credentials file.
+static const char *
+find_provider(const struct profile *profile, bool has_credentials)
+{
+    static const struct {
+        const char *setting;
+        bool overrides_credentials;
+    } providers[] = {{"role_arn", true},           {"sso_account_id", true},
+                     {"sso_role_name", true},      {"sso_session", false},
+                     {"sso_start_url", false},     {"login_session", false},
+                     {"credential_process", false}};
+    for (size_t i = 0; i < sizeof providers / sizeof providers[0]; i++) {
+        if ((providers[i].overrides_credentials || !has_credentials) &&
+            setting_of(profile, providers[i].setting) != NULL) {
+            return providers[i].setting;
+        }
+    }
+    return NULL;
+}
+
+static tess_status
+find_keys(const struct profile *profile, tess_s3_options *s3, struct tsi_error *error)
+{
+    const bool has_credentials = take_keys(&profile->credentials, profile->name, s3);
+    const char *provider = find_provider(profile, has_credentials);
+    if (provider != NULL) {
+        return tsi_error_set(error, TESS_EACCESS,
+                             "the AWS profile '%s' gets its keys by %s%s, which is not supported; "
+                             "set the variables that `aws configure export-credentials --format "
+                             "env` prints, or ask anonymously",
+                             profile->name, strncmp(provider, "sso", 3) == 0 ? "SSO " : "",
+                             provider);
+    }
+    if ((has_credentials || take_keys(&profile->config, profile->section, s3)) &&
+        s3->secret_key == NULL) {
+        return tsi_error_set(error, TESS_EACCESS,
+                             "the AWS profile '%s' has no aws_secret_access_key", profile->name);
+    }
+    return TESS_OK;
+}
+
+// Keys in the environment override AWS_PROFILE, but not a profile that the call names.
+static tess_status
+complete(const struct profile *profile, struct tsi_aws_settings *settings, bool needs_keys,
+         struct tsi_error *error)
+{
+    tess_s3_options *s3 = &settings->s3;
+    s3->endpoint = either(s3->endpoint, find_endpoint(profile));
+    s3->region = either(either(s3->region, getenv("AWS_REGION")),
+                        either(getenv("AWS_DEFAULT_REGION"), setting_of(profile, "region")));
+    settings->certificates = either(getenv("AWS_CA_BUNDLE"), setting_of(profile, "ca_bundle"));
+    if (!needs_keys || s3->access_key != NULL) {
+        return TESS_OK;
+    }
+    s3->access_key = either(getenv("AWS_ACCESS_KEY_ID"), NULL);
+    s3->secret_key = either(getenv("AWS_SECRET_ACCESS_KEY"), NULL);
+    s3->session_token = either(getenv("AWS_SESSION_TOKEN"), NULL);
+    return settings->profile == NULL && s3->access_key != NULL && s3->secret_key != NULL
+               ? TESS_OK
+               : find_keys(profile, s3, error);
+}
+
+tess_status
+tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings, bool needs_keys,
+                 struct tsi_error *error)
+{
+    struct profile profile = {.name = NULL};
+    const char *name =
+        either(settings->profile, either(getenv("AWS_PROFILE"), getenv("AWS_DEFAULT_PROFILE")));
+    tess_status status = open_profile(arena, name, &profile, error);
+    status = status == TESS_OK ? complete(&profile, settings, needs_keys, error) : status;
+    tsi_vec_fini(&profile.credentials.entries);
+    tsi_vec_fini(&profile.config.entries);
+    return status;
+}

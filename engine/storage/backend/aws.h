@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The settings of S3 in the environment and in the shared credentials and config files.
+
+#ifndef TSI_STORAGE_BACKEND_AWS_H
+#define TSI_STORAGE_BACKEND_AWS_H
+
+#include <stdbool.h>
+
+#include "engine/base/arena.h"
+#include "engine/base/error.h"
+#include "tessera/store.h"
+
+// A setting that is not given is NULL.
+struct tsi_aws_settings {
+    tess_s3_options s3;
+    const char *profile;
+    const char *certificates; // a file
+};
+
+// Fills in what `settings` leaves open, with the precedence of the AWS command line. Keys are
+// looked for only if `needs_keys`. New texts are in `arena`. Fails with TESS_EFORMAT for a
+// malformed file, and with TESS_EACCESS if the profile does not exist or its keys cannot be had.
+tess_status tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings,
+                             bool needs_keys, struct tsi_error *error);
+
+#endif

@@ -1,0 +1,295 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Settings of S3 come from the options of a call or from tess_s3_configure(), and what these leave
+// open from aws.h. A region that the server has named for a bucket overrides them all. Buckets of
+// Google Cloud Storage are requested through its XML API, without keys.
+
+#include "engine/storage/backend/bucket.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "engine/base/checksum.h"
+#include "engine/base/vec.h"
+#include "engine/storage/backend/aws.h"
+#include "engine/storage/lock.h"
+
+#define S3 "s3://"
+#define DEFAULT_REGION "us-east-1"
+#define GOOGLE_ENDPOINT "https://storage.googleapis.com"
+// Buckets whose region is remembered; the oldest is forgotten first.
+#define REGIONS_MAX 256
+
+struct setting {
+    struct tsi_arena arena;
+    const char *prefix; // NULL for the options of a call
+    uint64_t id;        // of those
+    struct tsi_aws_settings given;
+};
+
+// Under TSI_LOCK_URLS.
+static TSI_VEC(struct setting) settings;
+static TSI_VEC(struct setting) choices;
+static struct {
+    uint64_t mark;
+    char name[TSI_BUCKET_REGION_MAX];
+} regions[REGIONS_MAX];
+static size_t next_region;
+
+static bool
+is_s3(const char *url)
+{
+    return strncmp(url, S3, strlen(S3)) == 0;
+}
+
+static tess_status
+no_memory(struct tsi_error *error)
+{
+    return tsi_error_set(error, TESS_ENOMEM, "no memory for the options of S3");
+}
+
+bool
+tsi_bucket_is_configured(const char *url)
+{
+    bool is = false;
+    tsi_lock_take(TSI_LOCK_URLS);
+    for (size_t i = 0; i < settings.count; i++) {
+        is |= tsi_url_is_below(url, settings.items[i].prefix) &&
+              tsi_url_is_below(settings.items[i].prefix, url);
+    }
+    tsi_lock_give(TSI_LOCK_URLS);
+    return is;
+}
+
+// Moves the texts into `arena`, and makes empty ones NULL. False when memory is out.
+static bool
+copy_options(struct tsi_arena *arena, struct tsi_aws_settings *given)
+{
+    const char **const texts[] = {&given->s3.endpoint,      &given->s3.region,
+                                  &given->s3.access_key,    &given->s3.secret_key,
+                                  &given->s3.session_token, &given->profile};
+    bool is_done = true;
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        const bool is_given = *texts[i] != NULL && **texts[i] != '\0';
+        *texts[i] = is_given ? tsi_arena_strdup(arena, *texts[i]) : NULL;
+        is_done &= !is_given || *texts[i] != NULL;
+    }
+    return is_done;
+}
+
+static uint64_t
+mark_of_endpoint(const char *endpoint)
+{
+    const size_t length = endpoint != NULL ? tsi_url_length(endpoint) : 0;
+    return length > 0 ? tsi_checksum(endpoint, length) : 0;
+}
+
+static bool
+is_same(const char *a, const char *b)
+{
+    return strcmp(a != NULL ? a : "", b != NULL ? b : "") == 0;
+}
+
+static bool
+are_same(const struct tsi_aws_settings *a, const struct tsi_aws_settings *b)
+{
+    return is_same(a->s3.endpoint, b->s3.endpoint) && is_same(a->s3.region, b->s3.region) &&
+           is_same(a->s3.access_key, b->s3.access_key) &&
+           is_same(a->s3.secret_key, b->s3.secret_key) &&
+           is_same(a->s3.session_token, b->s3.session_token) && is_same(a->profile, b->profile);
+}
+
+// Returns the id of these options, or 0 after a failure.
+static uint64_t
+remember(const struct tsi_aws_settings *given)
+{
+    for (size_t i = 0; i < choices.count; i++) {
+        if (are_same(&choices.items[i].given, given)) {
+            return choices.items[i].id;
+        }
+    }
+    struct setting setting = {.given = *given};
+    if (getrandom(&setting.id, sizeof setting.id, 0) != sizeof setting.id ||
+        !copy_options(&setting.arena, &setting.given) || !tsi_vec_push(&choices, setting)) {
+        tsi_arena_fini(&setting.arena);
+        return 0;
+    }
+    return setting.id;
+}
+
+tess_status
+tsi_bucket_choose(const char *url, const tess_s3_options *options, const char *profile,
+                  struct tsi_bucket_choice *choice, struct tsi_error *error)
+{
+    struct tsi_aws_settings given = {.s3 = options != NULL ? *options : (tess_s3_options){0},
+                                     .profile = is_same(profile, "") ? NULL : profile};
+    if (are_same(&given, &(struct tsi_aws_settings){.profile = NULL})) {
+        return TESS_OK;
+    }
+    if (!is_s3(url) || (given.s3.access_key == NULL) != (given.s3.secret_key == NULL)) {
+        return tsi_error_set(error, TESS_EINVAL,
+                             "options of S3 need an s3:// address, and a secret with a key");
+    }
+    tsi_lock_take(TSI_LOCK_URLS);
+    choice->id = remember(&given);
+    tsi_lock_give(TSI_LOCK_URLS);
+    // To name a profile is to name its endpoint, which workers must share.
+    struct tsi_arena arena = {0};
+    const tess_status status =
+        given.profile != NULL ? tsi_aws_complete(&arena, &given, false, error) : TESS_OK;
+    choice->endpoint = mark_of_endpoint(given.s3.endpoint);
+    tsi_arena_fini(&arena);
+    return choice->id != 0 ? status : no_memory(error);
+}
+
+// Copies the options of the call, or else those of the longest prefix. False when memory is out.
+static bool
+find_given(struct tsi_arena *arena, const char *url, uint64_t id, struct tsi_aws_settings *given)
+{
+    size_t longest = 0;
+    tsi_lock_take(TSI_LOCK_URLS);
+    for (size_t i = 0; i < settings.count; i++) {
+        const struct setting *setting = &settings.items[i];
+        if (tsi_url_is_below(url, setting->prefix) && strlen(setting->prefix) > longest) {
+            longest = strlen(setting->prefix);
+            *given = setting->given;
+        }
+    }
+    for (size_t i = 0; i < choices.count; i++) {
+        *given = choices.items[i].id == id ? choices.items[i].given : *given;
+    }
+    const bool is_copied = copy_options(arena, given);
+    tsi_lock_give(TSI_LOCK_URLS);
+    return is_copied;
+}
+
+// The place of a bucket's region, or REGIONS_MAX. The lock is held.
+static size_t
+find_region(uint64_t mark)
+{
+    size_t at = 0;
+    while (at < REGIONS_MAX && regions[at].mark != mark) {
+        at++;
+    }
+    return at;
+}
+
+void
+tsi_bucket_set_region(const struct tsi_bucket_server *server, const char *region)
+{
+    tsi_lock_take(TSI_LOCK_URLS);
+    size_t at = find_region(server->mark);
+    at = at < REGIONS_MAX ? at : next_region++ % REGIONS_MAX;
+    regions[at].mark = server->mark;
+    snprintf(regions[at].name, sizeof regions[at].name, "%s", region);
+    tsi_lock_give(TSI_LOCK_URLS);
+}
+
+// NULL when memory is out.
+static const char *
+region_of(struct tsi_arena *arena, uint64_t mark, const char *configured)
+{
+    const char *region = configured != NULL ? configured : DEFAULT_REGION;
+    tsi_lock_take(TSI_LOCK_URLS);
+    const size_t at = find_region(mark);
+    region = tsi_arena_strdup(arena, at < REGIONS_MAX ? regions[at].name : region);
+    tsi_lock_give(TSI_LOCK_URLS);
+    return region;
+}
+
+static tess_status
+resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
+           bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
+{
+    struct tsi_aws_settings found = {.profile = NULL};
+    const tess_status status = find_given(arena, url, choice.id, &found)
+                                   ? tsi_aws_complete(arena, &found, !is_anonymous, error)
+                                   : no_memory(error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    const char *bucket = tsi_url_in_bucket(url);
+    const uint64_t endpoint = mark_of_endpoint(found.s3.endpoint);
+    if (choice.endpoint != 0 && choice.endpoint != endpoint) {
+        return tsi_error_set(error, TESS_EACCESS,
+                             "the endpoint in the options of the call (storage_options) is not "
+                             "this worker's: start the workers with the same AWS_ENDPOINT_URL");
+    }
+    server->mark = (tsi_checksum(bucket, strcspn(bucket, "/")) ^ endpoint) | 1;
+    server->region = region_of(arena, server->mark, found.s3.region);
+    if (server->region == NULL) {
+        return no_memory(error);
+    }
+    server->endpoint =
+        found.s3.endpoint != NULL
+            ? found.s3.endpoint
+            : tsi_arena_printf(arena, "https://s3.%s.amazonaws.com%s", server->region,
+                               strncmp(server->region, "cn-", 3) == 0 ? ".cn" : "");
+    server->certificates = found.certificates;
+    if (!is_anonymous && found.s3.access_key != NULL && found.s3.secret_key != NULL) {
+        server->key = found.s3.access_key;
+        server->secret = found.s3.secret_key;
+        server->token = found.s3.session_token;
+    }
+    return TESS_OK;
+}
+
+static const char *
+google_endpoint(struct tsi_arena *arena)
+{
+    const char *emulator = getenv("STORAGE_EMULATOR_HOST");
+    if (is_same(emulator, "") || is_same(emulator, "default")) {
+        return GOOGLE_ENDPOINT;
+    }
+    return tsi_arena_printf(arena, "%s%s", tsi_url_is(emulator) ? "" : "http://", emulator);
+}
+
+tess_status
+tsi_bucket_resolve(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
+                   bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
+{
+    const char *path = tsi_url_in_bucket(url);
+    *server = (struct tsi_bucket_server){.base = url};
+    if (path == NULL) {
+        return TESS_OK;
+    }
+    if (is_s3(url)) {
+        const tess_status status = resolve_s3(arena, url, choice, is_anonymous, server, error);
+        if (status != TESS_OK) {
+            return status;
+        }
+    } else {
+        server->endpoint = google_endpoint(arena);
+    }
+    server->base = tsi_url_join(arena, server->endpoint, path);
+    return server->base != NULL ? TESS_OK : no_memory(error);
+}
+
+tess_status
+tess_s3_configure(const char *prefix, const tess_s3_options *options)
+{
+    struct setting setting = {.given.s3 = options != NULL ? *options : (tess_s3_options){0}};
+    if (prefix == NULL || !is_s3(prefix) ||
+        (setting.given.s3.access_key == NULL) != (setting.given.s3.secret_key == NULL)) {
+        return TESS_EINVAL;
+    }
+    setting.prefix = tsi_arena_strdup(&setting.arena, prefix);
+    tsi_lock_take(TSI_LOCK_URLS);
+    const bool has_room = setting.prefix != NULL && copy_options(&setting.arena, &setting.given) &&
+                          tsi_vec_reserve(&settings, 1);
+    for (size_t i = 0; i < settings.count && has_room; i++) {
+        if (strcmp(settings.items[i].prefix, prefix) == 0) {
+            tsi_arena_fini(&settings.items[i].arena);
+            settings.items[i] = tsi_vec_pop(&settings);
+        }
+    }
+    if (has_room && options != NULL) {
+        settings.items[settings.count++] = setting;
+    } else {
+        tsi_arena_fini(&setting.arena);
+    }
+    tsi_lock_give(TSI_LOCK_URLS);
+    return has_room ? TESS_OK : TESS_ENOMEM;
+}

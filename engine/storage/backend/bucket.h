@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What s3:// and gs:// mean to this process.
+//
+// A program names a bucket and nothing else. The server behind it and the keys that sign come from
+// the process that asks, so no client can have a worker's signature sent to a server of its own.
+
+#ifndef TSI_STORAGE_BACKEND_BUCKET_H
+#define TSI_STORAGE_BACKEND_BUCKET_H
+
+#include "engine/storage/backend/url.h"
+#include "tessera/store.h"
+
+// With the final zero.
+#define TSI_BUCKET_REGION_MAX 40
+
+// Whether tess_s3_configure() was given this very address, so that what is above it may be
+// elsewhere.
+bool tsi_bucket_is_configured(const char *url);
+
+// Stands for the S3 options of one call, and holds no secret. All zero: there are none.
+struct tsi_bucket_choice {
+    uint64_t id;       // random; only the process that was given the options knows it
+    uint64_t endpoint; // a checksum of their endpoint, or 0
+};
+
+// Keeps a copy of `options` and `profile`, which may be NULL, for the life of the process. Fails
+// with TESS_EINVAL unless `url` is of s3, and for one key without the other; and as
+// tsi_aws_complete().
+tess_status tsi_bucket_choose(const char *url, const tess_s3_options *options, const char *profile,
+                              struct tsi_bucket_choice *choice, struct tsi_error *error);
+
+// How the objects at an address are requested.
+struct tsi_bucket_server {
+    const char *base;     // of http or https
+    const char *endpoint; // NULL unless the address is that of a bucket
+    const char *region;   // NULL unless it is of S3, as are the rest
+    const char *key;      // NULL: requests are not signed
+    const char *secret;
+    const char *token;        // may be NULL
+    const char *certificates; // a file, or NULL
+    uint64_t mark;            // identifies the bucket
+};
+
+// Texts are in `arena`. Fails as tsi_aws_complete(), and with TESS_EACCESS if another process has
+// chosen an endpoint that is not the one of this process.
+tess_status tsi_bucket_resolve(struct tsi_arena *arena, const char *url,
+                               struct tsi_bucket_choice choice, bool is_anonymous,
+                               struct tsi_bucket_server *server, struct tsi_error *error);
+
+// Remembers the region that the server has named for the bucket, for later resolutions.
+void tsi_bucket_set_region(const struct tsi_bucket_server *server, const char *region);
+
+#endif

@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// libcurl follows no redirection by itself, since each one has to be checked first. Requests are
+// signed only while they go to the endpoint that the keys are meant for.
+
+#include "engine/storage/backend/request.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tessera/version.h"
+
+#define REDIRECTS_MAX 10
+
+enum {
+    MOVED = 301,
+    FOUND = 302,
+    SEE_OTHER = 303,
+    TEMPORARY = 307,
+    PERMANENT = 308,
+    BAD_REQUEST = 400
+};
+
+static const char *
+header_of(const struct tsi_request *request, const char *name)
+{
+    struct curl_header *header = NULL;
+    return tsi_curl.curl_easy_header(request->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
+               ? header->value
+               : NULL;
+}
+
+void
+tsi_request_read_head(struct tsi_request *request)
+{
+    long code = 0;
+    curl_off_t length = -1;
+    if (request->answer.code == 0) {
+        tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_RESPONSE_CODE, &code);
+        tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+        const struct tsi_answer_head head = {.code = (int)code,
+                                             .length = length,
+                                             .range = header_of(request, "Content-Range"),
+                                             .tag = header_of(request, "ETag"),
+                                             .encoding = header_of(request, "Content-Encoding"),
+                                             .region = header_of(request, "x-amz-bucket-region")};
+        tsi_answer_begin(&request->answer, &head);
+    }
+}
+
+static size_t
+take_body(char *data, size_t size, size_t count, void *user)
+{
+    struct tsi_request *request = user;
+    tsi_request_read_head(request);
+    const struct tsi_span body = {(unsigned char *)data, size * count};
+    return tsi_answer_take(&request->answer, body) ? body.bytes : 0;
+}
+
+static bool
+set_text(CURL *easy, CURLoption option, const char *text)
+{
+    return text != NULL && tsi_curl.curl_easy_setopt(easy, option, text) == CURLE_OK;
+}
+
+static bool
+set_method(const struct tsi_request *request)
+{
+    const struct tsi_get *get = request->answer.get;
+    char range[48];
+    if (get == NULL && request->content.data != NULL) {
+        tsi_curl.curl_easy_setopt(request->easy, CURLOPT_POSTFIELDSIZE_LARGE,
+                                  (curl_off_t)request->content.bytes);
+        tsi_curl.curl_easy_setopt(request->easy, CURLOPT_POSTFIELDS, request->content.data);
+    }
+    if (get == NULL) {
+        return set_text(request->easy, CURLOPT_CUSTOMREQUEST,
+                        request->content.data != NULL ? "PUT" : "DELETE");
+    }
+    if (get->offset < 0) {
+        snprintf(range, sizeof range, "-%zu", get->bytes);
+    } else {
+        snprintf(range, sizeof range, "%" PRId64 "-%" PRIu64, get->offset,
+                 (uint64_t)get->offset + get->bytes - 1);
+    }
+    if (tsi_answer_asks_range(&request->answer)) {
+        return set_text(request->easy, CURLOPT_RANGE, range);
+    }
+    // No encoding is asked for, but libcurl then decodes one that the object is stored with.
+    return !tsi_answer_is_decoded(&request->answer) ||
+           set_text(request->easy, CURLOPT_ACCEPT_ENCODING, "identity");
+}
+
+// libcurl itself heeds none of the variables by which other programs are told whom to trust.
+static bool
+set_trust(const struct tsi_bucket_server *server, CURL *easy)
+{
+    const char *const files[] = {server->certificates, getenv("CURL_CA_BUNDLE"),
+                                 getenv("SSL_CERT_FILE")};
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        if (files[i] != NULL && files[i][0] != '\0') {
+            return set_text(easy, CURLOPT_CAINFO, files[i]);
+        }
+    }
+    return true;
+}
+
+static bool
+add_header(struct tsi_arena *arena, struct curl_slist **headers, const char *name,
+           const char *value)
+{
+    const struct curl_slist line = {tsi_arena_printf(arena, "%s: %s", name, value), *headers};
+    *headers = tsi_arena_copy(arena, &line, sizeof line);
+    return line.data != NULL && *headers != NULL;
+}
+
+static bool
+sign(struct tsi_route *route, CURL *easy, struct curl_slist **headers)
+{
+    const struct tsi_bucket_server *server = &route->server;
+    return add_header(&route->arena, headers, "x-amz-content-sha256", "UNSIGNED-PAYLOAD") &&
+           (server->token == NULL ||
+            add_header(&route->arena, headers, "x-amz-security-token", server->token)) &&
+           set_text(easy, CURLOPT_AWS_SIGV4,
+                    tsi_arena_printf(&route->arena, "aws:amz:%s:s3", server->region)) &&
+           set_text(easy, CURLOPT_USERNAME, server->key) &&
+           set_text(easy, CURLOPT_PASSWORD, server->secret);
+}
+
+static bool
+set_headers(struct tsi_request *request, struct tsi_route *route)
+{
+    struct curl_slist *headers = NULL;
+    const char *tag = request->tag;
+    return (tag == NULL || add_header(&route->arena, &headers,
+                                      tag[0] == '*' ? "if-none-match" : "if-match", tag)) &&
+           (request->content.data == NULL ||
+            add_header(&route->arena, &headers, "content-type", "application/octet-stream")) &&
+           (route->server.key == NULL || request->is_elsewhere ||
+            sign(route, request->easy, &headers)) &&
+           tsi_curl.curl_easy_setopt(request->easy, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
+}
+
+// NULL when memory is out.
+static const char *
+first_url(const struct tsi_request *request, struct tsi_route *route)
+{
+    struct tsi_arena *arena = &route->arena;
+    const struct tsi_objects *objects = route->objects;
+    if (request->query == NULL) {
+        return tsi_url_join(arena, tsi_url_join(arena, route->server.base, objects->prefix),
+                            request->key);
+    }
+    const char *bucket = tsi_url_in_bucket(objects->location->path);
+    const char *endpoint = route->server.endpoint;
+    return tsi_arena_printf(arena, "%.*s/%.*s?%s", (int)tsi_url_length(endpoint), endpoint,
+                            (int)strcspn(bucket, "/"), bucket, request->query);
+}
+
+tess_status
+tsi_request_resolve(struct tsi_route *route, struct tsi_error *error)
+{
+    const struct tsi_location *location = route->objects->location;
+    return tsi_bucket_resolve(&route->arena, location->path, location->choice,
+                              location->is_anonymous, &route->server, error);
+}
+
+bool
+tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
+{
+    CURL *easy = request->easy;
+    request->answer = (struct tsi_answer){.get = request->answer.get,
+                                          .grows = request->answer.grows,
+                                          .forbidden_is_missing =
+                                              route->objects->location->forbidden_is_missing &&
+                                              request->query == NULL,
+                                          .plan = request->answer.plan};
+    request->url = request->url != NULL ? request->url : first_url(request, route);
+    request->region = route->server.region;
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_PRIVATE, request);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, request->trouble);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEDATA, request);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    return set_text(easy, CURLOPT_PROTOCOLS_STR, "http,https") && set_trust(&route->server, easy) &&
+           set_text(easy, CURLOPT_USERAGENT, "tessera/" TESS_VERSION_TEXT) &&
+           set_text(easy, CURLOPT_URL, request->url) && set_headers(request, route) &&
+           set_method(request);
+}
+
+void
+tsi_request_rewind(struct tsi_request *request)
+{
+    request->url = NULL;
+    request->is_elsewhere = false;
+    request->redirects = 0;
+}
+
+static bool
+is_in_other_region(const struct tsi_request *request)
+{
+    const struct tsi_answer *answer = &request->answer;
+    return (answer->code == MOVED || answer->code == TEMPORARY || answer->code == BAD_REQUEST) &&
+           request->region != NULL && !request->is_elsewhere && answer->region[0] != '\0' &&
+           strcmp(answer->region, request->region) != 0;
+}
+
+// The absolute address to follow, or NULL. Only two codes ask for a change to be repeated
+// elsewhere. CURLINFO_REDIRECT_URL is not used, since libcurl puts the keys into that of a relative
+// Location.
+static const char *
+location_of(const struct tsi_request *request, struct tsi_arena *arena)
+{
+    const int code = request->answer.code;
+    const bool is_followed =
+        code == TEMPORARY || code == PERMANENT ||
+        (request->answer.get != NULL && (code == MOVED || code == FOUND || code == SEE_OTHER));
+    const char *given = is_followed ? header_of(request, "Location") : NULL;
+    CURLU *url = given != NULL ? tsi_curl.curl_url() : NULL;
+    char *text = NULL;
+    if (url == NULL) {
+        return NULL;
+    }
+    // Some servers do not escape spaces. Any other address may be signed, and is left as it is.
+    const unsigned flags = strchr(given, ' ') != NULL ? CURLU_ALLOW_SPACE | CURLU_URLENCODE : 0;
+    const bool is_valid = tsi_curl.curl_url_set(url, CURLUPART_URL, request->url, 0) == CURLUE_OK &&
+                          tsi_curl.curl_url_set(url, CURLUPART_URL, given, flags) == CURLUE_OK &&
+                          tsi_curl.curl_url_get(url, CURLUPART_URL, &text, 0) == CURLUE_OK;
+    const char *location = is_valid ? tsi_arena_strdup(arena, text) : NULL;
+    tsi_curl.curl_free(text);
+    tsi_curl.curl_url_cleanup(url);
+    return location;
+}
+
+// Whether `url` is on the bucket's endpoint, and is allowed there as an address of a bucket.
+static bool
+is_at_endpoint(struct tsi_route *route, const char *url)
+{
+    const char *endpoint = route->server.endpoint;
+    const char *path = route->objects->location->path;
+    if (endpoint == NULL || !tsi_url_is_below(url, endpoint) ||
+        tsi_url_check_form(url, NULL) != TESS_OK) {
+        return false;
+    }
+    char *address = tsi_arena_printf(&route->arena, "%.*s:/%s", (int)strcspn(path, ":"), path,
+                                     url + tsi_url_length(endpoint));
+    if (address != NULL) {
+        tsi_url_unescape(address);
+    }
+    return address != NULL && tsi_url_check(address, "", NULL) == TESS_OK;
+}
+
+tess_status
+tsi_request_redirect(struct tsi_request *request, struct tsi_route *route, struct tsi_error *error)
+{
+    const bool changes_region = is_in_other_region(request);
+    const char *location = changes_region ? NULL : location_of(request, &route->arena);
+    if (!changes_region && location == NULL) {
+        return TESS_OK;
+    }
+    if (++request->redirects > REDIRECTS_MAX) {
+        return tsi_error_set(error, TESS_EIO, "the server redirects more than %d times",
+                             REDIRECTS_MAX);
+    }
+    tess_status status = TESS_OK;
+    if (changes_region) {
+        tsi_bucket_set_region(&route->server, request->answer.region);
+        request->url = NULL;
+        status = tsi_request_resolve(route, error);
+        return status == TESS_OK ? TESS_RUNNING : status;
+    }
+    request->is_elsewhere = request->is_elsewhere || !is_at_endpoint(route, location);
+    status =
+        request->is_elsewhere ? tsi_url_check_redirect(request->url, location, error) : TESS_OK;
+    if (status != TESS_OK) {
+        tsi_error_prefix(error, "the server answered %d", request->answer.code);
+        return status;
+    }
+    request->url = location;
+    return TESS_RUNNING;
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One request to a server: what libcurl is told of it, and where a redirection sends it.
+
+#ifndef TSI_STORAGE_BACKEND_REQUEST_H
+#define TSI_STORAGE_BACKEND_REQUEST_H
+
+#include "engine/storage/backend/answer.h"
+#include "engine/storage/backend/curl.h"
+
+// Set the first four fields as needed, and `get` and `grows` of the answer; zero the rest.
+struct tsi_request {
+    const char *key;
+    const char *query;       // for the bucket itself; `key` then only names the request in messages
+    struct tsi_span content; // of a change
+    const char *tag;         // of its condition, or NULL
+    struct tsi_answer answer;
+    CURL *easy;         // while it runs
+    const char *url;    // NULL: that of the key
+    const char *region; // for which it was sent
+    bool is_elsewhere;  // it was redirected away from the endpoint, and is not signed any more
+    bool is_done;
+    int redirects;
+    int failures;
+    uint64_t since_ns; // of its last progress; while it waits, the end of its pause
+    curl_off_t moved_bytes;
+    char trouble[CURL_ERROR_SIZE];
+};
+
+// Where the requests of one call go.
+struct tsi_route {
+    const struct tsi_objects *objects;
+    struct tsi_arena arena; // of the server's texts, and those of the requests
+    struct tsi_bucket_server server;
+};
+
+// Fills in the server. Fails as tsi_bucket_resolve().
+tess_status tsi_request_resolve(struct tsi_route *route, struct tsi_error *error);
+
+// Sets the options of a new `easy`, and clears the answer. False when memory is out.
+bool tsi_request_prepare(struct tsi_request *request, struct tsi_route *route);
+
+// Gives the answer its head, unless it has it.
+void tsi_request_read_head(struct tsi_request *request);
+
+// Called after tsi_answer_end(). Returns TESS_RUNNING if the request has a new address, and TESS_OK
+// if the answer is no redirection. Fails if it must not be followed.
+tess_status tsi_request_redirect(struct tsi_request *request, struct tsi_route *route,
+                                 struct tsi_error *error);
+
+// Forgets the redirections, whose addresses may expire.
+void tsi_request_rewind(struct tsi_request *request);
+
+#endif
