@@ -34,6 +34,9 @@ enum {
     TSI_WAITS_MAX = 96,
     // Beyond one for each thread, such tasks take at most this fraction of a worker's memory.
     TSI_WAITS_MEMORY_PART = 4,
+    // Bytes of their chunks for each thread: about what a core decodes during two requests. More
+    // would only fill fresh pages, which takes longer than decoding.
+    TSI_WAITS_BYTES = 96 << 20,
     // Characters of one error message, the final zero included.
     TSI_ERROR_TEXT_MAX = 1024,
     // A result chunk of at most this many bytes travels inside the message that reports it.

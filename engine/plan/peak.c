@@ -107,9 +107,11 @@ find_need(const struct tsi_program *program, int i, struct op_peak *peaks)
 
 // What the tasks of `op` take that wait for a server beside the worker's threads.
 static uint64_t
-waiting_bytes(const struct tsi_chunk_op *op, uint64_t need, const struct tsi_estimate_crew *crew)
+waiting_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op, uint64_t need,
+              const struct tsi_estimate_crew *crew)
 {
-    const uint64_t tasks = op->call.waits ? op->task_count / (uint64_t)crew->workers : 0;
+    const uint64_t most = (uint64_t)tsi_chunk_op_waits(program, op) * (uint64_t)crew->threads;
+    const uint64_t tasks = tsi_number_smaller_u64(op->task_count, most) / (uint64_t)crew->workers;
     const uint64_t all = tsi_saturate_multiply(need, tsi_number_smaller_u64(tasks, TSI_WAITS_MAX));
     return crew->memory_bytes != 0
                ? tsi_number_smaller_u64(all, crew->memory_bytes / TSI_WAITS_MEMORY_PART)
@@ -138,7 +140,8 @@ find_peak(const struct tsi_program *program, const struct op_peak *peaks,
             tsi_number_larger_u64(dealt, held > 0 && tasks > workers ? peaks[i].chunk_bytes : 0);
         whole = tsi_saturate_add(whole, held);
         need = tsi_number_larger_u64(need, open - twice);
-        need = tsi_number_larger_u64(need, waiting_bytes(&program->ops[i], peaks[i].need, crew));
+        need = tsi_number_larger_u64(need,
+                                     waiting_bytes(program, &program->ops[i], peaks[i].need, crew));
     }
     // Shares differ by about a chunk, and the largest of n such deviations is about √(2 ln n).
     const double uneven = fmin((double)dealt * sqrt(2 * log((double)workers)), (double)whole / 2);

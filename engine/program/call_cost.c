@@ -134,3 +134,16 @@ tsi_call_library_bytes(const struct tsi_program *program, const struct tsi_chunk
     const size_t bytes = tsi_saturate_add(matrix, beside_bytes);
     return bytes < buffer_bytes ? bytes : buffer_bytes;
 }
+
+uint32_t
+tsi_chunk_op_waits(const struct tsi_program *program, const struct tsi_chunk_op *op)
+{
+    if (!op->call.waits) {
+        return 0;
+    }
+    // A task that writes moves its input, and one that reads its result.
+    const struct tsi_chunk_op *moved = op->input_count > 0 ? &program->ops[op->inputs[0].op] : op;
+    const uint64_t bytes = tsi_chunk_op_bytes_max(moved);
+    const uint64_t count = bytes > 0 ? TSI_WAITS_BYTES / bytes : TSI_WAITS_MAX;
+    return count < 2 ? 2 : count < TSI_WAITS_MAX ? (uint32_t)count : TSI_WAITS_MAX;
+}

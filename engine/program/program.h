@@ -246,6 +246,9 @@ bool tsi_chunk_op_may_be_thin(const struct tsi_chunk_op *op);
 // of `program`, and keeps afterwards, at most; 0 if there is no such product.
 size_t tsi_program_library_bytes(const struct tsi_program *program);
 
+// How many tasks of `op` should wait for a server at once, for each thread; 0 if they do not wait.
+uint32_t tsi_chunk_op_waits(const struct tsi_program *program, const struct tsi_chunk_op *op);
+
 // A guess of the time of the largest task of `op`, in nanoseconds.
 uint64_t tsi_chunk_op_cost_ns(const struct tsi_program *program, const struct tsi_chunk_op *op);
 

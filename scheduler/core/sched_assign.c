@@ -152,11 +152,13 @@ fits(const struct tsi_sched_worker *worker, uint64_t bytes)
 // Whether a worker may have one more task that waits for a server. Reading ahead must not push
 // chunks to the disk, so it stops well before the memory is full.
 static bool
-may_wait(const struct tsi_sched_worker *worker, uint64_t bytes)
+may_wait(const struct tsi_sched_worker *worker, const struct tsi_sched_op *op, uint64_t bytes)
 {
     const uint64_t part = worker->memory_bytes / TSI_WAITS_MEMORY_PART;
     return worker->waiting < (uint32_t)worker->threads ||
-           (worker->waiting < TSI_WAITS_MAX && has_room(part, worker->reserved_bytes, bytes) &&
+           (worker->waiting < TSI_WAITS_MAX &&
+            worker->waiting < op->waits * (uint64_t)worker->threads &&
+            has_room(part, worker->reserved_bytes, bytes) &&
             has_room(worker->memory_bytes - part, worker->held_bytes + worker->reserved_bytes,
                      bytes));
 }
@@ -195,8 +197,8 @@ record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         .job_slot = job->slot,
         .task = task,
         .rank = job->tasks[task].where,
-        .estimate_us = job->ops[op].waits ? 0 : estimate(&job->ops[op], worker, bytes),
-        .waits = job->ops[op].waits,
+        .estimate_us = job->ops[op].waits > 0 ? 0 : estimate(&job->ops[op], worker, bytes),
+        .waits = job->ops[op].waits > 0,
         .bytes = bytes,
     };
     if (worker->outstanding == 0 && worker->delay_us > 0) {
@@ -273,7 +275,7 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
                         list_locations(sched, worker, job, op, pick.task, &missing);
     const uint64_t bytes =
         missing.bytes + tsi_sched_job_bytes(job, op, pick.task) + job->ops[op].workspace;
-    if (listed && job->ops[op].waits && !may_wait(worker, bytes)) {
+    if (listed && job->ops[op].waits > 0 && !may_wait(worker, &job->ops[op], bytes)) {
         worker->locations.count = location_first;
         return NOTHING;
     }

@@ -97,7 +97,7 @@ describe_op(struct tsi_sched_job *job, uint32_t i)
     info->count = op->task_count;
     info->work = op->work;
     info->target_mode = TSI_SCHED_NO_TARGET;
-    info->waits = op->call.waits;
+    info->waits = (uint8_t)tsi_chunk_op_waits(job->program, op);
     info->is_even = is_even(op);
     info->bytes_max = tsi_chunk_op_bytes_max(op);
     info->workspace = tsi_chunk_op_workspace_max(job->program, op);

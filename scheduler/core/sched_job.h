@@ -43,7 +43,7 @@ struct tsi_sched_op {
     bool cuts;            // a task makes a part of its chunks, and does nothing else (move.h)
     bool gathers;         // several such parts
     bool by_inner;        // a product whose blocks are opened in the order of its inner axis
-    bool waits;           // its tasks mostly wait for a server, and take no thread
+    uint8_t waits;        // tasks that may wait for a server for each thread; 0: they do not wait
     bool all_wanted;      // every task will be demanded
     bool is_measured;     // duration_us is not only from the cost model
     uint32_t duration_us; // of its tasks, averaged; from the cost model at first
