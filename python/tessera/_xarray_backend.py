@@ -70,7 +70,10 @@ class _Stored(BackendArray):  # type: ignore[misc]
     def pinned(self) -> Any:
         """The array as it was at the first call. Computing it fails if the store has changed."""
         if self._lazy is None:
-            if not self._fits(x := self.entry.array()):
+            x = self.entry.array()
+            if x.ndim == len(self.shape) and x.shape != self.shape:  # it may have been appended to
+                x = x[tuple(map(slice, self.shape))]
+            if not self._fits(x):
                 raise ValueError(f"{self.path}: /{self.entry.name} has changed since it was opened")
             self._lazy = x
         return self._lazy

@@ -9,17 +9,18 @@ from __future__ import annotations
 
 import mmap
 import os
+from collections.abc import Callable
 from importlib import import_module
 from typing import Any
 
 from xarray import backends
 from xarray.backends.netCDF4_ import NETCDF4_PYTHON_LOCK
 
-from tessera.array._entry import Entry, NativeDataset
+from tessera.array._entry import Entry, NativeDataset, is_lacking
 from tessera.array._files import File, Stream, is_url, split_at_file
 
 OF_H5NETCDF = {"phony_dims", "decode_vlen_strings", "invalid_netcdf", "driver", "driver_kwds"}
-GROUPS_SEARCHED_MAX = 64
+DEPTH_MAX = 64  # of groups, which links of HDF5 may make endless
 
 
 def _is_installed(*names: str) -> bool:
@@ -39,22 +40,18 @@ def _of_zarr(where: Any, group: str, options: dict[str, Any]) -> Any:
     return backends.ZarrStore.open_group(where, group=group or None, **options)
 
 
-def _is_netcdf(members: dict[str, Entry]) -> bool:
-    """Whether the first arrays in or below an HDF5 group have named dimensions.
+def _is_safe(describe: Callable[[str], Entry], name: str, needs_names: bool) -> bool:
+    """Whether the netCDF library may be given an HDF5 group, all of which it reads on opening.
 
-    The netCDF library drops or changes several dtypes of other HDF5 files, and follows cyclic links
-    until memory is out.
+    It may loop on damage and on cyclic links. Of a file without dimension names it drops or changes
+    several dtypes.
     """
-    pending = [list(members.values())]
-    for _ in range(GROUPS_SEARCHED_MAX):
-        entries = pending.pop(0)
-        if names := [name for entry in entries for name in entry.dimensions]:
-            return all(names)
-        groups = (entry for entry in entries if entry.is_group)
-        pending += [[one[name] for name in one.members] for one in groups]
-        if not pending:
-            return True
-    return False
+    entry = describe(name)
+    if (entry.refusal and not is_lacking(entry.refusal)) or name.count("/") > DEPTH_MAX:
+        return False
+    members = (f"{name}/{member}".lstrip("/") for member in entry.members)
+    is_named = all(entry.dimensions) or not needs_names
+    return is_named and all(_is_safe(describe, member, needs_names) for member in members)
 
 
 def _mapped(path: str, mode: str, **options: Any) -> Any:
@@ -98,11 +95,10 @@ def _opened(dataset: Any, kind: str, group: str, options: dict[str, Any]) -> Any
     if not is_native:
         inner = f"{dataset.prefix}/{group}".strip("/")
         return dataset.opened and _of_file(dataset.opened, kind, inner, options)
-    path, inner = split_at_file(dataset.location)
-    if kind not in ("hdf5", "netcdf3") or (is_url(path) and not options):
+    _, inner = split_at_file(dataset.location)
+    if kind not in ("hdf5", "netcdf3"):
         return None
-    file = File(path, dataset.options if is_url(path) else None)
-    return _of_file(file, kind, f"{inner}/{group}".strip("/"), options)
+    return _of_file(dataset.file(), kind, f"{inner}/{group}".strip("/"), options)
 
 
 def _without_zarr(dataset: Any, kind: str, options: dict[str, Any]) -> dict[str, Any]:
@@ -121,14 +117,20 @@ def _without_zarr(dataset: Any, kind: str, options: dict[str, Any]) -> dict[str,
     return options
 
 
-def peer_of(dataset: Any, group: Entry, members: dict[str, Entry], options: dict[str, Any]) -> Any:
+def peer_of(group: Entry, describe: Callable[[str], Entry], options: dict[str, Any]) -> Any:
     """Return xarray's store for a group, or None if there is none that can open it.
 
     `options` are meant for that store, so with them its failure is an error.
     """
-    if group.format == "hdf5" and not options and not _is_netcdf(members):
-        return None
+    dataset = group._dataset
+    is_remote = isinstance(dataset, NativeDataset) and is_url(dataset.location)
+    if is_remote and not group.format.startswith("zarr") and not options:
+        return None  # all metadata would be fetched a second time
     try:
+        # Only the library reports damage, and only the netCDF library reads the other groups.
+        start = "" if isinstance(dataset, NativeDataset) else group.name
+        if group.format == "hdf5" and not _is_safe(describe, start, not options):
+            raise ValueError("open_dataset: the file is damaged, or has cyclic links")
         peer = _opened(dataset, group.format, group.name, options)
     except Exception as error:  # each library refuses a store in its own way
         is_unreachable = isinstance(error, OSError) and not isinstance(error, FileNotFoundError)

@@ -29,10 +29,14 @@ from tessera.array._fallback import attributes_of
 from tessera.array._files import File, is_url, split_at_file, text_of
 from tessera.array._open import open_store
 
-DEPTH_MAX = 64  # of groups, which links of HDF5 may make endless
 NO_FILTERS = dict.fromkeys(("szip", "zstd", "bzip2", "blosc"), False)
 
 _opening = threading.RLock()  # the netCDF library is not thread-safe
+
+
+def _is_text(dtype: Any) -> bool:
+    """Whether h5py has this dtype for strings of variable length."""
+    return isinstance((dtype.metadata or {}).get("vlen"), type)
 
 
 class _Foreign(BackendArray):  # type: ignore[misc]
@@ -40,7 +44,7 @@ class _Foreign(BackendArray):  # type: ignore[misc]
 
     def __init__(self, source: Any) -> None:
         self.source, self.shape = source, tuple(source.shape)
-        self.is_text = (source.dtype.metadata or {}).get("vlen") in (str, bytes)
+        self.is_text = _is_text(source.dtype)
         self.dtype = source.dtype
         if self.is_text or source.dtype.kind == "S":
             self.dtype = create_vlen_dtype(str) if self.is_text else np.dtype(source.dtype.str)
@@ -101,7 +105,7 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
     def __init__(self, opening: _Opening, entry: Entry, parent: Any = None) -> None:
         self.opening, self.entry = opening, entry
         self.is_native = isinstance(entry._dataset, NativeDataset)
-        self.members = {name: entry[name] for name in entry.ordered_members}
+        self.members = {name: self._member(name) for name in entry.ordered_members}
         self.peer = self._peer(parent)
         self.unlimited: set[str] = set()
         self._unnamed: list[tuple[str, int, bool]] = []  # dimensions, their sizes, unlimited ones
@@ -109,7 +113,7 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
     def _peer(self, parent: Any) -> Any:
         if parent is not None:
             return parent.get_child_store(self.entry.name.rpartition("/")[2])
-        peer = peers.peer_of(self.entry._dataset, self.entry, self.members, self.opening.options)
+        peer = peers.peer_of(self.entry, self.opening.describe, self.opening.options)
         if peer is None:
             iter(self.entry)  # which raises if the group could not be listed
         else:
@@ -117,7 +121,7 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
         return peer
 
     def _member(self, name: str) -> Entry:
-        return self.members[name] if name in self.members else self.entry[name]
+        return self.opening.describe(f"{self.entry.name}/{name}".lstrip("/"))
 
     def children(self) -> Iterator[tuple[str, _Group]]:
         own = (name for name, entry in self.members.items() if entry.is_group)
@@ -185,8 +189,9 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
                 raise
             except Exception as error:  # each library refuses an array in its own way
                 reason = f"{reason} ({error})"
-        if entry.refusal:
-            self._leave_out(name, reason)
+        is_object = entry.format == "hdf5" and entry.dtype is not None and entry.dtype.hasobject
+        if entry.refusal or (is_object and not _is_text(entry.dtype)):
+            self._leave_out(name, reason or "xarray cannot decode its elements")
             return None
         return self._described(entry)
 
@@ -230,7 +235,8 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
 class _Opening:
     """What the groups of one call share."""
 
-    def __init__(self, source: str | None, decoding: dict[str, Any], options: Any) -> None:
+    def __init__(self, top: Entry, source: str | None, decoding: Any, options: Any) -> None:
+        self._dataset, self._entries = top._dataset, {top.name: top}
         dropped = decoding.get("drop_variables")
         names = [dropped] if isinstance(dropped, str) else () if dropped is None else dropped
         self.dropped = set(names)
@@ -242,10 +248,15 @@ class _Opening:
         self.peers: list[Any] = []
         self.needs_peers = False
 
+    def describe(self, name: str) -> Entry:
+        if name not in self._entries:
+            self._entries[name] = Entry(self._dataset, name)
+        return self._entries[name]
+
     def datasets(self, group: _Group, path: str, is_tree: bool) -> dict[str, Any]:
         """Decode a group. Its children come first, as in netCDF's numbering of dimensions."""
-        if path.count("/") > DEPTH_MAX:
-            raise ValueError(f"open_datatree: groups are nested more than {DEPTH_MAX} deep")
+        if path.count("/") > peers.DEPTH_MAX:
+            raise ValueError(f"open_datatree: groups are nested more than {peers.DEPTH_MAX} deep")
         below: dict[str, Any] = {}
         for name, child in group.children() if is_tree else ():
             inner = name if path == "." else f"{path.rstrip('/')}/{name}"
@@ -283,7 +294,7 @@ def open_groups(
     if not entry.is_group:
         raise ValueError(f"open_dataset: {entry} is an array, not a group")
     given = {name: value for name, value in options.items() if value is not None}
-    opening = _Opening(source, decoding, given)
+    opening = _Opening(entry, source, decoding, given)
     with _opening:
         try:
             found = opening.datasets(_Group(opening, entry), "." if group else "/", is_tree)

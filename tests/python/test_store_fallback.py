@@ -39,7 +39,7 @@ def place(request, tmp_path):
     return {
         "url": (url, {}),
         "chain": (f"dir://{url[9:]}::memory://", {}),
-        "mapper": (fsspec.get_mapper(str(tmp_path), auto_mkdir=True), {}),
+        "mapper": (fsspec.get_mapper(url), {}),
         "store": (zarr.storage.MemoryStore(), {"codecs": "gzip", "level": 2, "shards": (6, 10)}),
         "codec": (tmp_path, FOREIGN),
     }[request.param]
@@ -74,6 +74,20 @@ def test_every_kind_of_write(place):
     equal(stored()[...], np.r_[-A[:1], A[:2], -A[3:], A])
 
 
+def test_mappings_and_stores_of_other_kinds(tmp_path):
+    da.to_zarr(A, mapper := fsspec.get_mapper(str(tmp_path / "new")), "a")
+    assert "native reader" in da.from_zarr(mapper, "a").explain()
+    da.to_zarr(-A, plain := dict(mapper), "b")
+    assert {type(value) for value in plain.values()} == {bytes}
+    equal(da.from_zarr(plain, "a") - da.from_zarr(plain, "b"), 2 * A)
+    equal(da.from_zarr(f"simplecache::{tmp_path}/new", "a"), A)
+    with zarr.storage.ZipStore(tmp_path / "a.zip", mode="w") as store:
+        da.from_array(A, (3, 5)).to_zarr(store, "a", chunks=4)
+        equal(da.from_zarr(store, "a"), A)
+    with pytest.raises(TypeError, match="None"):
+        da.to_zarr(A, None)
+
+
 def test_a_zip_file_of_fsspec(tmp_path):
     da.to_zarr(A, path := tmp_path / "a.zip", "a", chunks=5)
     fsspec.filesystem("memory").pipe(url := f"memory://{uuid.uuid4().hex}.zip", path.read_bytes())
@@ -89,6 +103,15 @@ def test_strings_of_any_length_and_settings_of_zarr_python(tmp_path):
     equal(da.from_zarr(tmp_path, "words").compute(), words)
     da.to_zarr(A, tmp_path / "f", zarr_format=2, order="F", dtype="f4")
     assert (z := zarr.open_array(tmp_path / "f")).order == "F" and z.dtype == "f4"
+
+
+def test_a_new_array_takes_the_format_of_its_group():
+    da.to_zarr_group(store := zarr.storage.MemoryStore(), attributes={"a": 1}, zarr_format=2)
+    da.to_zarr(A, store, "x", codecs="zlib")
+    da.consolidate_zarr(store)
+    group = zarr.open_consolidated(store)
+    assert dict(group.attrs) == {"a": 1} and group["x"].compressors == (numcodecs.Zlib(),)
+    equal(da.from_zarr(group, "x"), A)
 
 
 def test_casts_and_the_size_of_elements_in_blosc(tmp_path):
@@ -193,6 +216,7 @@ def test_references_as_kerchunk_makes_them(tmp_path):
     assert "zarr-python with fsspec" in x.explain()
     ds = xr.open_dataset("reference://", engine="tessera", storage_options=options, **LAZY)
     equal(ds.a.sum("y"), A.sum(0))
+    equal(da.from_zarr(fsspec.get_mapper("reference://", **options), "a"), A)
     path.unlink()
     with pytest.raises((OSError, RuntimeError)):
         x.compute()
@@ -282,6 +306,15 @@ def test_a_slice_of_a_tiff_reads_only_its_tiles():
         equal(x[120:130, 300:310], IMAGE[120:130, 300:310])
         assert 2 * TILE_BYTES < file.count < 3 * TILE_BYTES
         equal(x, IMAGE)
+
+
+def test_a_level_of_a_tiff_pyramid(tmp_path):
+    tifffile = pytest.importorskip("tifffile")
+    with tifffile.TiffWriter(path := tmp_path / "a.tif") as file:
+        file.write(IMAGE[:64, :64], tile=(16, 16), subifds=1)
+        file.write(IMAGE[:64:2, :64:2], tile=(16, 16), subfiletype=1)
+    with tifffile.imread(path, aszarr=True) as store:
+        equal(da.from_zarr(store, "1"), IMAGE[:64:2, :64:2])
 
 
 @pytest.mark.parametrize("way", ["open_rasterio", "open_dataset"])

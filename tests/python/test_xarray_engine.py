@@ -122,6 +122,7 @@ def test_other_handles_of_a_file_with_strings_stay_usable(tmp_path):
 def test_text_is_not_read_from_a_file_that_has_changed(tmp_path, kind):
     saved(path := tmp_path / "a", kind)
     ds = xr.open_dataset(path, engine="tessera")[["code"]]
+    assert "reader: netCDF4" in ds.code.chunk(chunked_array_type="tessera").data.explain()
     with pytest.raises(PermissionError, match="still to be read"):
         ds.to_netcdf(path)
     path.write_bytes(b"")
@@ -214,8 +215,11 @@ def test_a_pickle_opens_the_store_again(tmp_path, monkeypatch, kind):
     opened = [xr.open_dataset("a", engine="tessera", **more) for more in ({}, LAZY, {"chunks": {}})]
     pickles = [pickle.dumps(ds) for ds in opened]
     monkeypatch.chdir("/")
+    want = xr.load_dataset(tmp_path / "a", engine=engine)
+    if engine == "zarr":
+        want[["t"]].drop_vars(["station", "h"]).to_zarr(tmp_path / "a", append_dim="time")
     for data in pickles:
-        check(pickle.loads(data), xr.load_dataset(tmp_path / "a", engine=engine))
+        check(pickle.loads(data), want)
 
 
 @pytest.mark.parametrize("kind", [2, 3])

@@ -17,7 +17,7 @@ from tessera import _core, _session
 from tessera._secrets import StorageOptions
 from tessera.array._chunks import Chunks, normalize
 from tessera.array._encoded import encoded
-from tessera.array._files import is_url, library, split_at_file
+from tessera.array._files import File, is_url, library, split_at_file
 from tessera.array._storage_options import server_of
 
 if TYPE_CHECKING:
@@ -98,6 +98,11 @@ class NativeDataset:
 
         return NativeStore(self)
 
+    def file(self) -> File:
+        """Return the file of HDF5 or NetCDF, for another reader."""
+        path, _ = split_at_file(self.location)
+        return File(path, self.options if is_url(path) else None)
+
     def other(self, kind: str) -> ForeignDataset:
         """Return the same store, whose format is `kind`, as another reader opens it."""
         from tessera.array import _fallback
@@ -105,9 +110,7 @@ class NativeDataset:
         flags = self.decode_cf, self.missing_is_error
         if kind.startswith("zarr"):
             return _fallback.of_zarr(self.zarr_store(), *flags)
-        path, inner = split_at_file(self.location)
-        file = _fallback.File(path, self.options if is_url(path) else None)
-        return _fallback.of_file(file, kind, *flags, inner)
+        return _fallback.of_file(self.file(), kind, *flags, split_at_file(self.location)[1])
 
 
 class ForeignDataset:
@@ -217,3 +220,25 @@ def or_else(refusal: Exception, attempt: Callable[[], Any]) -> Any:
     except Exception as error:  # each library has its own kinds
         refusal.add_note(f"The fallback failed too: {type(error).__name__}: {error}")
         raise refusal from error
+
+
+def _through_fsspec(dataset: NativeDataset) -> ForeignDataset:
+    from tessera.array._fallback import dataset_of
+
+    flags = dataset.decode_cf, dataset.missing_is_error
+    return dataset_of(dataset.location, dataset.options, *flags)
+
+
+def entry_of(dataset: NativeDataset, name: str) -> Entry:
+    """Describe `name`, through another reader if the library cannot open the store at all."""
+    try:
+        return Entry(dataset, name)
+    except ValueError as error:
+        if not is_lacking(error):
+            raise
+        is_remote = is_url(dataset.location)
+        entry: Entry = or_else(
+            error,
+            lambda: Entry(_through_fsspec(dataset) if is_remote else dataset.other("hdf5"), name),
+        )
+        return entry

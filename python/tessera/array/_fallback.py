@@ -13,8 +13,7 @@ import numpy as np
 from tessera._keywords import warn
 from tessera.array import _h5py, _netcdf3, _zarr_python
 from tessera.array._entry import Entry, ForeignDataset
-from tessera.array._files import File as File
-from tessera.array._files import library, text_of
+from tessera.array._files import File, library, text_of
 
 if TYPE_CHECKING:
     from tessera.array._array import Array

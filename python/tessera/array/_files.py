@@ -19,7 +19,8 @@ from tessera.utils import SerializableLock
 
 HDF5_SIGNATURE = b"\x89HDF\r\n\x1a\n"
 HDF5_OFFSETS = (0, 512, 1024, 2048, 4096)  # a user block may precede the signature
-URL = re.compile(r"[^/]+://")  # which may be a chain, as in "simplecache::s3://"
+# It may be a chain, as in "simplecache::s3://", whose last link may be a path.
+URL = re.compile(r"[^/]+://|((simple|file|block)cache|reference)::")
 
 
 def library(name: str, purpose: str) -> Any:
@@ -36,7 +37,9 @@ def is_url(location: str) -> bool:
 
 def text_of(location: Any) -> str | None:
     """Return a URL or an absolute path, or None for an object that is neither."""
-    if type(location).__name__ == "LocalStore":
+    is_mapper = type(location).__name__ == "FSMap"
+    kind = type(location.fs if is_mapper else location).__name__
+    if kind == ("LocalFileSystem" if is_mapper else "LocalStore"):
         location = location.root
     if hasattr(location, "read") or hasattr(location, "full_name"):  # fsspec's have __fspath__
         return None
@@ -50,10 +53,23 @@ def text_of(location: Any) -> str | None:
     return os.path.join(os.getcwd(), os.path.expanduser(text.removeprefix("file://")))
 
 
+def _has_file_system(url: str) -> bool:
+    try:
+        importlib.import_module("fsspec").get_filesystem_class(url.partition("://")[0])
+    except ImportError:
+        return False
+    return True
+
+
 def native_text(location: Any, storage_options: Mapping[str, Any] | None) -> str | None:
-    """Return `location` as text if the library can open it with these options, or else None."""
+    """Return `location` as text if it is the library's to open with these options, or else None."""
     text = text_of(location)
-    return text if text is None or not is_url(text) or is_native(text, storage_options) else None
+    if text is None or not is_url(text):
+        return text
+    if "://" not in text or not is_native(text):
+        return None
+    # If nothing else can take the options, the library's error names the one that it lacks.
+    return text if is_native(text, storage_options) or not _has_file_system(text) else None
 
 
 def split_at_file(path: str) -> tuple[str, str]:

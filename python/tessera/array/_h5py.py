@@ -80,6 +80,18 @@ def _attribute(value: Any) -> Any:
     return value.decode(errors="replace") if isinstance(value, bytes) else value
 
 
+def _attributes(node: Any) -> dict[str, Any]:
+    """Return the attributes. As in the library's entries, an unreadable one has no dtype."""
+    hidden = HIDDEN + ("CLASS", "NAME") * getattr(node, "is_scale", False)
+    attrs, unreadable = {}, []
+    for key in (key for key in node.attrs if key not in hidden):
+        try:
+            attrs[key] = _attribute(node.attrs[key])
+        except (TypeError, OSError):
+            unreadable.append(key)
+    return {"attrs": attrs, "attr_dtypes": dict.fromkeys(unreadable)}
+
+
 def _dimension(dataset: Any, axis: int) -> str | None:
     if dataset.is_scale and axis == 0:
         return str(posixpath.basename(dataset.name))
@@ -94,14 +106,15 @@ def _dimension(dataset: Any, axis: int) -> str | None:
     return posixpath.basename(scales[0].name) if len(scales) else scales.label or None
 
 
-def _check_filters(dataset: Any) -> None:
+def _missing_filter(dataset: Any) -> int | None:
     creation = dataset.id.get_create_plist()
     for number in (creation.get_filter(i)[0] for i in range(creation.get_nfilters())):
         if not _h5py().h5z.filter_avail(number):
             with contextlib.suppress(ImportError):
                 importlib.import_module("hdf5plugin")  # which registers its filters
         if not _h5py().h5z.filter_avail(number):
-            raise ValueError(f"h5py lacks the HDF5 filter {number}; hdf5plugin may have it")
+            return int(number)
+    return None
 
 
 def _is_shown(member: Any) -> bool:
@@ -115,7 +128,8 @@ def _is_shown(member: Any) -> bool:
 def _of_dataset(root: Root, name: str, dataset: Any) -> dict[str, Any]:
     if dataset.shape is None:
         return {"refusal": "it has no shape"}
-    _check_filters(dataset)
+    if (number := _missing_filter(dataset)) is not None:
+        return {"refusal": f"h5py lacks the HDF5 filter {number}; hdf5plugin may have it"}
     source = Dataset(root, name, dataset)
     names = [_dimension(dataset, axis) for axis in range(dataset.ndim)]
     return {
@@ -137,10 +151,11 @@ def described(root: Root, name: str) -> dict[str, Any]:
         name = renamed if name and renamed in group else name
         if name and name not in group:
             raise ValueError(f"open_store: there is no array or group {name!r}")
-        node = group[name] if name else group
-        hidden = HIDDEN + ("CLASS", "NAME") * getattr(node, "is_scale", False)
-        attrs = {key: _attribute(node.attrs[key]) for key in node.attrs if key not in hidden}
+        node = group.get(name) if name else group
+        if node is None:
+            return {"attrs": {}, "refusal": "it is damaged, or a link to nothing"}
+        told = _attributes(node)
         if isinstance(node, _h5py().Dataset):
-            return {"attrs": attrs} | _of_dataset(root, name, node)
+            return told | _of_dataset(root, name, node)
         shown = (key.removeprefix(RENAMED) for key, member in node.items() if _is_shown(member))
-        return {"attrs": attrs, "members": tuple(shown)}
+        return told | {"members": tuple(shown)}

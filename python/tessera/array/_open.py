@@ -15,7 +15,7 @@ from tessera.array._chunks import Chunks, Size, normalize, shape_of
 from tessera.array._convert import asarray
 from tessera.array._create import from_npy
 from tessera.array._entry import Entry as Entry
-from tessera.array._entry import NativeDataset, is_lacking, or_else
+from tessera.array._entry import NativeDataset, entry_of
 from tessera.array._files import native_text
 from tessera.array._join import concatenate, stack
 from tessera.array._npy import has_encoded, open_raw
@@ -52,14 +52,7 @@ def open_store(
         from tessera.array._fallback import dataset_of
 
         return Entry(dataset_of(location, storage_options, *flags), name or "")
-    dataset = NativeDataset(text, storage_options, *flags)
-    try:
-        return Entry(dataset, name or "")
-    except ValueError as error:
-        if not is_lacking(error) or "hdf5" not in str(error).lower():
-            raise
-        entry: Entry = or_else(error, lambda: Entry(dataset.other("hdf5"), name or ""))
-        return entry
+    return entry_of(NativeDataset(text, storage_options, *flags), name or "")
 
 
 def from_hdf5(

@@ -20,7 +20,7 @@ from tessera._writes import deferred, perform
 from tessera.array import _zarr_python
 from tessera.array._chunks import Chunks
 from tessera.array._convert import asarray, from_array
-from tessera.array._entry import Entry, NativeDataset
+from tessera.array._entry import Entry, NativeDataset, entry_of
 from tessera.array._files import is_url, native_text, text_of
 from tessera.array._methods import method
 from tessera.array._open import open_store
@@ -79,9 +79,12 @@ def from_zarr(
     library cannot read is read through zarr-python. `options` are those of open_store().
     """
     location = _location_of(url, storage_options)
-    if location is None and hasattr(url, "shape") and not hasattr(url, "metadata"):
+    if location is None and hasattr(url, "shape"):
+        is_decoded = hasattr(url, "metadata") and options.pop("decode_cf", False)
         given = {"component": component, "storage_options": storage_options, **options}
         warn_unknown("from_zarr", [key for key, value in given.items() if value])
+        if hasattr(url, "metadata"):
+            return open_store(url, decode_cf=is_decoded).array(chunks)
         return from_array(url, url.chunks if chunks is None else chunks)
     if location is None:
         from tessera.array._fallback import dataset_of
@@ -91,7 +94,9 @@ def from_zarr(
     if is_url(location):
         # By its own address the array is read by its own document, not by consolidated metadata.
         location, component = joined(location, component or ""), None
-    return Entry(NativeDataset(location, storage_options, **options), component or "").array(chunks)
+    return entry_of(NativeDataset(location, storage_options, **options), component or "").array(
+        chunks
+    )
 
 
 def _start_of(region: Any, shape: tuple[int, ...], stored: tuple[int, ...]) -> tuple[int, ...]:

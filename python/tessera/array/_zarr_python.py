@@ -28,10 +28,14 @@ def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_o
         return url_store(text, options_for_fsspec(storage_options), is_read_only)
     if storage_options:
         raise TypeError("storage_options apply only to a URL")
-    if type(location).__name__ == "FSMap":  # zarr-python takes no path beside a mapper
-        return _zarr().storage.FsspecStore.from_mapper(location, read_only=is_read_only)
     if isinstance(location, _zarr().Group):
         return location.store_path
+    if text is None and isinstance(location, Mapping):
+        from tessera.array._zarr_stores import mapping_store
+
+        return mapping_store(location, is_read_only)
+    if location is None:  # for which zarr-python would make a store in memory
+        raise TypeError("None is no path, URL or store of Zarr")
     return location if text is None else text
 
 
@@ -40,13 +44,24 @@ def zip_store(file: File) -> Any:
     return store_of("zip://", {"fo": Stream(file)}, True)
 
 
+def _in_any_mode(where: Any) -> Any:
+    """zarr-python refuses to read some writable stores, unless they are given with a path."""
+    if not isinstance(where, _zarr().abc.store.Store):
+        return where
+    return _zarr().core.sync.sync(_zarr().storage.StorePath.open(where, path=""))
+
+
 def open_array(where: Any, name: str | None, mode: str) -> Any:
     """Open an array that exists."""
-    if isinstance(where, _zarr().abc.store.Store):  # which may be writable
-        where = _zarr().storage.StorePath(where)
     if getattr(where, "read_only", False) and mode != "r":
         raise ValueError("to_zarr: the store was opened in read-only mode")
-    return _zarr().open_array(where, path=name or "", mode=mode)
+    given = {"store": _in_any_mode(where), "path": name or "", "mode": mode}
+    try:
+        return _zarr().open_array(**given)
+    except KeyError as error:  # the levels of tifffile raise this for the document of format 3
+        if error.args != ("zarr.json",):
+            raise
+    return _zarr().open_array(zarr_format=2, **given)
 
 
 def _node(where: Any, name: str) -> Any:
@@ -57,7 +72,7 @@ def _node(where: Any, name: str) -> Any:
     try:
         return open_array(where, name, "r")
     except (_zarr().errors.NodeTypeValidationError, FileNotFoundError):  # formats 3 and 2
-        return _zarr().open_group(where, path=name, mode="r")
+        return _zarr().open_group(_in_any_mode(where), path=name, mode="r")
 
 
 def described(where: Any, listed: dict[str, Any], name: str) -> dict[str, Any]:
@@ -167,13 +182,21 @@ class Target:
 
     def is_replaced(self, x: Any) -> bool:
         """Validate the settings of a new array, and return whether there is an old one."""
-        _zarr().create_array({}, **_arguments(x, self.settings))
+        _zarr().create_array({}, **_arguments(x, self._format_of_root() | self.settings))
         return _exists(self.where, self.name)
+
+    def _format_of_root(self) -> dict[str, Any]:
+        """A new array takes the format of the group that it goes into."""
+        try:
+            root = _zarr().open_group(_in_any_mode(self.where), mode="r") if self.name else None
+        except FileNotFoundError:
+            return {}
+        return {} if root is None else {"zarr_format": root.metadata.zarr_format}
 
     def created(self, x: Any, overwrite: bool = False) -> Any:
         if isinstance(self.where, str) and self.where.endswith(".zip"):
             raise TypeError(f"to_zarr: {x.dtype} with these codecs cannot be written to a zip file")
-        given = _arguments(x, self.settings)
+        given = _arguments(x, self._format_of_root() | self.settings)
         made = _zarr().create_array(self.where, name=self.name, overwrite=overwrite, **given)
         return self._configured(made)
 

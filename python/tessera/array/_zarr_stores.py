@@ -4,12 +4,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator, MutableMapping
 from importlib import import_module
 from typing import Any, NoReturn
 
 from zarr.abc.store import OffsetByteRequest, RangeByteRequest, Store
-from zarr.storage import FsspecStore
+from zarr.buffer import default_buffer_prototype
+from zarr.storage import FsspecStore, MemoryStore
 
 from tessera.array._files import library
 
@@ -87,16 +88,52 @@ class UrlStore(FsspecStore):
         return (url_store, self.arguments) if self.arguments else super().__reduce_ex__(protocol)
 
 
-def url_store(url: str, options: Any, is_read_only: bool) -> UrlStore:
+def _in_threads(system: Any) -> Any:
+    wrapper = import_module("fsspec.implementations.asyn_wrapper").AsyncFileSystemWrapper
+    return wrapper(system, asynchronous=True)
+
+
+def url_store(url: str, options: Any, is_read_only: bool) -> Any:
     """Open a URL. A file system on top of another one runs in threads, since that may not be async."""
-    fsspec = library("fsspec", f"{url.partition('://')[0]}://")
+    fsspec = library("fsspec", f"{url.partition(':')[0]}://")
     is_layered = "::" in url or "fo" in options
     is_async = options.get("asynchronous") or options.get("remote_options", {}).get("asynchronous")
     if is_layered and not is_async:
         system, path = fsspec.url_to_fs(url, **options)
-        wrapper = import_module("fsspec.implementations.asyn_wrapper").AsyncFileSystemWrapper
-        store: Any = UrlStore(wrapper(system, asynchronous=True), is_read_only, path)
+        store: Any = UrlStore(_in_threads(system), is_read_only, path)
     else:
         store = UrlStore.from_url(url, storage_options=dict(options), read_only=is_read_only)
     store.arguments = url, options, is_read_only
-    return store  # type: ignore[no-any-return]
+    return store
+
+
+class _Buffers(MutableMapping[str, Any]):
+    """A mapping of bytes as one of zarr-python's buffers."""
+
+    def __init__(self, mapping: Any) -> None:
+        self.mapping = mapping
+
+    def __getitem__(self, key: str) -> Any:
+        return default_buffer_prototype().buffer.from_bytes(self.mapping[key])
+
+    def __setitem__(self, key: str, value: Any) -> None:
+        self.mapping[key] = value.to_bytes()
+
+    def __delitem__(self, key: str) -> None:
+        del self.mapping[key]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.mapping)
+
+    def __len__(self) -> int:
+        return len(self.mapping)
+
+
+def mapping_store(mapping: Any, is_read_only: bool) -> Any:
+    """Return the store for a mapper of fsspec, or for another mapping from keys to bytes."""
+    if type(mapping).__name__ == "FSMap":
+        system = mapping.fs
+        is_async = system.async_impl and system.asynchronous
+        return FsspecStore(system if is_async else _in_threads(system), is_read_only, mapping.root)
+    is_of_buffers = type(mapping) is dict and all(hasattr(x, "to_bytes") for x in mapping.values())
+    return MemoryStore(mapping if is_of_buffers else _Buffers(mapping), read_only=is_read_only)
