@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Every example runs, embedded. One reads a file, which it makes before.
+# Every example runs, embedded. One reads a file, which it makes before; one reads a seed of the
+# fuzzer.
 
 if(NOT TESSERA_EXAMPLES)
     return()
 endif()
 
 set(arguments_of_out_of_core_mean ${PROJECT_BINARY_DIR}/examples/data.npy)
+set(arguments_of_netcdf_to_zarr ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/fuzz_hdf5/netcdf
+    ${PROJECT_BINARY_DIR}/examples/copy.zarr 3 decoded v x)
 file(GLOB examples CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/*.c)
 foreach(source IN LISTS examples)
     cmake_path(GET source STEM stem)

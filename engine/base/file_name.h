@@ -8,8 +8,15 @@
 
 #include <stdbool.h>
 
+#include "engine/base/limits.h"
+
 // Whether a file may take the name `path`, as seen from the open `directory` (AT_FDCWD: the working
 // one): nothing has it, or a file or a link has, but no directory, device, pipe or socket.
 bool tsi_file_name_is_free(int directory, const char *path);
+
+// Replaces a leading "~" or "~user" by that home directory, as a shell does, and returns `out`.
+// Returns `path` itself, which may be NULL, if it has none, or if the working directory has an
+// entry of that very name.
+const char *tsi_file_name_expand(const char *path, char out[TSI_PATH_MAX]);
 
 #endif

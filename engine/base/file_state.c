@@ -4,6 +4,10 @@
 // archives or copy files set the latter as they like, and the system sets the former. It is taken
 // from a clock that ticks a few hundred times a second, and so is `seen_ns`: what was changed later
 // is never told as earlier.
+//
+// That time also moves when a file gets other permissions, another owner or one more name. So a
+// mark has three fields, and a new time is accepted together with such a change if all else is as
+// it was.
 
 #include "engine/base/file_state.h"
 
@@ -12,19 +16,34 @@
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 
+#define CONTENT_BITS UINT64_C(0xFFFFFFFC00000000)
+#define STATUS_BITS UINT64_C(0x3FF)
+#define STATUS_PRIME 1021
+
 static int64_t
 ns_of(struct timespec time)
 {
     return (int64_t)time.tv_sec * (int64_t)TSI_SECOND + time.tv_nsec;
 }
 
+// The mark of earlier releases, which journals may have.
 static uint64_t
-mark_of(const struct stat *info)
+hash_of(const struct stat *info)
 {
     const int64_t words[] = {(int64_t)info->st_ino, (int64_t)info->st_size, ns_of(info->st_mtim),
                              ns_of(info->st_ctim)};
-    const uint64_t mark = tsi_checksum(words, sizeof words);
-    return mark != 0 ? mark : 1;
+    return tsi_checksum(words, sizeof words);
+}
+
+static uint64_t
+mark_of(const struct stat *info)
+{
+    const int64_t words[] = {(int64_t)info->st_ino, (int64_t)info->st_size, ns_of(info->st_mtim)};
+    const uint64_t status = (info->st_mode + 523 * (uint64_t)info->st_nlink +
+                             31 * (uint64_t)info->st_uid + 37 * (uint64_t)info->st_gid) %
+                            STATUS_PRIME;
+    return (tsi_checksum(words, sizeof words) & CONTENT_BITS) |
+           (hash_of(info) & ~(CONTENT_BITS | STATUS_BITS)) | (status + 1);
 }
 
 struct tsi_file_state
@@ -38,7 +57,9 @@ tsi_file_state_of(const struct stat *info)
 bool
 tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now)
 {
-    return then->mark == 0 || then->mark == mark_of(now);
+    const uint64_t changed = then->mark ^ mark_of(now);
+    return then->mark == 0 || changed == 0 || then->mark == hash_of(now) ||
+           ((changed & CONTENT_BITS) == 0 && (changed & STATUS_BITS) != 0);
 }
 
 bool

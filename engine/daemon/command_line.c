@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/base/check.h"
+#include "engine/base/file_name.h"
 #include "engine/net/interface.h"
 #include "tessera/version.h"
 
@@ -59,7 +60,8 @@ tsi_command_line_refuse(const char *program, const char *flag, const char *value
 bool
 tsi_command_line_copy(char *out, size_t bytes, const char *text)
 {
-    return snprintf(out, bytes, "%s", text) < (int)bytes;
+    char expanded[TSI_PATH_MAX];
+    return snprintf(out, bytes, "%s", tsi_file_name_expand(text, expanded)) < (int)bytes;
 }
 
 bool

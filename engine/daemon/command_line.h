@@ -35,7 +35,8 @@ bool tsi_command_line_read(const struct tsi_command_line *line, int argc, char *
 bool tsi_command_line_refuse(const char *program, const char *flag, const char *value,
                              int *exit_code);
 
-// False if `text` does not fit.
+// A leading "~" becomes the home directory, which a shell does not do after "=". False if `text`
+// does not fit.
 bool tsi_command_line_copy(char *out, size_t bytes, const char *text);
 
 // The address of the network interface `name`. Without one it prints why and returns false.

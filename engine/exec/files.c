@@ -15,6 +15,7 @@
 // two threads open the same file at once, the second takes the first one's mapping.
 
 #include "engine/exec/files.h"
+#include "engine/base/file_name.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -74,9 +75,10 @@ resolve_allowed(struct tsi_files *files, const char *const *allowed, int count)
 {
     files->allowed = tsi_calloc((size_t)count + 1, sizeof *files->allowed);
     for (int i = 0; i < count && files->allowed != NULL; i++) {
+        char expanded[TSI_PATH_MAX];
+        const char *path = tsi_file_name_expand(allowed[i], expanded);
         char resolved[PATH_MAX];
-        files->allowed[i] =
-            tsi_strdup(realpath(allowed[i], resolved) != NULL ? resolved : allowed[i]);
+        files->allowed[i] = tsi_strdup(realpath(path, resolved) != NULL ? resolved : path);
         if (files->allowed[i] == NULL) {
             return false;
         }

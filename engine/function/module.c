@@ -9,11 +9,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/file_name.h"
 #include "engine/function/function.h"
 
 void *
 tsi_module_open(const char *path, struct tsi_error *error)
 {
+    char expanded[TSI_PATH_MAX];
+    path = tsi_file_name_expand(path, expanded);
     // Without a slash the loader would search the system's directories and not this one.
     char file[TSI_PATH_MAX + 2];
     snprintf(file, sizeof file, "%s%s", strchr(path, '/') != NULL ? "" : "./", path);

@@ -16,6 +16,8 @@
 #include "engine/net/private_file.h"
 
 #define FORMAT 1
+// U+FEFF, with which editors of Windows begin a file.
+#define ORDER_MARK "\xEF\xBB\xBF"
 
 static bool
 copy_text(const json_t *object, const char *name, char *out, size_t bytes)
@@ -98,8 +100,13 @@ tsi_connection_parse(const char *text, size_t count, struct tsi_connection *conn
                      struct tsi_error *error)
 {
     json_error_t json_error;
-    json_t *root = json_loadb(text, count, JSON_REJECT_DUPLICATES, &json_error);
+    const size_t skipped = count >= 3 && memcmp(text, ORDER_MARK, 3) == 0 ? 3 : 0;
     *connection = (struct tsi_connection){0};
+    if (count > 1 && ((unsigned char)text[0] >= 0xFE || (text[0] == 0) != (text[1] == 0))) {
+        return tsi_error_set(error, TESS_EFORMAT,
+                             "no connection file: it seems to be in UTF-16; save it as UTF-8");
+    }
+    json_t *root = json_loadb(text + skipped, count - skipped, JSON_REJECT_DUPLICATES, &json_error);
     if (root == NULL) {
         return tsi_error_set(error, TESS_EFORMAT, "no connection file: line %d is not JSON",
                              json_error.line);

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/file_name.h"
 #include "engine/net/address.h"
 #include "engine/net/connection.h"
 
@@ -196,7 +197,9 @@ tsi_connection_find(const char *where, bool insecure, uint64_t deadline_ns, bool
 {
     char path[TSI_PATH_MAX];
     char address[TSI_WIRE_ENDPOINT_MAX];
+    char expanded[TSI_PATH_MAX];
     *connection = (struct tsi_connection){0};
+    where = tsi_file_name_expand(where, expanded);
     if (where == NULL || *where == '\0' ||
         (strcmp(where, "default") == 0 && access(where, F_OK) != 0)) {
         const tess_status status = tsi_connection_default_path(path, sizeof path, error);

@@ -310,6 +310,8 @@ static bool
 absolute_path(const char *path, char *out)
 {
     char directory[PATH_MAX];
+    char expanded[TSI_PATH_MAX];
+    path = tsi_file_name_expand(path, expanded);
     const char *slash = strrchr(path, '/');
     const char *name = slash != NULL ? slash + 1 : path;
     const size_t length = slash != NULL ? (size_t)(slash - path) : 0;

@@ -14,6 +14,7 @@
 #include <sys/statvfs.h>
 
 #include "engine/base/extents.h"
+#include "engine/base/file_name.h"
 #include "engine/base/memory.h"
 #include "engine/base/text.h"
 #include "engine/storage/spill/slab.h"
@@ -47,6 +48,8 @@ struct tsi_stash {
 struct tsi_stash_room *
 tsi_stash_room_new(const char *directory, int64_t limit_bytes)
 {
+    char expanded[TSI_PATH_MAX];
+    directory = tsi_file_name_expand(directory, expanded);
     struct tsi_stash_room *room = tsi_calloc(1, sizeof *room);
     char *copy =
         tsi_strdup(directory != NULL && directory[0] != '\0' ? directory : tsi_slab_directory());

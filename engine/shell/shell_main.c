@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/file_name.h"
 #include "engine/base/text.h"
 #include "engine/shell/shell.h"
 #include "engine/storage/backend/disk.h"
@@ -304,6 +305,7 @@ main(int argc, char **argv)
               stderr);
         return refuse();
     }
-    program.shell.target = argv[optind + 2];
+    char target[TSI_PATH_MAX];
+    program.shell.target = tsi_file_name_expand(argv[optind + 2], target);
     return run(&program, argv[optind + 1]);
 }

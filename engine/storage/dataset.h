@@ -27,6 +27,9 @@ struct tess_dataset {
 tess_status tsi_dataset_open(struct tess_dataset *dataset, const char *location,
                              const tess_open_options *options, struct tsi_error *error);
 
+// Whether it is a file of NetCDF-3 or of HDF5.
+bool tsi_dataset_is_netcdf(const struct tess_dataset *dataset);
+
 // `*entry` is freed after a failure too. Its layout and file are good as long as the dataset is.
 tess_status tsi_dataset_describe(const struct tess_dataset *dataset, const char *name,
                                  struct tsi_entry **entry, struct tsi_error *error);

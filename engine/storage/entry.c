@@ -7,6 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/base/dtype.h"
+
 struct tsi_entry *
 tsi_entry_new(void)
 {
@@ -80,6 +82,22 @@ tsi_entry_set_flat(struct tsi_entry *entry, const struct tsi_disk_file *file, in
     tsi_flat_order(shape->ndim, is_fortran, order);
     tsi_flat_strides(shape->ndim, shape->size, order, tess_dtype_bytes(entry->told.dtype),
                      entry->file.stride);
+}
+
+void
+tsi_entry_unpad(struct tsi_padding padding, tess_dtype dtype, void *elements, size_t count)
+{
+    const size_t bytes = tess_dtype_bytes(dtype);
+    const int above = 64 - 8 * (int)bytes + padding.high_bits;
+    for (size_t i = 0; i < count && padding.low_bits + padding.high_bits > 0; i++) {
+        uint64_t bits = 0;
+        memcpy(&bits, (char *)elements + i * bytes, bytes);
+        bits <<= above;
+        bits = tsi_dtype_kind(dtype) == TSI_KIND_SIGNED
+                   ? (uint64_t)((int64_t)bits >> (above + padding.low_bits))
+                   : bits >> (above + padding.low_bits);
+        memcpy((char *)elements + i * bytes, &bits, bytes);
+    }
 }
 
 void

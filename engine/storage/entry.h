@@ -10,6 +10,12 @@
 #include "engine/storage/layout.h"
 #include "tessera/store.h"
 
+// The bits of a stored integer that lie below and above its value.
+struct tsi_padding {
+    int low_bits;
+    int high_bits;
+};
+
 struct tsi_entry {
     tess_entry told; // the first member
     struct tsi_arena arena;
@@ -21,6 +27,9 @@ struct tsi_entry {
     int single_count;  // of scale_factor and add_offset, those that are float32
     // An array that is not understood still has an entry, so that its group can be looked at.
     struct tsi_error refusal;
+    struct tsi_padding padding;
+    uint64_t fill[2]; // that of the layout without padding
+    bool is_decoded;  // its dataset applies the CF conventions
     bool is_flat;
     struct tsi_flat_file file;
     struct tsi_layout layout;
@@ -37,6 +46,9 @@ tess_status tsi_entry_set_attribute(struct tsi_entry *entry, const char *name, j
 // Makes the array, whose dtype and shape are told, one that lies in `file` from `offset` on.
 void tsi_entry_set_flat(struct tsi_entry *entry, const struct tsi_disk_file *file, int64_t offset,
                         bool is_fortran, bool is_big_endian);
+
+// Replaces `count` integers of `dtype` by their values.
+void tsi_entry_unpad(struct tsi_padding padding, tess_dtype dtype, void *elements, size_t count);
 
 // Refuses a flat array that does not end before `end`.
 void tsi_entry_check_flat(struct tsi_entry *entry, uint64_t end);

@@ -3,12 +3,14 @@
 // A part that is one run of the file and of memory is read to its place. Any other is halved along
 // the file's slowest axis until what it spans fits the workspace and has no long gaps; that is read
 // at once and sorted out in the cache. The files of a stack are found by bisection in the recipe.
+// For a server the pieces are gathered, and requested together.
 
 #include "engine/storage/flat.h"
 
 #include "engine/base/dtype.h"
 #include "engine/base/saturate.h"
 #include "engine/kernel/kernel.h"
+#include "engine/storage/ranges.h"
 
 // To read so many bytes in vain costs about as much as another call of the system.
 #define GAP_BYTES 4096
@@ -16,7 +18,26 @@
 // Integers of a file in a recipe.
 #define FILE_INTEGERS(ndim) (7 + (size_t)(ndim))
 
+struct piece {
+    struct tsi_part part;
+    bool is_run; // it is read to its place
+};
+
+// The requests that are being gathered for a server.
+struct requests {
+    struct tsi_ranges ranges;
+    int count;
+    size_t used_bytes; // of the workspace
+    struct tsi_get gets[TSI_OBJECTS_GETS_MAX];
+    struct piece pieces[TSI_OBJECTS_GETS_MAX];
+};
+
+// They lie at the start of the workspace.
+#define REQUESTS_BYTES ((sizeof(struct requests) + 63) / 64 * 64)
+
 struct reading {
+    struct requests *requests; // NULL on a disk
+    int64_t gap_bytes;
     struct tsi_flat_file flat;
     struct tsi_disk_file file;
     size_t number_bytes; // of an element, or of half a complex one
@@ -37,7 +58,16 @@ tsi_flat_pass(struct tsi_recipe *recipe, struct tsi_flat *flat)
 {
     tsi_recipe_array(recipe, &flat->dtype, &flat->shape);
     flat->axis = tsi_recipe_int(recipe, flat->axis, -1, flat->shape.ndim - 1);
-    flat->file_count = tsi_recipe_number(recipe, flat->file_count, 1, INT32_MAX);
+    // A count of 0 stands for one file on a server.
+    flat->file_count =
+        tsi_recipe_number(recipe, flat->is_remote ? 0 : flat->file_count, 0, INT32_MAX);
+    flat->is_remote = flat->file_count == 0;
+    if (flat->is_remote) {
+        flat->file_count = 1;
+        recipe->has_failed |= flat->axis >= 0;
+        tsi_objects_pass_location(recipe, &flat->server);
+        tsi_ranges_pass(recipe, &flat->server);
+    }
 }
 
 void
@@ -99,8 +129,9 @@ tsi_flat_end(const struct tsi_flat_file *file, int ndim, const int64_t *size, si
 }
 
 static struct spread
-spread_of(const struct tsi_part *part, const int64_t *stride, size_t number_bytes)
+spread_of(const struct reading *reading, const struct tsi_part *part)
 {
+    const int64_t *stride = reading->flat.stride;
     struct spread spread = {(int64_t)part->item_bytes, (int64_t)part->item_bytes, 0, false};
     for (uint32_t done = 0;; done |= UINT32_C(1) << spread.slowest) {
         int next = -1;
@@ -115,21 +146,70 @@ spread_of(const struct tsi_part *part, const int64_t *stride, size_t number_byte
         }
         const int64_t step = stride[next] * part->step[next];
         // Records of NetCDF-3 may lie apart by half a number, which bytes cannot be swapped across.
-        spread.has_long_gaps |= step - spread.bytes > GAP_BYTES || (size_t)step % number_bytes != 0;
+        spread.has_long_gaps |=
+            step - spread.bytes > reading->gap_bytes || (size_t)step % reading->number_bytes != 0;
         spread.bytes += step * (part->size[next] - 1);
         spread.used_bytes *= part->size[next];
         spread.slowest = next;
     }
 }
 
+// Takes a piece whose `bytes` have been read to `data`.
+static void
+finish_piece(const struct reading *reading, const struct piece *piece, unsigned char *data,
+             size_t bytes)
+{
+    if (reading->flat.is_big_endian) {
+        tsi_kernel_swap((int64_t)(bytes / reading->number_bytes), data, reading->number_bytes);
+    }
+    if (!piece->is_run) {
+        tsi_part_load(&piece->part, data, reading->flat.stride);
+    }
+}
+
+static tess_status
+send_requests(const struct reading *reading)
+{
+    struct requests *requests = reading->requests;
+    const tess_status status =
+        tsi_ranges_get(&requests->ranges, requests->gets, requests->count, reading->error);
+    for (int i = 0; i < requests->count && status == TESS_OK; i++) {
+        finish_piece(reading, &requests->pieces[i], requests->gets[i].into,
+                     requests->gets[i].bytes);
+    }
+    requests->count = 0;
+    requests->used_bytes = REQUESTS_BYTES;
+    return status;
+}
+
+static tess_status
+add_request(const struct reading *reading, const struct piece *piece, int64_t offset, size_t bytes)
+{
+    struct requests *requests = reading->requests;
+    const size_t room_bytes = piece->is_run ? 0 : (bytes + 63) / 64 * 64;
+    const bool is_full = requests->count == TSI_OBJECTS_GETS_MAX ||
+                         requests->used_bytes + room_bytes > TSI_FLAT_REMOTE_WORKSPACE_BYTES;
+    const tess_status status = is_full ? send_requests(reading) : TESS_OK;
+    requests->pieces[requests->count] = *piece;
+    requests->gets[requests->count++] = (struct tsi_get){
+        .offset = offset,
+        .bytes = bytes,
+        .into = piece->is_run ? piece->part.data : reading->workspace + requests->used_bytes};
+    requests->used_bytes += room_bytes;
+    return status;
+}
+
 static tess_status
 read_part(const struct reading *reading, const struct tsi_part *part)
 {
     const int64_t *stride = reading->flat.stride;
-    const struct spread spread = spread_of(part, stride, reading->number_bytes);
+    const struct spread spread = spread_of(reading, part);
     const size_t bytes = (size_t)spread.bytes;
     const bool is_run = spread.bytes == spread.used_bytes && tsi_part_lies_as(part, stride);
-    if (!is_run && (spread.has_long_gaps || bytes > TSI_FLAT_WORKSPACE_BYTES)) {
+    const size_t bytes_max = reading->requests != NULL ? TSI_RANGES_RUN_BYTES / (is_run ? 1 : 4)
+                             : is_run                  ? SIZE_MAX
+                                                       : TSI_FLAT_WORKSPACE_BYTES;
+    if (bytes > bytes_max || (!is_run && spread.has_long_gaps)) {
         const int64_t size = part->size[spread.slowest];
         struct tsi_part half = *part;
         tsi_part_cut(&half, spread.slowest, 0, size / 2);
@@ -137,15 +217,15 @@ read_part(const struct reading *reading, const struct tsi_part *part)
         tsi_part_cut(&half, spread.slowest, size / 2, size - size / 2);
         return status == TESS_OK ? read_part(reading, &half) : status;
     }
-    unsigned char *into = is_run ? part->data : reading->workspace;
-    const tess_status status =
-        tsi_disk_read(&reading->file, reading->flat.offset + tsi_part_offset(part, stride), bytes,
-                      into, reading->error);
-    if (status == TESS_OK && reading->flat.is_big_endian) {
-        tsi_kernel_swap((int64_t)(bytes / reading->number_bytes), into, reading->number_bytes);
+    const struct piece piece = {*part, is_run};
+    const int64_t offset = reading->flat.offset + tsi_part_offset(part, stride);
+    if (reading->requests != NULL) {
+        return add_request(reading, &piece, offset, bytes);
     }
-    if (status == TESS_OK && !is_run) {
-        tsi_part_load(part, into, stride);
+    unsigned char *into = is_run ? part->data : reading->workspace;
+    const tess_status status = tsi_disk_read(&reading->file, offset, bytes, into, reading->error);
+    if (status == TESS_OK) {
+        finish_piece(reading, &piece, into, bytes);
     }
     return status;
 }
@@ -190,7 +270,8 @@ tess_status
 tsi_flat_read(const struct tsi_flat *flat, struct tsi_recipe *recipe, struct tsi_access access,
               const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
 {
-    struct reading reading = {.number_bytes = tess_dtype_bytes(tsi_dtype_part(flat->dtype)),
+    struct reading reading = {.gap_bytes = GAP_BYTES,
+                              .number_bytes = tess_dtype_bytes(tsi_dtype_part(flat->dtype)),
                               .workspace = workspace,
                               .error = error};
     const int axis = flat->axis;
@@ -212,5 +293,39 @@ tsi_flat_read(const struct tsi_flat *flat, struct tsi_recipe *recipe, struct tsi
         done += piece.size[axis];
         status = read_file(&reading, access, &piece);
     }
+    return status;
+}
+
+uint64_t
+tsi_flat_request_bytes(const struct tsi_flat *flat)
+{
+    return TSI_OBJECTS_GETS_MAX * tsi_backend_of(&flat->server)->request_bytes;
+}
+
+tess_status
+tsi_flat_fetch(const struct tsi_flat *flat, struct tsi_recipe *recipe, const tess_task *task,
+               const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
+{
+    struct tsi_objects objects = {.location = &flat->server, .prefix = "", .task = task};
+    struct reading reading = {.requests = (void *)workspace,
+                              .gap_bytes = (int64_t)tsi_backend_of(&flat->server)->gap_bytes,
+                              .number_bytes = tess_dtype_bytes(tsi_dtype_part(flat->dtype)),
+                              .workspace = workspace,
+                              .error = error};
+    if (!find_file(flat, *recipe, 0, &reading.flat)) {
+        return tsi_error_set(error, TESS_EPROTOCOL, "the file is not that of the array");
+    }
+    tess_status status = tsi_objects_open(&objects, error);
+    if (status == TESS_OK) {
+        reading.requests->ranges = tsi_ranges_of(&objects);
+        reading.requests->count = 0;
+        reading.requests->used_bytes = REQUESTS_BYTES;
+        status = read_part(&reading, part);
+        status = status == TESS_OK ? send_requests(&reading) : status;
+        if (status != TESS_OK) {
+            tsi_error_prefix(error, "%s", flat->server.path);
+        }
+    }
+    tsi_objects_close(&objects);
     return status;
 }

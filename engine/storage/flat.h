@@ -6,11 +6,10 @@
 #ifndef TSI_STORAGE_FLAT_H
 #define TSI_STORAGE_FLAT_H
 
-#include "engine/storage/backend/disk.h"
+#include "engine/storage/backend/objects.h"
 #include "engine/storage/part.h"
-#include "engine/storage/recipe.h"
 
-// Of a task that reads them.
+// Of a task that reads them from a disk.
 #define TSI_FLAT_WORKSPACE_BYTES ((size_t)256 << 10)
 
 // Element i is at offset + Σ stride·i in the file.
@@ -30,6 +29,8 @@ struct tsi_flat {
     tess_shape shape;
     int axis; // of the stack; −1 for one file that has all
     int64_t file_count;
+    bool is_remote; // the one file is at `server`
+    struct tsi_location server;
 };
 
 void tsi_flat_pass(struct tsi_recipe *recipe, struct tsi_flat *flat);
@@ -49,10 +50,19 @@ int64_t tsi_flat_strides(int ndim, const int64_t *size, const int *order, size_t
 uint64_t tsi_flat_end(const struct tsi_flat_file *file, int ndim, const int64_t *size,
                       size_t item_bytes);
 
-// Reads `part` from the files that come next in `recipe`. Fails as tsi_disk_read() and
+// Reads `part` from the files on a disk that come next in `recipe`. Fails as tsi_disk_read() and
 // tsi_disk_check() do, and with TESS_EPROTOCOL if they are not those of `flat`.
 tess_status tsi_flat_read(const struct tsi_flat *flat, struct tsi_recipe *recipe,
                           struct tsi_access access, const struct tsi_part *part,
                           unsigned char *workspace, struct tsi_error *error);
+
+// The workspace of a task that reads them from a server, and what its requests take beside that.
+#define TSI_FLAT_REMOTE_WORKSPACE_BYTES ((size_t)8 << 20)
+uint64_t tsi_flat_request_bytes(const struct tsi_flat *flat);
+
+// As tsi_flat_read(), from a server. Fails as tsi_objects_open() and tsi_ranges_get().
+tess_status tsi_flat_fetch(const struct tsi_flat *flat, struct tsi_recipe *recipe,
+                           const tess_task *task, const struct tsi_part *part,
+                           unsigned char *workspace, struct tsi_error *error);
 
 #endif

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // jansson refuses what is no strict JSON or does not fit int64. Such words are put into strings
-// that begin with a mark before it parses, and are taken out of them after it has printed.
+// that begin with a mark before it parses, and are taken out of them after it has printed. The
+// escape of a lone surrogate, which is how Python writes undecodable bytes, gets a mark likewise.
 
 #include "engine/storage/json.h"
 
@@ -17,6 +18,8 @@
 
 // U+FDD0, which Unicode keeps for a program's own use.
 #define MARK "\xEF\xB7\x90"
+// U+FDD1, in place of the "\u" of a lone surrogate.
+#define SURROGATE_MARK "\xEF\xB7\x91"
 // U+FEFF, with which editors of Windows begin a file.
 #define ORDER_MARK "\xEF\xBB\xBF"
 #define MARK_BYTES 3
@@ -61,6 +64,55 @@ needs_mark(const unsigned char *word, size_t count)
            (count == sign + 8 && memcmp(word + sign, "Infinity", 8) == 0);
 }
 
+// 1 if `text` begins with the four digits of a high surrogate, 2 for a low one, and else 0.
+static int
+surrogate_at(const unsigned char *text, size_t count)
+{
+    char digits[5] = "";
+    memcpy(digits, text, count < 4 ? count : 4);
+    const long code = strspn(digits, "0123456789abcdefABCDEF") == 4 ? strtol(digits, NULL, 16) : 0;
+    return code < 0xD800 || code > 0xDFFF ? 0 : code < 0xDC00 ? 1 : 2;
+}
+
+static int
+escaped_surrogate_at(const unsigned char *text, size_t count)
+{
+    return count > 2 && text[0] == '\\' && text[1] == 'u' ? surrogate_at(text + 2, count - 2) : 0;
+}
+
+// These two copy a token, and return its new end.
+static char *
+mark_surrogates(char *out, const unsigned char *text, size_t count)
+{
+    for (const unsigned char *escape; (escape = memchr(text, '\\', count)) != NULL;) {
+        const size_t left = count - (size_t)(escape - text);
+        const int kind = escaped_surrogate_at(escape, left);
+        const bool is_pair = kind == 1 && escaped_surrogate_at(escape + 6, left - 6) == 2;
+        const size_t length = is_pair ? 12 : left < 2 ? left : 2;
+        out = mempcpy(out, text, (size_t)(escape - text));
+        out = kind != 0 && !is_pair ? stpcpy(out, SURROGATE_MARK) : mempcpy(out, escape, length);
+        text = escape + length;
+        count = left - length;
+    }
+    return mempcpy(out, text, count);
+}
+
+// `out` is not behind `text`.
+static unsigned char *
+unmark_surrogates(unsigned char *out, const unsigned char *text, size_t count)
+{
+    for (size_t at = 0; at < count;) {
+        if (count - at > MARK_BYTES && memcmp(text + at, SURROGATE_MARK, MARK_BYTES) == 0 &&
+            surrogate_at(text + at + MARK_BYTES, count - at - MARK_BYTES) != 0) {
+            *out++ = '\\';
+            *out++ = 'u';
+            at += MARK_BYTES;
+        }
+        *out++ = text[at++];
+    }
+    return out;
+}
+
 tess_status
 tsi_json_parse(struct tsi_span text, const char *name, json_t **value, struct tsi_error *error)
 {
@@ -81,7 +133,7 @@ tsi_json_parse(struct tsi_span text, const char *name, json_t **value, struct ts
         const size_t count = token_bytes(text.data + at, text.bytes - at);
         const bool is_marked = count >= 3 && needs_mark(text.data + at, count);
         end = is_marked ? stpcpy(end, "\"" MARK) : end;
-        end = mempcpy(end, text.data + at, count);
+        end = mark_surrogates(end, text.data + at, count);
         end = is_marked ? stpcpy(end, "\"") : end;
         at += count;
     }
@@ -109,8 +161,8 @@ tsi_json_print(struct tsi_arena *arena, const json_t *value)
                                text[at + count] != ':' &&
                                needs_mark(text + at + MARK_BYTES + 1, count - MARK_BYTES - 2);
         const size_t kept = is_marked ? count - MARK_BYTES - 2 : count;
-        memmove(text + end, text + at + (is_marked ? MARK_BYTES + 1 : 0), kept);
-        end += kept;
+        const unsigned char *first = text + at + (is_marked ? MARK_BYTES + 1 : 0);
+        end = (size_t)(unmark_surrogates(text + end, first, kept) - text);
         at += count;
     }
     text[end] = '\0';
@@ -156,6 +208,12 @@ word_of(const json_t *value)
 {
     const char *text = json_is_string(value) ? json_string_value(value) : "";
     return strncmp(text, MARK, MARK_BYTES) == 0 ? text + MARK_BYTES : text;
+}
+
+bool
+tsi_json_is_text(const json_t *value)
+{
+    return json_is_string(value) && word_of(value) == json_string_value(value);
 }
 
 bool

@@ -28,6 +28,9 @@ const char *tsi_json_text(const json_t *object, const char *key);
 // begin with '_', and objects that say that they need not be understood, do not count.
 const char *tsi_json_unknown(json_t *object, const char *known);
 
+// Whether it is a string that does not stand for a number that jansson cannot hold.
+bool tsi_json_is_text(const json_t *value);
+
 // A number, or the name of one that is not finite.
 bool tsi_json_real(const json_t *value, double *real);
 

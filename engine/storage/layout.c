@@ -12,6 +12,7 @@
 
 #include "engine/base/saturate.h"
 #include "engine/storage/flat.h"
+#include "engine/storage/ranges.h"
 
 // The index of such a shard has 256 MiB.
 #define INNER_COUNT_MAX (INT64_C(1) << 24)
@@ -105,6 +106,9 @@ tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
     }
     pass_codecs(recipe, &layout->codecs);
     pass_codecs(recipe, &layout->index_codecs);
+    if (layout->keys == TSI_KEYS_HDF5) {
+        tsi_ranges_pass(recipe, &layout->location);
+    }
     if (recipe->source != NULL && !recipe->has_failed) {
         recipe->has_failed = strchr(layout->witness, '/') != NULL ||
                              strstr(layout->witness, "..") != NULL ||
@@ -112,10 +116,16 @@ tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
     }
 }
 
+bool
+tsi_layout_is_hdf5(const struct tsi_layout *layout)
+{
+    return layout->location.backend == TSI_BACKEND_FILE || layout->keys == TSI_KEYS_HDF5;
+}
+
 void
 tsi_layout_key(const struct tsi_layout *layout, const int64_t *place, char key[TSI_LAYOUT_KEY_MAX])
 {
-    const bool is_scalar = layout->keys == TSI_KEYS_PLAIN && layout->shape.ndim == 0;
+    const bool is_scalar = layout->keys != TSI_KEYS_NAME && layout->shape.ndim == 0;
     int length = snprintf(key, TSI_LAYOUT_KEY_MAX, "%s",
                           layout->keys == TSI_KEYS_C ? "c"
                           : is_scalar                ? "0"

@@ -17,6 +17,7 @@ enum tsi_layout_keys {
     TSI_KEYS_NAME,  // the array is one object, of its name
     TSI_KEYS_PLAIN, // "0.1"
     TSI_KEYS_C,     // "c.0.1"
+    TSI_KEYS_HDF5,  // the location is a file of HDF5 on a server
     TSI_KEYS_COUNT,
 };
 
@@ -60,6 +61,8 @@ tess_status tsi_layout_measure(struct tsi_layout *layout, struct tsi_error *erro
 // One that is read is measured too.
 void tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout);
 
+bool tsi_layout_is_hdf5(const struct tsi_layout *layout);
+
 // The key of the object at `place`.
 void tsi_layout_key(const struct tsi_layout *layout, const int64_t *place,
                     char key[TSI_LAYOUT_KEY_MAX]);
@@ -92,6 +95,14 @@ struct tsi_layout_memory {
 
 struct tsi_layout_memory tsi_layout_read_memory(const struct tsi_layout *layout);
 struct tsi_layout_memory tsi_layout_write_memory(const struct tsi_layout *layout);
+
+// How many chunks a task fetches at once.
+size_t tsi_layout_batch_count(const struct tsi_layout *layout);
+
+// Decodes `chunk` by `codecs`, and copies `part` out of it.
+tess_status tsi_layout_decode(const struct tsi_layout *layout, const struct tsi_codecs *codecs,
+                              struct tsi_span chunk, unsigned char *spare,
+                              const struct tsi_part *part, struct tsi_error *error);
 
 // Reads `part`, which is inside of the array, from those chunks alone that have some of it. Fails
 // as tsi_objects_get() and tsi_codecs_decode() do, with the key in the message.

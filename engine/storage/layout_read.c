@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "engine/base/saturate.h"
-#include "engine/storage/hdf5/hdf5.h"
+#include "engine/storage/hdf5/hdf5_read.h"
 #include "engine/storage/layout.h"
 
 // Stored bytes of a shard that are requested at once, at least.
@@ -49,8 +49,8 @@ gap_bytes(const struct tsi_layout *layout)
     return layout->is_sharded ? tsi_backend_of(&layout->location)->gap_bytes : 0;
 }
 
-static size_t
-wanted_max(const struct tsi_layout *layout)
+size_t
+tsi_layout_batch_count(const struct tsi_layout *layout)
 {
     const size_t batch_bytes = tsi_backend_of(&layout->location)->batch_bytes;
     const size_t pool_bytes =
@@ -70,7 +70,7 @@ struct tsi_layout_memory
 tsi_layout_read_memory(const struct tsi_layout *layout)
 {
     const struct tsi_codecs *codecs = &layout->codecs;
-    const size_t count = wanted_max(layout);
+    const size_t count = tsi_layout_batch_count(layout);
     struct tsi_layout_memory memory = {
         .own_bytes = count * (codecs->room_bytes + gap_bytes(layout) + sizeof(struct wanted)) +
                      codecs->spare_bytes + layout->index_codecs.room_bytes +
@@ -78,11 +78,7 @@ tsi_layout_read_memory(const struct tsi_layout *layout)
         .library_bytes = tsi_codecs_library_bytes(codecs, false) +
                          count * tsi_backend_of(&layout->location)->request_bytes,
     };
-    if (layout->location.backend == TSI_BACKEND_FILE) {
-        memory.library_bytes +=
-            TSI_HDF5_FILE_BYTES + (layout->is_for_library ? 3 : 1) * codecs->room_bytes;
-    }
-    return memory;
+    return tsi_layout_is_hdf5(layout) ? tsi_hdf5_read_memory(layout) : memory;
 }
 
 static tess_status
@@ -105,13 +101,13 @@ miss(struct reader *reader, const char *key, const struct tsi_part *part)
     return TESS_OK;
 }
 
-static tess_status
-decode(const struct reader *reader, const struct tsi_codecs *codecs, struct tsi_span chunk,
-       const struct tsi_part *part)
+tess_status
+tsi_layout_decode(const struct tsi_layout *layout, const struct tsi_codecs *codecs,
+                  struct tsi_span chunk, unsigned char *spare, const struct tsi_part *part,
+                  struct tsi_error *error)
 {
-    const struct tsi_layout *layout = reader->layout;
     unsigned char *out = tsi_layout_is_chunk(layout, part) ? part->data : NULL;
-    const tess_status status = tsi_codecs_decode(codecs, &chunk, reader->spare, out, reader->error);
+    const tess_status status = tsi_codecs_decode(codecs, &chunk, spare, out, error);
     if (status == TESS_OK && out == NULL) {
         tsi_part_load(part, chunk.data + tsi_part_offset(part, layout->stride), layout->stride);
     }
@@ -217,7 +213,8 @@ deliver(struct reader *reader, const struct wanted *wanted)
     return in_object(reader, wanted->key,
                      tsi_blocks_find(chunk, request, &blocks)
                          ? decode_blocks(reader, &blocks, wanted)
-                         : decode(reader, codecs, chunk, &wanted->part));
+                         : tsi_layout_decode(reader->layout, codecs, chunk, reader->spare,
+                                             &wanted->part, reader->error));
 }
 
 static void
@@ -330,40 +327,17 @@ read_objects(struct reader *reader, const struct tsi_part *part)
     return status;
 }
 
-static tess_status
-read_hdf5(const struct reader *reader, const struct tsi_part *part)
-{
-    const struct tsi_layout *layout = reader->layout;
-    struct tsi_part_walk walk = {.whole = part, .cell = layout->chunk};
-    struct tsi_hdf5_array array;
-    tess_status status = tsi_hdf5_open(&array, layout, reader->objects, reader->error);
-    if (status == TESS_OK && layout->is_for_library) {
-        status = tsi_hdf5_check_sources(&array, part, reader->error);
-    }
-    while (status == TESS_OK && tsi_part_next(&walk)) {
-        char key[TSI_LAYOUT_KEY_MAX];
-        struct tsi_span chunk = {reader->pool, 0};
-        struct tsi_codecs codecs;
-        status =
-            tsi_hdf5_read(&array, walk.place, reader->pool, &chunk.bytes, &codecs, reader->error);
-        status = status == TESS_OK ? decode(reader, &codecs, chunk, &walk.part) : status;
-        if (status != TESS_OK) {
-            tsi_layout_key(layout, walk.place, key);
-            tsi_error_prefix(reader->error, "chunk %s", key);
-        }
-    }
-    tsi_hdf5_close(&array);
-    return status;
-}
-
 tess_status
 tsi_layout_read(const struct tsi_layout *layout, const struct tsi_objects *objects,
                 const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
 {
+    if (tsi_layout_is_hdf5(layout)) {
+        return tsi_hdf5_read_part(layout, objects, part, workspace, error);
+    }
     struct reader reader = {.layout = layout,
                             .objects = objects,
                             .backend = tsi_backend_of(&layout->location),
-                            .count_max = (int)wanted_max(layout),
+                            .count_max = (int)tsi_layout_batch_count(layout),
                             .gap_bytes = gap_bytes(layout),
                             .pool = workspace,
                             .error = error};
@@ -372,6 +346,5 @@ tsi_layout_read(const struct tsi_layout *layout, const struct tsi_objects *objec
     reader.index = reader.spare + layout->codecs.spare_bytes;
     reader.wanted =
         (void *)(reader.index + layout->index_codecs.room_bytes + layout->index_codecs.spare_bytes);
-    return layout->location.backend == TSI_BACKEND_FILE ? read_hdf5(&reader, part)
-                                                        : read_objects(&reader, part);
+    return read_objects(&reader, part);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays in stores: Zarr 2 and 3 in directories, zip files and on servers; HDF5, NetCDF, NPY, NPZ
-// and raw files. docs/stores.md is the manual.
+// Arrays in stores: Zarr 2 and 3 in directories, zip files and on servers; HDF5 and NetCDF, also
+// on servers; NPY, NPZ and raw files. docs/stores.md is the manual.
 //
 //     tess_array *t = tess_open(session, "climate.nc", "temperature", NULL);
 //     tess_store(tess_mean(t, TESS_AXIS(0)), "means.zarr", "temperature", NULL);
@@ -122,6 +122,28 @@ TESS_NODISCARD TESS_API tess_status tess_dataset_describe(tess_session *session,
                                                           const char *name, tess_entry **entry);
 TESS_API void tess_entry_free(tess_entry *entry);
 
+// The attributes of an array or a group, by name. Texts are UTF-8, and belong to the entry. None of
+// these touches a session, and all accept NULL.
+
+// The name of attribute `index`, in the order of the store; NULL after the last.
+TESS_API const char *tess_entry_attribute_name(const tess_entry *entry, int64_t index);
+
+// How many values an attribute has: 1 for a number or a text, and for lists their number in C
+// order. −1 if there is no such attribute.
+TESS_API int64_t tess_entry_attribute_count(const tess_entry *entry, const char *name);
+
+// Value `index` of an attribute; NULL if there is none, or if it is no text.
+TESS_API const char *tess_entry_attribute_text(const tess_entry *entry, const char *name,
+                                               int64_t index);
+
+// Writes the `count` numbers of an attribute to `out`, as elements of a real `dtype`. The
+// _FillValue of Zarr is found wherever xarray has put it. Fails with TESS_EINVAL if there is no
+// such attribute, TESS_ESHAPE if it has another count, and TESS_EDTYPE if a value is no number or
+// no integer that an integer `dtype` holds. `out` is then as it was.
+TESS_NODISCARD TESS_API tess_status tess_entry_attribute_numbers(const tess_entry *entry,
+                                                                 const char *name, tess_dtype dtype,
+                                                                 void *out, int64_t count);
+
 // As tess_open().
 TESS_API tess_array *tess_dataset_array(tess_session *session, const tess_dataset *dataset,
                                         const char *name, tess_chunks chunks);
@@ -181,6 +203,14 @@ typedef struct tess_store_options {
     const char *time_type;
 
     const char *s3_profile; // as in tess_open_options
+
+    // The description of the array that `x` was read from, or NULL. A new array gets its
+    // attributes, dimension names and fill value, so that xarray sees the same variable. If that
+    // dataset has `decode_cf`, the attributes that were applied are left out; otherwise `x` must
+    // still have the stored dtype if there are any. `attributes` are added to these, and
+    // `dimensions` and `fill_value` replace them. Fails with TESS_ESHAPE if `x` has other axes and
+    // there are no `dimensions`.
+    const tess_entry *like;
 } tess_store_options;
 
 // Computes `x` and writes it as Zarr; a path that ends in ".zip" is a zip file. Groups on the way

@@ -238,7 +238,7 @@ class Administration:
     @awaitable
     def upload_file(self, filename: str | os.PathLike[str], load: bool = True) -> None:
         """Make a .py, .zip or .egg file importable here and in the runners that exist now."""
-        path = pathlib.Path(filename)
+        path = pathlib.Path(filename).expanduser()
         call = (_install, path.name, path.read_bytes(), load)
         for runs in self._run_everywhere(call).values():
             for run in runs:
@@ -332,4 +332,4 @@ def performance_report(
         yield
     finally:
         page = _report(before, Administration.scheduler_info(client))
-        pathlib.Path(filename).write_text(page, encoding="utf-8")
+        pathlib.Path(filename).expanduser().write_text(page, encoding="utf-8")

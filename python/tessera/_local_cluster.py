@@ -63,13 +63,17 @@ def _listen_flags(host: str | None, port: int | None, interface: str | None) -> 
     return [place, f"--port={port or own_port or 0}"]
 
 
+def _absolute(path: str | os.PathLike[str]) -> str:
+    return os.path.abspath(os.path.expanduser(path))
+
+
 def _limit_flags(
     paths: Iterable[str | os.PathLike[str]], urls: Iterable[str], *, insecure: bool
 ) -> list[str]:
     """The flags of a worker that rule out --allow-pickle."""
     if isinstance(paths, str) or isinstance(urls, str):
         raise TypeError("LocalCluster: allow_paths and allow_urls are lists")
-    flags = [f"--allow-path={os.path.abspath(path)}" for path in paths]
+    flags = [f"--allow-path={_absolute(path)}" for path in paths]
     return flags + [f"--allow-url={url}" for url in urls] + ["--insecure"] * insecure
 
 
@@ -149,7 +153,7 @@ class LocalCluster:
         flags = _listen_flags(host, scheduler_port, interface) + _dashboard_flags(dashboard_address)
         flags += ["--insecure"] * insecure
         if local_directory is not None:
-            os.makedirs(local_directory, exist_ok=True)
+            os.makedirs(_absolute(local_directory), exist_ok=True)
         processors = len(os.sched_getaffinity(0))
         count = n_workers if n_workers is not None else _usual_count(processors, threads_per_worker)
         threads = threads_per_worker or max(1, processors // max(1, count))
@@ -171,7 +175,7 @@ class LocalCluster:
             *("--memory-limit", str(memory_limit or 0)),
             *(f"--module={os.fspath(module)}" for module in modules),
             *(f"--python-module={module}" for module in self.python_modules),
-            *([f"--spill-dir={os.path.abspath(local_directory)}"] if local_directory else []),
+            *([f"--spill-dir={_absolute(local_directory)}"] if local_directory else []),
             *(["--allow-pickle"] if self.allows_pickle else limits),
             *logs,
         ]

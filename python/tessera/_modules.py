@@ -70,7 +70,7 @@ def _import_file(path: str) -> ModuleType:
 def load(where: str | bytes) -> ModuleType:
     """Imports a file that ends in .py, or a module by its name, and offers its functions: those of
     its `__all__`, or else those that it defines itself and that begin with no underscore."""
-    path = os.fsdecode(where)
+    path = os.path.expanduser(os.fsdecode(where))
     module = _import_file(path) if path.endswith(".py") else importlib.import_module(path)
     own = [
         name

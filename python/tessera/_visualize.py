@@ -156,7 +156,7 @@ def _saved(plan: Plan, filename: Any, format: str | None) -> Plan:
     if contents is None:
         warn(f"visualize: {path} is not written, because Graphviz's program dot is not installed")
         return plan
-    with open(path, "wb") as file:
+    with open(os.path.expanduser(path), "wb") as file:
         file.write(contents)
     return plan
 

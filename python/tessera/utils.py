@@ -164,7 +164,7 @@ def tmpdir(dir: str | None = None) -> Iterator[str]:
     import shutil
     import tempfile
 
-    path = tempfile.mkdtemp(dir=dir)
+    path = tempfile.mkdtemp(dir=dir and os.path.expanduser(dir))
     try:
         yield path
     finally:

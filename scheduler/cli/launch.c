@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/file_name.h"
 #include "engine/base/memory.h"
 #include "engine/base/sibling.h"
 #include "engine/base/signals.h"
@@ -112,7 +113,9 @@ take_flag(struct launch *launch, char **words)
         return 1;
     }
     if (is_flag(words[0], "--scheduler-file") && (equals != NULL || count == 2)) {
-        snprintf(launch->file, sizeof launch->file, "%s", equals != NULL ? equals + 1 : words[1]);
+        char expanded[TSI_PATH_MAX];
+        snprintf(launch->file, sizeof launch->file, "%s",
+                 tsi_file_name_expand(equals != NULL ? equals + 1 : words[1], expanded));
         launch->is_file_ours = false;
         return count;
     }

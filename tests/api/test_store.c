@@ -2,6 +2,7 @@
 //
 // Stores from C. What other libraries write and read is compared in tests/python.
 
+#include <math.h>
 #include <sys/stat.h>
 
 #include "engine/base/memory.h"
@@ -327,5 +328,91 @@ Test(store, opening_fails_cleanly_wherever_memory_runs_out)
                   "%s", tess_array_error(stored));
     }
     is_same(stored, x);
+    end();
+}
+
+Test(store, attributes_are_read_by_name)
+{
+    begin(0);
+    const char *attributes = "{\"units\": \"K\", \"range\": [[1, 2], [3, 300]], \"nan\": NaN, "
+                             "\"big\": 18446744073709551615, \"flags\": [\"a\", \"12\"], "
+                             "\"none\": [], \"_FillValue\": -9.5}";
+    const char *const names[] = {"2.zarr", "3.zarr"};
+    for (int format = 2; format <= 3; format++) {
+        const char *path = at(names[format - 2]);
+        succeeds(tess_store_group(session, path, NULL,
+                                  STORING(.format = format, .attributes = "{\"n\": 7}")));
+        succeeds(tess_store(
+            noise(2, 2, TESS_F32), path, "a",
+            STORING(.attributes = attributes, .dimensions = (const char *[]){"y", "x"})));
+        tess_dataset *dataset = NULL;
+        tess_entry *group = NULL;
+        tess_entry *entry = NULL;
+        succeeds(tess_dataset_open(session, path, NULL, &dataset));
+        succeeds(tess_dataset_describe(session, dataset, NULL, &group));
+        succeeds(tess_dataset_describe(session, dataset, "a", &entry));
+        tess_dataset_close(dataset);
+        int16_t range[4] = {0};
+        uint64_t big = 0;
+        double real = 0;
+        succeeds(tess_entry_attribute_numbers(group, "n", TESS_F64, &real, 1));
+        cr_assert(real == 7 && tess_entry_attribute_name(group, 1) == NULL);
+        cr_assert_str_eq(tess_entry_attribute_name(entry, 1), "range");
+        cr_assert_str_eq(tess_entry_attribute_text(entry, "units", 0), "K");
+        cr_assert_str_eq(tess_entry_attribute_text(entry, "flags", 1), "12");
+        cr_assert(tess_entry_attribute_text(entry, "flags", 2) == NULL &&
+                  tess_entry_attribute_text(entry, "nan", 0) == NULL &&
+                  tess_entry_attribute_text(NULL, NULL, 0) == NULL);
+        cr_assert(tess_entry_attribute_count(entry, "range") == 4 &&
+                  tess_entry_attribute_count(entry, "none") == 0 &&
+                  tess_entry_attribute_count(entry, "other") == -1);
+        cr_assert(tess_entry_attribute_numbers(entry, "range", TESS_I8, range, 4) == TESS_EDTYPE &&
+                  tess_entry_attribute_numbers(entry, "flags", TESS_I16, range, 2) == TESS_EDTYPE &&
+                  tess_entry_attribute_numbers(entry, "_FillValue", TESS_I16, range, 1) ==
+                      TESS_EDTYPE &&
+                  tess_entry_attribute_numbers(entry, "range", TESS_I16, range, 3) == TESS_ESHAPE &&
+                  tess_entry_attribute_numbers(entry, "other", TESS_I16, range, 1) == TESS_EINVAL &&
+                  range[0] == 0);
+        succeeds(tess_entry_attribute_numbers(entry, "range", TESS_I16, range, 4));
+        succeeds(tess_entry_attribute_numbers(entry, "big", TESS_U64, &big, 1));
+        succeeds(tess_entry_attribute_numbers(entry, "nan", TESS_F64, &real, 1));
+        cr_assert(range[1] == 2 && range[3] == 300 && big == UINT64_MAX && isnan(real));
+        succeeds(tess_entry_attribute_numbers(entry, "_FillValue", TESS_F64, &real, 1));
+        cr_assert(real == -9.5);
+        tess_entry_free(group);
+        tess_entry_free(entry);
+    }
+    end();
+}
+
+Test(store, an_array_like_another_must_fit_its_description)
+{
+    begin(0);
+    tess_array *x = noise(2, 3, TESS_I16);
+    succeeds(tess_store(x, at("a"), NULL,
+                        STORING(.attributes = "{\"scale_factor\": 2, \"units\": \"K\"}",
+                                .dimensions = (const char *[]){"y", "x"})));
+    tess_dataset *dataset = NULL;
+    tess_entry *entry = NULL;
+    succeeds(tess_dataset_open(session, at("a"), NULL, &dataset));
+    succeeds(tess_dataset_describe(session, dataset, NULL, &entry));
+    tess_dataset_close(dataset);
+    tess_array *row = tess_max(x, TESS_AXIS(0));
+    cr_assert_eq(tess_store(row, at("b"), NULL, STORING(.like = entry)), TESS_ESHAPE);
+    cr_assert_eq(tess_store(tess_cast(x, TESS_F32), at("b"), NULL, STORING(.like = entry)),
+                 TESS_EDTYPE);
+    cr_assert_eq(tess_store(x, at("a"), NULL, STORING(.mode = TESS_STORE_APPEND, .like = entry)),
+                 TESS_EINVAL);
+    succeeds(tess_store(row, at("b"), NULL,
+                        STORING(.like = entry, .dimensions = entry->dimensions + 1,
+                                .attributes = "{\"units\": \"mK\"}")));
+    tess_entry_free(entry);
+    succeeds(tess_dataset_open(session, at("b"), NULL, &dataset));
+    succeeds(tess_dataset_describe(session, dataset, NULL, &entry));
+    cr_assert_str_eq(entry->dimensions[0], "x");
+    cr_assert_str_eq(tess_entry_attribute_text(entry, "units", 0), "mK");
+    cr_assert_eq(tess_entry_attribute_count(entry, "scale_factor"), 1);
+    tess_entry_free(entry);
+    tess_dataset_close(dataset);
     end();
 }

@@ -11,7 +11,8 @@ unsigned long fuzz_taken;
 int
 LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
 {
-    const struct tsi_disk_file file = file_of(bytes, byte_count);
+    const struct tsi_objects objects = {.root = file_of(bytes, byte_count)};
+    struct tsi_ranges file = tsi_ranges_of(&objects);
     struct tsi_netcdf3 *header = NULL;
     struct tsi_entry *entry = tsi_entry_new();
     require(entry != NULL, "no memory");

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/file_name.h"
 #include "engine/base/limits.h"
 #include "engine/graph/cast.h"
 #include "engine/ops/builder.h"
@@ -19,7 +20,8 @@ TSI_BUILD(load_npy, const char *path, tess_chunks chunks)
     if (path == NULL) {
         return tsi_builder_fail(builder, NULL, TESS_EINVAL, "the path is NULL");
     }
-    if (realpath(path, resolved) == NULL) {
+    char expanded[TSI_PATH_MAX];
+    if (realpath(tsi_file_name_expand(path, expanded), resolved) == NULL) {
         return tsi_builder_fail(builder, NULL, errno == ENOMEM ? TESS_ENOMEM : TESS_EIO, "%s: %s",
                                 path, strerror(errno));
     }

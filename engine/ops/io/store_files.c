@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/file_name.h"
 #include "engine/base/text.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/npy/npy.h"
@@ -18,7 +19,10 @@ resolve(const char *path, char resolved[TSI_PATH_MAX], struct tsi_error *error)
     if (path == NULL) {
         return tsi_error_set(error, TESS_EINVAL, "a path is NULL");
     }
-    return realpath(path, resolved) != NULL ? TESS_OK : tsi_npy_file_failed(error, "open", path);
+    char expanded[TSI_PATH_MAX];
+    return realpath(tsi_file_name_expand(path, expanded), resolved) != NULL
+               ? TESS_OK
+               : tsi_npy_file_failed(error, "open", path);
 }
 
 static tess_status
@@ -68,7 +72,7 @@ TSI_BUILD(open_raw, const char *path, tess_dtype dtype, tess_shape shape, int64_
 {
 
     char resolved[TSI_PATH_MAX];
-    struct tsi_flat flat = {dtype, shape, -1, 1};
+    struct tsi_flat flat = {.dtype = dtype, .shape = shape, .axis = -1, .file_count = 1};
     struct tsi_flat_file file = {.path = resolved, .offset = offset, .is_big_endian = big_endian};
     struct tsi_error error;
     tess_status status = check_raw(&flat, offset, order, &error);
@@ -98,8 +102,9 @@ begin_stack(struct stack *stack, const struct tsi_npy_header *header, struct tsi
         return tsi_error_set(error, TESS_EAXIS, "a stack of %d axes has no axis %d", ndim,
                              stack->axis);
     }
-    stack->flat = (struct tsi_flat){
-        header->dtype, {.ndim = ndim}, stack->axis < 0 ? stack->axis + ndim : stack->axis, 0};
+    stack->flat = (struct tsi_flat){.dtype = header->dtype,
+                                    .shape = {.ndim = ndim},
+                                    .axis = stack->axis < 0 ? stack->axis + ndim : stack->axis};
     return TESS_OK;
 }
 

@@ -78,9 +78,30 @@ bytes_of(const tess_box *box)
     return (uint64_t)tsi_saturate_multiply_i64(box->count, (int64_t)tess_dtype_bytes(box->dtype));
 }
 
+// The recipe behind the excerpt of `box`.
+static struct tsi_recipe
+recipe_of(const tess_task *task, const tess_box *box)
+{
+    struct tsi_recipe recipe = {.source = &task->arguments};
+    for (int i = 0; i <= 3 * box->ndim; i++) {
+        tsi_recipe_number(&recipe, 0, 0, INT64_MAX);
+    }
+    return recipe;
+}
+
 struct tsi_resources
 tsi_resources_read_flat(const tess_task *task)
 {
+    struct tsi_recipe recipe = recipe_of(task, task->results);
+    struct tsi_flat flat = {0};
+    tsi_flat_pass(&recipe, &flat);
+    if (flat.is_remote && !recipe.has_failed) {
+        return (struct tsi_resources){.workspace_bytes = TSI_FLAT_REMOTE_WORKSPACE_BYTES +
+                                                         tsi_flat_request_bytes(&flat) +
+                                                         WAITING_THREAD_BYTES,
+                                      .cost_ns = SERVER_WAIT_NS + bytes_of(task->results),
+                                      .waits = true};
+    }
     return (struct tsi_resources){.workspace_bytes = TSI_FLAT_WORKSPACE_BYTES,
                                   .cost_ns = DISK_WAIT_NS + bytes_of(task->results) / 4};
 }
@@ -90,11 +111,8 @@ struct tsi_resources
 tsi_resources_read_chunks(const tess_task *task)
 {
     const bool writes = task->input_count > 0;
-    struct tsi_recipe recipe = {.source = &task->arguments};
+    struct tsi_recipe recipe = recipe_of(task, writes ? task->inputs : task->results);
     struct tsi_layout layout = {0};
-    for (int i = 0; i <= 3 * (writes ? task->inputs : task->results)->ndim; i++) {
-        tsi_recipe_number(&recipe, 0, 0, INT64_MAX); // the excerpt
-    }
     tsi_layout_pass(&recipe, &layout);
     if (recipe.has_failed) {
         return (struct tsi_resources){0};
@@ -123,7 +141,12 @@ tsi_function_read_flat(tess_task *task)
     if (recipe.has_failed || flat.dtype != box->dtype || !is_inside(&part, &flat.shape)) {
         return tsi_function_refuse(task);
     }
-    unsigned char *workspace = task->take(task, TSI_FLAT_WORKSPACE_BYTES);
+    unsigned char *workspace = task->take(task, flat.is_remote ? TSI_FLAT_REMOTE_WORKSPACE_BYTES
+                                                               : TSI_FLAT_WORKSPACE_BYTES);
+    if (workspace != NULL && flat.is_remote) {
+        return finish_reading(
+            box, tsi_flat_fetch(&flat, &recipe, task, &part, workspace, error_of(task)));
+    }
     return workspace == NULL ? TESS_ENOMEM
                              : finish_reading(box, tsi_flat_read(&flat, &recipe, access_of(task),
                                                                  &part, workspace, error_of(task)));
@@ -159,6 +182,7 @@ move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
     struct tsi_layout layout = {0};
     struct tsi_error *error = error_of(task);
     tsi_layout_pass(&recipe, &layout);
+    recipe.has_failed |= stored_bytes != NULL && layout.keys == TSI_KEYS_HDF5;
     if (recipe.has_failed || layout.dtype != box->dtype || !is_inside(&part, &layout.shape)) {
         return tsi_function_refuse(task);
     }
@@ -170,7 +194,7 @@ move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
         return TESS_ENOMEM;
     }
     struct tsi_objects objects = {.location = &layout.location,
-                                  .prefix = layout.name,
+                                  .prefix = layout.keys == TSI_KEYS_HDF5 ? "" : layout.name,
                                   .access = access_of(task),
                                   .task = task};
     tess_status status = tsi_objects_open(&objects, error);

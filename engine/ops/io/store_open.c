@@ -13,6 +13,18 @@
 // Of a group that was taken for an array, so many members are named.
 #define MEMBERS_SHOWN 12
 
+// The shift to the right extends the sign of a signed integer.
+static tess_array *
+unpad(tess_session *session, tess_array *stored, struct tsi_padding padding)
+{
+    if (padding.low_bits + padding.high_bits == 0) {
+        return stored;
+    }
+    return tess_bitwise_right_shift(
+        tess_bitwise_left_shift(stored, tess_scalar_int(session, padding.high_bits)),
+        tess_scalar_int(session, padding.low_bits + padding.high_bits));
+}
+
 static tess_array *
 decode_cf(tess_session *session, tess_array *stored, const struct tsi_cf *cf)
 {
@@ -54,11 +66,15 @@ array_of(tess_session *session, const tess_dataset *dataset, const char *name,
                          name);
         return tsi_store_fail(session, entry->refusal.status, &entry->refusal);
     }
-    struct tsi_flat flat = {entry->told.dtype, entry->told.shape, -1, 1};
-    return decode_cf(session,
-                     entry->is_flat ? tsi_store_read_flat(session, &flat, &entry->file, chunks)
-                                    : tsi_store_read_chunks(session, &entry->layout, chunks),
-                     &cf);
+    struct tsi_flat flat = {.dtype = entry->told.dtype,
+                            .shape = entry->told.shape,
+                            .axis = -1,
+                            .file_count = 1,
+                            .is_remote = tsi_backend_of(&dataset->location)->is_remote,
+                            .server = dataset->location};
+    tess_array *stored = entry->is_flat ? tsi_store_read_flat(session, &flat, &entry->file, chunks)
+                                        : tsi_store_read_chunks(session, &entry->layout, chunks);
+    return decode_cf(session, unpad(session, stored, entry->padding), &cf);
 }
 
 static tess_array *

@@ -50,7 +50,7 @@ brings_object(const struct tsi_answer *answer)
 static void
 check_range(struct tsi_answer *answer, const char *range)
 {
-    const struct tsi_get *get = answer->get;
+    struct tsi_get *get = answer->get;
     if (!tsi_answer_asks_range(answer) || range == NULL || strncmp(range, "bytes ", 6) != 0) {
         refuse(answer, TESS_RUNNING, "the server sent another range than was asked for");
         return;
@@ -61,7 +61,11 @@ check_range(struct tsi_answer *answer, const char *range)
     const uint64_t size = *rest == '/' ? strtoull(rest + 1, NULL, 10) : 0;
     const bool is_placed =
         end > first && (get->offset < 0 ? end == size : first == (uint64_t)get->offset);
-    if (is_placed && end == size && end - first < get->bytes && (get->offset >= 0 || first == 0)) {
+    get->object_bytes = size;
+    if (is_placed && end == size && end - first < get->bytes && get->may_be_short) {
+        get->bytes = end - first;
+    } else if (is_placed && end == size && end - first < get->bytes &&
+               (get->offset >= 0 || first == 0)) {
         refuse(answer, TESS_EFORMAT, TOO_SHORT);
     } else if (!is_placed || end - first != get->bytes) {
         refuse(answer, TESS_RUNNING, "the server sent another range than was asked for");
@@ -150,6 +154,9 @@ tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head)
         return;
     }
     get->version = tag != NULL ? tsi_checksum(tag, strlen(tag)) : 0;
+    get->date = head->date != NULL ? tsi_checksum(head->date, strlen(head->date)) : 0;
+    get->is_whole = head->code == WHOLE;
+    get->object_bytes = head->length > 0 && !answer->is_encoded ? (uint64_t)head->length : 0;
     if (get->tag != NULL && tag != NULL && strlen(tag) < TSI_OBJECTS_TAG_MAX &&
         strncmp(tag, "W/", 2) != 0) {
         memcpy(get->tag, tag, strlen(tag) + 1);
@@ -303,7 +310,7 @@ tsi_answer_end(struct tsi_answer *answer, const char *trouble, struct tsi_error 
         answer->plan.object_bytes = 0;
         return tsi_error_set(error, TESS_RUNNING, "its size has changed");
     }
-    if (get->is_range && answer->kept_bytes < get->bytes) {
+    if (get->is_range && answer->kept_bytes < get->bytes && !(get->may_be_short && get->is_whole)) {
         return answer->code == PARTIAL
                    ? tsi_error_set(error, TESS_RUNNING, "the server sent less than the range")
                    : tsi_error_set(error, TESS_EFORMAT, TOO_SHORT);

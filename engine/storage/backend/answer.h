@@ -22,6 +22,7 @@ struct tsi_answer_head {
     int64_t length; // Content-Length, or −1
     const char *range;
     const char *tag;
+    const char *date; // Last-Modified
     const char *encoding;
     const char *region; // x-amz-bucket-region
 };

@@ -34,6 +34,7 @@ struct tsi_location {
     bool forbidden_is_missing;
     int attempts;
     int timeout_ms;
+    int64_t file_bytes; // if it is a single file on a server; `state` has its version then
 };
 
 // A request for an object, or for a range of one.
@@ -48,6 +49,11 @@ struct tsi_get {
     bool is_missing;
     uint64_t version; // changes with the object; 0: unknown
     char *tag;        // NULL, or a buffer for the strong ETag, if the server gives one
+    // The rest is of servers. A range from 0 that may be short gets the `bytes` that there are.
+    bool may_be_short;
+    bool is_whole;         // the server did not heed the range
+    uint64_t object_bytes; // 0: unknown
+    uint64_t date;         // a checksum of Last-Modified; 0: unknown
 };
 
 // An open location. Set the first four fields and zero the rest.

@@ -44,6 +44,7 @@ tsi_request_read_head(struct tsi_request *request)
                                              .length = length,
                                              .range = header_of(request, "Content-Range"),
                                              .tag = header_of(request, "ETag"),
+                                             .date = header_of(request, "Last-Modified"),
                                              .encoding = header_of(request, "Content-Encoding"),
                                              .region = header_of(request, "x-amz-bucket-region")};
         tsi_answer_begin(&request->answer, &head);
@@ -149,6 +150,9 @@ first_url(const struct tsi_request *request, struct tsi_route *route)
 {
     struct tsi_arena *arena = &route->arena;
     const struct tsi_objects *objects = route->objects;
+    if (request->query == NULL && request->key[0] == '\0' && objects->prefix[0] == '\0') {
+        return route->server.base; // the location is a file
+    }
     if (request->query == NULL) {
         return tsi_url_join(arena, tsi_url_join(arena, route->server.base, objects->prefix),
                             request->key);

@@ -35,13 +35,15 @@ TSI_LIBRARY(lz4, "liblz4.so.1", LZ4_SYMBOLS);
 #define FLATE_SYMBOLS(ROW)                                                                         \
     ROW(libdeflate_alloc_decompressor)                                                             \
     ROW(libdeflate_free_decompressor)                                                              \
-    ROW(libdeflate_gzip_decompress)                                                                \
-    ROW(libdeflate_zlib_decompress)                                                                \
+    ROW(libdeflate_gzip_decompress_ex)                                                             \
+    ROW(libdeflate_zlib_decompress_ex)                                                             \
     ROW(libdeflate_alloc_compressor)                                                               \
     ROW(libdeflate_free_compressor) ROW(libdeflate_gzip_compress) ROW(libdeflate_zlib_compress)
 TSI_LIBRARY(flate, "libdeflate.so.0", FLATE_SYMBOLS);
 
-#define BZ2_SYMBOLS(ROW) ROW(BZ2_bzBuffToBuffDecompress) ROW(BZ2_bzBuffToBuffCompress)
+#define BZ2_SYMBOLS(ROW)                                                                           \
+    ROW(BZ2_bzDecompressInit)                                                                      \
+    ROW(BZ2_bzDecompress) ROW(BZ2_bzDecompressEnd) ROW(BZ2_bzBuffToBuffCompress)
 TSI_LIBRARY(bz2, "libbz2.so.1", BZ2_SYMBOLS);
 
 #define XZ_SYMBOLS(ROW) ROW(lzma_stream_buffer_decode) ROW(lzma_easy_buffer_encode)
@@ -138,6 +140,18 @@ run_lz4(struct tsi_codec_step *step)
     return made(step, bytes > 0 && memcmp(in, &bytes, 4) == 0, (size_t)bytes);
 }
 
+// Streams of gzip, bzip2 and xz may have several members. Whether another one begins at `*at`, or
+// after zeros there, which are then passed.
+static bool
+has_member(const struct tsi_codec_step *step, size_t *at, const char *magic)
+{
+    while (*at < step->in.bytes && step->in.data[*at] == 0) {
+        (*at)++;
+    }
+    return step->in.bytes - *at >= strlen(magic) &&
+           memcmp(step->in.data + *at, magic, strlen(magic)) == 0;
+}
+
 static tess_status
 decode_deflate(struct tsi_codec_step *step)
 {
@@ -145,13 +159,20 @@ decode_deflate(struct tsi_codec_step *step)
     if (context == NULL) {
         return TESS_ENOMEM;
     }
-    const enum tsi_codec_kind kind = step->codec->kind;
-    __typeof__(libdeflate_gzip_decompress) *decode = kind == TSI_CODEC_GZIP
-                                                         ? flate.libdeflate_gzip_decompress
-                                                         : flate.libdeflate_zlib_decompress;
+    const bool is_gzip = step->codec->kind == TSI_CODEC_GZIP;
+    __typeof__(libdeflate_gzip_decompress_ex) *decode =
+        is_gzip ? flate.libdeflate_gzip_decompress_ex : flate.libdeflate_zlib_decompress_ex;
+    enum libdeflate_result result = LIBDEFLATE_SUCCESS;
+    size_t at = 0;
     size_t bytes = 0;
-    const enum libdeflate_result result =
-        decode(context, step->in.data, step->in.bytes, step->out, step->room_bytes, &bytes);
+    do {
+        size_t taken = 0;
+        size_t more = 0;
+        result = decode(context, step->in.data + at, step->in.bytes - at, step->out + bytes,
+                        step->room_bytes - bytes, &taken, &more);
+        at += taken;
+        bytes += more;
+    } while (result == LIBDEFLATE_SUCCESS && is_gzip && has_member(step, &at, "\x1f\x8b"));
     flate.libdeflate_free_decompressor(context);
     return made(step, result == LIBDEFLATE_SUCCESS, bytes);
 }
@@ -178,32 +199,58 @@ encode_deflate(struct tsi_codec_step *step)
 }
 
 static tess_status
-run_bz2(struct tsi_codec_step *step)
+encode_bz2(struct tsi_codec_step *step)
 {
-    char *in = (char *)step->in.data;
-    char *out = (char *)step->out;
-    const unsigned in_bytes = (unsigned)step->in.bytes;
     unsigned bytes = (unsigned)step->room_bytes;
     const int result =
-        step->encodes
-            ? bz2.BZ2_bzBuffToBuffCompress(out, &bytes, in, in_bytes, step->codec->level, 0, 0)
-            : bz2.BZ2_bzBuffToBuffDecompress(out, &bytes, in, in_bytes, 0, 0);
+        bz2.BZ2_bzBuffToBuffCompress((char *)step->out, &bytes, (char *)step->in.data,
+                                     (unsigned)step->in.bytes, step->codec->level, 0, 0);
     return result == BZ_MEM_ERROR ? TESS_ENOMEM : made(step, result == BZ_OK, bytes);
 }
 
 static tess_status
-run_lzma(struct tsi_codec_step *step)
+decode_bz2(struct tsi_codec_step *step)
 {
-    uint64_t limit = XZ_MEMORY_BYTES;
-    size_t taken = 0;
+    int result = BZ_OK;
+    size_t at = 0;
     size_t bytes = 0;
-    const lzma_ret result =
-        step->encodes
-            ? xz.lzma_easy_buffer_encode((uint32_t)step->codec->level, LZMA_CHECK_CRC64, NULL,
-                                         step->in.data, step->in.bytes, step->out, &bytes,
-                                         step->room_bytes)
-            : xz.lzma_stream_buffer_decode(&limit, 0, NULL, step->in.data, &taken, step->in.bytes,
-                                           step->out, &bytes, step->room_bytes);
+    do {
+        bz_stream stream = {.next_in = (char *)step->in.data + at,
+                            .avail_in = (unsigned)(step->in.bytes - at),
+                            .next_out = (char *)step->out + bytes,
+                            .avail_out = (unsigned)(step->room_bytes - bytes)};
+        result = bz2.BZ2_bzDecompressInit(&stream, 0, 0);
+        if (result == BZ_OK) {
+            result = bz2.BZ2_bzDecompress(&stream);
+            bz2.BZ2_bzDecompressEnd(&stream);
+        }
+        at = step->in.bytes - stream.avail_in;
+        bytes = step->room_bytes - stream.avail_out;
+    } while (result == BZ_STREAM_END && has_member(step, &at, "BZh"));
+    return result == BZ_MEM_ERROR ? TESS_ENOMEM : made(step, result == BZ_STREAM_END, bytes);
+}
+
+static tess_status
+encode_lzma(struct tsi_codec_step *step)
+{
+    size_t bytes = 0;
+    const lzma_ret result = xz.lzma_easy_buffer_encode(
+        (uint32_t)step->codec->level, LZMA_CHECK_CRC64, NULL, step->in.data, step->in.bytes,
+        step->out, &bytes, step->room_bytes);
+    return result == LZMA_MEM_ERROR ? TESS_ENOMEM : made(step, result == LZMA_OK, bytes);
+}
+
+static tess_status
+decode_lzma(struct tsi_codec_step *step)
+{
+    lzma_ret result = LZMA_OK;
+    size_t at = 0;
+    size_t bytes = 0;
+    do {
+        uint64_t limit = XZ_MEMORY_BYTES;
+        result = xz.lzma_stream_buffer_decode(&limit, 0, NULL, step->in.data, &at, step->in.bytes,
+                                              step->out, &bytes, step->room_bytes);
+    } while (result == LZMA_OK && has_member(step, &at, "\3757zXZ"));
     return result == LZMA_MEM_ERROR ? TESS_ENOMEM : made(step, result == LZMA_OK, bytes);
 }
 
@@ -231,8 +278,8 @@ tsi_codec_compress(struct tsi_codec_step *step)
         [TSI_CODEC_LZ4] = {&lz4_library, run_lz4, run_lz4},
         [TSI_CODEC_GZIP] = {&flate_library, encode_deflate, decode_deflate},
         [TSI_CODEC_ZLIB] = {&flate_library, encode_deflate, decode_deflate},
-        [TSI_CODEC_BZ2] = {&bz2_library, run_bz2, run_bz2},
-        [TSI_CODEC_LZMA] = {&xz_library, run_lzma, run_lzma},
+        [TSI_CODEC_BZ2] = {&bz2_library, encode_bz2, decode_bz2},
+        [TSI_CODEC_LZMA] = {&xz_library, encode_lzma, decode_lzma},
         [TSI_CODEC_LZF] = {&lzf_library, run_lzf, run_lzf},
     };
     const enum tsi_codec_kind kind = step->codec->kind;

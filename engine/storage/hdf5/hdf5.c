@@ -11,10 +11,11 @@
 #include "engine/base/dtype.h"
 #include "engine/base/saturate.h"
 #include "engine/kernel/kernel.h"
-#include "engine/storage/hdf5/hdf5_library.h"
+#include "engine/storage/hdf5/hdf5_driver.h"
 
 // To count chunks the library goes through all of their index.
 #define COUNTED_CHUNKS_MAX 10000
+#define COUNTED_REMOTE_CHUNKS_MAX 500
 
 // Links to other files were followed when the array was opened, so a task is told the last file,
 // and that is checked like any other.
@@ -49,6 +50,9 @@ check_dataset(struct tsi_hdf5_array *array, struct tsi_access access, struct tsi
     array->has_plain_edges =
         kind == H5D_CHUNKED && tsi_hdf5.H5Pget_chunk_opts(creation, &options) >= 0 && options != 0;
     tsi_hdf5_drop(creation);
+    if (is_elsewhere && array->ranges.is_remote) {
+        return tsi_error_set(error, TESS_EACCESS, "its elements are not on the server");
+    }
     if (is_elsewhere && access.allowed != NULL) {
         return tsi_error_set(error, TESS_EACCESS,
                              "its elements are in other files, which cannot be held against the "
@@ -67,35 +71,45 @@ check_dataset(struct tsi_hdf5_array *array, struct tsi_access access, struct tsi
                    : tsi_error_set(error, TESS_EFORMAT, "it is not the dataset that was opened");
 }
 
+static tess_status
+try_open(struct tsi_hdf5_array *array, struct tsi_error *error)
+{
+    tess_status status = tsi_hdf5_enter(&array->input, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    if (array->file <= 0) {
+        status = tsi_hdf5_driver_open(array->layout->location.path, &array->file, error);
+    }
+    status = status == TESS_OK && array->dataset <= 0 ? open_dataset(array, error) : status;
+    status =
+        status == TESS_OK ? check_dataset(array, array->ranges.objects->access, error) : status;
+    return tsi_hdf5_leave(status, error);
+}
+
 tess_status
 tsi_hdf5_open(struct tsi_hdf5_array *array, const struct tsi_layout *layout,
               const struct tsi_objects *objects, struct tsi_error *error)
 {
-    char link[TSI_ACCESS_LINK_MAX];
-    *array = (struct tsi_hdf5_array){.layout = layout};
-    tess_status status = tsi_hdf5_enter(error);
-    if (status != TESS_OK) {
-        return status;
+    *array = (struct tsi_hdf5_array){
+        .layout = layout, .ranges = tsi_ranges_of(objects), .input = {.ranges = &array->ranges}};
+    tess_status status = try_open(array, error);
+    while (status == TESS_RUNNING &&
+           (status = tsi_ranges_fetch(&array->ranges, error)) == TESS_OK) {
+        status = try_open(array, error);
     }
-    // The very file that was checked.
-    const char *path = objects->access.allowed != NULL
-                           ? tsi_access_link(link, objects->root.descriptor)
-                           : layout->location.path;
-    status = tsi_hdf5_open_file(path, &array->file, error);
-    status = status == TESS_OK ? open_dataset(array, error) : status;
-    status = status == TESS_OK ? check_dataset(array, objects->access, error) : status;
-    tsi_hdf5_leave();
     return status;
 }
 
 void
 tsi_hdf5_close(struct tsi_hdf5_array *array)
 {
-    if (array->file > 0 && tsi_hdf5_enter(NULL) == TESS_OK) {
+    if (array->file > 0 && tsi_hdf5_enter(NULL, NULL) == TESS_OK) {
         tsi_hdf5_drop(array->dataset);
         tsi_hdf5_drop(array->file);
-        tsi_hdf5_leave();
+        tsi_hdf5_leave(TESS_OK, NULL);
     }
+    tsi_ranges_fini(&array->ranges);
 }
 
 // A chunk, and how much of it is inside of the dataset.
@@ -103,7 +117,25 @@ struct slab {
     hsize_t start[TESS_NDIM_MAX];
     hsize_t size[TESS_NDIM_MAX];
     hsize_t inside[TESS_NDIM_MAX];
+    bool is_edge;
+    bool is_for_library;
 };
+
+static struct slab
+slab_of(const struct tsi_hdf5_array *array, const int64_t *place)
+{
+    const struct tsi_layout *layout = array->layout;
+    struct slab slab = {.is_for_library = layout->is_for_library};
+    for (int a = 0; a < layout->shape.ndim; a++) {
+        const int64_t left = array->size[a] - place[a] * layout->chunk[a];
+        slab.start[a] = (hsize_t)place[a] * (hsize_t)layout->chunk[a];
+        slab.size[a] = (hsize_t)layout->chunk[a];
+        slab.inside[a] = left < 0 ? 0 : left < layout->chunk[a] ? (hsize_t)left : slab.size[a];
+        slab.is_edge |= left < layout->chunk[a];
+        slab.is_for_library |= left < layout->chunk[a] && array->size[a] < layout->shape.size[a];
+    }
+    return slab;
+}
 
 static tess_status
 read_elements(const struct tsi_hdf5_array *array, const struct slab *slab, unsigned char *out,
@@ -138,19 +170,6 @@ read_elements(const struct tsi_hdf5_array *array, const struct slab *slab, unsig
     return status;
 }
 
-// Returns its bytes, or 0 if it is not to be had so. A bit of `*skipped` is a filter that it lacks.
-static size_t
-read_stored(const struct tsi_hdf5_array *array, const struct slab *slab, unsigned char *out,
-            uint32_t *skipped)
-{
-    hsize_t bytes = 0;
-    const bool is_read =
-        tsi_hdf5.H5Dget_chunk_storage_size(array->dataset, slab->start, &bytes) >= 0 && bytes > 0 &&
-        bytes <= array->layout->codecs.room_bytes &&
-        tsi_hdf5.H5Dread_chunk(array->dataset, H5P_DEFAULT, slab->start, skipped, out) >= 0;
-    return is_read ? bytes : 0;
-}
-
 // The older kind of index has no checksum, and the library takes a chunk whose key is damaged for
 // one that was never written. That shows where the index has as many chunks as there can be.
 static bool
@@ -169,18 +188,21 @@ is_lost(struct tsi_hdf5_array *array, const struct slab *slab)
                                     (uint64_t)((array->size[a] - 1) / array->layout->chunk[a] + 1));
     }
     const hid_t space = tsi_hdf5.H5Dget_space(array->dataset);
-    array->may_have_holes = all > COUNTED_CHUNKS_MAX ||
-                            tsi_hdf5.H5Dget_num_chunks(array->dataset, space, &count) < 0 ||
-                            count != all;
+    const bool may_have_holes =
+        all > (array->ranges.is_remote ? COUNTED_REMOTE_CHUNKS_MAX : COUNTED_CHUNKS_MAX) ||
+        tsi_hdf5.H5Dget_num_chunks(array->dataset, space, &count) < 0 || count != all;
     tsi_hdf5_drop(space);
-    return !array->may_have_holes;
+    array->may_have_holes = may_have_holes && array->input.failure.status == TESS_OK;
+    return !may_have_holes;
 }
 
 // Fails if the rest would need more room than all, which no filters of HDF5 do.
-static tess_status
-keep_applied(const struct tsi_codecs *all, uint32_t skipped, struct tsi_codecs *codecs,
-             struct tsi_error *error)
+tess_status
+tsi_hdf5_codecs(const struct tsi_layout *layout, uint32_t skipped, struct tsi_codecs *codecs,
+                struct tsi_error *error)
 {
+    const struct tsi_codecs *all = &layout->codecs;
+    *codecs = (struct tsi_codecs){0};
     // The byte order is no filter.
     skipped <<= all->count > 0 && all->codec[0].kind == TSI_CODEC_SWAP;
     for (int i = 0; i < all->count; i++) {
@@ -194,39 +216,62 @@ keep_applied(const struct tsi_codecs *all, uint32_t skipped, struct tsi_codecs *
                : status;
 }
 
+// The library's own function for the address of a chunk goes through all of the index. This one
+// looks the chunk up, and the driver notes what it would read.
 tess_status
-tsi_hdf5_read(struct tsi_hdf5_array *array, const int64_t *place, unsigned char *out, size_t *bytes,
-              struct tsi_codecs *codecs, struct tsi_error *error)
+tsi_hdf5_locate(struct tsi_hdf5_array *array, const int64_t *place,
+                struct tsi_layout_extent *extent, uint32_t *skipped, struct tsi_error *error)
 {
-    const struct tsi_layout *layout = array->layout;
-    struct slab slab = {{0}, {0}, {0}};
-    bool is_for_library = layout->is_for_library;
-    bool is_edge = false;
-    for (int a = 0; a < layout->shape.ndim; a++) {
-        const int64_t left = array->size[a] - place[a] * layout->chunk[a];
-        slab.start[a] = (hsize_t)place[a] * (hsize_t)layout->chunk[a];
-        slab.size[a] = (hsize_t)layout->chunk[a];
-        slab.inside[a] = left < 0 ? 0 : left < layout->chunk[a] ? (hsize_t)left : slab.size[a];
-        is_edge |= left < layout->chunk[a];
-        is_for_library |= left < layout->chunk[a] && array->size[a] < layout->shape.size[a];
+    const struct slab slab = slab_of(array, place);
+    struct tsi_layout_extent found = {0};
+    *extent = found;
+    if (slab.is_for_library && !array->ranges.is_remote) {
+        return TESS_OK;
     }
-    tess_status status = tsi_hdf5_enter(error);
+    tess_status status = tsi_hdf5_enter(&array->input, error);
     if (status != TESS_OK) {
         return status;
     }
-    uint32_t skipped = 0;
-    const size_t stored_bytes = is_for_library ? 0 : read_stored(array, &slab, out, &skipped);
-    *bytes = stored_bytes > 0 ? stored_bytes : layout->codecs.bytes[0];
-    *codecs = (struct tsi_codecs){.bytes = {*bytes}};
-    if (stored_bytes > 0) {
-        status =
-            keep_applied(&layout->codecs, is_edge && array->has_plain_edges ? UINT32_MAX : skipped,
-                         codecs, error);
-    } else if (!is_for_library && is_lost(array, &slab)) {
-        status = tsi_error_set(error, TESS_EFORMAT, "damaged: the index has it at a wrong place");
-    } else {
-        status = read_elements(array, &slab, out, error);
+    unsigned char untouched = 0;
+    array->input.located = &found;
+    const bool is_found =
+        tsi_hdf5.H5Dread_chunk(array->dataset, H5P_DEFAULT, slab.start, skipped, &untouched) >= 0;
+    array->input.located = NULL;
+    status = tsi_hdf5_leave(TESS_OK, error);
+    *skipped = slab.is_edge && array->has_plain_edges ? UINT32_MAX : *skipped;
+    if (status == TESS_OK && is_found && found.bytes <= array->layout->codecs.room_bytes) {
+        if (slab.is_for_library) {
+            tsi_ranges_want(&array->ranges, found.offset, found.bytes);
+        } else if (found.offset <= TSI_RECIPE_SIZE_MAX) {
+            *extent = found;
+        }
     }
-    tsi_hdf5_leave();
+    return status;
+}
+
+static tess_status
+try_read(struct tsi_hdf5_array *array, const struct slab *slab, unsigned char *out,
+         struct tsi_error *error)
+{
+    tess_status status = tsi_hdf5_enter(&array->input, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    status = !slab->is_for_library && is_lost(array, slab)
+                 ? tsi_error_set(error, TESS_EFORMAT, "damaged: the index has it at a wrong place")
+                 : read_elements(array, slab, out, error);
+    return tsi_hdf5_leave(status, error);
+}
+
+tess_status
+tsi_hdf5_read(struct tsi_hdf5_array *array, const int64_t *place, unsigned char *out,
+              struct tsi_error *error)
+{
+    const struct slab slab = slab_of(array, place);
+    tess_status status = try_read(array, &slab, out, error);
+    while (status == TESS_RUNNING &&
+           (status = tsi_ranges_fetch(&array->ranges, error)) == TESS_OK) {
+        status = try_read(array, &slab, out, error);
+    }
     return status;
 }

@@ -6,21 +6,41 @@
 
 #include <string.h>
 
+#include "engine/base/dtype.h"
 #include "engine/base/saturate.h"
+#include "engine/kernel/kernel.h"
+#include "engine/storage/hdf5/hdf5_driver.h"
+#include "engine/storage/hdf5/hdf5_names.h"
 
 #define BARE_DIMENSION "This is a netCDF dimension but not a netCDF variable"
 
-struct gathering {
-    struct tsi_entry *entry;
-    bool is_scale;
-    tess_status status;
-    struct tsi_error *error;
-};
+// Only numbers, text and references are read; what has variable length is checked first.
+static bool
+is_safe(const struct tsi_hdf5_values *values, size_t count)
+{
+    const hid_t stored = tsi_hdf5.H5Aget_type(values->attribute);
+    const H5T_class_t kind = tsi_hdf5.H5Tget_class(stored);
+    bool is_big_endian = false;
+    bool is = kind == tsi_hdf5.H5Tget_class(values->type);
+    if (kind == H5T_VLEN) {
+        const hid_t item = tsi_hdf5.H5Tget_super(stored);
+        is = is && values->is_converted &&
+             tsi_hdf5_driver_check_values(values->attribute, count, tsi_hdf5.H5Tget_size(item));
+        tsi_hdf5_drop(item);
+    } else if (kind == H5T_STRING) {
+        is = is && (tsi_hdf5.H5Tis_variable_str(stored) <= 0 ||
+                    tsi_hdf5_driver_check_values(values->attribute, count, 1));
+    } else {
+        is = is && (values->is_converted || tsi_hdf5_dtype(stored, &is_big_endian) != TESS_NONE);
+    }
+    tsi_hdf5_drop(stored);
+    return is;
+}
 
 struct tsi_hdf5_values
 tsi_hdf5_read_values(hid_t object, const char *name, hid_t type)
 {
-    struct tsi_hdf5_values values = {.type = type};
+    struct tsi_hdf5_values values = {.type = type, .is_converted = type != 0};
     if (tsi_hdf5.H5Aexists(object, name) <= 0) {
         return values;
     }
@@ -30,9 +50,9 @@ tsi_hdf5_read_values(hid_t object, const char *name, hid_t type)
     const size_t count = (size_t)tsi_hdf5.H5Sget_simple_extent_npoints(values.space);
     const size_t bytes = tsi_saturate_multiply(count, tsi_hdf5.H5Tget_size(values.type));
     values.data = bytes <= TSI_JSON_BYTES_MAX ? tsi_calloc(1, bytes + 1) : NULL;
-    if (values.data != NULL && tsi_hdf5.H5Aread(values.attribute, values.type, values.data) >= 0) {
-        values.count = count;
-    }
+    values.is_read = values.data != NULL && is_safe(&values, count) &&
+                     tsi_hdf5.H5Aread(values.attribute, values.type, values.data) >= 0;
+    values.count = values.is_read ? count : 0;
     return values;
 }
 
@@ -95,9 +115,13 @@ tsi_hdf5_value_of(hid_t object, const char *name, tess_dtype *dtype)
     *dtype = values.type > 0 ? tsi_hdf5_dtype(values.type, &is_big_endian) : TESS_NONE;
     if (values.type > 0 && values.data == NULL) {
         value = NULL;
-    } else if (*dtype != TESS_NONE) {
-        value = tsi_json_of_elements(values.data, values.count, *dtype, is_big_endian);
-    } else if (values.type > 0 && tsi_hdf5.H5Tget_class(values.type) == H5T_STRING) {
+    } else if (values.is_read && *dtype != TESS_NONE) {
+        const size_t width = tess_dtype_bytes(tsi_dtype_part(*dtype));
+        const size_t count = values.count * tess_dtype_bytes(*dtype) / width;
+        tsi_kernel_swap(is_big_endian ? (int64_t)count : 0, values.data, width);
+        tsi_entry_unpad(tsi_hdf5_padding(values.type), *dtype, values.data, values.count);
+        value = tsi_json_of_elements(values.data, values.count, *dtype, false);
+    } else if (values.is_read && tsi_hdf5.H5Tget_class(values.type) == H5T_STRING) {
         value = values.count > 1 ? json_array() : text_at(&values, 0);
         for (size_t i = 0; i < values.count && values.count > 1; i++) {
             json_array_append_new(value, text_at(&values, i));
@@ -131,37 +155,33 @@ tsi_hdf5_is_bare_dimension(hid_t object)
     return has_text(object, "NAME", BARE_DIMENSION);
 }
 
-static herr_t
-gather(hid_t object, const char *name, const H5A_info_t *info, void *user)
+static bool
+is_hidden(const char *name, bool is_of_scale)
 {
     static const char *const hidden[] = {"DIMENSION_LIST", "DIMENSION_LABELS",    "REFERENCE_LIST",
                                          "_Netcdf4Dimid",  "_Netcdf4Coordinates", "_nc3_strict",
                                          "_NCProperties"};
-    struct gathering *gathering = user;
-    bool is_hidden =
-        gathering->is_scale && (strcmp(name, "CLASS") == 0 || strcmp(name, "NAME") == 0);
+    bool is = is_of_scale && (strcmp(name, "CLASS") == 0 || strcmp(name, "NAME") == 0);
     for (size_t i = 0; i < sizeof hidden / sizeof hidden[0]; i++) {
-        is_hidden |= strcmp(name, hidden[i]) == 0;
+        is |= strcmp(name, hidden[i]) == 0;
     }
-    (void)info;
-    tess_dtype dtype = TESS_NONE;
-    if (!is_hidden) {
-        json_t *value = tsi_hdf5_value_of(object, name, &dtype);
-        gathering->status =
-            tsi_entry_set_attribute(gathering->entry, name, value, dtype, gathering->error);
-    }
-    return gathering->status != TESS_OK;
+    return is;
 }
 
 tess_status
 tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *error)
 {
-    struct gathering gathering = {entry, tsi_hdf5_is_scale(object), TESS_OK, error};
-    // The first way fails at once where the order of creation is not kept.
-    return tsi_hdf5.H5Aiterate2(object, H5_INDEX_CRT_ORDER, H5_ITER_INC, NULL, gather,
-                                &gathering) >= 0 ||
-                   tsi_hdf5.H5Aiterate2(object, H5_INDEX_NAME, H5_ITER_INC, NULL, gather,
-                                        &gathering) >= 0
-               ? gathering.status
-               : tsi_hdf5_fail(error);
+    struct tsi_hdf5_names names = {0};
+    const bool is_scale = tsi_hdf5_is_scale(object);
+    tess_status status = tsi_hdf5_names_of_attributes(object, &names, error);
+    for (size_t i = 0; i < names.list.count && status == TESS_OK; i++) {
+        const char *name = names.list.items[i].text;
+        if (!is_hidden(name, is_scale)) {
+            tess_dtype dtype = TESS_NONE;
+            json_t *value = tsi_hdf5_value_of(object, name, &dtype);
+            status = tsi_entry_set_attribute(entry, name, value, dtype, error);
+        }
+    }
+    tsi_hdf5_names_fini(&names);
+    return status;
 }

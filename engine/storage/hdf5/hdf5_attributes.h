@@ -16,6 +16,8 @@ struct tsi_hdf5_values {
     hid_t attribute;
     hid_t type;
     hid_t space;
+    bool is_converted; // `type` is the caller's
+    bool is_read;
     size_t count; // 0 if there is no such attribute, or it cannot be read
     void *data;
 };

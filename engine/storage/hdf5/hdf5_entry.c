@@ -3,14 +3,15 @@
 // Groups and datasets of HDF5. A contiguous dataset is a flat array, which tasks read without the
 // library. A chunked one is a layout whose codecs are its filters, if all are known here.
 
+#include "engine/storage/hdf5/hdf5_entry.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/dtype.h"
 #include "engine/kernel/kernel.h"
-#include "engine/storage/hdf5/hdf5.h"
-#include "engine/storage/hdf5/hdf5_scales.h"
+#include "engine/storage/hdf5/hdf5_names.h"
 
 // Of the pieces in which the library reads what has no chunks.
 #define PIECE_BYTES (INT64_C(1) << 20)
@@ -29,48 +30,38 @@ static const struct {
     {32015, TSI_CODEC_ZSTD},
 };
 
-struct tsi_hdf5_catalog {
-    struct tsi_hdf5_scales scales; // under TSI_LOCK_HDF5
-};
-
-struct listing {
-    struct tsi_entry *entry;
-    tess_status status;
-    struct tsi_error *error;
-};
-
-static herr_t
-list_member(hid_t group, const char *name, const struct tsi_hdf5_link *link, void *user)
+// A member that cannot be read is listed, and refused when it is described.
+static bool
+is_listed(hid_t group, const char *name)
 {
-    struct listing *listing = user;
+    struct tsi_error *failure = &tsi_hdf5_input->failure;
+    const tess_status before = failure->status;
     const hid_t member = tsi_hdf5.H5Oopen(group, name, H5P_DEFAULT);
     const H5I_type_t kind = tsi_hdf5.H5Iget_type(member);
-    (void)link;
-    if (member < 0 || kind == H5I_GROUP ||
-        (kind == H5I_DATASET && !tsi_hdf5_is_bare_dimension(member))) {
-        const char *shown =
-            strstr(name, TSI_HDF5_NO_SCALE) == name ? name + strlen(TSI_HDF5_NO_SCALE) : name;
-        listing->status =
-            tsi_names_add(&listing->entry->members, shown, strlen(shown), listing->error);
-    }
+    const bool is = member < 0 || kind == H5I_GROUP ||
+                    (kind == H5I_DATASET && !tsi_hdf5_is_bare_dimension(member));
     tsi_hdf5_drop(member);
-    return listing->status != TESS_OK;
+    failure->status = failure->status == TESS_EFORMAT ? before : failure->status;
+    return is;
 }
 
 static tess_status
 list_members(hid_t group, struct tsi_entry *entry, struct tsi_error *error)
 {
-    struct listing listing = {entry, TESS_OK, error};
+    struct tsi_hdf5_names names = {0};
+    tess_status status = tsi_hdf5_names_of_links(group, &names, error);
     entry->told.is_group = true;
-    // This fails at once where the order of creation is not kept.
-    entry->has_order = tsi_hdf5_each_link(group, H5_INDEX_CRT_ORDER, list_member, &listing) >= 0;
-    if (!entry->has_order) {
-        entry->members.list.count = 0;
-        if (tsi_hdf5_each_link(group, H5_INDEX_NAME, list_member, &listing) < 0) {
-            return tsi_hdf5_fail(error);
-        }
+    entry->has_order = true;
+    for (size_t i = 0; i < names.list.count && status == TESS_OK; i++) {
+        const char *name = names.list.items[i].text;
+        const char *shown =
+            strstr(name, TSI_HDF5_NO_SCALE) == name ? name + strlen(TSI_HDF5_NO_SCALE) : name;
+        status = is_listed(group, name)
+                     ? tsi_names_add(&entry->members, shown, strlen(shown), error)
+                     : TESS_OK;
     }
-    return listing.status;
+    tsi_hdf5_names_fini(&names);
+    return status;
 }
 
 static tess_status
@@ -195,18 +186,26 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
     }
     const hid_t creation = tsi_hdf5.H5Dget_create_plist(dataset);
     const H5D_layout_t kind = tsi_hdf5.H5Pget_layout(creation);
+    const bool has_outside_files = tsi_hdf5.H5Pget_external_count(creation) != 0;
+    entry->padding = tsi_hdf5_padding(type);
     if (tsi_hdf5.H5Pget_fill_value(creation, type, layout->fill) >= 0) {
         tsi_kernel_swap(is_big_endian ? 2 : 0, layout->fill,
                         tess_dtype_bytes(tsi_dtype_part(layout->dtype)));
-        entry->told.fill_value = layout->fill;
+        entry->told.fill_value = entry->fill;
     }
-    layout->location = (struct tsi_location){
-        .backend = TSI_BACKEND_FILE, .path = file->name, .state = tsi_disk_state(file)};
+    const bool is_remote = tsi_hdf5_input->ranges->is_remote;
+    if (!is_remote) {
+        layout->location = (struct tsi_location){
+            .backend = TSI_BACKEND_FILE, .path = file->name, .state = tsi_disk_state(file)};
+    }
     layout->shape = entry->told.shape;
-    layout->keys = TSI_KEYS_PLAIN;
+    layout->keys = is_remote ? TSI_KEYS_HDF5 : TSI_KEYS_PLAIN;
     tsi_flat_order(layout->shape.ndim, false, layout->order);
-    if (kind == H5D_CONTIGUOUS && tsi_hdf5.H5Pget_external_count(creation) == 0 &&
-        tsi_hdf5.H5Dget_storage_size(dataset) > 0) {
+    if (is_remote && (kind == H5D_VIRTUAL || has_outside_files)) {
+        tsi_error_set(&entry->refusal, TESS_EFORMAT,
+                      "virtual and externally stored datasets are not supported on a server");
+    } else if (kind == H5D_CONTIGUOUS && !has_outside_files &&
+               tsi_hdf5.H5Dget_storage_size(dataset) > 0) {
         tsi_entry_set_flat(entry, file, (int64_t)tsi_hdf5.H5Dget_offset(dataset), false,
                            is_big_endian);
         tsi_entry_check_flat(entry, (uint64_t)file->info.st_size);
@@ -215,7 +214,7 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
     } else {
         set_pieces(layout);
     }
-    if (kind == H5D_VIRTUAL) {
+    if (kind == H5D_VIRTUAL && !is_remote) {
         set_virtual(entry, dataset);
     }
     if (!entry->is_flat && entry->refusal.status == TESS_OK) {
@@ -243,6 +242,14 @@ find_home(hid_t dataset, struct tsi_entry *entry, struct tsi_disk_file *file,
 {
     char name[TSI_PATH_MAX];
     char resolved[TSI_PATH_MAX];
+    if (tsi_hdf5_input->ranges->is_remote) {
+        *file = tsi_hdf5_input->ranges->file;
+        if (!find_name(dataset, false, name)) {
+            return tsi_hdf5_fail(error);
+        }
+        entry->layout.name = tsi_arena_strdup(&entry->arena, name);
+        return entry->layout.name != NULL ? TESS_OK : tsi_entry_no_memory(error);
+    }
     if (tsi_hdf5.H5Fget_name(dataset, name, sizeof name) <= 0 || realpath(name, resolved) == NULL ||
         !find_name(dataset, strcmp(resolved, entry->layout.location.path) != 0, name)) {
         return tsi_hdf5_fail(error);
@@ -255,7 +262,7 @@ find_home(hid_t dataset, struct tsi_entry *entry, struct tsi_disk_file *file,
 }
 
 static tess_status
-describe_dataset(struct tsi_hdf5_catalog *catalog, hid_t dataset, struct tsi_entry *entry,
+describe_dataset(struct tsi_hdf5_scales *scales, hid_t dataset, struct tsi_entry *entry,
                  struct tsi_error *error)
 {
     int64_t size[H5S_MAX_RANK] = {0};
@@ -272,8 +279,7 @@ describe_dataset(struct tsi_hdf5_catalog *catalog, hid_t dataset, struct tsi_ent
     if (status == TESS_OK) {
         struct tsi_hdf5_scales foreign = {0};
         const bool is_here = strcmp(file.name, entry->layout.location.path) == 0;
-        status =
-            tsi_hdf5_scales_apply(is_here ? &catalog->scales : &foreign, dataset, entry, error);
+        status = tsi_hdf5_scales_apply(is_here ? scales : &foreign, dataset, entry, error);
         tsi_hdf5_scales_fini(&foreign);
     }
     if (status == TESS_OK) {
@@ -281,9 +287,12 @@ describe_dataset(struct tsi_hdf5_catalog *catalog, hid_t dataset, struct tsi_ent
         set_storage(entry, dataset, type, &file);
         tsi_hdf5_drop(type);
     }
-    if (memcmp(entry->told.shape.size, size, sizeof entry->told.shape.size) != 0) {
+    if (entry->told.dtype != TESS_NONE &&
+        memcmp(entry->told.shape.size, size, sizeof entry->told.shape.size) != 0) {
         set_fill_of_netcdf(&entry->layout, dataset);
     }
+    memcpy(entry->fill, entry->layout.fill, sizeof entry->fill);
+    tsi_entry_unpad(entry->padding, entry->told.dtype, entry->fill, 1);
     tsi_disk_close(&file);
     return status;
 }
@@ -300,9 +309,9 @@ open_object(hid_t file, const char *name)
     return object >= 0 ? object : tsi_hdf5.H5Oopen(file, name[0] != '\0' ? name : "/", H5P_DEFAULT);
 }
 
-static tess_status
-describe(struct tsi_hdf5_catalog *catalog, hid_t file, const char *name, struct tsi_entry *entry,
-         struct tsi_error *error)
+tess_status
+tsi_hdf5_entry_fill(struct tsi_hdf5_scales *scales, hid_t file, const char *name,
+                    struct tsi_entry *entry, struct tsi_error *error)
 {
     const hid_t object = open_object(file, name);
     if (object < 0) {
@@ -320,40 +329,8 @@ describe(struct tsi_hdf5_catalog *catalog, hid_t file, const char *name, struct 
     if (status == TESS_OK) {
         status = tsi_hdf5.H5Iget_type(object) == H5I_GROUP
                      ? list_members(object, entry, error)
-                     : describe_dataset(catalog, object, entry, error);
+                     : describe_dataset(scales, object, entry, error);
     }
     tsi_hdf5_drop(object);
-    return status;
-}
-
-struct tsi_hdf5_catalog *
-tsi_hdf5_catalog_new(void)
-{
-    return tsi_calloc(1, sizeof(struct tsi_hdf5_catalog));
-}
-
-void
-tsi_hdf5_catalog_free(struct tsi_hdf5_catalog *catalog)
-{
-    if (catalog != NULL) {
-        tsi_hdf5_scales_fini(&catalog->scales);
-        tsi_free(catalog);
-    }
-}
-
-tess_status
-tsi_hdf5_describe(struct tsi_hdf5_catalog *catalog, const struct tsi_objects *objects,
-                  const char *name, struct tsi_entry *entry, struct tsi_error *error)
-{
-    hid_t file = 0;
-    entry->told.format = "hdf5";
-    entry->layout.location = *objects->location;
-    tess_status status = tsi_hdf5_enter(error);
-    if (status == TESS_OK) {
-        status = tsi_hdf5_open_file(objects->root.name, &file, error);
-        status = status == TESS_OK ? describe(catalog, file, name, entry, error) : status;
-        tsi_hdf5_drop(file);
-        tsi_hdf5_leave();
-    }
     return status;
 }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// No file stays open between tasks. A file is opened with the library's default lock, as the
-// library itself opens the sources of virtual datasets: it cannot have one file open in two ways.
-// Locks fail on many network file systems, so each task also sees, before and after it reads, that
-// the file is as it was.
+// No descriptor stays open between tasks. A file is read under a shared lock, as the library's own
+// driver would take it. Locks fail on many network file systems, so each task also sees, before and
+// after it reads, that the file is as it was.
 
 #include "engine/storage/hdf5/hdf5_library.h"
 
 #include <errno.h>
-#include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -18,9 +17,8 @@
 #include "engine/storage/recipe.h"
 
 struct tsi_hdf5 tsi_hdf5;
-
-// Of the library that was loaded, such as 110 for 1.10.
-static unsigned version;
+unsigned tsi_hdf5_version;
+struct tsi_hdf5_input *tsi_hdf5_input;
 
 // Packages of Python point HDF5_PLUGIN_PATH at plug-ins for an HDF5 of their own, which hides the
 // system's.
@@ -31,7 +29,7 @@ start_library(void)
     unsigned minor = 0;
     unsigned release = 0;
     tsi_hdf5.H5get_libversion(&major, &minor, &release);
-    version = 100 * major + minor;
+    tsi_hdf5_version = 100 * major + minor;
     if (access(H5_DEFAULT_PLUGINDIR, R_OK) == 0) {
         tsi_hdf5.H5PLprepend(H5_DEFAULT_PLUGINDIR);
     }
@@ -51,25 +49,67 @@ static struct tsi_library iterators[] = {
 static H5E_auto2_t printer;
 static void *printer_data;
 
+static tess_status
+lock_input(struct tsi_hdf5_input *input, struct tsi_error *error)
+{
+    if (input == NULL || input->is_locked || input->ranges->is_remote) {
+        return TESS_OK;
+    }
+    const char *wish = getenv("HDF5_USE_FILE_LOCKING");
+    const bool uses_locks = wish == NULL || (strcmp(wish, "FALSE") != 0 && strcmp(wish, "0") != 0);
+    if (uses_locks && flock(input->ranges->file.descriptor, LOCK_SH | LOCK_NB) != 0 &&
+        errno == EWOULDBLOCK) {
+        return tsi_error_set(error, TESS_EIO,
+                             "it is open for writing, so some data may not be in it yet; close it "
+                             "first, or flush it and start with HDF5_USE_FILE_LOCKING=FALSE");
+    }
+    input->is_locked = true;
+    return TESS_OK;
+}
+
 tess_status
-tsi_hdf5_enter(struct tsi_error *error)
+tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error)
 {
     tess_status status = tsi_library_load(&library, error);
-    status = status == TESS_OK ? tsi_library_load(&iterators[version >= 112], error) : status;
-    if (status == TESS_OK) {
-        tsi_lock_take(TSI_LOCK_HDF5);
-        tsi_hdf5.H5open();
-        tsi_hdf5.H5Eget_auto2(H5E_DEFAULT, &printer, &printer_data);
-        tsi_hdf5.H5Eset_auto2(H5E_DEFAULT, NULL, NULL);
+    status =
+        status == TESS_OK ? tsi_library_load(&iterators[tsi_hdf5_version >= 112], error) : status;
+    status = status == TESS_OK ? lock_input(input, error) : status;
+    if (status != TESS_OK) {
+        return status;
     }
+    tsi_lock_take(TSI_LOCK_HDF5);
+    tsi_hdf5_input = input;
+    if (input != NULL) {
+        input->failure.status = TESS_OK;
+    }
+    tsi_hdf5.H5open();
+    tsi_hdf5.H5Eget_auto2(H5E_DEFAULT, &printer, &printer_data);
+    tsi_hdf5.H5Eset_auto2(H5E_DEFAULT, NULL, NULL);
+    return TESS_OK;
+}
+
+static bool
+has_failed(void)
+{
+    return tsi_hdf5_input != NULL && tsi_hdf5_input->failure.status != TESS_OK;
+}
+
+tess_status
+tsi_hdf5_leave(tess_status status, struct tsi_error *error)
+{
+    status = has_failed() ? tsi_hdf5_fail(error) : status;
+    tsi_hdf5.H5Eset_auto2(H5E_DEFAULT, printer, printer_data);
+    tsi_hdf5_input = NULL;
+    tsi_lock_give(TSI_LOCK_HDF5);
     return status;
 }
 
 void
-tsi_hdf5_leave(void)
+tsi_hdf5_note_failure(const struct tsi_error *failure)
 {
-    tsi_hdf5.H5Eset_auto2(H5E_DEFAULT, printer, printer_data);
-    tsi_lock_give(TSI_LOCK_HDF5);
+    if (!has_failed() || failure->status == TESS_RUNNING) {
+        tsi_hdf5_input->failure = *failure;
+    }
 }
 
 void
@@ -90,7 +130,7 @@ tell_cause(unsigned depth, const H5E_error2_t *cause, void *error)
         tsi_error_set(
             error, TESS_EFORMAT,
             "its format is not supported: the installed HDF5 %u.%u is too old for it (%s)",
-            version / 100, version % 100, cause->desc);
+            tsi_hdf5_version / 100, tsi_hdf5_version % 100, cause->desc);
     } else {
         tsi_error_set(error, TESS_EFORMAT, "HDF5: %s", cause->desc);
     }
@@ -100,46 +140,19 @@ tell_cause(unsigned depth, const H5E_error2_t *cause, void *error)
 tess_status
 tsi_hdf5_fail(struct tsi_error *error)
 {
+    if (has_failed()) {
+        return tsi_error_set(error, tsi_hdf5_input->failure.status, "%s",
+                             tsi_hdf5_input->failure.text);
+    }
     tsi_error_set(error, TESS_EFORMAT, "HDF5 cannot read it");
     tsi_hdf5.H5Ewalk2(H5E_DEFAULT, H5E_WALK_UPWARD, tell_cause, error);
     return TESS_EFORMAT;
 }
 
-static bool
-has_writer(const char *path)
-{
-    const int file = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    const bool has = file >= 0 && flock(file, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    if (file >= 0) {
-        close(file);
-    }
-    return has;
-}
-
-tess_status
-tsi_hdf5_open_file(const char *path, hid_t *file, struct tsi_error *error)
-{
-    *file = tsi_hdf5.H5Fopen(path, TSI_HDF5_READ_ONLY, H5P_DEFAULT);
-    if (*file >= 0) {
-        return TESS_OK;
-    }
-    if (has_writer(path)) {
-        return tsi_error_set(error, TESS_EIO,
-                             "it is open for writing, so some data may not be in it yet; close it "
-                             "first, or flush it and start with HDF5_USE_FILE_LOCKING=FALSE");
-    }
-    const hid_t settings = tsi_hdf5.H5Pcreate(*tsi_hdf5.H5P_CLS_FILE_ACCESS_ID_g);
-    tsi_hdf5.H5Pset_file_locking(settings, false, true);
-    *file = tsi_hdf5.H5Fopen(path, TSI_HDF5_READ_ONLY, settings);
-    const tess_status status = *file >= 0 ? TESS_OK : tsi_hdf5_fail(error);
-    tsi_hdf5_drop(settings);
-    return status;
-}
-
 herr_t
-tsi_hdf5_each_link(hid_t group, H5_index_t index, tsi_hdf5_visit *visit, void *user)
+tsi_hdf5_each_link(hid_t group, tsi_hdf5_visit *visit, void *user)
 {
-    return iterate(group, index, H5_ITER_INC, NULL, visit, user);
+    return iterate(group, H5_INDEX_NAME, H5_ITER_NATIVE, NULL, visit, user);
 }
 
 int
@@ -180,15 +193,15 @@ number_dtype(hid_t type, bool *is_big_endian)
     const H5T_order_t order = tsi_hdf5.H5Tget_order(type);
     const H5T_class_t kind = tsi_hdf5.H5Tget_class(type);
     *is_big_endian = order == H5T_ORDER_BE;
-    if (order == H5T_ORDER_VAX || bytes > 8 || __builtin_popcountl(bytes) != 1 ||
-        tsi_hdf5.H5Tget_precision(type) != 8 * bytes) {
+    if (order == H5T_ORDER_VAX || bytes > 8 || __builtin_popcountl(bytes) != 1) {
         return TESS_NONE;
     }
     if (kind == H5T_INTEGER || kind == H5T_BITFIELD) {
         const bool is_signed = kind == H5T_INTEGER && tsi_hdf5.H5Tget_sign(type) == H5T_SGN_2;
         return (tess_dtype)((is_signed ? TESS_I8 : TESS_U8) + __builtin_ctzl(bytes));
     }
-    switch (kind == H5T_FLOAT ? tsi_hdf5.H5Tget_ebias(type) : 0) {
+    const bool is_full = kind == H5T_FLOAT && tsi_hdf5.H5Tget_precision(type) == 8 * bytes;
+    switch (is_full ? tsi_hdf5.H5Tget_ebias(type) : 0) {
     case 15:
         return bytes == 2 ? TESS_F16 : TESS_NONE;
     case 127:
@@ -200,11 +213,12 @@ number_dtype(hid_t type, bool *is_big_endian)
     }
 }
 
-// h5py and netCDF4 store a complex number as a struct of "r" and "i".
+// h5py and netCDF4 store a complex number as a struct of "r" and "i", MATLAB as one of "real" and
+// "imag".
 static tess_dtype
 complex_dtype(hid_t type, bool *is_big_endian)
 {
-    if (!has_members(type, "r", "i")) {
+    if (!has_members(type, "r", "i") && !has_members(type, "real", "imag")) {
         return TESS_NONE;
     }
     const hid_t real = tsi_hdf5.H5Tget_member_type(type, 0);
@@ -234,5 +248,22 @@ tsi_hdf5_dtype(hid_t type, bool *is_big_endian)
     if (tsi_hdf5.H5Tget_size(type) != tess_dtype_bytes(dtype)) {
         return TESS_NONE;
     }
-    return tess_dtype_bytes(dtype) == 1 && has_members(type, "FALSE", "TRUE") ? TESS_BOOL : dtype;
+    return tess_dtype_bytes(dtype) == 1 && tsi_hdf5.H5Tget_precision(type) == 8 &&
+                   has_members(type, "FALSE", "TRUE")
+               ? TESS_BOOL
+               : dtype;
+}
+
+struct tsi_padding
+tsi_hdf5_padding(hid_t type)
+{
+    const H5T_class_t kind = tsi_hdf5.H5Tget_class(type);
+    if (kind != H5T_INTEGER && kind != H5T_BITFIELD && kind != H5T_ENUM) {
+        return (struct tsi_padding){0};
+    }
+    const int bits = 8 * (int)tsi_hdf5.H5Tget_size(type);
+    const int low = tsi_hdf5.H5Tget_offset(type);
+    const int high = bits - low - (int)tsi_hdf5.H5Tget_precision(type);
+    return low >= 0 && high >= 0 && low + high < bits ? (struct tsi_padding){low, high}
+                                                      : (struct tsi_padding){0};
 }

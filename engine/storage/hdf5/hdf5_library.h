@@ -6,9 +6,14 @@
 #define TSI_STORAGE_HDF5_HDF5_LIBRARY_H
 
 #include <hdf5.h>
+#if __has_include(<H5FDdevelop.h>)
+#include <H5FDdevelop.h>
+#include <H5Tdevelop.h>
+#endif
 
-#include "engine/storage/backend/disk.h"
+#include "engine/storage/entry.h"
 #include "engine/storage/library.h"
+#include "engine/storage/ranges.h"
 
 #define TSI_HDF5_FILES                                                                             \
     "libhdf5_serial.so.103\0libhdf5_serial.so.310\0libhdf5.so.103\0libhdf5.so.310"
@@ -24,7 +29,7 @@
     ROW(H5get_libversion) ROW(H5Rdereference2) ROW(H5Zfilter_avail) \
     ROW(H5Dopen2) ROW(H5Dget_space) ROW(H5Dget_type) ROW(H5Dget_create_plist) ROW(H5Dget_offset) \
     ROW(H5Dget_storage_size) ROW(H5Dget_chunk_storage_size) ROW(H5Dread_chunk) ROW(H5Dread) \
-    ROW(H5Dvlen_reclaim) ROW(H5Pcreate) ROW(H5Pset_file_locking) ROW(H5Pset_elink_cb) \
+    ROW(H5Dvlen_reclaim) ROW(H5Pcreate) ROW(H5Pset_driver) ROW(H5Pset_elink_cb) \
     ROW(H5Pset_chunk_cache) ROW(H5Pget_layout) ROW(H5Pget_chunk) ROW(H5Pget_chunk_opts) \
     ROW(H5Pget_external_count) ROW(H5Pget_nfilters) ROW(H5Pget_filter2) ROW(H5Pget_fill_value) \
     ROW(H5Screate_simple) ROW(H5Sselect_hyperslab) ROW(H5Sget_simple_extent_dims) \
@@ -37,25 +42,46 @@
     ROW(H5T_STD_REF_OBJ_g) ROW(H5T_NATIVE_INT_g) ROW(H5Rcreate) ROW(H5Rget_name) \
     ROW(H5PLprepend) ROW(H5Lexists) ROW(H5Dget_num_chunks) ROW(H5Pget_virtual_count) \
     ROW(H5Pget_virtual_filename) ROW(H5Pget_virtual_dsetname) ROW(H5Pfill_value_defined) \
-    ROW(H5Pget_virtual_vspace) ROW(H5Sget_select_bounds)
+    ROW(H5Pget_virtual_vspace) ROW(H5Sget_select_bounds) ROW(H5FDregister) ROW(H5Tregister) \
+    ROW(H5Tget_tag) ROW(H5Tset_tag) ROW(H5Iget_file_id) ROW(H5Fget_vfd_handle) ROW(H5Tget_offset)
 // clang-format on
 
 extern struct tsi_hdf5 {
     TSI_HDF5_SYMBOLS(TSI_LIBRARY_FIELD)
 } tsi_hdf5;
 
-// All else is called between these two. Fails as tsi_library_load(), and is not left then.
-tess_status tsi_hdf5_enter(struct tsi_error *error);
-void tsi_hdf5_leave(void);
+// Of the library that was loaded, such as 110 for 1.10.
+extern unsigned tsi_hdf5_version;
+
+// The file that one thread reads through the library. Set the first field and zero the rest.
+struct tsi_hdf5_input {
+    struct tsi_ranges *ranges;
+    bool is_locked;
+    // If this is set, a read of elements only tells where they are.
+    struct tsi_layout_extent *located;
+    // Why a read failed since the library was entered; the library hides some such failures.
+    // TESS_RUNNING: blocks have to be fetched from a server, and the call repeated.
+    struct tsi_error failure;
+};
+
+// The input of the thread that is inside of the library.
+extern struct tsi_hdf5_input *tsi_hdf5_input;
+
+// All else is called between these two. `input` may be NULL if handles are only closed. Fails as
+// tsi_library_load(), and with TESS_EIO if a writer has the file locked; it is not left then.
+tess_status tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error);
+
+// Returns the failure of the input if it has one, and else `status`.
+tess_status tsi_hdf5_leave(tess_status status, struct tsi_error *error);
+
+// Gives the input a failure. Missing blocks come before any other, and else the first one stays.
+void tsi_hdf5_note_failure(const struct tsi_error *failure);
 
 // Closes a handle of any kind, if it is one.
 void tsi_hdf5_drop(hid_t handle);
 
-// Fails with TESS_EFORMAT, and with what the library says of its last call.
+// Fails as the input has, or else with TESS_EFORMAT and what the library says of its last call.
 tess_status tsi_hdf5_fail(struct tsi_error *error);
-
-// Opens a file to be read. Fails with TESS_EIO if a writer has it locked.
-tess_status tsi_hdf5_open_file(const char *path, hid_t *file, struct tsi_error *error);
 
 // The start of H5L_info_t, which all versions of the library share.
 struct tsi_hdf5_link {
@@ -66,15 +92,19 @@ struct tsi_hdf5_link {
     uint64_t address; // of a hard link
 };
 
-// Visits the links of a group until `visit` returns other than 0, which is then the result.
+// Visits the links of a group in their stored order until `visit` returns other than 0, which is
+// then the result.
 typedef herr_t tsi_hdf5_visit(hid_t group, const char *name, const struct tsi_hdf5_link *link,
                               void *user);
-herr_t tsi_hdf5_each_link(hid_t group, H5_index_t index, tsi_hdf5_visit *visit, void *user);
+herr_t tsi_hdf5_each_link(hid_t group, tsi_hdf5_visit *visit, void *user);
 
 // The sizes of a dataset, and its unlimited axes. Returns their number, or −1.
 int tsi_hdf5_sizes(hid_t dataset, int64_t size[H5S_MAX_RANK], uint32_t *unlimited);
 
 // TESS_NONE if elements of `type` have no dtype.
 tess_dtype tsi_hdf5_dtype(hid_t type, bool *is_big_endian);
+
+// The bits of an integer type that are no part of its value.
+struct tsi_padding tsi_hdf5_padding(hid_t type);
 
 #endif

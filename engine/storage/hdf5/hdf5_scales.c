@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "engine/base/checksum.h"
+#include "engine/storage/hdf5/hdf5_names.h"
 
 // A line of REFERENCE_LIST.
 struct use {
@@ -22,7 +23,6 @@ struct search {
     struct tsi_hdf5_scales *scales;
     hid_t dataset;
     struct tsi_entry *entry;
-    bool wants_numbers; // of the group that is being indexed
     bool lacks_memory;
 };
 
@@ -36,11 +36,13 @@ tsi_hdf5_scales_fini(struct tsi_hdf5_scales *scales)
     tsi_map_fini(&scales->groups);
 }
 
-// The first value of a key stays.
+// The first value of a key stays. What was found out after a failed read may be incomplete.
 static void
 remember(struct search *search, struct tsi_map *map, uint64_t key, uint64_t value)
 {
-    search->lacks_memory |= tsi_map_get(map, key) == NULL && !tsi_map_put(map, key, value);
+    if (tsi_hdf5_input->failure.status == TESS_OK && tsi_map_get(map, key) == NULL) {
+        search->lacks_memory |= !tsi_map_put(map, key, value);
+    }
 }
 
 static void
@@ -53,25 +55,37 @@ remember_name(struct search *search, uint64_t address, const char *name)
     }
 }
 
-static herr_t
-index_member(hid_t group, const char *name, const struct tsi_hdf5_link *link, void *user)
+static void
+remember_number(struct search *search, hid_t group, const struct tsi_hdf5_name *name)
 {
-    struct search *search = user;
-    if (link->type == H5L_TYPE_HARD && !search->wants_numbers) {
-        remember_name(search, link->address, name);
-    } else if (link->type == H5L_TYPE_HARD) {
-        tess_dtype dtype = TESS_NONE;
-        const hid_t member = tsi_hdf5.H5Oopen(group, name, H5P_DEFAULT);
-        json_t *number =
-            tsi_hdf5_is_scale(member) ? tsi_hdf5_value_of(member, "_Netcdf4Dimid", &dtype) : NULL;
-        if (json_is_integer(number)) {
-            remember(search, &search->scales->numbers, (uint64_t)json_integer_value(number),
-                     link->address);
-        }
-        json_decref(number);
-        tsi_hdf5_drop(member);
+    tess_dtype dtype = TESS_NONE;
+    const hid_t member = tsi_hdf5.H5Oopen(group, name->text, H5P_DEFAULT);
+    json_t *number =
+        tsi_hdf5_is_scale(member) ? tsi_hdf5_value_of(member, "_Netcdf4Dimid", &dtype) : NULL;
+    if (json_is_integer(number)) {
+        remember(search, &search->scales->numbers, (uint64_t)json_integer_value(number),
+                 name->address);
     }
-    return search->lacks_memory;
+    json_decref(number);
+    tsi_hdf5_drop(member);
+}
+
+static bool
+index_group(struct search *search, hid_t group, bool wants_numbers)
+{
+    struct tsi_hdf5_names names = {0};
+    const bool is_read = tsi_hdf5_names_of_links(group, &names, NULL) == TESS_OK;
+    search->lacks_memory |= names.lacks_memory;
+    for (size_t i = 0; i < names.list.count && is_read; i++) {
+        const struct tsi_hdf5_name *name = &names.list.items[i];
+        if (name->address != 0 && wants_numbers) {
+            remember_number(search, group, name);
+        } else if (name->address != 0) {
+            remember_name(search, name->address, name->text);
+        }
+    }
+    tsi_hdf5_names_fini(&names);
+    return is_read;
 }
 
 // Looks `key` up in the names or the numbers, and indexes groups from the dataset's upwards until
@@ -80,17 +94,17 @@ static const uint64_t *
 look_up(struct search *search, struct tsi_map *map, uint64_t key)
 {
     char path[TSI_PATH_MAX] = "";
-    search->wants_numbers = map == &search->scales->numbers;
+    const bool wants_numbers = map == &search->scales->numbers;
     tsi_hdf5.H5Iget_name(search->dataset, path, sizeof path);
     for (char *slash; tsi_map_get(map, key) == NULL && (slash = strrchr(path, '/')) != NULL;) {
         *slash = '\0';
-        const uint64_t mark = tsi_checksum(path, strlen(path)) + search->wants_numbers;
+        const uint64_t mark = tsi_checksum(path, strlen(path)) + wants_numbers;
         if (tsi_map_get(&search->scales->groups, mark) != NULL) {
             continue;
         }
         const hid_t group =
             tsi_hdf5.H5Oopen(search->dataset, slash > path ? path : "/", H5P_DEFAULT);
-        if (tsi_hdf5_each_link(group, H5_INDEX_NAME, index_member, search) == 0) {
+        if (index_group(search, group, wants_numbers)) {
             remember(search, &search->scales->groups, mark, 0);
         }
         tsi_hdf5_drop(group);

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "engine/storage/hdf5/hdf5.h"
-#include "engine/storage/hdf5/hdf5_library.h"
+#include "engine/storage/hdf5/hdf5_driver.h"
 
 // Looks for `name` where HDF5 does: as it is, beside the virtual file, and beside what that is a
 // link to.
@@ -34,7 +34,7 @@ find_source(const char *home, const char *name, char found[TSI_PATH_MAX])
 static tess_status
 check_source(const char *path, const char *name, struct tsi_error *error)
 {
-    const hid_t file = tsi_hdf5.H5Fopen(path, TSI_HDF5_READ_ONLY, H5P_DEFAULT);
+    const hid_t file = tsi_hdf5_driver_open_other(path);
     const bool is_there = file < 0 || tsi_hdf5.H5Lexists(file, name, H5P_DEFAULT) > 0;
     const hid_t dataset = file >= 0 && is_there ? tsi_hdf5.H5Dopen2(file, name, H5P_DEFAULT) : -1;
     const tess_status status = is_there && dataset < 0 ? tsi_hdf5_fail(error) : TESS_OK;
@@ -63,10 +63,10 @@ may_overlap(hid_t creation, size_t mapping, const struct tsi_part *part)
 }
 
 tess_status
-tsi_hdf5_check_sources(const struct tsi_hdf5_array *array, const struct tsi_part *part,
+tsi_hdf5_check_sources(struct tsi_hdf5_array *array, const struct tsi_part *part,
                        struct tsi_error *error)
 {
-    tess_status status = tsi_hdf5_enter(error);
+    tess_status status = tsi_hdf5_enter(&array->input, error);
     if (status != TESS_OK) {
         return status;
     }
@@ -88,6 +88,7 @@ tsi_hdf5_check_sources(const struct tsi_hdf5_array *array, const struct tsi_part
         }
     }
     tsi_hdf5_drop(creation);
-    tsi_hdf5_leave();
-    return status;
+    // The message of the failure names the source.
+    array->input.failure.status = TESS_OK;
+    return tsi_hdf5_leave(status, error);
 }

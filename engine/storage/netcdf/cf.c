@@ -60,8 +60,10 @@ read_masks(const struct tsi_entry *entry, const char *name, struct tsi_cf *cf,
     for (size_t i = 0; i < count; i++) {
         const json_t *one = json_is_array(all) ? json_array_get(all, i) : all;
         double value = 0;
-        if (!(tsi_json_real(one, &value) || read_base64(json_string_value(one), &value)) ||
-            !add_mask(cf, entry->told.dtype, value)) {
+        const bool is_number =
+            tsi_json_real(one, &value) || read_base64(json_string_value(one), &value);
+        cf->has_text_mask |= !is_number && json_is_string(one);
+        if (is_number ? !add_mask(cf, entry->told.dtype, value) : !json_is_string(one)) {
             return tsi_error_set(error, TESS_EFORMAT, "the attribute '%s' is not up to %d numbers",
                                  name, TSI_CF_MASKS_MAX);
         }
@@ -93,7 +95,9 @@ decoded_dtype(const struct tsi_cf *cf, int single_count)
     if (cf->has_scale) {
         return single_count == 1 ? TESS_F32 : TESS_F64;
     }
-    return is_float || cf->mask_count == 0 ? cf->meant : bytes <= 2 ? TESS_F32 : TESS_F64;
+    return is_float || (cf->mask_count == 0 && !cf->has_text_mask) ? cf->meant
+           : bytes <= 2                                            ? TESS_F32
+                                                                   : TESS_F64;
 }
 
 tess_status
@@ -125,17 +129,22 @@ tsi_cf_read(const struct tsi_entry *entry, struct tsi_cf *cf, struct tsi_error *
     return status;
 }
 
-// The element that _FillValue stands for; false if there is none.
+bool
+tsi_cf_mask_element(const json_t *value, tess_dtype dtype, uint64_t mask[2])
+{
+    double real = 0;
+    if (!read_base64(json_string_value(value), &real)) {
+        return value != NULL && tsi_json_element(value, dtype, mask);
+    }
+    mask[0] = tsi_scalar_from_f64(dtype, real).bits;
+    return tsi_dtype_kind(dtype) == TSI_KIND_FLOAT ||
+           tsi_scalar_to_f64(dtype, (struct tsi_scalar){mask[0]}) == real;
+}
+
 static bool
 read_mask(const json_t *attributes, tess_dtype dtype, uint64_t mask[2])
 {
-    const json_t *value = json_object_get(attributes, "_FillValue");
-    double real = 0;
-    if (read_base64(json_string_value(value), &real)) {
-        mask[0] = tsi_scalar_from_f64(dtype, real).bits;
-        return true;
-    }
-    return value != NULL && tsi_json_element(value, dtype, mask);
+    return tsi_cf_mask_element(json_object_get(attributes, "_FillValue"), dtype, mask);
 }
 
 static json_t *
@@ -203,6 +212,83 @@ tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy, struct tsi_
     }
     json_decref(attributes);
     return copy->attributes != NULL ? TESS_OK : tsi_entry_no_memory(error);
+}
+
+// The attributes of the copy, with those of the options over them.
+static tess_status
+add_attributes(struct tsi_cf_copy *copy, const char *text, struct tsi_error *error)
+{
+    json_t *values[2] = {0};
+    const char *const texts[] = {copy->attributes, text};
+    tess_status status = TESS_OK;
+    for (int i = 0; i < 2 && status == TESS_OK; i++) {
+        status =
+            tsi_json_parse((struct tsi_span){(const unsigned char *)texts[i], strlen(texts[i])},
+                           "the option 'attributes'", &values[i], error);
+    }
+    if (status == TESS_OK && !json_is_object(values[1])) {
+        status = tsi_error_set(error, TESS_EINVAL, "the option 'attributes' is no object");
+    } else if (status == TESS_OK) {
+        const bool is_merged = json_object_update(values[0], values[1]) == 0;
+        copy->attributes = is_merged ? tsi_json_print(&copy->arena, values[0]) : NULL;
+        status = copy->attributes != NULL ? TESS_OK : tsi_entry_no_memory(error);
+        // Their mask becomes the fill value.
+        copy->has_fill &= json_object_get(values[1], "_FillValue") == NULL;
+    }
+    json_decref(values[0]);
+    json_decref(values[1]);
+    return status == TESS_EFORMAT ? TESS_EINVAL : status;
+}
+
+// Elements that were converted without being decoded would be masked and scaled wrongly.
+static tess_status
+check_like(const struct tsi_entry *entry, const struct tsi_zarr_draft *draft,
+           const tess_store_options *options, struct tsi_error *error)
+{
+    struct tsi_cf cf;
+    if (entry->told.is_group || entry->told.refusal != NULL) {
+        return tsi_error_set(error, TESS_EINVAL, "`like` is no array that can be read");
+    }
+    if (options->dimensions == NULL && draft->shape.ndim != entry->told.shape.ndim) {
+        return tsi_error_set(error, TESS_ESHAPE,
+                             "the array has %d axes and `like` has %d, so `dimensions` are needed",
+                             draft->shape.ndim, entry->told.shape.ndim);
+    }
+    if (entry->is_decoded || draft->dtype == entry->told.dtype) {
+        return TESS_OK;
+    }
+    const tess_status status = tsi_cf_read(entry, &cf, error);
+    return status == TESS_OK && (cf.mask_count > 0 || cf.has_scale || cf.has_offset ||
+                                 cf.meant != entry->told.dtype)
+               ? tsi_error_set(error, TESS_EDTYPE,
+                               "the array has %s, but `like` is masked or packed in %s; open its "
+                               "dataset with decode_cf",
+                               tess_dtype_name(draft->dtype), tess_dtype_name(entry->told.dtype))
+               : status;
+}
+
+tess_status
+tsi_cf_apply_like(const struct tsi_zarr_draft *draft, tess_store_options *options,
+                  struct tsi_cf_copy *copy, struct tsi_error *error)
+{
+    const struct tsi_entry *entry = (const struct tsi_entry *)options->like;
+    const bool has_same_dtype = draft->dtype == entry->told.dtype;
+    copy->is_decoded = entry->is_decoded || !has_same_dtype;
+    tess_status status = check_like(entry, draft, options, error);
+    status = status == TESS_OK ? tsi_cf_copy(entry, copy, error) : status;
+    if (status == TESS_OK && options->attributes != NULL) {
+        status = add_attributes(copy, options->attributes, error);
+    }
+    options->attributes = copy->attributes;
+    options->fill_value =
+        options->fill_value == NULL && copy->has_fill ? copy->fill : options->fill_value;
+    if (options->dimensions == NULL && copy->has_dimensions) {
+        options->dimensions = entry->told.dimensions;
+    }
+    if (options->time_type == NULL && has_same_dtype) {
+        options->time_type = entry->told.time_type;
+    }
+    return status;
 }
 
 bool

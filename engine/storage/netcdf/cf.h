@@ -15,6 +15,7 @@ struct tsi_cf {
     tess_dtype decoded;
     int mask_count;
     double mask[TSI_CF_MASKS_MAX];
+    bool has_text_mask; // it equals no element, but makes integers floats as any mask does
     bool has_scale;
     bool has_offset;
     double scale;
@@ -38,6 +39,14 @@ struct tsi_cf_copy {
 // Describes the copy so that xarray masks in it what it masks in `entry`, and nothing else.
 tess_status tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy,
                         struct tsi_error *error);
+
+// Completes the options of a new array from their `like`. They point into `copy` afterwards, which
+// has its format, and whose arena is freed after a failure too.
+tess_status tsi_cf_apply_like(const struct tsi_zarr_draft *draft, tess_store_options *options,
+                              struct tsi_cf_copy *copy, struct tsi_error *error);
+
+// The element of `dtype` that the value of a _FillValue stands for; false if there is none.
+bool tsi_cf_mask_element(const json_t *value, tess_dtype dtype, uint64_t mask[2]);
 
 // Whether the array has times in integers of 64 bits, which lose digits as the floats of a mask.
 bool tsi_cf_is_exact_time(const struct tsi_entry *entry);

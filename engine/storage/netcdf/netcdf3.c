@@ -33,7 +33,7 @@ struct variable {
 // A description parses its part of the header again, with a shallow copy of this.
 struct tsi_netcdf3 {
     struct tsi_arena arena;
-    const struct tsi_disk_file *file;
+    struct tsi_ranges *ranges;
     TSI_VEC(unsigned char) bytes; // of the file, as far as it was read
     size_t at;
     size_t count_width;
@@ -71,15 +71,16 @@ require_memory(struct tsi_netcdf3 *header, bool is_there)
 static const unsigned char *
 take(struct tsi_netcdf3 *header, uint64_t bytes)
 {
-    const size_t size = (size_t)header->file->info.st_size;
+    const size_t size = (size_t)header->ranges->file.info.st_size;
     const size_t end = tsi_saturate_add(bytes, header->at + 3) / 4 * 4;
     const size_t had = header->bytes.count;
     require(header, end <= size && end <= HEADER_BYTES_MAX);
     if (header->status == TESS_OK && end > had) {
-        const size_t more = (end + READ_AHEAD_BYTES < size ? end + READ_AHEAD_BYTES : size) - had;
+        const size_t wished = end + had + READ_AHEAD_BYTES;
+        const size_t more = (wished < size ? wished : size) - had;
         header->status = tsi_vec_reserve(&header->bytes, more)
-                             ? tsi_disk_read(header->file, (int64_t)had, more,
-                                             header->bytes.items + had, header->error)
+                             ? tsi_ranges_read(header->ranges, had, more, header->bytes.items + had,
+                                               header->error)
                              : tsi_entry_no_memory(header->error);
         header->bytes.count += more;
     }
@@ -230,7 +231,7 @@ static void
 finish_variable(struct tsi_netcdf3 *header, uint64_t record_count)
 {
     struct tsi_entry *entry = header->entry;
-    const int64_t size = header->file->info.st_size;
+    const int64_t size = header->ranges->file.info.st_size;
     const int64_t stride = (int64_t)(header->record_bytes - header->padding_bytes);
     if (entry->told.unlimited != 0 && stride > 0) {
         // A file that was written as a stream has all ones for the number of its records.
@@ -282,14 +283,13 @@ index_header(struct tsi_netcdf3 *header)
 }
 
 tess_status
-tsi_netcdf3_new(const struct tsi_disk_file *file, struct tsi_netcdf3 **header,
-                struct tsi_error *error)
+tsi_netcdf3_new(struct tsi_ranges *ranges, struct tsi_netcdf3 **header, struct tsi_error *error)
 {
     *header = tsi_calloc(1, sizeof **header);
     if (*header == NULL) {
         return tsi_entry_no_memory(error);
     }
-    (*header)->file = file;
+    (*header)->ranges = ranges;
     (*header)->error = error;
     index_header(*header);
     return (*header)->status;
@@ -335,17 +335,17 @@ describe_variable(struct tsi_netcdf3 *header)
             entry->told.dimensions[a] = tsi_arena_strdup(&entry->arena, facts.told.dimensions[a]);
             require_memory(header, entry->told.dimensions[a] != NULL);
         }
-        tsi_entry_set_flat(entry, header->file, facts.offset, false, true);
+        tsi_entry_set_flat(entry, &header->ranges->file, facts.offset, false, true);
         finish_variable(header, header->record_count);
     }
 }
 
 tess_status
-tsi_netcdf3_describe(const struct tsi_netcdf3 *header, const struct tsi_disk_file *file,
-                     const char *name, struct tsi_entry *entry, struct tsi_error *error)
+tsi_netcdf3_describe(const struct tsi_netcdf3 *header, struct tsi_ranges *ranges, const char *name,
+                     struct tsi_entry *entry, struct tsi_error *error)
 {
     struct tsi_netcdf3 cursor = *header;
-    cursor.file = file;
+    cursor.ranges = ranges;
     cursor.entry = entry;
     cursor.error = error;
     entry->told.format = "netcdf3";

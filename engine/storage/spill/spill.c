@@ -15,6 +15,7 @@
 #include <time.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/file_name.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
 #include "engine/storage/spill/uncached.h"
@@ -78,6 +79,8 @@ tsi_spill_new(const char *directory, uint64_t limit_bytes, const struct tsi_spil
     if (spill == NULL) {
         return NULL;
     }
+    char expanded[TSI_PATH_MAX];
+    directory = tsi_file_name_expand(directory, expanded);
     snprintf(spill->directory, sizeof spill->directory, "%s",
              directory != NULL && directory[0] != '\0' ? directory : tsi_slab_directory());
     spill->limit_bytes = limit_bytes;

@@ -11,6 +11,7 @@
 
 #include "engine/base/text.h"
 #include "engine/storage/backend/zip.h"
+#include "engine/storage/netcdf/cf.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/zarr/zarr_time.h"
 
@@ -226,7 +227,12 @@ prepare_new(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
     tess_status status =
         tsi_zarr_find_groups(&storing->objects, storing->name, false, false, &format, error);
     storing->node.format = format != 0 ? format : old->format != 0 ? old->format : 3;
-    status = status == TESS_OK ? tsi_zarr_new(&storing->node, draft, options, error) : status;
+    tess_store_options own = *options;
+    struct tsi_cf_copy copy = {.format = storing->node.format};
+    status = status == TESS_OK && own.like != NULL ? tsi_cf_apply_like(draft, &own, &copy, error)
+                                                   : status;
+    status = status == TESS_OK ? tsi_zarr_new(&storing->node, draft, &own, error) : status;
+    tsi_arena_fini(&copy.arena);
     status = status == TESS_OK ? parse_node(storing, error) : status;
     if (status != TESS_OK) {
         return status;
@@ -299,6 +305,9 @@ prepare_change(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
         return tsi_error_set(error, TESS_EINVAL, "there is no array '/%s' to write into",
                              storing->name);
     }
+    if (options->like != NULL) {
+        return tsi_error_set(error, TESS_EINVAL, "`like` describes a new array");
+    }
     tess_status status = take_array(storing, options->attributes, error);
     if (status != TESS_OK) {
         return status;
@@ -350,6 +359,9 @@ tess_status
 tsi_storing_group(struct tess_storing *storing, const tess_store_options *options,
                   struct tsi_error *error)
 {
+    if (options->like != NULL) {
+        return tsi_error_set(error, TESS_EINVAL, "`like` describes a new array");
+    }
     const struct tsi_objects *objects = &storing->objects;
     int *format = &storing->node.format;
     *format = options->format;

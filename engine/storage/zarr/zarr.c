@@ -289,11 +289,13 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
                                     : (struct tsi_zarr_node){0};
     tess_status status = node.format == 0 ? tsi_zarr_fetch(objects, name, &node, error) : TESS_OK;
     if (status == TESS_OK && node.format == 0) {
-        return name[0] != '\0'
+        const bool has_root = root->format != 0 || !tsi_backend_of(objects->location)->is_remote;
+        return name[0] != '\0' && has_root
                    ? tsi_entry_not_found(name, error)
                    : tsi_error_set(
                          error, TESS_EINVAL,
-                         "there is no array or group '/': no zarr.json, .zarray or .zgroup");
+                         "there is no array or group '%s': no zarr.json, .zarray or .zgroup",
+                         name[0] != '\0' ? name : "/");
     }
     if (status == TESS_OK) {
         tsi_zarr_parse(&node, entry);

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // From the documents of an array to its layout. Whatever is not known is refused by its name: a
-// field that is passed over may change what the bytes mean.
+// field that is passed over may change what the bytes mean. Only format 2 says that other fields of
+// its documents are to be ignored.
 
 #include <string.h>
 
 #include "engine/storage/zarr/zarr.h"
 
-#define FIELDS_2                                                                                   \
-    "zarr_format shape chunks dtype compressor fill_value order filters dimension_separator "      \
-    "attributes"
 #define FIELDS_3                                                                                   \
     "zarr_format node_type shape data_type chunk_grid chunk_key_encoding fill_value codecs "       \
     "attributes storage_transformers dimension_names"
@@ -29,6 +27,17 @@ check_fields(struct tsi_entry *entry, json_t *object, const char *known)
     return unknown != NULL ? refuse(entry, "field", unknown) : TESS_OK;
 }
 
+// NetCDF lists the paths of an array's dimensions; its versions differ in where and by what name.
+static const json_t *
+dimensions_of_netcdf(const struct tsi_zarr_node *node)
+{
+    const json_t *own = json_object_get(node->attributes, "_nczarr_array");
+    own = own != NULL ? own : json_object_get(node->document, "_nczarr_array");
+    own = own != NULL ? own : json_object_get(node->document, "_NCZARR_ARRAY");
+    const json_t *paths = json_object_get(own, "dimension_references");
+    return paths != NULL ? paths : json_object_get(own, "dimrefs");
+}
+
 static tess_status
 read_shape(struct tsi_entry *entry, const struct tsi_zarr_node *node)
 {
@@ -40,8 +49,12 @@ read_shape(struct tsi_entry *entry, const struct tsi_zarr_node *node)
     const json_t *names = node->format == 3
                               ? json_object_get(node->document, "dimension_names")
                               : json_object_get(node->attributes, "_ARRAY_DIMENSIONS");
+    const bool are_paths = node->format == 2 && json_array_size(names) == 0;
+    names = are_paths ? dimensions_of_netcdf(node) : names;
     for (size_t a = 0; a < ndim && json_array_size(names) == ndim; a++) {
         const char *name = json_string_value(json_array_get(names, a));
+        const char *slash = are_paths && name != NULL ? strrchr(name, '/') : NULL;
+        name = slash != NULL ? slash + 1 : name;
         entry->told.dimensions[a] = name != NULL ? tsi_arena_strdup(&entry->arena, name) : NULL;
         if (name != NULL && entry->told.dimensions[a] == NULL) {
             return tsi_entry_no_memory(&entry->refusal);
@@ -101,7 +114,8 @@ read_fill(struct tsi_entry *entry, const struct tsi_zarr_node *node)
     // In an array that is not made for xarray, 0 is only the default.
     entry->fill_is_mask =
         node->format == 2 && ((layout->fill[0] | layout->fill[1]) != 0 ||
-                              json_object_get(node->attributes, "_ARRAY_DIMENSIONS") != NULL);
+                              json_object_get(node->attributes, "_ARRAY_DIMENSIONS") != NULL ||
+                              dimensions_of_netcdf(node) != NULL);
     return TESS_OK;
 }
 
@@ -198,7 +212,7 @@ tsi_zarr_parse(const struct tsi_zarr_node *node, struct tsi_entry *entry)
 {
     json_t *attributes =
         node->format == 3 ? json_object_get(node->document, "attributes") : node->attributes;
-    const char *fields = !node->is_array ? GROUP_FIELDS : node->format == 3 ? FIELDS_3 : FIELDS_2;
+    const char *fields = node->is_array ? FIELDS_3 : GROUP_FIELDS;
     entry->told.format = node->format == 3 ? "zarr3" : "zarr2";
     entry->told.is_group = !node->is_array;
     if (json_is_object(attributes) && json_object_update(entry->attributes, attributes) != 0) {
@@ -206,7 +220,8 @@ tsi_zarr_parse(const struct tsi_zarr_node *node, struct tsi_entry *entry)
     } else if (json_integer_value(json_object_get(node->document, "zarr_format")) != node->format) {
         tsi_error_set(&entry->refusal, TESS_EFORMAT, "'zarr_format' in %s is not %d",
                       tsi_zarr_document_key(node), node->format);
-    } else if (check_fields(entry, node->document, fields) == TESS_OK && node->is_array) {
+    } else if ((node->format == 2 || check_fields(entry, node->document, fields) == TESS_OK) &&
+               node->is_array) {
         read_array(entry, node);
     }
     json_object_del(entry->attributes, "_ARRAY_DIMENSIONS");

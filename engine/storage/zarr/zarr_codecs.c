@@ -226,7 +226,9 @@ add_known(struct chain *chain, const struct known *known)
     } else if (codec.kind == TSI_CODEC_ZSTD) {
         codec.variant = json_is_true(setting(chain, "checksum"));
     } else if (codec.kind == TSI_CODEC_SHUFFLE) {
-        codec.width = take_int(chain, "elementsize", 4, 1, INT_MAX);
+        // To NetCDF a size of 0 means that of the elements.
+        codec.width = take_int(chain, "elementsize", 4, 0, INT_MAX);
+        codec.width = codec.width > 0 ? codec.width : (int)tess_dtype_bytes(chain->dtype);
     } else if (codec.kind == TSI_CODEC_LZMA) {
         take_int(chain, "format", 1, 1, 1); // xz, which describes itself
     } else {

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import math
+import os
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -21,8 +22,7 @@ from tessera.array._layout import ordered
 from tessera.array._npy import open_encoded
 
 if TYPE_CHECKING:
-    from os import PathLike
-
+    
     from numpy.typing import DTypeLike
 
     from tessera.array._array import Array
@@ -329,8 +329,9 @@ def identity(
     return eye(N, M, k, dtype, chunks, device=device)
 
 
-def from_npy(path: str | PathLike[str], chunks: Chunks = "auto") -> Array:
+def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
     """The array in an NPY file, which is read in parts when they are needed."""
+    path = os.path.expanduser(path)
     data = np.load(path, mmap_mode="r")
     if is_encoded(data.dtype):
         return open_encoded(path, data, chunks)

@@ -69,6 +69,8 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
     given = args[0] if len(args) == 1 else {args[0]: args[1]}
     arrays = {path: asarray(x, copy=None) for path, x in given.items()}
     h5py = importlib.import_module("h5py")
+    if isinstance(filename, (str, bytes, os.PathLike)):
+        filename = os.path.expanduser(filename)
     with contextlib.ExitStack() as stack:
         staged = None
         if _needs_staging(h5py, filename, arrays):

@@ -99,7 +99,7 @@ def save_npy(x: Array, path: Any, quick: bool) -> None:
     if x._encoded is None:
         run_routine([x], lambda: _core.routines.save_npy(x, path, quick))
         return
-    target = os.path.realpath(os.fsdecode(path))
+    target = os.path.realpath(os.path.expanduser(os.fsdecode(path)))
     folder, name = os.path.split(target)
     partial = f"{folder}/.{os.urandom(8).hex()}.{name[:64]}.partial"
     try:

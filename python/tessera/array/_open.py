@@ -123,13 +123,13 @@ def from_npy_stack(
     They are a list of paths, or 0.npy, 1.npy, … in a directory, as to_npy_stack() writes them.
     """
     if isinstance(dirname, (str, os.PathLike)):
-        folder = os.fspath(dirname)
+        folder = os.path.expanduser(dirname)
         info = _read_info(folder)
         count = sum(name.endswith(".npy") and name[:-4].isdigit() for name in os.listdir(folder))
         if info is not None:
             count, axis = len(info["chunks"][info["axis"]]), info["axis"] if axis is None else axis
         dirname = [f"{folder}/{number}.npy" for number in range(count)]
-    files = tuple(map(os.fsencode, dirname)), axis or 0, new_axis
+    files = tuple(os.fsencode(os.path.expanduser(path)) for path in dirname), axis or 0, new_axis
     if files[0] and has_encoded(files[0][0]):
         parts = [from_npy(os.fsdecode(path), -1) for path in files[0]]
         joined = (stack if new_axis else concatenate)(parts, axis or 0)
@@ -147,7 +147,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     """
     import pickle
 
-    x, folder = asarray(x, copy=None), os.fspath(dirname)
+    x, folder = asarray(x, copy=None), os.path.expanduser(dirname)
     sizes, axis, start = x.chunks[axis], axis % x.ndim, 0
     os.makedirs(folder, exist_ok=True)
     if os.path.exists(f"{folder}/{len(sizes)}.npy"):

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The library needs about a megabyte for an open file, and programs open thousands of them. So only
+// the file that was described last stays open, with its cache of metadata but without a descriptor.
+
+#include "engine/storage/hdf5/hdf5_catalog.h"
+
+#include "engine/storage/hdf5/hdf5_driver.h"
+#include "engine/storage/hdf5/hdf5_entry.h"
+
+// Under TSI_LOCK_HDF5, as `last` is.
+struct tsi_hdf5_catalog {
+    struct tsi_hdf5_scales scales;
+    bool was_opened;
+};
+
+static struct {
+    const struct tsi_hdf5_catalog *catalog;
+    hid_t file;
+    unsigned generation;
+} last;
+
+static void
+close_last(void)
+{
+    tsi_hdf5_drop(last.generation == tsi_hdf5_driver_generation() ? last.file : 0);
+    last.catalog = NULL;
+    last.file = 0;
+}
+
+struct tsi_hdf5_catalog *
+tsi_hdf5_catalog_new(void)
+{
+    return tsi_calloc(1, sizeof(struct tsi_hdf5_catalog));
+}
+
+void
+tsi_hdf5_catalog_free(struct tsi_hdf5_catalog *catalog)
+{
+    if (catalog == NULL) {
+        return;
+    }
+    if (catalog->was_opened && tsi_hdf5_enter(NULL, NULL) == TESS_OK) {
+        if (last.catalog == catalog) {
+            close_last();
+        }
+        tsi_hdf5_leave(TESS_OK, NULL);
+    }
+    tsi_hdf5_scales_fini(&catalog->scales);
+    tsi_free(catalog);
+}
+
+static tess_status
+make_last(struct tsi_hdf5_catalog *catalog, const char *name, struct tsi_error *error)
+{
+    if (last.catalog == catalog && last.generation == tsi_hdf5_driver_generation()) {
+        return TESS_OK;
+    }
+    close_last();
+    const tess_status status = tsi_hdf5_driver_open(name, &last.file, error);
+    last.catalog = status == TESS_OK ? catalog : NULL;
+    last.generation = tsi_hdf5_driver_generation();
+    catalog->was_opened = true;
+    return status;
+}
+
+tess_status
+tsi_hdf5_catalog_describe(struct tsi_hdf5_catalog *catalog, struct tsi_ranges *ranges,
+                          const char *name, struct tsi_entry *entry, struct tsi_error *error)
+{
+    struct tsi_hdf5_input input = {.ranges = ranges};
+    entry->told.format = "hdf5";
+    entry->layout.location = *ranges->objects->location;
+    tess_status status = tsi_hdf5_enter(&input, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    status = make_last(catalog, ranges->file.name, error);
+    status = status == TESS_OK
+                 ? tsi_hdf5_entry_fill(&catalog->scales, last.file, name, entry, error)
+                 : status;
+    // A damaged member does not keep the rest of its group from being looked at.
+    if (input.failure.status == TESS_EFORMAT && name[0] != '\0' && last.catalog != NULL) {
+        entry->refusal = input.failure;
+        input.failure.status = status = TESS_OK;
+    }
+    return tsi_hdf5_leave(status, error);
+}
