@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each connection has a thread, so delays overlap. Only whole objects are served.
+// Each connection has a thread, so delays overlap. Only whole objects are served, and they are
+// dated as data that was written long ago.
 
 #include "bench/bench_delay.h"
 
@@ -13,12 +14,14 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "bench/bench.h"
 #include "bench/bench_store.h"
 
 #define DELAY_US 50000
+#define LONG_AGO "Sat, 01 Jan 2000 00:00:00 GMT"
 #define HEAD_BYTES 4096
 
 static char root[128];
@@ -48,8 +51,13 @@ answer(int connection, const char *head)
     const bool is_found = file >= 0 && fstat(file, &info) == 0 && S_ISREG(info.st_mode);
     const off_t bytes = is_found ? info.st_size : 0;
     usleep(DELAY_US);
-    bool is_sent = dprintf(connection, "HTTP/1.1 %s\r\nContent-Length: %lld\r\n\r\n",
-                           is_found ? "200 OK" : "404 Not Found", (long long)bytes) > 0;
+    char date[40];
+    strftime(date, sizeof date, "%a, %d %b %Y %T GMT",
+             gmtime_r(&(time_t){time(NULL)}, &(struct tm){0}));
+    bool is_sent = dprintf(connection,
+                           "HTTP/1.1 %s\r\nDate: %s\r\nLast-Modified: " LONG_AGO
+                           "\r\nContent-Length: %lld\r\n\r\n",
+                           is_found ? "200 OK" : "404 Not Found", date, (long long)bytes) > 0;
     for (off_t at = 0; is_sent && at < bytes && strncmp(head, "GET ", 4) == 0;) {
         is_sent = sendfile(connection, file, &at, (size_t)(bytes - at)) > 0;
     }
@@ -109,5 +117,9 @@ bench_delay_serve(void)
         return NULL;
     }
     snprintf(url, sizeof url, "http://127.0.0.1:%d", ntohs(address.sin_port));
-    return bench_store_leave("address", url, strlen(url)) ? url : NULL;
+    if (!bench_store_leave("address", url, strlen(url))) {
+        return NULL;
+    }
+    snprintf(url + strlen(url), sizeof url - strlen(url), "/maps");
+    return url;
 }

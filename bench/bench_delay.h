@@ -7,7 +7,7 @@
 #define BENCH_DELAY_H
 
 // Starts the server, which runs until the process ends, and leaves its address in the file
-// "address" of the directory. Returns the address, or NULL after bench_fail().
+// "address" of the directory. Returns the address of the array "maps", or NULL after bench_fail().
 const char *bench_delay_serve(void);
 
 #endif

@@ -84,7 +84,8 @@ run_read(void *state)
     const char *location =
         server != NULL ? server : bench_store_path((variant & HDF5) != 0 ? "maps.h5" : "");
     const double start = bench_now();
-    tess_array *x = tess_open(job->session, location, "maps", is_cut ? &cut : NULL);
+    tess_array *x =
+        tess_open(job->session, location, server != NULL ? NULL : "maps", is_cut ? &cut : NULL);
     if (variant == EMPTY) {
         return tess_array_chunks_total(x) == job->setup.size ? bench_now() - start
                                                              : bench_job_fail(job);

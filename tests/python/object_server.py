@@ -108,7 +108,9 @@ class Handler(BaseHTTPRequestHandler):
         ]
         rows.append(f"<IsTruncated>{str(page != names).lower()}</IsTruncated>")
         if page != names:
-            rows.append(f"<NextContinuationToken>&amp;+ ={escape(page[-1])}</NextContinuationToken>")
+            rows.append(
+                f"<NextContinuationToken>&amp;+ ={escape(page[-1])}</NextContinuationToken>"
+            )
         body = f"<ListBucketResult>{''.join(rows)}</ListBucketResult>"
         self.answer(200, body.encode("ascii", "xmlcharrefreplace"))
 

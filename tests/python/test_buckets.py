@@ -2,6 +2,7 @@
 """Profiles, redirections, listings, encodings and delays. Every address is the test's server's."""
 
 import contextlib
+import email.utils
 import gzip
 import itertools
 import os
@@ -146,7 +147,9 @@ def test_region_of_a_bucket_is_found_once(server, aws, code):
         else (failure("PermanentRedirect"), {"x-amz-bucket-region": "ap-south-2"})
     )
     server.hook = lambda r: (
-        r.key.startswith(bucket) and "/ap-south-2/" not in r.headers["Authorization"] and (code, *told)
+        r.key.startswith(bucket)
+        and "/ap-south-2/" not in r.headers["Authorization"]
+        and (code, *told)
     )
     da.to_zarr(A, f"s3://{bucket}/a", storage_options={"attempts": 1})
     server.asked()
@@ -302,7 +305,9 @@ def encoding_hook(server, name, encode):
         if "Range" not in request.headers:
             return 200, body, headers
         first, last = request.headers["Range"].removeprefix("bytes=").split("-")
-        chosen = range(len(body))[slice(int(first), int(last) + 1) if first else slice(-int(last), None)]
+        chosen = range(len(body))[
+            slice(int(first), int(last) + 1) if first else slice(-int(last), None)
+        ]
         if not chosen:
             return 416, b""
         headers["Content-Range"] = f"bytes {chosen[0]}-{chosen[-1]}/{len(body)}"
@@ -376,3 +381,22 @@ def test_a_failure_cancels_the_tasks_that_still_wait(server):
     with pytest.raises(PermissionError, match="c/7"):
         da.from_zarr("s3://b", None, {"timeout": 10 * PATIENCE}, 1).sum().compute()
     assert all(left.acquire(timeout=PATIENCE) for _ in range(7))
+
+
+def test_old_chunks_share_a_check_of_the_document_and_new_ones_do_not(server):
+    a, path = np.arange(1, 201), server.root / "b"
+    da.to_zarr(a, path, chunks=1, codecs=None)
+    x = da.from_zarr("s3://b", chunks=1)
+    date = "Sat, 01 Jan 2000 00:00:00 GMT"
+
+    def hook(request):
+        file = server.root / request.key
+        return file.is_file() and (200, file.read_bytes(), {"Last-Modified": date})
+
+    server.hook, server.log = hook, []
+    same(x, a)
+    assert 0 < sum(key == "b/zarr.json" for key, _ in server.asked()) < a.size
+    (path / "zarr.json").write_text((path / "zarr.json").read_text().replace("int64", "float64"))
+    for date in (email.utils.formatdate(usegmt=True), "unknown"):  # noqa: B007
+        with pytest.raises(ValueError, match="has changed"):
+            x.compute()

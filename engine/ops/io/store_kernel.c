@@ -3,6 +3,7 @@
 // The tasks of stores. Their arguments are an excerpt (engine/base/excerpt.h), which says where the
 // call's array lies in the stored one, and the recipe of that.
 
+#include "engine/base/checksum.h"
 #include "engine/base/excerpt.h"
 #include "engine/base/saturate.h"
 #include "engine/function/function.h"
@@ -162,6 +163,28 @@ read_checked(const struct tsi_layout *layout, const struct tsi_objects *objects,
     return status == TESS_OK ? tsi_zarr_check_document(objects, layout, true, error) : status;
 }
 
+// The same on a server, where a recent check by another task saves a request for old chunks.
+static tess_status
+read_remote(const struct tsi_layout *layout, const struct tsi_objects *objects,
+            const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
+{
+    const tess_arguments *recipe = &objects->task->arguments;
+    const uint64_t mark = tsi_checksum(recipe->integers, recipe->integer_count * sizeof(int64_t)) ^
+                          tsi_checksum(recipe->bytes, recipe->byte_count);
+    struct tsi_witness_dates dates = {0};
+    struct tsi_objects dated = *objects;
+    dated.dates = &dates;
+    tess_status status = tsi_layout_read(layout, &dated, part, workspace, error);
+    if (status != TESS_OK || tsi_witness_covers(mark, &dates)) {
+        return status;
+    }
+    status = tsi_zarr_check_document(&dated, layout, true, error);
+    if (status == TESS_OK) {
+        tsi_witness_note(mark, &dates);
+    }
+    return status;
+}
+
 static tess_status
 write_checked(const struct tsi_layout *layout, const struct tsi_objects *objects,
               const struct tsi_part *part, unsigned char *workspace, uint64_t *stored_bytes,
@@ -201,7 +224,8 @@ move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
     if (status == TESS_OK) {
         status = stored_bytes != NULL
                      ? write_checked(&layout, &objects, &part, workspace, stored_bytes, error)
-                     : read_checked(&layout, &objects, &part, workspace, error);
+                     : (tsi_backend_of(&layout.location)->is_remote ? read_remote : read_checked)(
+                           &layout, &objects, &part, workspace, error);
         if (status != TESS_OK) {
             tsi_error_prefix(error, "%s%s%s", layout.location.path,
                              layout.name[0] != '\0' ? ", " : "", layout.name);

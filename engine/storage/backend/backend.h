@@ -9,6 +9,7 @@
 
 #include "engine/storage/backend/bucket.h"
 #include "engine/storage/backend/disk.h"
+#include "engine/storage/backend/witness.h"
 #include "engine/storage/codec/blocks.h"
 #include "engine/storage/recipe.h"
 
@@ -64,6 +65,7 @@ struct tsi_objects {
     const tess_task *task;     // that may be cancelled, or NULL
     struct tsi_disk_file root; // of a local backend
     struct tsi_zip *zip;
+    struct tsi_witness_dates *dates; // NULL, or updated by each get of a remote backend
 };
 
 typedef tess_status tsi_backend_visit(void *context, const struct tsi_names *keys,

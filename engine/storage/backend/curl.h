@@ -19,6 +19,7 @@
     ROW(curl_easy_getinfo)                                                                         \
     ROW(curl_easy_header)                                                                          \
     ROW(curl_easy_strerror)                                                                        \
+    ROW(curl_getdate)                                                                              \
     ROW(curl_free)                                                                                 \
     ROW(curl_url)                                                                                  \
     ROW(curl_url_set)                                                                              \

@@ -190,7 +190,7 @@ descend(const struct tsi_objects *objects, const char *name, struct tsi_location
 
 const struct tsi_backend tsi_backend_http = {
     .is_remote = true,
-    .batch_bytes = (size_t)24 << 20,
+    .batch_bytes = (size_t)19 << 20, // a task of 16 MiB that does not compress
     .gap_bytes = (size_t)16 << 10,
     .request_bytes = (size_t)128 << 10, // with the buffers of TLS
     .schemes = "http\0https\0s3\0gs\0gcs\0",

@@ -51,6 +51,23 @@ tsi_request_read_head(struct tsi_request *request)
     }
 }
 
+static int64_t
+date_of(const struct tsi_request *request, const char *name)
+{
+    const char *text = header_of(request, name);
+    return text != NULL ? (int64_t)tsi_curl.curl_getdate(text, NULL) : -1;
+}
+
+void
+tsi_request_note_dates(const struct tsi_request *request, struct tsi_witness_dates *dates)
+{
+    const bool is_there = request->answer.get != NULL && !request->answer.get->is_missing;
+    const int64_t given = is_there ? date_of(request, "Last-Modified") : -1;
+    const int64_t modified = given > 0 ? given : INT64_MAX;
+    dates->modified = modified > dates->modified ? modified : dates->modified;
+    dates->answered = date_of(request, "Date");
+}
+
 static size_t
 take_body(char *data, size_t size, size_t count, void *user)
 {

@@ -43,6 +43,9 @@ bool tsi_request_prepare(struct tsi_request *request, struct tsi_route *route);
 // Gives the answer its head, unless it has it.
 void tsi_request_read_head(struct tsi_request *request);
 
+// Adds the dates of an answer that was accepted.
+void tsi_request_note_dates(const struct tsi_request *request, struct tsi_witness_dates *dates);
+
 // Called after tsi_answer_end(). Returns TESS_RUNNING if the request has a new address, and TESS_OK
 // if the answer is no redirection. Fails if it must not be followed.
 tess_status tsi_request_redirect(struct tsi_request *request, struct tsi_route *route,

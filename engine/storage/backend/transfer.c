@@ -99,6 +99,9 @@ judge(struct batch *batch, struct tsi_request *request, const char *trouble)
     const tess_status status = tsi_answer_end(&request->answer, trouble, &verdict);
     if (status == TESS_OK ||
         (answer->get == NULL && request->content.data == NULL && answer->code == NOT_FOUND)) {
+        if (batch->route.objects->dates != NULL) {
+            tsi_request_note_dates(request, batch->route.objects->dates);
+        }
         request->is_done = true;
         batch->open_count--;
         return TESS_OK;
