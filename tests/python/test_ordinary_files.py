@@ -47,7 +47,11 @@ def test_integers_of_any_precision_and_offset(tmp_path):
     with h5py.File(tmp_path / "a.h5", "w") as file:
         for i, dtype in enumerate(f"{o}{k}{n}" for o in "<>" for k in "iu" for n in (1, 2, 4, 8)):
             kind = h5py.h5t.py_create(np.dtype(dtype)).copy()
-            bits = 12 if dtype == "<u2" else int(rng.integers(4 * kind.get_size() + 1, 8 * kind.get_size()))
+            bits = (
+                12
+                if dtype == "<u2"
+                else int(rng.integers(4 * kind.get_size() + 1, 8 * kind.get_size()))
+            )
             kind.set_precision(bits)
             kind.set_offset(int(rng.integers(8 * kind.get_size() - bits + 1)))
             kind.set_size(np.dtype(dtype).itemsize)

@@ -22,7 +22,6 @@ from tessera.array._layout import ordered
 from tessera.array._npy import open_encoded
 
 if TYPE_CHECKING:
-    
     from numpy.typing import DTypeLike
 
     from tessera.array._array import Array
