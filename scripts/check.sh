@@ -8,6 +8,7 @@
 #   format   clang-format 14 would change nothing
 #   tidy     the project's own rules, scripts/tidy.py
 #   lint     clang-tidy 14 has no complaint; it looks again only at what has changed
+#   skim     only when named: as lint, but the static analyzer follows fewer paths, for CI
 #   python   ruff and mypy have no complaint (scripts/python-lint.sh)
 #   gcc      gcc builds everything, warnings are errors; all tests pass, optimized
 #   clang    clang builds everything, warnings are errors
@@ -51,6 +52,12 @@ gate_lint()
 {
     cmake --preset clang
     python3 scripts/lint.py --jobs "$jobs" --slowest 5 build/clang
+}
+
+gate_skim()
+{
+    cmake --preset clang
+    python3 scripts/lint.py --jobs "$jobs" --nodes 50000 build/clang
 }
 
 gate_python()
@@ -137,7 +144,7 @@ for word in "$@"; do
         tsan_labels='race|sim|examples|api|cluster|unit'
         all_gates="$all_gates aarch64"
         ;;
-    aarch64 | sanitize) gates="$gates $word" ;;
+    aarch64 | sanitize | skim) gates="$gates $word" ;;
     *)
         case " $all_gates " in
         *" $word "*) gates="$gates $word" ;;

@@ -4,7 +4,10 @@
 # Runs clang-tidy 14 over every file that a build compiles, or over those whose path begins with one
 # of the prefixes:
 #
-#   python3 scripts/lint.py [--jobs N] [--slowest N] BUILD-DIRECTORY [PREFIX]...
+#   python3 scripts/lint.py [--jobs N] [--slowest N] [--nodes N] BUILD-DIRECTORY [PREFIX]...
+#
+# --nodes limits the states that the static analyzer explores in one function. Most of the time goes
+# into the few functions that reach the default of 225,000.
 #
 # Each file once, although those for several instruction sets are compiled several times, and each
 # in a process of its own: with several files in one, version 14 takes va_start() for missing.
@@ -68,9 +71,8 @@ def included(command):
     return sorted({os.path.join(command["directory"], path) for path in paths})
 
 
-def key_of(command, version):
+def key_of(command, paths, version):
     """What the verdict over a file depends on, in one hash; None if it has no good verdict."""
-    paths = included(command)
     if paths is None:
         return None
     seen = [version, command["directory"], command["command"]]
@@ -80,39 +82,44 @@ def key_of(command, version):
 
 
 class Linter:
-    def __init__(self, build, database):
+    def __init__(self, build, database, nodes):
         self.verdicts = build / "lint"
         self.verdicts.mkdir(exist_ok=True)
         self.database = database
         self.version = subprocess.run([CLANG_TIDY, "--version"], stdout=subprocess.PIPE,
                                       text=True, check=True).stdout
+        limit = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={nodes}"] if nodes else []
+        self.arguments = [f"--extra-arg={word}" for word in limit]
+        self.version += "".join(limit)
 
     def lint(self, command):
         """Whether the file is clean, whether it was looked at, and the seconds that took."""
         path = command["file"]
         verdict = self.verdicts / hashlib.sha256(path.encode()).hexdigest()
-        key = key_of(command, self.version)
+        paths = included(command)
+        key = key_of(command, paths, self.version)
         if key is not None and verdict.is_file() and verdict.read_text(encoding="ascii") == key:
             return True, False, 0
         start = time.monotonic()
-        run = subprocess.run([CLANG_TIDY, "--quiet", "-p", self.database, path],
+        run = subprocess.run([CLANG_TIDY, "--quiet", *self.arguments, "-p", self.database, path],
                              capture_output=True, text=True, check=False)
         if run.returncode != 0:
             print(run.stdout or run.stderr, end="", flush=True)
-        elif key is not None and key == self.key_again(command):
+        elif key is not None and key == self.key_again(command, paths):
             verdict.write_text(key, encoding="ascii")
         return run.returncode == 0, True, time.monotonic() - start
 
-    def key_again(self, command):
+    def key_again(self, command, paths):
         """The key as the files stand now: one that was edited meanwhile has no verdict."""
         hash_of.cache_clear()
-        return key_of(command, self.version)
+        return key_of(command, paths, self.version)
 
 
 def arguments():
     parser = argparse.ArgumentParser(description="clang-tidy over every file that a build compiles")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--slowest", type=int, default=0, metavar="N", help="tell the slowest N files")
+    parser.add_argument("--nodes", type=int, metavar="N", help="a limit for the static analyzer")
     parser.add_argument("build", type=pathlib.Path)
     parser.add_argument("prefixes", nargs="*", type=os.path.abspath)
     return parser.parse_args()
@@ -128,7 +135,7 @@ def main():
     with tempfile.TemporaryDirectory() as database:
         pathlib.Path(database, "compile_commands.json").write_text(
             json.dumps(list(commands.values())), encoding="utf-8")
-        linter = Linter(options.build, database)
+        linter = Linter(options.build, database, options.nodes)
         with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
             results = list(pool.map(lambda path: linter.lint(commands[path]), paths))
     for seconds, path in sorted(((result[2], path) for result, path in zip(results, paths, strict=True)),
