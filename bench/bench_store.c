@@ -106,7 +106,7 @@ bench_store_make_hdf5(int64_t count, int64_t side)
 {
     struct tsi_error error;
     if (tsi_library_load(&writing_library, &error) != TESS_OK ||
-        tsi_hdf5_enter(&error) != TESS_OK) {
+        tsi_hdf5_enter(NULL, &error) != TESS_OK) {
         return bench_fail("%s", error.text) > 0;
     }
     const hid_t file = writing.H5Fcreate(bench_store_path("maps.h5"), 0, H5P_DEFAULT, H5P_DEFAULT);
@@ -131,7 +131,7 @@ bench_store_make_hdf5(int64_t count, int64_t side)
     tsi_hdf5_drop(creation);
     tsi_hdf5_drop(space);
     tsi_hdf5_drop(file);
-    tsi_hdf5_leave();
+    (void)tsi_hdf5_leave(TESS_OK, NULL);
     return is_done || bench_fail("cannot write maps.h5") > 0;
 }
 
