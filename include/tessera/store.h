@@ -152,11 +152,13 @@ TESS_API tess_array *tess_dataset_array(tess_session *session, const tess_datase
 typedef struct tess_object {
     const void *data;
     size_t bytes;
+    int64_t file_bytes; // of the whole file of HDF5 or NetCDF; 0 for Zarr
 } tess_object;
 
 // Reads the object `key`, such as "station/c/0", of a Zarr store in a directory, in a zip file or
 // on a server. This lets a program decode what Tessera cannot. With `bytes` of −1 it reads all of
 // the object, up to 2 GiB; otherwise so many from `offset` on, or the last ones if that is −1.
+// A file of HDF5 or NetCDF is one object with the key "", whose ranges stop at its end.
 // `*object` is NULL if there is no such key, and after a failure. Free accepts NULL.
 TESS_NODISCARD TESS_API tess_status tess_dataset_read(tess_session *session,
                                                       const tess_dataset *dataset, const char *key,

@@ -180,7 +180,8 @@ dataset_read(PyObject *module, PyObject *args)
     PyEval_RestoreThread(state);
     PyObject *made = NULL;
     if (leave(home, status)) {
-        made = object != NULL ? PyBytes_FromStringAndSize(object->data, (Py_ssize_t)object->bytes)
+        made = object != NULL ? Py_BuildValue("y#L", object->data, (Py_ssize_t)object->bytes,
+                                              (long long)object->file_bytes)
                               : Py_NewRef(Py_None);
     }
     tess_object_free(object);

@@ -40,10 +40,13 @@ def _is_text(dtype: Any) -> bool:
 
 
 class _Foreign(BackendArray):  # type: ignore[misc]
-    """A variable that another reader slices. Strings of HDF5 come as bytes, and are decoded."""
+    """A variable that another reader slices. Strings of HDF5 come as bytes, and are decoded.
 
-    def __init__(self, source: Any) -> None:
-        self.source, self.shape = source, tuple(source.shape)
+    `shape` may be longer than the source along an unlimited dimension. The rest is empty.
+    """
+
+    def __init__(self, source: Any, shape: tuple[int, ...]) -> None:
+        self.source, self.shape = source, shape
         self.is_text = _is_text(source.dtype)
         self.dtype = source.dtype
         if self.is_text or source.dtype.kind == "S":
@@ -64,6 +67,11 @@ class _Foreign(BackendArray):  # type: ignore[misc]
         if self.is_text:
             texts = [one.decode(errors="replace") for one in values.flat]
             values = np.array(texts, self.dtype).reshape(values.shape)
+        shape = tuple(len(range(size)[one]) for size, one in zip(self.shape, slices, strict=True))
+        if values.shape != shape:
+            whole = np.full(shape, "", self.dtype) if self.is_text else np.zeros(shape, self.dtype)
+            whole[tuple(map(slice, values.shape))] = values
+            values = whole
         return values[(*(slice(None) if isinstance(one, slice) else 0 for one in key), ...)]
 
 
@@ -158,7 +166,7 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
         if entry._source is None:
             data = self._stored(entry, entry.time_type or entry.dtype)
         else:
-            data = indexing.LazilyIndexedArray(_Foreign(entry._source))
+            data = indexing.LazilyIndexedArray(_Foreign(entry._source, entry.shape))
         names, attrs = self._dimensions(entry), attributes_of(entry)
         encoding = _encoding(entry, names, data.dtype, self.opening.source)
         if "least_significant_digit" in attrs and not entry.format.startswith("zarr"):
@@ -184,7 +192,9 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
         reason = entry.refusal
         if entry._can_fall_back:
             try:
-                entry = entry._by_other_reader()
+                shape, entry = entry.shape, entry._by_other_reader()
+                is_text = entry.dtype is not None and entry.dtype.kind in "OS"
+                entry.shape = shape if is_text and len(shape) == len(entry.shape) else entry.shape
             except PermissionError:
                 raise
             except Exception as error:  # each library refuses an array in its own way

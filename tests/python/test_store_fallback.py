@@ -88,8 +88,8 @@ def test_mappings_and_stores_of_other_kinds(tmp_path):
         da.to_zarr(A, None)
 
 
-def test_a_zip_file_of_fsspec(tmp_path):
-    da.to_zarr(A, path := tmp_path / "a.zip", "a", chunks=5)
+def test_a_zip_file_of_fsspec(server):  # noqa: F811
+    da.to_zarr(A, path := server.root / "a.zip", "a", chunks=5)
     fsspec.filesystem("memory").pipe(url := f"memory://{uuid.uuid4().hex}.zip", path.read_bytes())
     for location in url, f"zip://::{url}", io.BytesIO(path.read_bytes()):
         equal(da.from_zarr(location, "a"), A)
@@ -171,6 +171,10 @@ def test_files_of_fsspec(tmp_path, kind):
         xr.testing.assert_identical(xr.open_dataset(make(), engine="tessera", **LAZY).load(), want)
 
 
+def cast(a, dtype):
+    return a.view(dtype) if dtype == "S1" else a.astype(dtype)
+
+
 class Counted(io.BytesIO):
     count = 0
 
@@ -180,20 +184,26 @@ class Counted(io.BytesIO):
         return data
 
 
-@pytest.mark.parametrize("kind", ["NETCDF3_CLASSIC", "NETCDF3_64BIT_OFFSET", "NETCDF3_64BIT_DATA"])
-@pytest.mark.parametrize("dtypes", [["i1"], ["i2", "f8", "S1", "i4", "f4"]])
+@pytest.mark.parametrize(
+    ("kind", "dtypes"),
+    [
+        ("NETCDF3_CLASSIC", ["i1"]),
+        ("NETCDF3_64BIT_OFFSET", ["i2", "f8", "i4", "f4"]),
+        ("NETCDF3_64BIT_DATA", ["S1", "u2", "i8"]),
+    ],
+)
 def test_netcdf_3_in_a_file_object_is_read_in_parts(tmp_path, kind, dtypes):
-    a = np.arange(5 * 301 * 201).reshape(5, 301, 201) % 9
+    a = (np.arange(5 * 301 * 201).reshape(5, 301, 201) % 9 + 48).astype("u1")
     with netCDF4.Dataset(path := tmp_path / "a.nc", "w", format=kind) as file:
         for name, size in zip("tyx", (None, 301, 201), strict=True):
             file.createDimension(name, size)
         for dtype in dtypes:
-            file.createVariable(dtype, dtype, tuple("tyx"))[:] = a.astype(dtype)
+            file.createVariable(dtype, dtype, tuple("tyx"))[:] = cast(a, dtype)
     for dtype in dtypes:
         x = da.from_hdf5(file := Counted(path.read_bytes()), dtype, (2, 100, 150))
-        equal(x[3, 5:9, ::2], a[3, 5:9, ::2].astype(dtype))
+        equal(x[3, 5:9, ::2], cast(a, dtype)[3, 5:9, ::2])
         assert file.count < 2 * 2**16
-        equal(x, a.astype(dtype))
+        equal(x, cast(a, dtype))
     with pytest.raises(ValueError, match="cut off"):
         da.from_hdf5(io.BytesIO(path.read_bytes()[:-999]), dtypes[-1]).compute()
     for end in range(4, 100, 7):

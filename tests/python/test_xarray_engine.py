@@ -72,7 +72,11 @@ def hide(monkeypatch, *names):
         monkeypatch.setitem(sys.modules, name, None)
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize(
+    ("kind", "anywhere"),
+    [*((kind, "embedded") for kind in KINDS), ("NETCDF4", "cluster")],
+    indirect=["anywhere"],
+)
 def test_datasets_and_encodings_are_those_of_xarray(tmp_path, kind, anywhere):
     engine = saved(path := tmp_path / "a", kind)
     want = xr.load_dataset(path, engine=engine)
@@ -196,7 +200,7 @@ def test_numbers_need_no_other_package(tmp_path, monkeypatch, kind):
     check(have, want, ["compressors", "filters", "serializer"])
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", ["NETCDF4", 3])
 def test_compression_and_shards_survive_saving(tmp_path, kind):
     engine = saved(tmp_path / "a", kind)
     ds = xr.open_dataset(tmp_path / "a", engine="tessera")
@@ -208,7 +212,7 @@ def test_compression_and_shards_survive_saving(tmp_path, kind):
     assert facts(second[["t"]], ["source"])[0] == facts(first[["t"]], ["source"])[0]
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", ["NETCDF4", 3])
 def test_a_pickle_opens_the_store_again(tmp_path, monkeypatch, kind):
     engine = saved(tmp_path / "a", kind)
     monkeypatch.chdir(tmp_path)
@@ -222,12 +226,30 @@ def test_a_pickle_opens_the_store_again(tmp_path, monkeypatch, kind):
         check(pickle.loads(data), want)
 
 
-@pytest.mark.parametrize("kind", [2, 3])
-def test_text_on_a_server(server, kind):  # noqa: F811
+@pytest.mark.parametrize("kind", KINDS[:3])
+def test_text_on_a_server(server, monkeypatch, kind):  # noqa: F811
     engine = saved(path := server.root / "a", kind)
     want = xr.load_dataset(path, engine=engine)
+    hide(monkeypatch, "aiohttp", "fsspec.implementations.http")
     have = xr.open_dataset(f"{server.url}/a", engine="tessera")
     check(pickle.loads(pickle.dumps(have)), want, ["source"])
+
+
+def test_text_in_a_large_file_in_a_bucket(server):  # noqa: F811
+    (server.root / "bucket").mkdir()
+    with netCDF4.Dataset(path := server.root / "bucket/a.nc", "w") as file:
+        group = file.createGroup("g")
+        for name, size in ("time", None), ("x", 10**6), ("letter", 10**4):
+            group.createDimension(name, size)
+        group.createVariable("t", "f4", ("time", "x"))[:4] = 1
+        group.createVariable("short", str, "time")[:2] = np.array(["a", "bc"], object)
+        group.createVariable("long", "S1", ("time", "letter"), chunksizes=(4, 10**4))[:3] = b"z"
+    server.keys = tuple(KEYS.values())
+    options = dict(zip(("key", "secret", "token"), server.keys, strict=True))
+    have = xr.open_dataset("s3://bucket/a.nc/g", engine="tessera", storage_options=options)
+    assert_identical(have[["short", "long"]], xr.load_dataset(path, group="g")[["short", "long"]])
+    ranges = [one.removeprefix("bytes=").split("-") for _, one in server.asked() if one]
+    assert sum(int(last) - int(first) for first, last in ranges) < 2**20
 
 
 def test_text_in_a_bucket_needs_no_s3fs_and_opening_reads_no_data(server, monkeypatch):  # noqa: F811

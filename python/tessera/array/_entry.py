@@ -25,8 +25,7 @@ if TYPE_CHECKING:
 
 # The words with which the library refuses something that is not damaged.
 LACKING = re.compile(
-    r"not supported|ha(s|ve) no dtype|needs a plug-in|the library \S+ (is needed|has no)"
-    r"|(more than|at most) \d+ axes|too old|HDF5: .*(version|[Uu]nknown|[Uu]nsupported)"
+    r"not supported|ha(s|ve) no dtype|the library \S+ (is needed|has no)|(more than|at most) \d+ axes"
 )
 UNDESCRIBED = {
     **dict.fromkeys(("refusal", "time_type", "chunks", "shards", "source", "fill", "dtype")),
@@ -84,10 +83,14 @@ class NativeDataset:
         with _session.using(_session.of_thread()):
             return self.describe(name)
 
-    def read(self, key: str, offset: int = 0, count: int = -1) -> bytes | None:
-        """Return an object of a Zarr store or a range of it, from any thread."""
+    def _fetch(self, key: str, offset: int, count: int) -> tuple[bytes, int] | None:
         with _session.using(session := _session.of_thread()):
             return _core.dataset_read(session, self.handle, os.fsencode(key), offset, count)
+
+    def read(self, key: str, offset: int = 0, count: int = -1) -> bytes | None:
+        """Return an object of a Zarr store or a range of it, from any thread."""
+        found = self._fetch(key, offset, count)
+        return None if found is None else found[0]
 
     def zarr_store(self) -> Any:
         """Return the same store for zarr-python."""
@@ -100,8 +103,7 @@ class NativeDataset:
 
     def file(self) -> File:
         """Return the file of HDF5 or NetCDF, for another reader."""
-        path, _ = split_at_file(self.location)
-        return File(path, self.options if is_url(path) else None)
+        return _RemoteFile(self) if is_url(self.location) else File(split_at_file(self.location)[0])
 
     def other(self, kind: str) -> ForeignDataset:
         """Return the same store, whose format is `kind`, as another reader opens it."""
@@ -111,6 +113,20 @@ class NativeDataset:
         if kind.startswith("zarr"):
             return _fallback.of_zarr(self.zarr_store(), *flags)
         return _fallback.of_file(self.file(), kind, *flags, split_at_file(self.location)[1])
+
+
+class _RemoteFile(File):
+    """A file on a server whose bytes the library fetches, with the options of its dataset."""
+
+    def __init__(self, dataset: NativeDataset) -> None:
+        super().__init__(dataset.location)
+        self.dataset = dataset
+
+    def read(self, offset: int, count: int) -> bytes:
+        return (self.dataset.read("", offset, count) or b"") if count else b""
+
+    def size(self) -> int:
+        return (self.dataset._fetch("", 0, 1) or (b"", 0))[1]
 
 
 class ForeignDataset:

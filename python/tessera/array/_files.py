@@ -10,6 +10,7 @@ import os
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any
+from urllib.parse import unquote
 
 from tessera._keywords import warn
 from tessera._secrets import StorageOptions, without_secrets
@@ -21,6 +22,7 @@ HDF5_SIGNATURE = b"\x89HDF\r\n\x1a\n"
 HDF5_OFFSETS = (0, 512, 1024, 2048, 4096)  # a user block may precede the signature
 # It may be a chain, as in "simplecache::s3://", whose last link may be a path.
 URL = re.compile(r"[^/]+://|((simple|file|block)cache|reference)::")
+INSIDE_OF_FILE = re.compile(r"(.+?://.+?/.*\.(?:nc[34]?|cdf|h5|he5|hdf5?|mat))/(.*)", re.IGNORECASE)
 
 
 def library(name: str, purpose: str) -> Any:
@@ -74,8 +76,11 @@ def native_text(location: Any, storage_options: Mapping[str, Any] | None) -> str
 
 def split_at_file(path: str) -> tuple[str, str]:
     """Split a path that continues inside a file, such as "climate.nc/temperature"."""
+    if is_url(path):
+        found = INSIDE_OF_FILE.fullmatch(path)
+        return (found[1], unquote(found[2]).strip("/")) if found else (path, "")
     head = path
-    while not is_url(path) and head.strip("/") and not os.path.exists(head):
+    while head.strip("/") and not os.path.exists(head):
         head = os.path.dirname(head)
     return (head, path[len(head) :].strip("/")) if os.path.isfile(head) else (path, "")
 
