@@ -87,17 +87,21 @@ tsi_ranges_discover(const struct tsi_objects *objects, struct tsi_location *loca
                           .may_be_short = true,
                           .bytes = HEAD_BYTES,
                           .into = tsi_alloc(HEAD_BYTES)};
-    tess_status status =
-        get.into != NULL ? tsi_objects_get(objects, &get, 1, error) : no_memory(error);
+    if (get.into == NULL) {
+        return no_memory(error);
+    }
+    tess_status status = tsi_objects_get(objects, &get, 1, error);
     const uint64_t size = get.bytes < HEAD_BYTES ? get.bytes : get.object_bytes;
     location->file_bytes = 0;
-    if (status == TESS_OK && !get.is_missing &&
-        (size < get.bytes ||
-         size > (get.is_whole ? WITHOUT_RANGES_BYTES_MAX : TSI_RECIPE_SIZE_MAX))) {
+    // A page of HTML is what many servers show of a folder.
+    const bool is_file =
+        status == TESS_OK && !get.is_missing && get.bytes > 0 && get.into[0] != '<';
+    if (is_file && (size < get.bytes ||
+                    size > (get.is_whole ? WITHOUT_RANGES_BYTES_MAX : TSI_RECIPE_SIZE_MAX))) {
         status = tsi_error_set(error, TESS_EFORMAT,
                                "a large file is not supported on a server that does not send "
                                "ranges and sizes; download it first");
-    } else if (status == TESS_OK && !get.is_missing) {
+    } else if (is_file) {
         struct timespec now = {0};
         (void)clock_gettime(CLOCK_REALTIME, &now);
         location->state.mark = get.version != 0 ? get.version : get.date;

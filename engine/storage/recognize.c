@@ -158,7 +158,15 @@ recognize_file(struct tess_dataset *dataset, const struct tsi_objects *objects,
                                ranges.file.name, guess_other(&ranges));
 }
 
-// Leaves the dataset as it was if there is no file. A page is what a server may show of a folder.
+// A server may answer anything for a folder, so only a known format shows that there is a file.
+static bool
+is_other_file(struct tsi_ranges *ranges)
+{
+    return begins_with(ranges, "PK\3\4") || begins_with(ranges, "\x93NUMPY") ||
+           (guess_other(ranges)[0] != '\0' && !begins_with(ranges, "{"));
+}
+
+// Leaves the dataset as it was if there is no file.
 static tess_status
 recognize_remote_file(struct tess_dataset *dataset, struct tsi_error *error)
 {
@@ -168,11 +176,10 @@ recognize_remote_file(struct tess_dataset *dataset, struct tsi_error *error)
     status = status == TESS_OK ? tsi_ranges_discover(&objects, &location, error) : status;
     if (status == TESS_OK && location.file_bytes > 0) {
         struct tsi_ranges ranges = tsi_ranges_of(&objects);
-        const bool is_page = begins_with(&ranges, "<") || begins_with(&ranges, "{");
         status = recognize_netcdf(dataset, &ranges, error);
         if (status == TESS_OK && tsi_dataset_is_netcdf(dataset)) {
             dataset->location = location;
-        } else if (status == TESS_OK && !is_page) {
+        } else if (status == TESS_OK && is_other_file(&ranges)) {
             status =
                 tsi_error_set(error, TESS_EFORMAT,
                               "files other than HDF5 and NetCDF are not supported on a server%s",
@@ -230,8 +237,7 @@ recognize_remote(struct tess_dataset *dataset, const struct tsi_objects *objects
     struct tsi_error second;
     char *end = end_of_file_name(dataset->path);
     tess_status status = end != NULL ? recognize_named_file(dataset, end, error) : TESS_OK;
-    if (tsi_dataset_is_netcdf(dataset) ||
-        (status != TESS_OK && status != TESS_EACCESS && status != TESS_EIO)) {
+    if (tsi_dataset_is_netcdf(dataset) || status == TESS_ENOMEM) {
         return status;
     }
     const tess_status of_zarr =

@@ -274,6 +274,20 @@ def test_damaged_hdf5_ends_in_an_error(tmp_path):
         assert not isinstance(caught.value, UnsupportedError)
 
 
+def test_virtual_datasets_may_be_nested_but_not_in_a_circle(tmp_path):
+    with h5py.File(tmp_path / "a.h5", "w") as file:
+        file["a"] = A
+        sources = {"b": (".", "a"), "c": ("a.h5", "b"), "d": (".", "d"), "e": ("a.h5", "e")}
+        for name, source in sources.items():
+            layout = h5py.VirtualLayout(A.shape, A.dtype)
+            layout[:] = h5py.VirtualSource(*source, A.shape)
+            file.create_virtual_dataset(name, layout)
+    same(native(tmp_path / "a.h5", "c"), A)
+    for name in "de":
+        with pytest.raises(ValueError, match="circle"):
+            native(tmp_path / "a.h5", name).compute()
+
+
 def test_dimensions_in_other_groups_and_of_coordinates_with_several_axes(tmp_path):
     with netCDF4.Dataset(tmp_path / "a.nc", "w") as file:
         file.createDimension("t", None)

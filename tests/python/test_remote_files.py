@@ -149,3 +149,15 @@ def test_workers_read_allowed_files_alone(server, tmp_path):
                 with pytest.raises(PermissionError, match="--allow-url"):
                     refused.compute()
                 assert not server.asked()
+
+
+@pytest.mark.parametrize("answer", [b"welcome", b"<html>" * 50_000, b""], ids=len)
+@pytest.mark.parametrize("folder", ["data", "data.nc"])
+def test_what_a_server_shows_of_a_folder_does_not_hide_zarr(server, monkeypatch, folder, answer):
+    def get(request):
+        return request.answer(200, answer) if request.path == f"/{folder}" else request.serve()
+
+    monkeypatch.setattr("object_server.Handler.do_GET", get)
+    da.to_zarr(A, server.root / folder / "a")
+    same(native(f"{server.url}/{folder}", "a"), A)
+    same(native(f"{server.url}/{folder}/a"), A)

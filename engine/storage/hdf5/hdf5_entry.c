@@ -274,7 +274,7 @@ describe_dataset(struct tsi_hdf5_scales *scales, hid_t dataset, struct tsi_entry
     }
     entry->told.shape.ndim = ndim;
     memcpy(entry->told.shape.size, size, sizeof entry->told.shape.size);
-    struct tsi_disk_file file = {0};
+    struct tsi_disk_file file = {.name = ""};
     tess_status status = find_home(dataset, entry, &file, error);
     if (status == TESS_OK) {
         struct tsi_hdf5_scales foreign = {0};

@@ -6,12 +6,12 @@
 #include "engine/storage/hdf5/hdf5_heaps.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "engine/base/saturate.h"
 
 #define END_OF_FREE_BLOCKS 1
 #define INDEX_BITS 16
+#define GLOBAL_SIGNATURE 0x4C4F4347 // "GCOL"
 
 tess_status
 tsi_hdf5_damaged(const struct tsi_hdf5_check *check, const char *what, uint64_t address)
@@ -118,7 +118,8 @@ note_objects(struct tsi_hdf5_check *check, uint64_t address, struct tsi_span hea
 {
     struct tsi_hdf5_cursor cursor = {heap.data, heap.bytes, false};
     tess_status status = TESS_OK;
-    tsi_hdf5_take_part(&cursor, head_bytes(check));
+    cursor.is_bad |= (tsi_hdf5_take(&cursor, 8) & UINT32_MAX) != GLOBAL_SIGNATURE;
+    tsi_hdf5_take_part(&cursor, head_bytes(check) - 8);
     while (status == TESS_OK && !cursor.is_bad && cursor.left >= head_bytes(check)) {
         struct tsi_hdf5_cursor head = tsi_hdf5_take_part(&cursor, head_bytes(check));
         const uint64_t index = tsi_hdf5_take(&head, 8) & 0xFFFF;
@@ -134,7 +135,7 @@ note_objects(struct tsi_hdf5_check *check, uint64_t address, struct tsi_span hea
                                        : status;
         }
     }
-    if (status == TESS_OK && (cursor.is_bad || memcmp(heap.data, "GCOL", 4) != 0)) {
+    if (status == TESS_OK && cursor.is_bad) {
         return tsi_hdf5_damaged(check, "global heap", address);
     }
     return status == TESS_OK ? tsi_hdf5_note(check, &check->objects, key_of(address, 0, true), 0)

@@ -2,7 +2,8 @@
 //
 // HDF5 reads the fill value for a source of a virtual dataset that it cannot open, whatever the
 // reason. That is its documented meaning for a missing source. A source that is there, but is
-// locked, damaged or too new, is an error here.
+// locked, damaged or too new, is an error here. So are sources that lead in a circle, which the
+// library follows until its stack overflows.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,8 @@
 
 #include "engine/storage/hdf5/hdf5.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
+
+#define DEPTH_MAX 8
 
 // Looks for `name` where HDF5 does: as it is, beside the virtual file, and beside what that is a
 // link to.
@@ -31,14 +34,21 @@ find_source(const char *home, const char *name, char found[TSI_PATH_MAX])
     return false;
 }
 
+static tess_status check_mappings(hid_t dataset, const char *home, const struct tsi_part *part,
+                                  int depth, struct tsi_error *error);
+
+// `file` is taken over, and is negative if `path` could not be opened.
 static tess_status
-check_source(const char *path, const char *name, struct tsi_error *error)
+check_source(hid_t file, const char *path, const char *name, int depth, struct tsi_error *error)
 {
-    const hid_t file = tsi_hdf5_driver_open_other(path);
     const bool is_there = file < 0 || tsi_hdf5.H5Lexists(file, name, H5P_DEFAULT) > 0;
     const hid_t dataset = file >= 0 && is_there ? tsi_hdf5.H5Dopen2(file, name, H5P_DEFAULT) : -1;
-    const tess_status status = is_there && dataset < 0 ? tsi_hdf5_fail(error) : TESS_OK;
-    if (status != TESS_OK) {
+    tess_status status = TESS_OK;
+    if (is_there) {
+        status = dataset < 0 ? tsi_hdf5_fail(error)
+                             : check_mappings(dataset, path, NULL, depth + 1, error);
+    }
+    if (status != TESS_OK && depth == 0) {
         tsi_error_prefix(error, "its source %s", path);
     }
     tsi_hdf5_drop(dataset);
@@ -62,15 +72,18 @@ may_overlap(hid_t creation, size_t mapping, const struct tsi_part *part)
     return overlaps;
 }
 
-tess_status
-tsi_hdf5_check_sources(struct tsi_hdf5_array *array, const struct tsi_part *part,
-                       struct tsi_error *error)
+// Of a dataset in the file `home`: those that `part` needs, or all if it is NULL.
+static tess_status
+check_mappings(hid_t dataset, const char *home, const struct tsi_part *part, int depth,
+               struct tsi_error *error)
 {
-    tess_status status = tsi_hdf5_enter(&array->input, error);
-    if (status != TESS_OK) {
-        return status;
+    if (depth > DEPTH_MAX) {
+        return tsi_error_set(
+            error, TESS_EFORMAT,
+            "virtual datasets refer to each other in a circle, or more than %d deep", DEPTH_MAX);
     }
-    const hid_t creation = tsi_hdf5.H5Dget_create_plist(array->dataset);
+    const hid_t creation = tsi_hdf5.H5Dget_create_plist(dataset);
+    tess_status status = TESS_OK;
     size_t count = 0;
     if (tsi_hdf5.H5Pget_layout(creation) == H5D_VIRTUAL &&
         tsi_hdf5.H5Pget_virtual_count(creation, &count) < 0) {
@@ -80,15 +93,31 @@ tsi_hdf5_check_sources(struct tsi_hdf5_array *array, const struct tsi_part *part
         char file[TSI_PATH_MAX] = "";
         char name[TSI_PATH_MAX] = "";
         char path[TSI_PATH_MAX];
+        if (part != NULL && !may_overlap(creation, i, part)) {
+            continue;
+        }
         tsi_hdf5.H5Pget_virtual_filename(creation, i, file, sizeof file - 1);
         tsi_hdf5.H5Pget_virtual_dsetname(creation, i, name, sizeof name - 1);
-        if (strcmp(file, ".") != 0 && may_overlap(creation, i, part) &&
-            find_source(array->layout->location.path, file, path)) {
-            status = check_source(path, name, error);
+        if (strcmp(file, ".") == 0) {
+            status = check_source(tsi_hdf5.H5Iget_file_id(dataset), home, name, depth, error);
+        } else if (find_source(home, file, path)) {
+            status = check_source(tsi_hdf5_driver_open_other(path), path, name, depth, error);
         }
     }
     tsi_hdf5_drop(creation);
-    // The message of the failure names the source.
+    return status;
+}
+
+tess_status
+tsi_hdf5_check_sources(struct tsi_hdf5_array *array, const struct tsi_part *part,
+                       struct tsi_error *error)
+{
+    tess_status status = tsi_hdf5_enter(&array->input, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    status = check_mappings(array->dataset, array->layout->location.path, part, 0, error);
+    // A failure is told as above, with the name of its source.
     array->input.failure.status = TESS_OK;
     return tsi_hdf5_leave(status, error);
 }
