@@ -8,7 +8,6 @@ open the store; otherwise that of its entry. Its elements are read by the librar
 from __future__ import annotations
 
 import io
-import itertools
 import os
 import threading
 from collections.abc import Iterator, Mapping
@@ -116,7 +115,6 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
         self.members = {name: self._member(name) for name in entry.ordered_members}
         self.peer = self._peer(parent)
         self.unlimited: set[str] = set()
-        self._unnamed: list[tuple[str, int, bool]] = []  # dimensions, their sizes, unlimited ones
 
     def _peer(self, parent: Any) -> Any:
         if parent is not None:
@@ -136,21 +134,9 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
         for name in own if self.peer is None else peers.group_names(self.peer):
             yield name, _Group(self.opening, self._member(name), self.peer)
 
-    def _phony(self, size: int, is_unlimited: bool, taken: list[str]) -> str:
-        """Name a dimension as the netCDF library does: variables share those of equal sizes."""
-        for name, *kind in self._unnamed:
-            if kind == [size, is_unlimited] and name not in taken:
-                return name
-        self._unnamed.append((f"phony_dim_{next(self.opening.numbers)}", size, is_unlimited))
-        return self._unnamed[-1][0]
-
     def _dimensions(self, entry: Entry) -> list[str]:
-        names: list[str] = []
-        for axis, (name, size) in enumerate(zip(entry.dimensions, entry.shape, strict=True)):
-            if not name and entry.format == "hdf5":
-                names.append(self._phony(size, axis in entry.unlimited, names))
-            else:
-                names.append(name or f"dim_{axis}_{size}")
+        named = enumerate(zip(entry.dimensions, entry.shape, strict=True))
+        names = [name or f"dim_{axis}_{size}" for axis, (name, size) in named]
         self.unlimited.update(names[axis] for axis in entry.unlimited)
         return names
 
@@ -254,7 +240,6 @@ class _Opening:
         self.source, self.options = source, options
         self.path, _ = split_at_file(source or "")
         self.file = File(self.path) if os.path.isfile(self.path) else None
-        self.numbers = itertools.count()  # of unnamed dimensions
         self.peers: list[Any] = []
         self.needs_peers = False
 
@@ -264,7 +249,7 @@ class _Opening:
         return self._entries[name]
 
     def datasets(self, group: _Group, path: str, is_tree: bool) -> dict[str, Any]:
-        """Decode a group. Its children come first, as in netCDF's numbering of dimensions."""
+        """Decode a group, and in a tree those below it."""
         if path.count("/") > peers.DEPTH_MAX:
             raise ValueError(f"open_datatree: groups are nested more than {peers.DEPTH_MAX} deep")
         below: dict[str, Any] = {}

@@ -110,13 +110,30 @@ def test_what_cannot_be_done_is_named(server, aws):
             da.from_zarr("s3://plain", storage_options={"profile": profile})
     (aws / "credentials").write_text("[default]\nhidden\n")
     with pytest.raises(ValueError, match="credentials: line 2") as raised:
-        da.from_zarr("s3://plain")
+        da.from_zarr("s3://plain", storage_options={"profile": "lab"})
     assert "hidden" not in str(raised.value)
     assert server.asked() == []
     for options in ({"requester_pays": True}, {"client_kwargs": {"verify": False}}, {"x": 1}):
         assert not is_native("s3://plain", options)
     assert is_native("s3://plain", {"profile": "lab", "client_kwargs": {"verify": True}})
     assert not is_native("gs://plain", {"token": "google_default"})
+
+
+@pytest.mark.parametrize(
+    ("profile", "words"),
+    [("sso", "SSO"), ("role", "role_arn"), ("absent", "no AWS profile"), ("lab", "line 2")],
+)
+def test_an_unusable_profile_of_the_environment_reads_public_buckets(
+    server, aws, monkeypatch, profile, words
+):
+    monkeypatch.setenv("AWS_PROFILE", profile)
+    if profile == "lab":
+        (aws / "credentials").write_text("[default]\nhidden\n")
+    same(da.from_zarr("s3://plain"), A)
+    assert signers(server) == {None}
+    server.hook = lambda request: (403, failure("AccessDenied"), {})
+    with pytest.raises(PermissionError, match=f"not signed.*{words}"):
+        da.from_zarr("s3://plain")
 
 
 def test_endpoint_of_a_profile(server, aws, monkeypatch):

@@ -178,8 +178,11 @@ def test_hdf5_without_dimension_names(tmp_path):
     with h5py.File(path := tmp_path / "a.h5", "w") as file:
         file["square"], file["row"], file["g/x"] = np.eye(3), np.arange(3), np.arange(5)
         file["words"] = ["a", "bc"]
-    with xr.open_datatree(path, engine="netcdf4") as want:
-        assert_identical(xr.open_datatree(path, engine="tessera"), want)
+    with xr.open_datatree(path, engine="h5netcdf", phony_dims="sort") as want:
+        assert_identical(xr.open_datatree(path, engine="tessera", phony_dims="sort"), want)
+    tree = xr.open_datatree(path, engine="tessera")
+    assert (tree.square.dims, tree["g/x"].dims) == (("dim_0_3", "dim_1_3"), ("dim_0_5",))
+    assert list(tree.words.values) == ["a", "bc"]
     with h5py.File(path := tmp_path / "b.h5", "w") as file:
         file["z"], file["g/up"] = [1j], file
     assert xr.open_dataset(path, engine="tessera").z == 1j

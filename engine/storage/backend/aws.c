@@ -192,6 +192,22 @@ complete(const struct profile *profile, struct tsi_aws_settings *settings, bool 
                : find_keys(profile, s3, error);
 }
 
+// A profile that the call has not named must not keep it from reading a public bucket, or from
+// using the keys in the environment. Its failure is told only if the server then refuses.
+static tess_status
+defer(struct tsi_arena *arena, struct tsi_aws_settings *settings, tess_status status,
+      const struct tsi_error *cause, struct tsi_error *error)
+{
+    if (status == TESS_OK) {
+        return TESS_OK;
+    }
+    if (settings->profile != NULL || status == TESS_ENOMEM) {
+        return tsi_error_set(error, status, "%s", cause->text);
+    }
+    settings->trouble = tsi_arena_strdup(arena, cause->text);
+    return settings->trouble != NULL ? TESS_OK : no_memory(error);
+}
+
 tess_status
 tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings, bool needs_keys,
                  struct tsi_error *error)
@@ -199,8 +215,16 @@ tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings, boo
     struct profile profile = {.name = NULL};
     const char *name =
         either(settings->profile, either(getenv("AWS_PROFILE"), getenv("AWS_DEFAULT_PROFILE")));
-    tess_status status = open_profile(arena, name, &profile, error);
-    status = status == TESS_OK ? complete(&profile, settings, needs_keys, error) : status;
+    struct tsi_error cause;
+    const tess_status opened = open_profile(arena, name, &profile, &cause);
+    tess_status status = defer(arena, settings, opened, &cause, error);
+    if (status == TESS_OK) {
+        const struct profile none = {.name = "", .section = ""};
+        const tess_status completed =
+            complete(opened == TESS_OK ? &profile : &none, settings, needs_keys, &cause);
+        settings->s3.access_key = completed == TESS_OK ? settings->s3.access_key : NULL;
+        status = defer(arena, settings, completed, &cause, error);
+    }
     tsi_vec_fini(&profile.credentials.entries);
     tsi_vec_fini(&profile.config.entries);
     return status;

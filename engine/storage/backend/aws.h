@@ -16,11 +16,13 @@ struct tsi_aws_settings {
     tess_s3_options s3;
     const char *profile;
     const char *certificates; // a file
+    const char *trouble;      // why the profile of the environment could not be used
 };
 
 // Fills in what `settings` leaves open, with the precedence of the AWS command line. Keys are
-// looked for only if `needs_keys`. New texts are in `arena`. Fails with TESS_EFORMAT for a
-// malformed file, and with TESS_EACCESS if the profile does not exist or its keys cannot be had.
+// looked for only if `needs_keys`. New texts are in `arena`. If `settings` names a profile, it
+// fails with TESS_EFORMAT for a malformed file, and with TESS_EACCESS if the profile does not exist
+// or its keys cannot be had. Otherwise these set `trouble`.
 tess_status tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings,
                              bool needs_keys, struct tsi_error *error);
 

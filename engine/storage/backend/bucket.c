@@ -228,6 +228,7 @@ resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
             : tsi_arena_printf(arena, "https://s3.%s.amazonaws.com%s", server->region,
                                strncmp(server->region, "cn-", 3) == 0 ? ".cn" : "");
     server->certificates = found.certificates;
+    server->trouble = found.trouble;
     if (!is_anonymous && found.s3.access_key != NULL && found.s3.secret_key != NULL) {
         server->key = found.s3.access_key;
         server->secret = found.s3.secret_key;

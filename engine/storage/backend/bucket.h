@@ -39,6 +39,7 @@ struct tsi_bucket_server {
     const char *secret;
     const char *token;        // may be NULL
     const char *certificates; // a file, or NULL
+    const char *trouble;      // with the profile, or NULL
     uint64_t mark;            // identifies the bucket
 };
 

@@ -78,13 +78,18 @@ pause_ns(const struct batch *batch, const struct tsi_request *request)
 }
 
 static const char *
-advice_for(const struct batch *batch, tess_status status)
+advice_for(struct batch *batch, tess_status status)
 {
     const struct tsi_bucket_server *server = &batch->route.server;
     if (status != TESS_EACCESS || server->endpoint == NULL || server->key != NULL) {
         return "";
     }
-    return server->region != NULL
+    const char *why = server->trouble != NULL
+                          ? tsi_arena_printf(&batch->route.arena,
+                                             "; the request was not signed: %s", server->trouble)
+                          : NULL;
+    return why != NULL ? why
+           : server->region != NULL
                ? "; the request was not signed (keys come from AWS_ACCESS_KEY_ID and "
                  "AWS_SECRET_ACCESS_KEY, or from a profile such as AWS_PROFILE)"
                : "; the request was not signed (only public buckets of gs:// are supported)";
