@@ -38,7 +38,7 @@ struct tsi_attempt_slot {
     struct tsi_buf *output; // how it ended: this, the duration, the error
     uint32_t duration_us;
     int op;
-    void *reader;  // the driver's: the job, if it reads memory that is not the driver's own
+    void *reader;  // the driver's: the job, if it must not end before this run
     bool is_long;  // likewise: it is expected to take long
     bool is_apart; // the place is a part of a larger array, with the strides below
     bool is_made;  // the place holds the output already

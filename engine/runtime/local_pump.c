@@ -336,7 +336,8 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
     slot->is_long = action->execute.cost_ns > LONG_NS;
     local->long_runs += slot->is_long ? 1 : 0;
     note_cost(local, slot->is_long, action->execute.cost_ns);
-    slot->reader = fill_inputs(job, action, slot->inputs) ? job : NULL;
+    // A job also outlasts its requests to servers, so that none arrives after the caller cleans up.
+    slot->reader = fill_inputs(job, action, slot->inputs) || action->execute.waits ? job : NULL;
     job->pins += slot->reader != NULL ? 1 : 0;
     if (action->execute.waits && tsi_waiters_start(local->waiters, run)) {
         return;

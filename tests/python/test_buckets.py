@@ -9,6 +9,7 @@ import os
 import re
 import shutil
 import threading
+import time
 import zlib
 
 import numpy as np
@@ -417,3 +418,29 @@ def test_old_chunks_share_a_check_of_the_document_and_new_ones_do_not(server):
     for date in (email.utils.formatdate(usegmt=True), "unknown"):  # noqa: B007
         with pytest.raises(ValueError, match="has changed"):
             x.compute()
+
+
+def test_a_failed_write_ends_after_its_uploads(server):
+    """Otherwise an object arrives when the others have been removed."""
+    is_uploading, has_failed = threading.Event(), threading.Event()
+
+    def hook(request):
+        if request.command == "PUT" and request.key.endswith("c/0"):
+            is_uploading.set()
+            has_failed.wait(0.3)
+
+    def fail(block):
+        if block[0] == 1:
+            assert is_uploading.wait(PATIENCE)
+            raise OSError("stopped")
+        return block + 1
+
+    da.to_zarr(np.zeros(2), "s3://late/a", chunks=1)
+    before = set(server.root.rglob("late/**/c/*"))
+    server.hook = hook
+    x = da.arange(2.0, chunks=1).map_blocks(fail, meta=np.empty(0))
+    with pytest.raises(OSError, match="stopped"):
+        x.to_zarr("s3://late/a", overwrite=True)
+    has_failed.set()
+    time.sleep(0.1)
+    assert set(server.root.rglob("late/**/c/*")) == before

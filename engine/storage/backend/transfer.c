@@ -20,6 +20,9 @@
 #define TURN_MS 20
 // A request that moves less than this within its timeout has stalled.
 #define PROGRESS_BYTES 4096
+// How long a cancelled task waits for the answer to an upload, which the server may still carry
+// out.
+#define GRACE_NS (2 * TSI_SECOND)
 #define NOT_FOUND 404
 #define PRECONDITION_FAILED 412
 #define NOT_IMPLEMENTED 501
@@ -30,6 +33,7 @@ struct batch {
     int attempts;
     uint64_t timeout_ns;
     int open_count;
+    uint64_t cancelled_ns; // when the cancellation was first seen
     struct tsi_error *error;
 };
 
@@ -184,15 +188,24 @@ take_result(struct batch *batch, struct tsi_request *request, CURLcode result)
     return finish(batch, request, result == CURLE_OK ? NULL : trouble);
 }
 
+static bool
+ends_by_cancellation(struct batch *batch, const struct tsi_request *first)
+{
+    const tess_task *task = batch->route.objects->task;
+    if (task == NULL || !task->is_cancelled(task)) {
+        return false;
+    }
+    const uint64_t now = tsi_clock_ns();
+    batch->cancelled_ns = batch->cancelled_ns != 0 ? batch->cancelled_ns : now;
+    const bool is_uploading = first->content.data != NULL && first->easy != NULL;
+    return !is_uploading || now - batch->cancelled_ns > GRACE_NS;
+}
+
 static tess_status
 turn(struct batch *batch)
 {
     CURLM *multi = batch->pool->multi;
-    const tess_task *task = batch->route.objects->task;
     int count = 0;
-    if (task != NULL && task->is_cancelled(task)) {
-        return tsi_error_set(batch->error, TESS_ECANCELLED, "cancelled");
-    }
     if (tsi_curl.curl_multi_poll(multi, NULL, 0, TURN_MS, NULL) != CURLM_OK ||
         tsi_curl.curl_multi_perform(multi, &count) != CURLM_OK) {
         return tsi_error_set(batch->error, TESS_EIO, "libcurl cannot go on");
@@ -217,6 +230,9 @@ run_batch(struct batch *batch, struct tsi_request *requests, int count)
         return tsi_error_set(batch->error, TESS_ENOMEM, "no memory to ask for %s", requests[0].key);
     }
     while (status == TESS_OK && batch->open_count > 0) {
+        if (ends_by_cancellation(batch, requests)) {
+            status = tsi_error_set(batch->error, TESS_ECANCELLED, "cancelled");
+        }
         for (int i = 0; i < count && status == TESS_OK; i++) {
             status = attend(batch, &requests[i]);
         }
