@@ -161,3 +161,10 @@ def test_what_a_server_shows_of_a_folder_does_not_hide_zarr(server, monkeypatch,
     da.to_zarr(A, server.root / folder / "a")
     same(native(f"{server.url}/{folder}", "a"), A)
     same(native(f"{server.url}/{folder}/a"), A)
+
+
+@pytest.mark.parametrize("kind", ["NETCDF3_CLASSIC", "NETCDF4"])
+def test_a_file_in_a_public_bucket_of_google(server, kind):
+    (server.root / "open").mkdir()
+    xr.Dataset({"a": (("y", "x"), A)}).to_netcdf(server.root / "open/a.nc", format=kind)
+    np.testing.assert_array_equal(native("gs://open/a.nc", "a").compute(), A)

@@ -347,3 +347,21 @@ def test_a_slice_of_a_geotiff_reads_only_its_tiles(tmp_path, monkeypatch, way):
     equal(band[0, 120:130, 300:310], IMAGE[120:130, 300:310])
     assert len(sizes) == 2 and sum(sizes) <= 2 * 128 * 128
     equal(band[0], IMAGE)
+
+
+def test_a_damaged_header_of_netcdf3_in_a_file_object_is_a_value_error():
+    data = xr.Dataset(
+        {"a": (("t", "x"), np.ones((3, 2), "i2"), {"units": "m"}), "b": ("t", np.ones(3))}
+    )
+    sound = bytes(data.to_netcdf(engine="scipy", unlimited_dims=["t"]))
+    refused = 0
+    for at in range(3, len(sound) - 36):
+        for value in (0, 1, 0x7F, 0xFF):
+            damaged = io.BytesIO(sound[:at] + bytes([value]) + sound[at + 1 :])
+            try:
+                store = da.open_store(damaged)
+                for entry in (store[name] for name in store.members if name):
+                    entry._source[(slice(0, 2),) * len(entry.shape)]
+            except ValueError:
+                refused += 1
+    assert refused > 100

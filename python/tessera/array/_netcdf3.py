@@ -132,4 +132,7 @@ def described(file: File) -> dict[str, dict[str, Any]]:
         }
     records = [one["source"] for one in found.values() if one["unlimited"]]
     _place_records(file, header, records, record_count)
+    for one in (told["source"] for told in found.values()):
+        spans = (max(size, 1) * step for size, step in zip(one.shape, one.strides, strict=True))
+        header.require(one.offset + max(spans, default=0) < 2**62)
     return found | {"": {"attrs": attrs, "members": tuple(found)}}
