@@ -100,8 +100,13 @@ void tsi_isa_fill_avx512(struct tsi_kernel_table *table);
 #endif
 
 // Put before a loop over a few registers, so that they are registers. With AddressSanitizer it
-// would only double the time of compilation.
-#if defined(__SANITIZE_ADDRESS__)
+// would only multiply the time of compilation.
+#if defined(__has_feature)
+#define TSI_HAS_FEATURE(name) __has_feature(name)
+#else
+#define TSI_HAS_FEATURE(name) 0
+#endif
+#if defined(__SANITIZE_ADDRESS__) || TSI_HAS_FEATURE(address_sanitizer)
 #define TSI_UNROLL
 #else
 #define TSI_UNROLL _Pragma("GCC unroll 16")

@@ -75,6 +75,7 @@ TESS_API void tess_future_free(tess_future *future);
 // Lets `watch` cancel calls of the session that have no future to cancel, such as tess_persist().
 // While one waits, and once more when it ends, its thread calls `watch` about ten times a second,
 // first after a tenth; 0 as the answer cancels. It must not call into the session. NULL: nobody.
+// It is also called while tess_open() and the calls of a dataset wait for a server.
 // So that it is asked in time, that thread runs tasks only of computes that take microseconds;
 // these also in tess_submit().
 TESS_API void tess_session_watch(tess_session *session,

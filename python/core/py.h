@@ -157,7 +157,8 @@ bool tsi_py_is_called_back(void);
 void tsi_py_count_call_back(int change);
 bool tsi_py_may_wait_for(const struct tsi_py_session *home);
 
-// For tess_session_watch(): leaves the exception of a signal set, and cancels.
+// For tess_session_watch(): leaves the exception of a signal set, and cancels. Progress is shown
+// only if `user` is NULL.
 int tsi_py_watch(void *user, const tess_progress *progress);
 
 // The line of Python that called into the package, as "file:line"; it stays valid for ever. The

@@ -147,9 +147,8 @@ int
 tsi_py_watch(void *user, const tess_progress *progress)
 {
     const PyGILState_STATE gil = PyGILState_Ensure();
-    (void)user;
     calls_back++;
-    if (PyErr_Occurred() == NULL && PyErr_CheckSignals() == 0) {
+    if (PyErr_Occurred() == NULL && PyErr_CheckSignals() == 0 && user == NULL) {
         Py_XDECREF(tsi_py_call_back("tessera._progress", "tell",
                                     Py_BuildValue("KKd", (unsigned long long)progress->tasks_done,
                                                   (unsigned long long)progress->tasks_total,

@@ -45,6 +45,22 @@ convert_dataset(PyObject *object, void *out)
     return *(tess_dataset **)out != NULL;
 }
 
+// These enclose a call that waits for metadata. A signal ends it, and it is no compute whose
+// progress is shown.
+static PyThreadState *
+begin_waiting(struct tsi_py_session *home)
+{
+    tess_session_watch(home->session, tsi_py_watch, home);
+    return PyEval_SaveThread();
+}
+
+static void
+end_waiting(struct tsi_py_session *home, PyThreadState *state)
+{
+    PyEval_RestoreThread(state);
+    tess_session_watch(home->session, tsi_py_watch, NULL);
+}
+
 // Ends a call into the session; false with an exception set if it failed.
 static bool
 leave(struct tsi_py_session *home, tess_status status)
@@ -81,9 +97,9 @@ dataset_open(PyObject *module, PyObject *args)
     }
     options.server = server.options;
     options.s3_profile = server.profile;
-    PyThreadState *state = PyEval_SaveThread();
+    PyThreadState *state = begin_waiting(home);
     const tess_status status = (tess_dataset_open)(home->session, location, &options, &dataset);
-    PyEval_RestoreThread(state);
+    end_waiting(home, state);
     PyObject *capsule = leave(home, status) ? PyCapsule_New(dataset, DATASET, close_dataset) : NULL;
     if (capsule == NULL) {
         tess_dataset_close(dataset);
@@ -151,9 +167,9 @@ dataset_describe(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = PyEval_SaveThread();
+    PyThreadState *state = begin_waiting(home);
     const tess_status status = (tess_dataset_describe)(home->session, dataset, name, &entry);
-    PyEval_RestoreThread(state);
+    end_waiting(home, state);
     PyObject *dict = leave(home, status) ? dict_of(entry) : NULL;
     tess_entry_free(entry);
     return dict;
@@ -174,10 +190,10 @@ dataset_read(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = PyEval_SaveThread();
+    PyThreadState *state = begin_waiting(home);
     const tess_status status =
         (tess_dataset_read)(home->session, dataset, key, offset, bytes, &object);
-    PyEval_RestoreThread(state);
+    end_waiting(home, state);
     PyObject *made = NULL;
     if (leave(home, status)) {
         made = object != NULL ? Py_BuildValue("y#L", object->data, (Py_ssize_t)object->bytes,
@@ -201,9 +217,9 @@ dataset_array(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = PyEval_SaveThread();
+    PyThreadState *state = begin_waiting(home);
     tess_array *x = (tess_dataset_array)(home->session, dataset, name, chunks);
-    PyEval_RestoreThread(state);
+    end_waiting(home, state);
     return tsi_py_made(home, x);
 }
 

@@ -32,13 +32,24 @@ def _unwrapped(value: Any) -> Any:
     return value
 
 
+def store_location(store: Any, path: str = "") -> str:
+    """Return one spelling for `path` in a directory, at a URL, in a mapper or in a Zarr store."""
+    if isinstance(store, (str, os.PathLike)):
+        pass
+    elif hasattr(store, "fs"):
+        store = store.fs.unstrip_protocol(store.root if hasattr(store, "root") else store.path)
+    elif hasattr(store, "root"):
+        store = store.root
+    else:
+        return f"{store}/{path}".rstrip("/")
+    text = os.path.join(os.fspath(store).removeprefix("file://"), path.strip("/"))
+    return text.rstrip("/") if "://" in text else os.path.realpath(os.path.expanduser(text))
+
+
 def zarr_location(value: Any) -> str | None:
     """Return where an array of zarr-python is stored, or None for any other object."""
     where = getattr(_unwrapped(value), "store_path", None)
-    if where is None:
-        return None
-    root = getattr(where.store, "root", None)
-    return str(where) if root is None else os.path.realpath(os.path.join(root, where.path))
+    return None if where is None else store_location(where.store, where.path)
 
 
 def _place(value: Any) -> tuple[str | None, Any]:

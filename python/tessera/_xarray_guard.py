@@ -13,7 +13,9 @@ from typing import Any
 
 from tessera import _core
 from tessera._collections import Objects
-from tessera._sources import Sources
+from tessera._sources import Sources, store_location, zarr_location
+
+STORES = ("LocalStore", "FsspecStore", "MemoryStore", "FSMap")
 
 # The files, and the directories of Zarr arrays, that were opened; and the objects that read each.
 _readers: dict[str, weakref.WeakSet[Any]] = {}
@@ -21,7 +23,7 @@ _readers: dict[str, weakref.WeakSet[Any]] = {}
 
 def watch(path: str, reader: Any) -> None:
     """Note that `reader` reads the file or directory `path` lazily."""
-    _readers.setdefault(os.path.realpath(path), weakref.WeakSet()).add(reader)
+    _readers.setdefault(store_location(path), weakref.WeakSet()).add(reader)
 
 
 def _reads(variable: Any, target: str, opened: list[str], is_emptied: bool) -> bool:
@@ -35,6 +37,8 @@ def _reads(variable: Any, target: str, opened: list[str], is_emptied: bool) -> b
         return False
     while hasattr(data, "get_duck_array") and hasattr(data, "array"):
         data = data.array
+    if is_emptied and f"{zarr_location(data)}/".startswith(f"{target}/"):
+        return True
     readers = [reader for path in opened for reader in _readers[path]]
     # What a chunked array of another library reads is not known.
     return bool(readers) if variable.chunks is not None else any(x is data for x in readers)
@@ -43,15 +47,13 @@ def _reads(variable: Any, target: str, opened: list[str], is_emptied: bool) -> b
 def check_target(name: str, arguments: dict[str, Any]) -> None:
     """Raise if the writer `name` would empty a source of the dataset among its `arguments`."""
     dataset, target = list(arguments.values())[:2]
-    target = getattr(target, "root", None) if type(target).__name__ == "LocalStore" else target
     is_tree, name = name.startswith("_datatree_"), name.removeprefix("_datatree_")
     is_kept = name == "to_zarr" and arguments.get("mode") != "w"
-    if is_kept or not isinstance(target, (str, os.PathLike)):
+    is_store = name == "to_zarr" and type(target).__name__ in STORES
+    if is_kept or not (is_store or isinstance(target, (str, os.PathLike))):
         return
     group = (arguments.get("group") or "") if name == "to_zarr" else ""
-    target = os.path.realpath(
-        os.path.join(os.path.expanduser(target).removeprefix("file://"), group.strip("/"))
-    )
+    target = store_location(target, group)
     opened = [path for path in list(_readers) if f"{path}/".startswith(f"{target}/")]
     nodes = dataset.subtree if is_tree else [dataset]
     for key, variable in (item for node in nodes for item in node.variables.items()):

@@ -86,3 +86,27 @@ def decoded(x: Any, func: Any, dtype: Any) -> Any:
     if name not in DECODERS:
         return None
     return DECODERS[name](x, **func.keywords | {"dtype": np.dtype(dtype).newbyteorder("=")})
+
+
+class _Ragged:
+    """A variable whose elements are arrays. xarray reports the dtype of their numbers instead."""
+
+    dtype = np.dtype(object)
+
+    def __init__(self, data: Any) -> None:
+        self.source, self.shape, self.ndim = data, data.shape, data.ndim
+
+    def __getitem__(self, key: Any) -> Any:
+        return np.asarray(self.source[key])
+
+
+def with_true_dtype(data: Any) -> Any:
+    """Return xarray's lazy `data`, as objects if it is a NetCDF variable of variable length."""
+    inner = data
+    while hasattr(inner, "get_duck_array") and not hasattr(inner, "datastore"):
+        inner = getattr(inner, "array", getattr(inner, "source", None))
+    if type(inner).__name__ != "NetCDF4ArrayWrapper" or inner.dtype.kind not in "iuf":
+        return data
+    with inner.datastore.lock:
+        kind = type(inner.get_array(needs_lock=False).datatype).__name__
+    return _Ragged(data) if kind == "VLType" else data

@@ -17,9 +17,11 @@ from xarray import backends
 from xarray.backends.netCDF4_ import NETCDF4_PYTHON_LOCK
 
 from tessera.array._entry import Entry, NativeDataset, is_lacking
-from tessera.array._files import File, Stream, is_url, split_at_file
+from tessera.array._files import File, is_url, split_at_file
+from tessera.array._h5py import CheckedStream
 
 OF_H5NETCDF = {"phony_dims", "decode_vlen_strings", "invalid_netcdf", "driver", "driver_kwds"}
+OF_HANDLES = {"lock", "autoclose"}  # without a peer there is no handle for them to apply to
 DEPTH_MAX = 64  # of groups, which links of HDF5 may make endless
 
 
@@ -81,7 +83,7 @@ def _of_file(file: File, kind: str, group: str, options: dict[str, Any]) -> Any:
         return _of_netcdf4(os.path.abspath(file.path), kind, group or None, options)
     if kind == "hdf5" and _is_installed("h5netcdf", "h5py"):
         return backends.H5NetCDFStore.open(
-            file.path or Stream(file), group=group or None, **options
+            file.path or CheckedStream(file), group=group or None, **options
         )
     return None
 
@@ -124,7 +126,7 @@ def peer_of(group: Entry, describe: Callable[[str], Entry], options: dict[str, A
     """
     dataset = group._dataset
     is_remote = isinstance(dataset, NativeDataset) and is_url(dataset.location)
-    if is_remote and not group.format.startswith("zarr") and not options:
+    if is_remote and not group.format.startswith("zarr") and options.keys() <= OF_HANDLES:
         return None  # all metadata would be fetched a second time
     try:
         # Only the library reports damage, and only the netCDF library reads the other groups.

@@ -142,7 +142,8 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
 
     def _stored(self, entry: Entry, dtype: Any) -> Any:
         path = self.opening.path
-        stored = _Stored(entry, f"{path}/{entry.name}" if os.path.isdir(path) else path, dtype)
+        is_folder = os.path.isdir(path) or (is_url(path) and entry.format.startswith("zarr"))
+        stored = _Stored(entry, f"{path.rstrip('/')}/{entry.name}" if is_folder else path, dtype)
         if entry.format.startswith("zarr"):
             stored.pinned()  # a change of a file is noticed without this
         return indexing.LazilyIndexedArray(stored)
@@ -170,7 +171,7 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
                 f"open_dataset: the coordinate {name!r} cannot be read: {reason}. Use "
                 f"drop_variables={name!r} to align by position"
             )
-        warn(f"the variable {name!r} is left out: {reason}")
+        warn(f"the variable {name!r} is left out: {reason} (in {self.opening.source or 'a store'})")
 
     def _own_variable(self, name: str) -> Any:
         """Return a variable without the peer, or None if it is left out."""

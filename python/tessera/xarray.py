@@ -21,6 +21,7 @@ from tessera import _pickling
 from tessera._collections import Objects
 from tessera._tokens import given_name, with_name
 from tessera._xarray_backend import array_behind, loaded, runs_python, unchunked
+from tessera._xarray_native import with_true_dtype
 from tessera._xarray_times import date_field
 from tessera.array._chunks import auto_bytes, normalize_chunks
 from tessera.array._convert import asarray, is_of_numbers
@@ -135,7 +136,9 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
                 else asarray(data, chunks=chunks)
             )
         stored = array_behind(data, chunks)
-        return da.from_array(data, chunks, **kwargs) if stored is None else stored.rechunk(chunks)
+        if stored is not None:
+            return stored.rechunk(chunks)
+        return da.from_array(with_true_dtype(data), chunks, **kwargs)
 
     def map_blocks(self, func: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         name = getattr(func, "__name__", "")

@@ -8,6 +8,7 @@ import itertools
 import os
 import re
 import shutil
+import signal
 import threading
 import time
 import zlib
@@ -444,3 +445,39 @@ def test_a_failed_write_ends_after_its_uploads(server):
     has_failed.set()
     time.sleep(0.1)
     assert set(server.root.rglob("late/**/c/*")) == before
+
+
+def test_a_signal_ends_the_opening_of_a_store(server):
+    def interrupt(number, frame):
+        raise InterruptedError("signal")
+
+    def hook(request):
+        if request.key.endswith("zarr.json"):
+            os.kill(os.getpid(), signal.SIGUSR1)
+        is_over.wait(PATIENCE)
+
+    is_over, server.hook = threading.Event(), hook
+    before = signal.signal(signal.SIGUSR1, interrupt)
+    try:
+        with pytest.raises(InterruptedError, match="signal"):
+            da.from_zarr("s3://plain")
+        assert len(server.log) <= 12
+    finally:
+        signal.signal(signal.SIGUSR1, before)
+        is_over.set()
+
+
+def test_a_default_client_reads_from_servers_and_runs_lambdas(server):
+    with Client(n_workers=1, threads_per_worker=1):
+        same(da.from_zarr(f"{server.url}/plain").map_blocks(lambda block: block + 1), A + 1)
+
+
+def test_usual_spellings_of_addresses_and_arguments(server):
+    da.to_zarr(A, server.root / "a b", zarr_format=2)
+    da.to_zarr(A, server.root / "a.zip", "t")
+    same(da.from_zarr(f"{server.url}/a b", zarr_format=2), A)
+    same(da.from_zarr(f"{server.url}/a.zip", "t"), A)
+    with pytest.raises(ValueError, match="not of format 3"):
+        da.from_zarr(f"{server.url}/a b", zarr_format=3)
+    with pytest.raises(TypeError, match="from_zarr: unexpected keyword argument 'timeout'"):
+        da.from_zarr(f"{server.url}/a b", timeout=3)

@@ -3,15 +3,19 @@
 
 import gzip
 import pickle
+import re
 import shutil
+import subprocess
 import sys
 
+import fsspec
 import h5py
 import netCDF4
 import numpy as np
 import pytest
 import xarray as xr
 import zarr
+from daemons import PATIENCE
 from test_servers import KEYS, server  # noqa: F401
 from xarray.testing import assert_identical
 
@@ -291,3 +295,48 @@ def test_a_codec_that_nobody_knows_leaves_out_only_its_variable(tmp_path):
     with pytest.warns(UserWarning, match=r"'t' is left out.*novel"):
         ds = xr.open_dataset(tmp_path, engine="tessera")
     assert_identical(ds, sample().drop_vars("t"))
+
+
+@pytest.mark.parametrize("chunks", [None, {}])
+@pytest.mark.parametrize("kind", ["s3", "mapper", "memory"])
+def test_no_store_is_emptied_under_its_dataset(server, tmp_path, monkeypatch, kind, chunks):  # noqa: F811
+    ds = xr.Dataset({"t": ("x", [1.0, 2, 3])})
+    store = {
+        "s3": "s3://own",
+        "mapper": fsspec.get_mapper(str(tmp_path / "own"), auto_mkdir=True),
+        "memory": zarr.storage.MemoryStore(),
+    }[kind]
+    ds.to_zarr(server.root / "own" if kind == "s3" else store)
+    opened = xr.open_dataset(store, engine="tessera", chunks=chunks, chunked_array_type="tessera")
+    with pytest.raises(PermissionError, match="still to be read"):
+        opened.to_zarr(store, mode="w")
+    opened.to_zarr(tmp_path / "other", mode="w")
+    assert_identical(opened.load(), ds)
+
+
+@pytest.mark.parametrize("engine", ["tessera", "netcdf4"])
+@pytest.mark.parametrize("lengths", [(1, 1, 1), (2, 0, 3)])
+def test_elements_of_variable_length_stay_arrays(tmp_path, engine, lengths):
+    with netCDF4.Dataset(tmp_path / "a.nc", "w") as file:
+        file.createDimension("x", 3)
+        variable = file.createVariable("v", file.createVLType("i4", "row"), "x")
+        for i, length in enumerate(lengths):
+            variable[i] = np.arange(length, dtype="i4")
+    with xr.open_dataset(tmp_path / "a.nc", **LAZY | {"engine": engine}) as ds:
+        assert [list(row) for row in ds.v.values] == [list(range(n)) for n in lengths]
+
+
+@pytest.mark.parametrize("kind", ["path", "url", "object"])
+def test_a_damaged_heap_of_strings_is_an_error(server, kind):  # noqa: F811
+    names = [f"station {i}" * 40 for i in range(40)]
+    ds = xr.Dataset(coords={"name": np.array(names, object)})
+    ds.to_netcdf(path := server.root / "a.nc")
+    data = bytearray(path.read_bytes())
+    data[(at := data.rindex(b"GCOL") + 16) : at + 32] = bytes(32)
+    path.write_bytes(data)
+    source = {"path": f"'{path}'", "url": f"'{server.url}/a.nc'", "object": f"open('{path}', 'rb')"}
+    code = f"import xarray; xarray.open_dataset({source[kind]}, engine='tessera').load()"
+    ended = subprocess.run(
+        [sys.executable, "-c", code], capture_output=True, timeout=PATIENCE, check=False
+    )
+    assert re.search(rb"ValueError: .*(global heap|damaged)", ended.stderr), ended.stderr

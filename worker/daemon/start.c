@@ -90,7 +90,11 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
     }
     (void)(options.allow_pickle ? setenv(TSI_RUNNER_ALLOW_PICKLE, "1", 1)
                                 : unsetenv(TSI_RUNNER_ALLOW_PICKLE));
-    tsi_url_restrict(options.allow_urls, options.allow_url_count);
+    // Pickled code can reach any address, so there is nothing to keep the native reader from.
+    tsi_url_restrict(options.allow_pickle ? NULL : options.allow_urls, options.allow_url_count);
+    if (options.allow_pickle) {
+        tsi_url_trust();
+    }
     if (strcmp(argv[0], TSI_RUNNER_PYTHON) == 0) {
         pass_log_format(argv);
     }

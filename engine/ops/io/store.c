@@ -10,6 +10,8 @@
 #include "engine/base/saturate.h"
 #include "engine/graph/chunks.h"
 #include "engine/graph/owner.h"
+#include "engine/graph/session.h"
+#include "engine/storage/backend/transfer.h"
 
 // Of the elements of such a task, at most. Those of a server are as large as automatic chunks.
 #define DISK_TASK_BYTES (INT64_C(4) << 20)
@@ -31,6 +33,13 @@ tess_array *
 tsi_store_fail(tess_session *session, tess_status status, const struct tsi_error *error)
 {
     return tsi_node_fail(session, status, "store", "%s", error->text);
+}
+
+void
+tsi_store_watch(const tess_session *session)
+{
+    tsi_transfer_watch(session != NULL ? session->watch : NULL,
+                       session != NULL ? session->watch_user : NULL);
 }
 
 tess_status

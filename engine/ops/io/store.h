@@ -30,4 +30,7 @@ tess_status tsi_store_options(void *own, size_t bytes, const void *given, struct
 tess_status tsi_store_report(tess_session *session, const char *name, tess_status status,
                              const struct tsi_error *error);
 
+// Lets the watch of `session` cancel this thread's waits for servers, until it is called with NULL.
+void tsi_store_watch(const tess_session *session);
+
 #endif

@@ -119,7 +119,9 @@ tess_status(tess_dataset_read)(tess_session *session, const tess_dataset *datase
         status = tsi_error_set(&error, TESS_EINVAL, "%lld bytes at %lld are no range of an object",
                                (long long)bytes, (long long)offset);
     } else {
+        tsi_store_watch(session);
         status = read_object(dataset, key, offset, bytes, object, &error);
+        tsi_store_watch(NULL);
     }
     return tsi_store_report(session, "read", status, &error);
 }

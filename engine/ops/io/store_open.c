@@ -77,6 +77,16 @@ array_of(tess_session *session, const tess_dataset *dataset, const char *name,
     return decode_cf(session, unpad(session, stored, entry->padding), &cf);
 }
 
+static tess_status
+describe(const tess_session *session, const tess_dataset *dataset, const char *name,
+         struct tsi_entry **entry, struct tsi_error *error)
+{
+    tsi_store_watch(session);
+    const tess_status status = tsi_dataset_describe(dataset, name, entry, error);
+    tsi_store_watch(NULL);
+    return status;
+}
+
 static tess_array *
 open_array(tess_session *session, const tess_dataset *dataset, const char *name, tess_chunks chunks)
 {
@@ -85,7 +95,7 @@ open_array(tess_session *session, const tess_dataset *dataset, const char *name,
     if (dataset == NULL) {
         return tsi_node_fail(session, TESS_EINVAL, "open", "the dataset is NULL");
     }
-    const tess_status status = tsi_dataset_describe(dataset, name, &entry, &error);
+    const tess_status status = describe(session, dataset, name, &entry, &error);
     tess_array *x = status == TESS_OK
                         ? array_of(session, dataset, name != NULL ? name : "", entry, chunks)
                         : tsi_store_fail(session, status, &error);
@@ -95,13 +105,15 @@ open_array(tess_session *session, const tess_dataset *dataset, const char *name,
 
 // Leaves the user's options in `own`, which is all zero before.
 static tess_status
-open_dataset(const char *location, const tess_open_options *options, tess_open_options *own,
-             tess_dataset **dataset, struct tsi_error *error)
+open_dataset(const tess_session *session, const char *location, const tess_open_options *options,
+             tess_open_options *own, tess_dataset **dataset, struct tsi_error *error)
 {
     *dataset = tsi_calloc(1, sizeof **dataset);
     tess_status status = *dataset != NULL ? tsi_store_options(own, sizeof *own, options, error)
                                           : tsi_entry_no_memory(error);
+    tsi_store_watch(session);
     status = status == TESS_OK ? tsi_dataset_open(*dataset, location, own, error) : status;
+    tsi_store_watch(NULL);
     if (status != TESS_OK) {
         tess_dataset_close(*dataset);
         *dataset = NULL;
@@ -119,7 +131,7 @@ tess_array *(tess_open)(tess_session *session, const char *location, const char 
     tess_open_options own = {0};
     tess_dataset *dataset = NULL;
     struct tsi_error error;
-    const tess_status status = open_dataset(location, options, &own, &dataset, &error);
+    const tess_status status = open_dataset(session, location, options, &own, &dataset, &error);
     if (status == TESS_OK) {
         // The array's own document is read, since consolidated metadata may be out of date.
         tsi_zarr_forget_consolidated(&dataset->root);
@@ -144,7 +156,7 @@ tess_status(tess_dataset_open)(tess_session *session, const char *location,
     tess_open_options own = {0};
     struct tsi_error error;
     const tess_status status =
-        dataset != NULL ? open_dataset(location, options, &own, dataset, &error)
+        dataset != NULL ? open_dataset(session, location, options, &own, dataset, &error)
                         : tsi_error_set(&error, TESS_EINVAL, "the place for the dataset is NULL");
     return tsi_store_report(session, "open", status, &error);
 }
@@ -156,7 +168,7 @@ tess_status(tess_dataset_describe)(tess_session *session, const tess_dataset *da
     struct tsi_error error;
     const tess_status status =
         dataset != NULL && entry != NULL
-            ? tsi_dataset_describe(dataset, name, &found, &error)
+            ? describe(session, dataset, name, &found, &error)
             : tsi_error_set(&error, TESS_EINVAL, "the dataset or the place for the entry is NULL");
     if (status != TESS_OK) {
         tess_entry_free((tess_entry *)found);

@@ -23,6 +23,7 @@
 // How long a cancelled task waits for the answer to an upload, which the server may still carry
 // out.
 #define GRACE_NS (2 * TSI_SECOND)
+#define WATCH_NS (100 * TSI_MILLISECOND)
 #define NOT_FOUND 404
 #define PRECONDITION_FAILED 412
 #define NOT_IMPLEMENTED 501
@@ -128,7 +129,8 @@ judge(struct batch *batch, struct tsi_request *request, const char *trouble)
         return tsi_error_set(batch->error, TESS_RUNNING, "%s: %s", request->key, verdict.text);
     }
     if (status != TESS_RUNNING) {
-        return tsi_error_set(batch->error, status, "%s: %s%s", request->key, verdict.text,
+        return tsi_error_set(batch->error, status, "%s%s%s%s", request->key,
+                             request->key[0] != '\0' ? ": " : "", verdict.text,
                              advice_for(batch, status));
     }
     if (++request->failures >= batch->attempts) {
@@ -188,11 +190,39 @@ take_result(struct batch *batch, struct tsi_request *request, CURLcode result)
     return finish(batch, request, result == CURLE_OK ? NULL : trouble);
 }
 
+static _Thread_local struct {
+    tsi_transfer_watcher *watch;
+    void *user;
+    uint64_t start_ns;
+    uint64_t next_ns;
+} watcher;
+
+void
+tsi_transfer_watch(tsi_transfer_watcher *watch, void *user)
+{
+    watcher.watch = watch;
+    watcher.user = user;
+    watcher.start_ns = tsi_clock_ns();
+    watcher.next_ns = watcher.start_ns + WATCH_NS;
+}
+
+static bool
+is_interrupted(void)
+{
+    const uint64_t now = tsi_clock_ns();
+    if (watcher.watch == NULL || now < watcher.next_ns) {
+        return false;
+    }
+    watcher.next_ns = now + WATCH_NS;
+    const tess_progress progress = {.tasks_total = 1, .elapsed_ns = now - watcher.start_ns};
+    return watcher.watch(watcher.user, &progress) == 0;
+}
+
 static bool
 ends_by_cancellation(struct batch *batch, const struct tsi_request *first)
 {
     const tess_task *task = batch->route.objects->task;
-    if (task == NULL || !task->is_cancelled(task)) {
+    if (task != NULL ? !task->is_cancelled(task) : !is_interrupted()) {
         return false;
     }
     const uint64_t now = tsi_clock_ns();

@@ -345,19 +345,22 @@ file_of(hid_t object)
 }
 
 bool
-tsi_hdf5_driver_check_values(hid_t attribute, size_t count, size_t item_bytes)
+tsi_hdf5_driver_check_values(hid_t object, size_t count, size_t item_bytes)
 {
     struct tsi_error error;
-    struct file *file = file_of(attribute);
+    struct file *file = file_of(object);
+    const bool is_dataset = tsi_hdf5.H5Iget_type(object) == H5I_DATASET;
     const size_t stored_bytes = file != NULL ? 8 + file->check.address_bytes : 1;
     const hid_t type = tsi_hdf5.H5Tcreate(H5T_OPAQUE, stored_bytes);
     unsigned char *stored = tsi_calloc(count + 1, stored_bytes);
     tess_status status = TESS_OK;
     if (stored == NULL) {
-        status = tsi_error_set(&error, TESS_ENOMEM, "no memory for an attribute");
+        status = tsi_error_set(&error, TESS_ENOMEM, "no memory for values of variable length");
     } else if (file == NULL || tsi_hdf5.H5Tset_tag(type, NAME) < 0 ||
-               tsi_hdf5.H5Aread(attribute, type, stored) < 0) {
-        status = tsi_hdf5_fail(&error);
+               (is_dataset ? tsi_hdf5.H5Dread(object, type, H5S_ALL, H5S_ALL, H5P_DEFAULT, stored)
+                           : tsi_hdf5.H5Aread(object, type, stored)) < 0) {
+        // A dataset may have a filter that only another reader knows.
+        status = is_dataset ? TESS_OK : tsi_hdf5_fail(&error);
     } else if ((status = begin_check(file, &error)) == TESS_OK) {
         status = tsi_hdf5_check_values(&file->check,
                                        (struct tsi_span){stored, count * stored_bytes}, item_bytes);

@@ -18,8 +18,8 @@ hid_t tsi_hdf5_driver_open_other(const char *path);
 // A number that changes when the program closes the library, and with it all handles.
 unsigned tsi_hdf5_driver_generation(void);
 
-// Whether the `count` values of variable length in an attribute, with items of `item_bytes`, can be
-// read safely. Otherwise the current input has the failure.
-bool tsi_hdf5_driver_check_values(hid_t attribute, size_t count, size_t item_bytes);
+// Whether the `count` values of variable length in an attribute or a dataset, with items of
+// `item_bytes`, can be read safely. Otherwise the current input has the failure.
+bool tsi_hdf5_driver_check_values(hid_t object, size_t count, size_t item_bytes);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "engine/base/dtype.h"
 #include "engine/kernel/kernel.h"
+#include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_names.h"
 
 // Of the pieces in which the library reads what has no chunks.
@@ -170,6 +171,20 @@ set_fill_of_netcdf(struct tsi_layout *layout, hid_t dataset)
     }
 }
 
+// Strings are left to other readers, which loop for ever on a damaged heap.
+static void
+check_strings(hid_t dataset, hid_t type)
+{
+    enum { CHECKED_STRINGS_MAX = 65536 };
+    const hid_t space = tsi_hdf5.H5Dget_space(dataset);
+    const hssize_t count = tsi_hdf5.H5Sget_simple_extent_npoints(space);
+    tsi_hdf5_drop(space);
+    if (tsi_hdf5.H5Tis_variable_str(type) > 0 && count > 0 && count <= CHECKED_STRINGS_MAX &&
+        tsi_hdf5.H5Dget_storage_size(dataset) > 0) {
+        (void)tsi_hdf5_driver_check_values(dataset, (size_t)count, 1);
+    }
+}
+
 static void
 set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi_disk_file *file)
 {
@@ -182,6 +197,7 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
                       kind == H5T_STRING     ? "a string"
                       : kind == H5T_COMPOUND ? "a compound"
                                              : "its");
+        check_strings(dataset, type);
         return;
     }
     const hid_t creation = tsi_hdf5.H5Dget_create_plist(dataset);

@@ -50,6 +50,8 @@ def text_of(location: Any) -> str | None:
     if not isinstance(location, (str, bytes, os.PathLike)):
         return None
     text = os.fsdecode(location)
+    if text.startswith(("http://", "https://")):  # the suffix tells netCDF4 to use ranges
+        return text.removesuffix("#mode=bytes").replace(" ", "%20")
     if is_url(text) or not text:
         return text
     return os.path.join(os.getcwd(), os.path.expanduser(text.removeprefix("file://")))
@@ -184,7 +186,7 @@ class Stream(io.RawIOBase):
         self.file, self._position = file, 0
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Stream, (self.file,)
+        return type(self), (self.file,)
 
     def readable(self) -> bool:
         return True

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import importlib
 import posixpath
+import struct
 import threading
 from collections.abc import Iterator
 from typing import Any
@@ -21,7 +22,35 @@ HIDDEN = (
     *("_Netcdf4Dimid", "_Netcdf4Coordinates", "_nc3_strict", "_NCProperties"),
 )
 
+HEAP_HEAD_BYTES, HEAP_BYTES_MIN = 16, 4096
+
 _opening = threading.Lock()
+
+
+def _check_heap(heap: bytes) -> None:
+    """Raise if the objects of a global heap do not lead to its end. HDF5 would loop for ever."""
+    at = HEAP_HEAD_BYTES
+    while at + HEAP_HEAD_BYTES <= len(heap):
+        index, size = struct.unpack_from("<H6xQ", heap, at)
+        step = HEAP_HEAD_BYTES + size + -size % 8 if index else size
+        if step < HEAP_HEAD_BYTES:
+            raise ValueError("open_store: a global heap of the HDF5 file is damaged")
+        at += step
+
+
+class CheckedStream(Stream):
+    """The file as h5py reads it. Each heap of strings is checked when its start is read."""
+
+    def readinto(self, buffer: Any) -> int:
+        count = super().readinto(buffer)
+        head = bytes(memoryview(buffer).cast("B")[: min(count, HEAP_HEAD_BYTES)])
+        size = int.from_bytes(head[8:], "little")
+        if head.startswith(b"GCOL\1\0\0\0") and count == HEAP_BYTES_MIN and size < 2**31:
+            self._check(self._position - count, size, buffer)
+        return count
+
+    def _check(self, start: int, size: int, first: Any) -> None:
+        _check_heap(bytes(first) if size <= HEAP_BYTES_MIN else self.file.read(start, size))
 
 
 def _h5py() -> Any:
@@ -47,7 +76,7 @@ class Root:
             return
         with _opening:
             if self._opened is None:
-                self._opened = _h5py().File(Stream(self.file), "r")
+                self._opened = _h5py().File(CheckedStream(self.file), "r")
         yield self._opened
 
 

@@ -64,6 +64,12 @@ def _absolute(location: str) -> str:
     return location if is_url(location) or not location else os.path.realpath(location)
 
 
+def _of_format(entry: Entry, zarr_format: int | None) -> Entry:
+    if zarr_format is not None and entry.format != f"zarr{zarr_format}":
+        raise ValueError(f"from_zarr: the store is {entry.format}, not of format {zarr_format}")
+    return entry
+
+
 def from_zarr(
     url: Any,
     component: str | None = None,
@@ -71,32 +77,36 @@ def from_zarr(
     chunks: Chunks = None,
     name: str | None = None,
     inline_array: bool = False,
+    *,
+    zarr_format: int | None = None,
     **options: bool,
 ) -> Array:
     """The array `component` of a directory, a zip file or a URL.
 
     `url` may also be an array, a group or a store of zarr-python, or a mapper of fsspec. What the
-    library cannot read is read through zarr-python. `options` are those of open_store().
+    library cannot read is read through zarr-python. `options` are those of open_store(). With
+    `zarr_format`, a store of the other format is an error.
     """
+    if unknown := options.keys() - {"decode_cf", "missing_is_error"}:
+        raise TypeError(f"from_zarr: unexpected keyword argument {min(unknown)!r}")
     location = _location_of(url, storage_options)
     if location is None and hasattr(url, "shape"):
         is_decoded = hasattr(url, "metadata") and options.pop("decode_cf", False)
         given = {"component": component, "storage_options": storage_options, **options}
         warn_unknown("from_zarr", [key for key, value in given.items() if value])
         if hasattr(url, "metadata"):
-            return open_store(url, decode_cf=is_decoded).array(chunks)
+            return _of_format(open_store(url, decode_cf=is_decoded), zarr_format).array(chunks)
         return from_array(url, url.chunks if chunks is None else chunks)
     if location is None:
         from tessera.array._fallback import dataset_of
 
         dataset = dataset_of(url, storage_options, may_be_file=False, **options)
-        return Entry(dataset, component or "").array(chunks)
-    if is_url(location):
+        return _of_format(Entry(dataset, component or ""), zarr_format).array(chunks)
+    if is_url(location) and not location.endswith(".zip"):
         # By its own address the array is read by its own document, not by consolidated metadata.
         location, component = joined(location, component or ""), None
-    return entry_of(NativeDataset(location, storage_options, **options), component or "").array(
-        chunks
-    )
+    entry = entry_of(NativeDataset(location, storage_options, **options), component or "")
+    return _of_format(entry, zarr_format).array(chunks)
 
 
 def _start_of(region: Any, shape: tuple[int, ...], stored: tuple[int, ...]) -> tuple[int, ...]:
