@@ -138,6 +138,18 @@ tsi_call_words_put(const struct tsi_call *call, const tess_dtype *dtypes, int64_
     return out.count;
 }
 
+// Takes all that lies between the arguments and the inputs.
+static void
+take_loop(const int64_t **in, struct tsi_call *call)
+{
+    call->workspace_bytes = (uint64_t)take(in);
+    call->cost_ns = (uint64_t)take(in);
+    call->uses_blas = take(in) != 0;
+    call->waits = take(in) != 0;
+    call->is_sliceable = take(in) != 0;
+    take_grid(in, &call->loop);
+}
+
 void
 tsi_call_words_take(const struct tess_array *node, struct tsi_call_words *out)
 {
@@ -152,12 +164,7 @@ tsi_call_words_take(const struct tess_array *node, struct tsi_call_words *out)
     arguments->integers = take_list(&in, &arguments->integer_count, sizeof(int64_t));
     arguments->reals = take_list(&in, &arguments->real_count, sizeof(double));
     arguments->bytes = take_list(&in, &arguments->byte_count, 1);
-    call->workspace_bytes = (uint64_t)take(&in);
-    call->cost_ns = (uint64_t)take(&in);
-    call->uses_blas = take(&in) != 0;
-    call->waits = take(&in) != 0;
-    call->is_sliceable = take(&in) != 0;
-    take_grid(&in, &call->loop);
+    take_loop(&in, call);
     for (int i = 0; i < call->input_count; i++) {
         out->dtypes[i] = take_input(&in, node->operand[i], &out->inputs[i]);
     }
@@ -196,8 +203,7 @@ tsi_call_words_put_shipped(const struct tess_array *node, const tess_shipment *s
         take_list(&in, &(size_t){0}, item_bytes[i]);
     }
     const int64_t *after_arguments = in;
-    in += 4; // workspace, cost and the two flags
-    take_grid(&in, &(struct tsi_grid){0});
+    take_loop(&in, &(struct tsi_call){0});
     for (int i = 0; i < node->call.input_count; i++) {
         take_input(&in, node->operand[i], &(struct tsi_call_input){0});
     }
