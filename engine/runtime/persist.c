@@ -80,10 +80,11 @@ struct outcome {
 // Gives the targets of a job that has ended well to their keepers. Other sessions know an array by
 // the token of its job, so one of several has none.
 static void
-keep(const struct tess_future *future, const struct keeper *keepers, const struct outcome *outcome)
+keep(const struct tess_future *future, const struct keeper *keepers, int count,
+     const struct outcome *outcome)
 {
     future->session->epoch++;
-    for (int i = 0; i < future->target_count; i++) {
+    for (int i = 0; i < count; i++) {
         struct tess_array *stored = tsi_half_stored(keepers[i].array);
         if (!stored->kept || stored->kept_job != future->job) {
             stored->kept_token = outcome->is_alone ? future->token : 0;
@@ -158,7 +159,7 @@ run(const struct tsi_plan_target *targets, struct keeper *keepers, int count, en
         status = tsi_future_finish(future, -1);
     }
     if (status == TESS_OK) {
-        keep(future, keepers, &outcome);
+        keep(future, keepers, count, &outcome);
     }
     tsi_future_drop(future);
     return status == TESS_RUNNING ? run(targets, keepers, count, COVER_SNAPSHOTS) : status;

@@ -268,7 +268,7 @@ def to_zarr(
         append_axis,
     )
     location = _location_of(url, storage_options)
-    is_number = x.dtype.kind in "biufcmM"
+    is_number = x.dtype.kind in "biufcmM" or x.dtype.name == "bfloat16"
     if location is not None and is_number and FOREIGN_SETTINGS.isdisjoint(settings):
         try:
             return _write_natively(x, location, how, dict(settings))
