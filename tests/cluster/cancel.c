@@ -106,8 +106,11 @@ cancel_one(tess_session *session, enum held_work work, const char *where)
     const tess_status status = tess_future_wait(future, 30000);
     test_check(status == TESS_ECANCELLED, "%s, work %d: a cancelled compute is %s: %s", where,
                (int)work, tess_status_name(status), tess_session_error(session));
-    wait_for(&task->ended, atomic_load(&task->held), where, work, "the task goes on");
+    for (const uint64_t end = test_now_ms() + 40000; task->active > 0; test_sleep_ms(1)) {
+        test_check(test_now_ms() < end, "%s, work %d: the task goes on", where, (int)work);
+    }
     const int held = task->held;
+    test_check(task->ended == held, "%s, work %d: a held task has not ended", where, (int)work);
     test_check(task->freed == held, "%s, work %d: the task did not hear of it", where, (int)work);
     test_check(task->looks == HELD_AT_LOOK * held && task->tiles <= (HELD_AT_LOOK - 1) * held,
                "%s, work %d: cancelled, %d tasks went on to %d looks and %d tiles", where,

@@ -24,6 +24,7 @@ const void *__wrap_tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct 
 
 // Of the task that this thread runs.
 static _Thread_local int looks;
+static _Thread_local int tiles;
 static _Thread_local bool is_wanted;
 
 static enum held_work
@@ -82,11 +83,16 @@ __wrap_tsi_exec_run(const struct tsi_exec_task *task, struct tsi_error *error)
     const int wanted = atomic_load(&held_task()->wanted);
     is_wanted = wanted != HELD_NOTHING && (int)work_of(&task->program->ops[task->op]) == wanted;
     looks = 0;
+    tiles = 0;
+    atomic_fetch_add(&held_task()->active, is_wanted ? 1 : 0);
     hold_last_chunk(task);
     const tess_status status = __real_tsi_exec_run(task, error);
     if (is_wanted && looks >= HELD_AT_LOOK) {
+        atomic_fetch_add(&held_task()->looks, looks);
+        atomic_fetch_add(&held_task()->tiles, tiles);
         atomic_fetch_add(&held_task()->ended, 1);
     }
+    atomic_fetch_sub(&held_task()->active, is_wanted ? 1 : 0);
     is_wanted = false;
     return status;
 }
@@ -94,11 +100,8 @@ __wrap_tsi_exec_run(const struct tsi_exec_task *task, struct tsi_error *error)
 tess_status
 __wrap_tsi_run_check(const struct tsi_run *run)
 {
-    if (is_wanted) {
-        atomic_fetch_add(&held_task()->looks, 1);
-        if (++looks == HELD_AT_LOOK) {
-            hold(run->task->cancelled);
-        }
+    if (is_wanted && ++looks == HELD_AT_LOOK) {
+        hold(run->task->cancelled);
     }
     return __real_tsi_run_check(run);
 }
@@ -106,8 +109,6 @@ __wrap_tsi_run_check(const struct tsi_run *run)
 const void *
 __wrap_tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, void *out)
 {
-    if (is_wanted) {
-        atomic_fetch_add(&held_task()->tiles, 1);
-    }
+    tiles++;
     return __real_tsi_pipeline_run(pipeline, at, out);
 }

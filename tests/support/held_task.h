@@ -34,7 +34,8 @@ struct held_task {
     atomic_int held;   // tasks that have come to the place where they wait
     atomic_int looks;  // times that such a task looked, the first three included
     atomic_int tiles;  // that such a task made by its pipeline
-    atomic_int ended;  // such tasks that are over
+    atomic_int active; // tasks of that kind that run, whether they have come so far or not
+    atomic_int ended;  // held tasks that are over
     atomic_int freed;  // of them, by being cancelled; the others waited too long
 };
 
