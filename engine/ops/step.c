@@ -126,16 +126,15 @@ tsi_step_cut(tess_array *x, const struct tsi_grid *grid)
         return tsi_call_chunks(tsi_array_rechunk(x, grid));
     }
     struct tsi_call_input input = tsi_call_chunks(x);
-    for (int a = 0; a < grid->ndim; a++) {
+    // Where all axes are read by elements, the planner can cut an array that is too large.
+    for (int a = 0; a < grid->ndim && !tsi_grid_equal(grid, &x->grid); a++) {
         const int64_t size = tsi_axis_chunk_size(&grid->axis[a], 0);
         const struct tsi_axis even = tsi_axis_regular(grid->axis[a].size, size);
-        if (tsi_axis_equal(&grid->axis[a], &x->grid.axis[a])) {
-            continue;
-        }
-        if (!tsi_axis_equal(&grid->axis[a], &even)) {
+        if (size > 0 && tsi_axis_equal(&grid->axis[a], &even)) {
+            input.axis[a] = (struct tsi_map_axis){.axis = a, .stride = size, .extent = size};
+        } else if (!tsi_axis_equal(&grid->axis[a], &x->grid.axis[a])) {
             return tsi_call_chunks(tsi_array_rechunk(x, grid));
         }
-        input.axis[a] = (struct tsi_map_axis){.axis = a, .stride = size, .extent = size};
     }
     return input;
 }

@@ -29,6 +29,9 @@
 // Parts of one chunk, so that those who wait for it can be gone through.
 #define PARTS_MAX 4096
 
+// A task may read this many times `whole_bytes` of the caller's memory in place.
+#define IN_PLACE_FACTOR 3
+
 // Boundaries of one axis.
 #define BOUNDS_LOOKED_AT_MAX (INT64_C(1) << 20)
 
@@ -351,6 +354,24 @@ reads_elements(const struct tsi_chunk_op *op, const struct tsi_index_map *map)
     return true;
 }
 
+// A local session reads the caller's memory where it is, so cutting it saves nothing. But what a
+// task touches of it counts against the memory limit, and must be cut if it would not fit.
+static bool
+fits_in_place(const struct parting *parting, const struct tsi_chunk_op *reader)
+{
+    uint64_t bytes = 0;
+    for (int i = 0; i < reader->input_count; i++) {
+        const struct tsi_input *const input = &reader->inputs[i];
+        const struct tsi_chunk_op *const source = &parting->ops.items[parting->place[input->op]];
+        bool in_part = false;
+        if (source->work == TSI_WORK_FOREIGN && reads_elements(reader, &input->map)) {
+            bytes = tsi_saturate_add(
+                bytes, (uint64_t)measure_input(&reader->loop, source, &input->map, &in_part));
+        }
+    }
+    return bytes / IN_PLACE_FACTOR <= parting->whole_bytes;
+}
+
 // Appends `reader` to the new list, with moves before it where they pay.
 static tess_status
 part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
@@ -359,12 +380,13 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
     struct tsi_chunk_op copy = *reader;
     bool in_part[TSI_OP_INPUTS_MAX] = {false};
     int64_t bytes = 0;
+    const bool is_in_place = parts->is_local && fits_in_place(parting, reader);
     for (int i = 0; i < copy.input_count; i++) {
         struct tsi_input *const input = &copy.inputs[i];
         input->op = parting->place[input->op];
         TSI_CHECK(input->op < parting->ops.count && parting->ops.items != NULL);
         const struct tsi_chunk_op *const source = &parting->ops.items[input->op];
-        const bool is_free = source->work == TSI_WORK_FOREIGN && parts->is_local;
+        const bool is_free = source->work == TSI_WORK_FOREIGN && is_in_place;
         if (reads_elements(&copy, &input->map) && !is_free) {
             const int64_t touched = measure_input(&copy.loop, source, &input->map, &in_part[i]);
             bytes = bytes > INT64_MAX - touched ? INT64_MAX : bytes + touched;

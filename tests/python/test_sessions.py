@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Who computes: this process, its children, clusters; and what is given back when."""
 
+import contextlib
 import gc
 import io
 import os
@@ -11,6 +12,7 @@ import weakref
 import numpy as np
 import pytest
 import tessera.array as da
+from tessera import _core, _session
 from tessera.diagnostics import ProgressBar
 from tessera.distributed import Client, LocalCluster, as_completed, wait
 
@@ -204,3 +206,15 @@ def test_large_operands_fit_small_workers():
         for n, is_jacobi in ((1100, False), (2100, True)):
             plan = da.linalg.eigh(da.ones((n, n), chunks=200))[1].explain()
             assert (plan.count(" call ") > 3) == is_jacobi
+
+
+@pytest.mark.parametrize("chunks", [(73, 40, 100), (73, 7, 100), (73, 40, (1, 60, 39))])
+def test_numpy_source_beyond_the_memory_limit_is_rechunked(chunks):
+    data = np.random.default_rng(0).random((2190, 40, 100), dtype="f4")
+    session = _core.Session("embedded", memory_limit=16 << 20)
+    with contextlib.closing(session), _session.using(session):
+        x = da.from_array(data, chunks=chunks, name=False)
+        assert np.array_equal(da.median(x, axis=0).compute(), np.median(data, axis=0))
+        assert np.array_equal(da.sort(x + 1, axis=0)[5].compute(), np.sort(data + 1, axis=0)[5])
+        lines = x.rechunk((-1, 2, -1)).map_blocks(lambda block: block[::-1], dtype="f4")
+        assert np.array_equal(lines.compute(), data[::-1])
