@@ -90,7 +90,7 @@ kept_bytes_max(void)
     size_t bytes = (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)sysconf(_SC_PAGESIZE);
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         struct rlimit limit;
-        if (getrlimit(limits[i], &limit) == 0 && limit.rlim_cur < bytes) {
+        if (getrlimit((unsigned)limits[i], &limit) == 0 && limit.rlim_cur < bytes) {
             bytes = limit.rlim_cur;
         }
     }

@@ -16,6 +16,7 @@ from typing import Any
 from xarray import backends
 from xarray.backends.netCDF4_ import NETCDF4_PYTHON_LOCK
 
+from tessera._keywords import warn
 from tessera.array._entry import Entry, NativeDataset, is_lacking
 from tessera.array._files import File, is_url, split_at_file
 from tessera.array._h5py import CheckedStream
@@ -127,6 +128,8 @@ def peer_of(group: Entry, describe: Callable[[str], Entry], options: dict[str, A
     dataset = group._dataset
     is_remote = isinstance(dataset, NativeDataset) and is_url(dataset.location)
     if is_remote and not group.format.startswith("zarr") and options.keys() <= OF_HANDLES:
+        for name in sorted(key for key, value in options.items() if value):
+            warn(f"open_dataset: {name!r} has no effect on a file on a server")
         return None  # all metadata would be fetched a second time
     try:
         # Only the library reports damage, and only the netCDF library reads the other groups.

@@ -93,6 +93,7 @@ def from_zarr(
     if location is None and hasattr(url, "shape"):
         is_decoded = hasattr(url, "metadata") and options.pop("decode_cf", False)
         given = {"component": component, "storage_options": storage_options, **options}
+        given["zarr_format"] = None if hasattr(url, "metadata") else zarr_format
         warn_unknown("from_zarr", [key for key, value in given.items() if value])
         if hasattr(url, "metadata"):
             return _of_format(open_store(url, decode_cf=is_decoded), zarr_format).array(chunks)
