@@ -34,25 +34,33 @@ open_caller(struct tess_session *session, const char *name)
 }
 
 static tess_ticket *
-submit(struct tess_session *session, struct tsi_order order, tess_value value)
+submit(struct tess_session *session, uint64_t id, struct tsi_order order, tess_value value)
 {
     if (order.name == NULL || !tsi_order_is_name(order.name, strlen(order.name) + 1)) {
         return tsi_ticket_failed(TESS_EINVAL, "a name has 1 to %d bytes", TSI_ORDER_NAME_MAX);
     }
     tess_ticket *failed = open_caller(session, order.name);
-    return failed != NULL || session == NULL ? failed
-                                             : tsi_caller_submit(session->caller, &order, &value);
+    return failed != NULL || session == NULL
+               ? failed
+               : tsi_caller_submit(session->caller, id, &order, &value);
+}
+
+tess_ticket *
+tess_call_as(tess_session *session, uint64_t id, const char *function, const tess_value *arguments,
+             size_t count, const tess_call_options *options)
+{
+    struct tsi_order order = {.verb = TSI_VERB_CALL, .name = function};
+    if (options != NULL) {
+        order.options = *options;
+    }
+    return submit(session, id, order, tess_value_list(arguments, count));
 }
 
 tess_ticket *
 tess_call_with(tess_session *session, const char *function, const tess_value *arguments,
                size_t count, const tess_call_options *options)
 {
-    struct tsi_order order = {.verb = TSI_VERB_CALL, .name = function};
-    if (options != NULL) {
-        order.options = *options;
-    }
-    return submit(session, order, tess_value_list(arguments, count));
+    return tess_call_as(session, 0, function, arguments, count, options);
 }
 
 tess_ticket *
@@ -87,7 +95,7 @@ tess_ticket_attach(tess_session *session, const char *id)
 static tess_status
 post(struct tess_session *session, const char *call, struct tsi_order order, tess_value value)
 {
-    tess_ticket *ticket = submit(session, order, value);
+    tess_ticket *ticket = submit(session, 0, order, value);
     tess_status status = tsi_ticket_sync(ticket);
     status = status == TESS_OK ? tess_ticket_poll(ticket) : status;
     status = status == TESS_RUNNING ? TESS_OK : status;
@@ -114,13 +122,13 @@ tess_send_value(tess_session *session, const char *name, tess_value value)
 tess_ticket *
 tess_lookup_value(tess_session *session, const char *name)
 {
-    return submit(session, (struct tsi_order){.verb = TSI_VERB_LOOKUP, .name = name},
+    return submit(session, 0, (struct tsi_order){.verb = TSI_VERB_LOOKUP, .name = name},
                   tess_value_of(TESS_VALUE_NONE));
 }
 
 tess_ticket *
 tess_receive_value(tess_session *session, const char *name)
 {
-    return submit(session, (struct tsi_order){.verb = TSI_VERB_RECEIVE, .name = name},
+    return submit(session, 0, (struct tsi_order){.verb = TSI_VERB_RECEIVE, .name = name},
                   tess_value_of(TESS_VALUE_NONE));
 }

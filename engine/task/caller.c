@@ -150,6 +150,9 @@ hear(void *context, const struct tsi_note *note)
         take_result(ticket, note);
     } else if (note->kind == TSI_NOTE_STATE) {
         take_state(ticket, note);
+    } else if (note->kind == TSI_NOTE_PROGRESS) {
+        tsi_put_clear(&ticket->reported);
+        tsi_put_bytes(&ticket->reported, note->bytes, note->count);
     }
     if (ticket->waiters > 0) {
         pthread_cond_broadcast(&caller->channel.changed);
@@ -245,13 +248,37 @@ add_ticket(struct tsi_caller *caller, uint64_t id, const char *name)
         tsi_free(ticket);
         return NULL;
     }
-    *ticket = (tess_ticket){.caller = caller, .id = id, .holders = 1, .status = TESS_RUNNING};
+    *ticket = (tess_ticket){
+        .caller = caller, .id = id, .given_id = id, .holders = 1, .status = TESS_RUNNING};
     memcpy(ticket->name, name, bytes);
     return ticket;
 }
 
+static uint64_t
+next_id(struct tsi_caller *caller)
+{
+    caller->next_id += caller->next_id == UINT64_MAX ? 2 : 1;
+    return caller->next_id;
+}
+
+// The ticket of an ended task keeps its outcome, but under another id: the scheduler may have
+// forgotten the task, and then its id can be used again. Returns a ticket that is still open.
 static tess_ticket *
-submit(struct tsi_caller *caller, const struct tsi_order *order, const tess_value *value)
+vacate(struct tsi_caller *caller, uint64_t id)
+{
+    tess_ticket *old = find_ticket(caller, id);
+    if (old == NULL || old->status == TESS_RUNNING ||
+        !tsi_map_put(&caller->tickets, next_id(caller), (uintptr_t)old)) {
+        return old;
+    }
+    tsi_map_remove(&caller->tickets, id);
+    old->id = caller->next_id;
+    return NULL;
+}
+
+static tess_ticket *
+submit(struct tsi_caller *caller, uint64_t id, const struct tsi_order *order,
+       const tess_value *value)
 {
     struct tsi_channel *channel = &caller->channel;
     const uint64_t patience_ns = caller->config.scheduler_timeout_ns;
@@ -264,12 +291,17 @@ submit(struct tsi_caller *caller, const struct tsi_order *order, const tess_valu
     if (!takes && tsi_delivery_is_hopeless(caller)) {
         return tsi_ticket_failed(TESS_ECONNECT, "%s: " TSI_NO_SCHEDULER, order->name);
     }
-    caller->next_id += caller->next_id == UINT64_MAX ? 2 : 1;
-    tess_ticket *ticket = add_ticket(caller, caller->next_id, takes ? order->name : "");
+    tess_ticket *ticket = id != 0 ? vacate(caller, id) : NULL;
+    if (ticket != NULL) {
+        ticket->holders++;
+        return ticket;
+    }
+    ticket = add_ticket(caller, id != 0 ? id : next_id(caller), takes ? order->name : "");
     if (ticket == NULL) {
         return tsi_ticket_failed(TESS_ENOMEM, "%s: out of memory", order->name);
     }
     ticket->verb = order->verb;
+    ticket->is_detached = (order->options.not_before_ms & TESS_CALL_DETACHED) != 0;
     if (tsi_channel_put(channel, (struct tsi_note){.kind = TSI_NOTE_SUBMIT, .id = ticket->id},
                         order, value, &error) != TESS_OK) {
         tsi_map_remove(&caller->tickets, ticket->id);
@@ -303,10 +335,11 @@ confirm(struct tsi_caller *caller, tess_ticket *ticket, const char *name)
 }
 
 tess_ticket *
-tsi_caller_submit(struct tsi_caller *caller, const struct tsi_order *order, const tess_value *value)
+tsi_caller_submit(struct tsi_caller *caller, uint64_t id, const struct tsi_order *order,
+                  const tess_value *value)
 {
     pthread_mutex_lock(&caller->channel.lock);
-    tess_ticket *ticket = submit(caller, order, value);
+    tess_ticket *ticket = submit(caller, id, order, value);
     const bool is_asked = (order->options.not_before_ms & TESS_CALL_CONFIRM) != 0;
     const bool confirms = order->verb == TSI_VERB_CALL && ticket->caller != NULL &&
                           (is_asked || caller->is_forked || caller->is_refused);
@@ -323,6 +356,9 @@ tsi_caller_attach(struct tsi_caller *caller, uint64_t id)
 {
     pthread_mutex_lock(&caller->channel.lock);
     tess_ticket *ticket = find_ticket(caller, id);
+    if (ticket != NULL && (ticket->status == TESS_ELOST || ticket->is_forgotten)) {
+        ticket = vacate(caller, id);
+    }
     if (ticket != NULL) {
         ticket->holders++;
     } else if (tsi_channel_say(&caller->channel, TSI_NOTE_WATCH, id)) {
@@ -331,7 +367,7 @@ tsi_caller_attach(struct tsi_caller *caller, uint64_t id)
     if (ticket != NULL) {
         ticket->is_detached = true;
     }
-    const bool is_known = ticket == NULL || tsi_ticket_refresh(ticket);
+    const bool is_known = ticket == NULL || tsi_ticket_refresh(ticket, TSI_STATE_USUAL);
     pthread_mutex_unlock(&caller->channel.lock);
     if (!is_known) {
         tess_ticket_free(ticket);

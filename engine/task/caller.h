@@ -42,15 +42,19 @@ struct tsi_caller {
 struct tess_ticket {
     struct tsi_caller *caller; // NULL: the call could not be made
     uint64_t id;
-    uint32_t holders; // how often it was given out
+    uint64_t given_id; // the same, unless a later ticket has taken the id over
+    uint32_t holders;  // how often it was given out
     uint32_t waiters;
     tess_status status;
     tess_value *result;
-    char *text;      // of its failure
-    char *unoffered; // the same of a wait that was given up for that
-    const char *why; // the last wait was given up
+    struct tsi_put reported; // the latest PROGRESS
+    tess_value *progress;    // as it was given out last
+    char *text;              // of its failure
+    char *unoffered;         // the same of a wait that was given up for that
+    const char *why;         // the last wait was given up
     bool is_detached;
     bool is_cancelled;
+    bool is_forgotten;
     bool is_refused;  // the scheduler has not accepted its call
     bool is_seen;     // the program has been given its final status
     bool is_finished; // says the scheduler; the result is on its way
@@ -68,9 +72,9 @@ struct tsi_caller *tsi_caller_open(const struct tsi_caller_config *config);
 // Waits until the scheduler has all calls, then ends the tickets that are open.
 void tsi_caller_close(struct tsi_caller *caller);
 
-// These never return NULL.
-tess_ticket *tsi_caller_submit(struct tsi_caller *caller, const struct tsi_order *order,
-                               const tess_value *value);
+// These never return NULL. A submission with the id 0 gets one of the caller's choice.
+tess_ticket *tsi_caller_submit(struct tsi_caller *caller, uint64_t id,
+                               const struct tsi_order *order, const tess_value *value);
 tess_ticket *tsi_caller_attach(struct tsi_caller *caller, uint64_t id);
 tess_ticket *tsi_ticket_failed(tess_status status, const char *format, ...) TESS_PRINTF(2, 3);
 
@@ -85,7 +89,7 @@ void tsi_caller_unlock(struct tsi_caller *caller);
 tess_status tsi_ticket_sync(tess_ticket *ticket);
 
 // With the lock: brings an open ticket up to date. False if the scheduler does not answer.
-bool tsi_ticket_refresh(tess_ticket *ticket);
+bool tsi_ticket_refresh(tess_ticket *ticket, enum tsi_ask_state question);
 
 // Between these two, exit() finishes the caller's deliveries.
 void tsi_delivery_watch(struct tsi_caller *caller);

@@ -1,69 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A runner: the calling thread runs tasks, one at a time, and the channel's thread watches over it.
-// When a task takes longer than its kind did, that thread gives back those that wait behind it.
-// When it is over its time limit, that thread reports the failure: the function may never return.
+// A runner: the calling thread runs tasks, one at a time, and the channel's thread watches over it
+// (runner_watch.c).
 
-#include "engine/task/runner.h"
-
-#include <poll.h>
 #include <stdarg.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/queue.h>
-#include <unistd.h>
 
-#include "engine/base/clock.h"
 #include "engine/base/memory.h"
-#include "engine/task/channel.h"
+#include "engine/base/saturate.h"
+#include "engine/task/runner_state.h"
 
-#define LOOK_NS (20 * TSI_MILLISECOND)
-#define STOP_LOOK_NS (100 * TSI_MILLISECOND)
-#define GRACE_NS (1 * TSI_SECOND)
 #define PATIENCE_NS (60 * TSI_SECOND)
 
-enum { EXIT_OVERRUN = 124 };
-
-struct runner;
-
-struct job {
-    tess_request request; // the first member
-    STAILQ_ENTRY(job) of_runner;
-    struct runner *runner;
-    const tess_offer *offer;
-    uint64_t start_ns;
-    tess_call_options options;
-    atomic_bool is_cancelled;
-    bool has_ended;
-    size_t count;
-    unsigned char arguments[];
-};
-
-struct runner {
-    struct tsi_channel channel;
-    const tess_offer *offers;
-    size_t offer_count;
-    const tess_serve_options *options;
-    STAILQ_HEAD(, job) waiting;
-    struct job *current;
-    bool is_busy; // as the scheduler was told
-    bool is_stopping;
-    bool is_sentinel;   // it stops when it is given a task
-    bool has_lost_note; // for want of memory: the scheduler has to forget this connection
-    uint64_t stop_look_ns;
-};
-
 static void
-tell(struct runner *runner, struct tsi_note note)
+tell(struct tsi_runner *runner, struct tsi_note note)
 {
     if (tsi_channel_put(&runner->channel, note, NULL, NULL, NULL) != TESS_OK) {
         runner->has_lost_note = true;
     }
 }
 
-static void
-set_busy(struct runner *runner, bool is_busy)
+void
+tsi_runner_set_busy(struct tsi_runner *runner, bool is_busy)
 {
     if (runner->is_busy != is_busy) {
         runner->is_busy = is_busy;
@@ -71,10 +30,10 @@ set_busy(struct runner *runner, bool is_busy)
     }
 }
 
-static void
-return_waiting(struct runner *runner)
+void
+tsi_runner_return_waiting(struct tsi_runner *runner)
 {
-    struct job *job;
+    struct tsi_runner_job *job;
     while ((job = STAILQ_FIRST(&runner->waiting)) != NULL) {
         STAILQ_REMOVE_HEAD(&runner->waiting, of_runner);
         tell(runner, (struct tsi_note){.kind = TSI_NOTE_RETURN, .id = job->request.id});
@@ -82,9 +41,9 @@ return_waiting(struct runner *runner)
     }
 }
 
-// The lock is held.
-static void
-end_badly(struct job *job, tess_status status, const char *text, uint32_t pause_ms)
+void
+tsi_runner_end_badly(struct tsi_runner_job *job, tess_status status, const char *text,
+                     uint32_t pause_ms)
 {
     char whole[TSI_NOTE_TEXT_MAX];
     const bool is_failure = status > TESS_RUNNING && status < TESS_STATUS_COUNT;
@@ -100,9 +59,9 @@ end_badly(struct job *job, tess_status status, const char *text, uint32_t pause_
     }
 }
 
-// Likewise. The queue must have taken arrays over before their session may give them back.
+// The lock is held. The queue must have taken arrays over before their session may give them back.
 static tess_status
-end_well(struct job *job, const tess_value *result)
+end_well(struct tsi_runner_job *job, const tess_value *result)
 {
     struct tsi_channel *channel = &job->runner->channel;
     struct tsi_error error;
@@ -113,7 +72,7 @@ end_well(struct job *job, const tess_value *result)
         .kind = TSI_NOTE_RESULT, .id = job->request.id, .time_ns = tsi_clock_ns() - job->start_ns};
     if (tsi_channel_put(channel, note, NULL, result, &error) != TESS_OK) {
         tsi_error_prefix(&error, "its result");
-        end_badly(job, error.status, error.text, 0);
+        tsi_runner_end_badly(job, error.status, error.text, 0);
         return error.status;
     }
     job->has_ended = true;
@@ -126,7 +85,7 @@ end_well(struct job *job, const tess_value *result)
 static tess_status
 give(tess_request *request, tess_value result)
 {
-    struct job *job = (struct job *)request;
+    struct tsi_runner_job *job = (struct tsi_runner_job *)request;
     pthread_mutex_lock(&job->runner->channel.lock);
     const tess_status status = end_well(job, &result);
     pthread_mutex_unlock(&job->runner->channel.lock);
@@ -137,14 +96,14 @@ TESS_PRINTF(3, 4)
 static tess_status
 fail(tess_request *request, tess_status status, const char *format, ...)
 {
-    struct job *job = (struct job *)request;
+    struct tsi_runner_job *job = (struct tsi_runner_job *)request;
     char text[TSI_NOTE_TEXT_MAX];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     pthread_mutex_lock(&job->runner->channel.lock);
-    end_badly(job, status, text, request->pause_ms);
+    tsi_runner_end_badly(job, status, text, request->pause_ms);
     pthread_mutex_unlock(&job->runner->channel.lock);
     return status;
 }
@@ -152,16 +111,16 @@ fail(tess_request *request, tess_status status, const char *format, ...)
 static bool
 is_cancelled(const tess_request *request)
 {
-    return ((const struct job *)request)->is_cancelled;
+    return ((const struct tsi_runner_job *)request)->is_cancelled;
 }
 
 // What the scheduler before had given is given out anew by this one.
 static void
 join(void *context, bool is_first)
 {
-    struct runner *runner = context;
+    struct tsi_runner *runner = context;
     (void)is_first;
-    return_waiting(runner);
+    tsi_runner_return_waiting(runner);
     runner->is_busy = runner->current != NULL || runner->is_stopping;
     tell(runner, (struct tsi_note){.kind = TSI_NOTE_BUSY, .number = runner->is_busy ? 1 : 0});
     for (size_t i = 0; i < runner->offer_count; i++) {
@@ -186,115 +145,66 @@ find_offer(const tess_offer *offers, size_t count, const char *name)
 }
 
 static void
-take_task(struct runner *runner, const struct tsi_note *note)
+take_task(struct tsi_runner *runner, const struct tsi_note *note)
 {
     struct tsi_take take = tsi_take_of(note->bytes, note->count);
     struct tsi_order order;
     const tess_offer *offer = tsi_order_take(&take, &order) && order.verb == TSI_VERB_CALL
                                   ? find_offer(runner->offers, runner->offer_count, order.name)
                                   : NULL;
-    struct job *job = offer != NULL ? tsi_alloc(sizeof *job + tsi_take_left(&take)) : NULL;
+    struct tsi_runner_job *job =
+        offer != NULL ? tsi_alloc(sizeof *job + tsi_take_left(&take)) : NULL;
     if (job == NULL) {
         tell(runner, tsi_note_failure(note->id, offer != NULL ? TESS_ENOMEM : TESS_EPROTOCOL,
                                       "the runner cannot take the task"));
         return;
     }
-    *job = (struct job){.request = {.id = note->id,
-                                    .retries = note->number,
-                                    .user = offer->user,
-                                    .give = give,
-                                    .fail = fail,
-                                    .is_cancelled = is_cancelled},
-                        .runner = runner,
-                        .offer = offer,
-                        .options = order.options,
-                        .count = tsi_take_left(&take)};
+    *job = (struct tsi_runner_job){.request = {.id = note->id,
+                                               .retries = note->number,
+                                               .user = offer->user,
+                                               .give = give,
+                                               .fail = fail,
+                                               .is_cancelled = is_cancelled},
+                                   .runner = runner,
+                                   .offer = offer,
+                                   .options = order.options,
+                                   .exit_ns = UINT64_MAX,
+                                   .count = tsi_take_left(&take)};
     memcpy(job->arguments, take.at, job->count);
     STAILQ_INSERT_TAIL(&runner->waiting, job, of_runner);
 }
 
 static void
-hear(void *context, const struct tsi_note *note)
+cancel(struct tsi_runner *runner, const struct tsi_note *note)
 {
-    struct runner *runner = context;
-    if (note->kind == TSI_NOTE_RUN) {
-        take_task(runner, note);
-        runner->is_stopping = runner->is_stopping || runner->is_sentinel;
-    } else if (note->kind == TSI_NOTE_CANCEL) {
-        struct job *job = STAILQ_FIRST(&runner->waiting);
-        while (job != NULL && job->request.id != note->id) {
-            job = STAILQ_NEXT(job, of_runner);
-        }
-        job = job != NULL ? job : runner->current;
-        if (job != NULL && job->request.id == note->id) {
-            job->is_cancelled = true;
-        }
+    struct tsi_runner_job *job = STAILQ_FIRST(&runner->waiting);
+    while (job != NULL && job->request.id != note->id) {
+        job = STAILQ_NEXT(job, of_runner);
+    }
+    job = job != NULL || note->number == TSI_CANCEL_UNSTARTED ? job : runner->current;
+    if (job == NULL || job->request.id != note->id) {
+        return;
+    }
+    job->is_cancelled = true;
+    if (note->number == TSI_CANCEL_TERMINATE && job == runner->current) {
+        tsi_runner_doom(job, tsi_saturate_add(tsi_clock_ns(), note->time_ns));
     }
 }
 
 static void
-watch_time(struct runner *runner, struct job *job, uint64_t taken_ns)
+hear(void *context, const struct tsi_note *note)
 {
-    const struct tsi_channel *channel = &runner->channel;
-    const uint64_t limit_ns = job->options.time_limit_ms * TSI_MILLISECOND;
-    const bool is_over = limit_ns > 0 && taken_ns > limit_ns;
-    char text[64];
-    if (taken_ns > LOOK_NS || is_over) {
-        set_busy(runner, true);
+    struct tsi_runner *runner = context;
+    if (note->kind == TSI_NOTE_RUN) {
+        take_task(runner, note);
+        runner->is_stopping = runner->is_stopping || runner->is_sentinel;
+    } else if (note->kind == TSI_NOTE_CANCEL) {
+        cancel(runner, note);
     }
-    if (!is_over) {
-        return;
-    }
-    snprintf(text, sizeof text, "its time limit of %g s is over",
-             job->options.time_limit_ms / 1000.0);
-    end_badly(job, TESS_ETIMEOUT, text, 0);
-    job->is_cancelled = true;
-    if (runner->options->may_exit && taken_ns > limit_ns + GRACE_NS &&
-        (channel->acked == channel->notes.count || channel->alone_since_ns != 0)) {
-        _exit(EXIT_OVERRUN);
-    }
-}
-
-// Python cannot interrupt a pickled call, so one that is cancelled would hold up its worker's stop.
-static bool
-is_useless(const struct job *job)
-{
-    return job != NULL && job->is_cancelled && job->runner->options->may_exit &&
-           strncmp(job->offer->name, TSI_RUNNER_PICKLED, strlen(TSI_RUNNER_PICKLED)) == 0;
-}
-
-static uint64_t
-turn(void *context, uint64_t now)
-{
-    struct runner *runner = context;
-    if (now >= runner->stop_look_ns) {
-        struct pollfd stop = {.fd = runner->options->stop_fd, .events = POLLIN};
-        runner->stop_look_ns = now + STOP_LOOK_NS;
-        runner->is_stopping = runner->is_stopping || poll(&stop, 1, 0) > 0;
-    }
-    if (runner->is_stopping) {
-        set_busy(runner, true);
-        if (is_useless(runner->current)) {
-            _exit(EXIT_SUCCESS);
-        }
-    }
-    if (runner->current != NULL) {
-        watch_time(runner, runner->current, now - runner->current->start_ns);
-    }
-    if (runner->is_busy) {
-        return_waiting(runner);
-    }
-    runner->channel.guest.is_broken = runner->channel.guest.is_broken || runner->has_lost_note;
-    runner->has_lost_note = false;
-    if (runner->is_stopping || !STAILQ_EMPTY(&runner->waiting)) {
-        pthread_cond_broadcast(&runner->channel.changed);
-    }
-    return runner->current != NULL || !STAILQ_EMPTY(&runner->waiting) ? now + LOOK_NS
-                                                                      : runner->stop_look_ns;
 }
 
 static tess_status
-call(struct job *job)
+call(struct tsi_runner_job *job)
 {
     struct tsi_error error;
     tess_value *arguments = tsi_value_read(job->arguments, job->count, &error);
@@ -309,23 +219,25 @@ call(struct job *job)
 }
 
 static void
-run_first(struct runner *runner)
+run_first(struct tsi_runner *runner)
 {
-    struct job *job = STAILQ_FIRST(&runner->waiting);
+    struct tsi_runner_job *job = STAILQ_FIRST(&runner->waiting);
     STAILQ_REMOVE_HEAD(&runner->waiting, of_runner);
     runner->current = job;
     job->start_ns = tsi_clock_ns();
     pthread_mutex_unlock(&runner->channel.lock);
+    tsi_runner_enter_task(runner);
     const tess_status status = job->is_cancelled ? TESS_ECANCELLED : call(job);
+    tsi_runner_leave_task(runner);
     pthread_mutex_lock(&runner->channel.lock);
     if (status == TESS_OK) {
         end_well(job, &(tess_value){.kind = TESS_VALUE_NONE});
     } else {
-        end_badly(job, status, tess_status_text(status), job->request.pause_ms);
+        tsi_runner_end_badly(job, status, tess_status_text(status), job->request.pause_ms);
     }
     runner->current = NULL;
     tsi_free(job);
-    set_busy(runner, runner->is_stopping);
+    tsi_runner_set_busy(runner, runner->is_stopping);
     tsi_channel_wake(&runner->channel);
 }
 
@@ -347,10 +259,10 @@ tsi_runner_check(const tess_offer *offers, size_t count, struct tsi_error *error
     return TESS_OK;
 }
 
-static tess_status
-serve(struct runner *runner)
+tess_status
+tsi_runner_serve(struct tsi_runner *runner)
 {
-    static const struct tsi_channel_calls calls = {join, hear, turn};
+    static const struct tsi_channel_calls calls = {join, hear, tsi_runner_turn};
     const tess_serve_options *options = runner->options;
     char place[TSI_PATH_MAX];
     const char *where =
@@ -378,7 +290,7 @@ serve(struct runner *runner)
             run_first(runner);
         }
     }
-    tsi_channel_sync(channel, channel->alone_since_ns == 0 ? GRACE_NS : 0);
+    tsi_channel_sync(channel, channel->alone_since_ns == 0 ? TSI_RUNNER_GRACE_NS : 0);
     pthread_mutex_unlock(&channel->lock);
     tsi_channel_stop(channel);
     tsi_channel_fini(channel);
@@ -391,12 +303,20 @@ tess_serve(const tess_offer *offers, size_t count, const tess_serve_options *opt
     if (offers == NULL || options == NULL || tsi_runner_check(offers, count, NULL) != TESS_OK) {
         return TESS_EINVAL;
     }
-    return serve(&(struct runner){.offers = offers, .offer_count = count, .options = options});
+    atomic_int substitutes = 0;
+    struct tsi_runner runner = {
+        .offers = offers, .offer_count = count, .options = options, .substitutes = &substitutes};
+    if (options->may_exit) {
+        tsi_runner_watch_memory();
+    }
+    const tess_status status = tsi_runner_serve(&runner);
+    tsi_runner_await_substitutes(&runner);
+    return status;
 }
 
 void
 tsi_runner_await(const tess_offer *offers, size_t count, const tess_serve_options *options)
 {
-    (void)serve(&(struct runner){
+    (void)tsi_runner_serve(&(struct tsi_runner){
         .offers = offers, .offer_count = count, .options = options, .is_sentinel = true});
 }

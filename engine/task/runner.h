@@ -5,6 +5,8 @@
 #ifndef TSI_TASK_RUNNER_H
 #define TSI_TASK_RUNNER_H
 
+#include <signal.h>
+
 #include "engine/base/error.h"
 #include "tessera/call.h"
 #include "tessera/serve.h"
@@ -19,6 +21,17 @@ tess_status tsi_runner_check(const tess_offer *offers, size_t count, struct tsi_
 // Offers functions without running any. Returns when it is told to stop, or after it has given back
 // the first task that came.
 void tsi_runner_await(const tess_offer *offers, size_t count, const tess_serve_options *options);
+
+// Whether the calling thread runs a task, and whether another thread takes tasks in its place.
+bool tsi_runner_is_in_task(void);
+bool tsi_runner_has_substitute(void);
+
+// Starts that other thread, if the calling thread runs a task and has none.
+void tsi_runner_substitute(void);
+
+// A worker sends this signal by sigqueue(), with the MiB that the runner holds, if that is too
+// much. The runner fails its task with TESS_EMEMLIMIT, kills its descendants and exits with 124.
+#define TSI_RUNNER_MEMORY_SIGNAL (SIGRTMIN + 5)
 
 // The variable by which a worker tells its runners that it logs JSON.
 #define TSI_RUNNER_LOG_JSON "TESSERA_RUNNER_LOG_JSON"

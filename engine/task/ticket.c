@@ -10,8 +10,10 @@
 #include "engine/base/memory.h"
 #include "engine/base/saturate.h"
 #include "engine/task/caller.h"
+#include "engine/task/runner.h"
 
 #define ASK_NS (200 * TSI_MILLISECOND)
+#define ASK_IN_TASK_NS (5 * TSI_MILLISECOND)
 
 // What a call returns when there is no memory for a ticket.
 static tess_ticket no_memory = {.status = TESS_ENOMEM};
@@ -41,10 +43,17 @@ unlock(const tess_ticket *ticket)
 }
 
 static void
+put_now(const tess_ticket *ticket, struct tsi_note note)
+{
+    note.id = ticket->id;
+    tsi_channel_put(&ticket->caller->channel, note, NULL, NULL, NULL);
+    tsi_channel_wake(&ticket->caller->channel);
+}
+
+static void
 say_now(const tess_ticket *ticket, uint8_t kind)
 {
-    tsi_channel_say(&ticket->caller->channel, kind, ticket->id);
-    tsi_channel_wake(&ticket->caller->channel);
+    put_now(ticket, (struct tsi_note){.kind = kind});
 }
 
 // The program learns that the scheduler is away, so the call does not count as lost later.
@@ -77,6 +86,17 @@ tess_ticket_poll(tess_ticket *ticket)
     return status;
 }
 
+// A task occupies a runner while it waits, so it asks early whether the other one lacks a runner.
+static uint64_t
+ask_interval_ns(const tess_ticket *ticket)
+{
+    const bool is_unsure = ticket->state == TESS_TICKET_UNKNOWN || !tsi_runner_has_substitute();
+    return tsi_runner_is_in_task() && is_unsure && ticket->state != TESS_TICKET_RUNNING &&
+                   ticket->state != TESS_TICKET_DELAYED && ticket->state != TESS_TICKET_UNOFFERED
+               ? ASK_IN_TASK_NS
+               : ASK_NS;
+}
+
 // TESS_RUNNING, or why it is no use to wait for an open ticket any longer.
 static tess_status
 judge_wait(tess_ticket *ticket, uint64_t now)
@@ -95,11 +115,15 @@ judge_wait(tess_ticket *ticket, uint64_t now)
         ticket->why = ticket->unoffered;
         return TESS_EWORKERS;
     }
+    if (ticket->state == TESS_TICKET_READY || ticket->state == TESS_TICKET_BLOCKED) {
+        tsi_runner_substitute();
+    }
     if (ticket->asked_ns == 0) {
         ticket->asked_ns = now;
-    } else if (now - ticket->asked_ns >= ASK_NS) {
+    } else if (now - ticket->asked_ns >= ask_interval_ns(ticket)) {
+        const uint32_t question = tsi_runner_is_in_task() ? TSI_STATE_URGENT : TSI_STATE_USUAL;
         ticket->asked_ns = now;
-        say_now(ticket, TSI_NOTE_STATE);
+        put_now(ticket, (struct tsi_note){.kind = TSI_NOTE_STATE, .number = question});
     }
     return TESS_RUNNING;
 }
@@ -150,7 +174,8 @@ tess_ticket_wait_any(tess_ticket *const *tickets, size_t count, int64_t timeout_
         if (status != TESS_RUNNING || now >= until_ns) {
             break;
         }
-        sleep_on(tickets, count, now + ASK_NS < until_ns ? now + ASK_NS : until_ns);
+        const uint64_t ask_ns = now + ask_interval_ns(tickets[0]);
+        sleep_on(tickets, count, ask_ns < until_ns ? ask_ns : until_ns);
     }
     unlock(tickets[0]);
     return status;
@@ -188,7 +213,7 @@ tess_value
 tess_ticket_value(const tess_ticket *ticket)
 {
     return (tess_value){.kind = TESS_VALUE_TICKET,
-                        .integer = ticket != NULL ? (int64_t)ticket->id : 0};
+                        .integer = ticket != NULL ? (int64_t)ticket->given_id : 0};
 }
 
 tess_status
@@ -210,11 +235,11 @@ tsi_ticket_sync(tess_ticket *ticket)
 
 // The answer comes before the acknowledgement of the question, but a result may come after it.
 bool
-tsi_ticket_refresh(tess_ticket *ticket)
+tsi_ticket_refresh(tess_ticket *ticket, enum tsi_ask_state question)
 {
     struct tsi_caller *caller = ticket->caller;
     while (ticket->status == TESS_RUNNING) {
-        say_now(ticket, TSI_NOTE_STATE);
+        put_now(ticket, (struct tsi_note){.kind = TSI_NOTE_STATE, .number = question});
         if (!tsi_channel_sync(&caller->channel, caller->config.scheduler_timeout_ns)) {
             return false;
         }
@@ -231,7 +256,7 @@ tess_ticket_ask(tess_ticket *ticket)
     if (tess_ticket_poll(ticket) != TESS_RUNNING || !tsi_ticket_lock(ticket)) {
         return TESS_TICKET_ENDED;
     }
-    const bool is_told = tsi_ticket_refresh(ticket);
+    const bool is_told = tsi_ticket_refresh(ticket, TSI_STATE_USUAL);
     const tess_ticket_state state = ticket->status != TESS_RUNNING ? TESS_TICKET_ENDED
                                     : is_told                      ? ticket->state
                                                                    : TESS_TICKET_UNKNOWN;
@@ -250,9 +275,69 @@ tess_ticket_cancel(tess_ticket *ticket)
 }
 
 void
+tess_ticket_revoke(tess_ticket *ticket)
+{
+    if (tess_ticket_poll(ticket) == TESS_RUNNING && tsi_ticket_lock(ticket)) {
+        put_now(ticket, (struct tsi_note){.kind = TSI_NOTE_CANCEL, .number = TSI_CANCEL_UNSTARTED});
+        unlock(ticket);
+    }
+}
+
+// The function of a task that was cancelled before may still run.
+void
+tess_ticket_terminate(tess_ticket *ticket, uint32_t grace_ms)
+{
+    const tess_status status = tess_ticket_poll(ticket);
+    if ((status == TESS_RUNNING || status == TESS_ECANCELLED) && tsi_ticket_lock(ticket)) {
+        ticket->is_cancelled = true;
+        put_now(ticket, (struct tsi_note){.kind = TSI_NOTE_CANCEL,
+                                          .number = TSI_CANCEL_TERMINATE,
+                                          .time_ns = grace_ms * TSI_MILLISECOND});
+        unlock(ticket);
+    }
+}
+
+tess_status
+tess_ticket_report(tess_ticket *ticket, tess_value value)
+{
+    struct tsi_put bytes = {0};
+    struct tsi_value_summary summary;
+    tess_status status = ticket != NULL ? tsi_value_put(&bytes, &value, NULL) : TESS_EINVAL;
+    if (status == TESS_OK && (!tsi_value_check(bytes.bytes, bytes.count, &summary) ||
+                              summary.kept > 0 || summary.tickets > 0)) {
+        status = TESS_EINVAL;
+    }
+    if (status == TESS_OK && tsi_ticket_lock(ticket)) {
+        put_now(ticket, (struct tsi_note){
+                            .kind = TSI_NOTE_PROGRESS, .bytes = bytes.bytes, .count = bytes.count});
+        unlock(ticket);
+    }
+    tsi_free(bytes.bytes);
+    return status == TESS_OK ? tsi_ticket_sync(ticket) : status;
+}
+
+const tess_value *
+tess_ticket_progress(tess_ticket *ticket)
+{
+    static const tess_value none = {.kind = TESS_VALUE_NONE};
+    if (tess_ticket_poll(ticket) != TESS_RUNNING || !tsi_ticket_lock(ticket)) {
+        return &none;
+    }
+    const struct tsi_put *bytes = &ticket->reported;
+    const bool has_one = tsi_ticket_refresh(ticket, TSI_STATE_PROGRESS) &&
+                         ticket->status == TESS_RUNNING && bytes->count > 0;
+    tsi_free(ticket->progress);
+    ticket->progress = has_one ? tsi_value_read(bytes->bytes, bytes->count, NULL) : NULL;
+    const tess_value *progress = ticket->progress != NULL ? ticket->progress : &none;
+    unlock(ticket);
+    return progress;
+}
+
+void
 tess_ticket_forget(tess_ticket *ticket)
 {
     if (ticket != NULL && tsi_ticket_lock(ticket)) {
+        ticket->is_forgotten = true;
         say_now(ticket, TSI_NOTE_FORGET);
         unlock(ticket);
     }
@@ -268,7 +353,7 @@ tess_ticket_detach(tess_ticket *ticket, char id[TESS_DETACHED_ID_BYTES])
     const tess_status status = tsi_ticket_sync(ticket);
     if (status == TESS_OK && tsi_ticket_lock(ticket)) {
         ticket->is_detached = true;
-        snprintf(id, TESS_DETACHED_ID_BYTES, "%016llx", (unsigned long long)ticket->id);
+        snprintf(id, TESS_DETACHED_ID_BYTES, "%016llx", (unsigned long long)ticket->given_id);
         unlock(ticket);
     }
     return status;
@@ -306,6 +391,8 @@ tess_ticket_free(tess_ticket *ticket)
         tsi_caller_unlock(ticket->caller);
     }
     tsi_free(ticket->result);
+    tsi_free(ticket->progress);
+    tsi_free(ticket->reported.bytes);
     tsi_free(ticket->text);
     tsi_free(ticket->unoffered);
     tsi_free(ticket);

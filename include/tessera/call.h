@@ -40,9 +40,16 @@ typedef struct tess_call_options {
 // FINAL_LIMIT: a task that exceeds its time limit, or fails with TESS_ETIMEOUT, is not retried.
 // CONFIRM: the call returns when the scheduler has it, or else as a ticket that has failed. Calls
 // in a child of fork(), which may end by _exit(), and calls after a refused one always do so.
+// ANY_OUTCOME: the task runs even if a task whose result it takes has failed. In place of that
+// result it gets a TESS_VALUE_TAGGED of "failure" and a list of the status's name and the message.
+// DETACHED: the result is kept as after tess_ticket_detach(), but the call does not wait.
+// HARD_LIMIT: a task that exceeds its time limit gets no further second to return by itself.
 #define TESS_CALL_AFTER_INPUTS (UINT64_C(1) << 63)
 #define TESS_CALL_FINAL_LIMIT (UINT64_C(1) << 62)
 #define TESS_CALL_CONFIRM (UINT64_C(1) << 61)
+#define TESS_CALL_ANY_OUTCOME (UINT64_C(1) << 60)
+#define TESS_CALL_DETACHED (UINT64_C(1) << 59)
+#define TESS_CALL_HARD_LIMIT (UINT64_C(1) << 58)
 
 // Numbers travel: rows are appended, never moved.
 typedef enum tess_ticket_state {
@@ -63,6 +70,13 @@ TESS_API tess_ticket *tess_call(tess_session *session, const char *function,
 TESS_API tess_ticket *tess_call_with(tess_session *session, const char *function,
                                      const tess_value *arguments, size_t count,
                                      const tess_call_options *options);
+
+// The same with a task id of your choice, which tess_ticket_attach() takes as 16 hexadecimal
+// digits. If the scheduler knows a task with this id, nothing is submitted and the ticket is that
+// task's. With 0 the library chooses the id.
+TESS_API tess_ticket *tess_call_as(tess_session *session, uint64_t id, const char *function,
+                                   const tess_value *arguments, size_t count,
+                                   const tess_call_options *options);
 
 // Calls it for each of `row_count` rows of `count` arguments, and fills as many `tickets`.
 TESS_API void tess_call_map(tess_session *session, const char *function, const tess_value *rows,
@@ -99,6 +113,24 @@ TESS_API tess_ticket_state tess_ticket_ask(tess_ticket *ticket);
 
 // Ends the task soon with TESS_ECANCELLED, unless it ends before. A function that runs is told.
 TESS_API void tess_ticket_cancel(tess_ticket *ticket);
+
+// Cancels the task only if its function has not started. A task that has started is not retried.
+TESS_API void tess_ticket_revoke(tess_ticket *ticket);
+
+// Cancels the task. If its function still runs `grace_ms` later, its runner is ended together with
+// the programs that it started, and the worker starts a new one.
+TESS_API void tess_ticket_terminate(tess_ticket *ticket, uint32_t grace_ms);
+
+// Attaches a value to an unfinished task, for example to tell its progress, and returns when the
+// scheduler has it. The value replaces the previous one, is dropped when the task ends, and does
+// not outlive the scheduler. Fails with TESS_ECONNECT, and with TESS_EINVAL or TESS_ELIMIT if the
+// value cannot travel or contains a kept array.
+TESS_API tess_status tess_ticket_report(tess_ticket *ticket, tess_value value);
+
+// Asks the scheduler for that value. When a task is to be retried, the scheduler replaces it with
+// the message of the failure, as bytes. The kind is NONE if there is no value. The result is valid
+// until the next call of this function on the ticket.
+TESS_API const tess_value *tess_ticket_progress(tess_ticket *ticket);
 
 // Gives the ticket back, and with it the result, unless that is detached. Accepts NULL.
 TESS_API void tess_ticket_free(tess_ticket *ticket);

@@ -44,13 +44,17 @@ typedef struct tess_serve_options {
     const char *scheduler; // as for tess_session_open(); NULL: TESSERA_SCHEDULER or the default
     const char *name;      // of the worker at which `tessera status` shows the tasks; may be NULL
     int stop_fd;           // serving ends when this can be read, or its writer is gone; −1: never
-    // The process ends, with status 124, if a function goes on for a second beyond its time limit.
+    // The process ends with status 124, and the programs that it started are killed, if a function
+    // goes on for a second beyond its time limit or after tess_ticket_terminate().
     bool may_exit;
 } tess_serve_options;
 
 // Runs tasks on the calling thread, one at a time, for each scheduler that comes, until it is told
 // to stop and the task at hand has ended. This is what the runners of `tessera-worker` do. Fails
 // with TESS_EINVAL for offers that cannot be, with TESS_ENOMEM.
+//
+// If a task waits for another one that finds no runner, further tasks run on a new thread until the
+// waiting task has ended.
 TESS_API tess_status tess_serve(const tess_offer *offers, size_t count,
                                 const tess_serve_options *options);
 

@@ -32,6 +32,9 @@ typedef enum tess_value_kind {
     TESS_VALUE_ARRAY,  // `count` elements of `dtype` at `data`, in C order of `ndim` sizes `shape`
     TESS_VALUE_KEPT,   // an array of `dtype` that stays with the workers: tess_value_keep()
     TESS_VALUE_TICKET, // stands for the result of a task: tess_ticket_value()
+    // Two `items`: a text that names a type, such as "datetime" or "set", and a value that
+    // represents it. docs/tasks.md lists the types.
+    TESS_VALUE_TAGGED,
     TESS_VALUE_KIND_COUNT
 } tess_value_kind;
 

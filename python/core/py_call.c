@@ -62,11 +62,13 @@ call_task(PyObject *module, PyObject *args)
     PyObject *arguments;
     tess_call_options options;
     unsigned long long not_before_ms;
+    unsigned long long id = 0;
     tess_value list;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&sO!(iIIIIK):call_task", tsi_py_home, &home, &name, &PyTuple_Type,
-                          &arguments, &options.priority, &options.retries, &options.backoff_ms,
-                          &options.backoff_max_ms, &options.time_limit_ms, &not_before_ms)) {
+    if (!PyArg_ParseTuple(args, "O&sO!(iIIIIK)|K:call_task", tsi_py_home, &home, &name,
+                          &PyTuple_Type, &arguments, &options.priority, &options.retries,
+                          &options.backoff_ms, &options.backoff_max_ms, &options.time_limit_ms,
+                          &not_before_ms, &id)) {
         return NULL;
     }
     options.not_before_ms = not_before_ms;
@@ -75,7 +77,7 @@ call_task(PyObject *module, PyObject *args)
         tsi_py_value_of(arguments, (PyObject *)home, keep, &list) ? begin(home) : NULL;
     tess_ticket *ticket = NULL;
     if (state != NULL) {
-        ticket = tess_call_with(home->session, name, list.items, list.count, &options);
+        ticket = tess_call_as(home->session, id, name, list.items, list.count, &options);
         end(home, state);
     }
     Py_XDECREF(keep);
@@ -237,6 +239,57 @@ ticket_cancel(PyObject *module, PyObject *capsule)
 }
 
 static PyObject *
+ticket_revoke(PyObject *module, PyObject *capsule)
+{
+    (void)module;
+    tess_ticket_revoke(ticket_of(capsule));
+    return PyErr_Occurred() == NULL ? Py_NewRef(Py_None) : NULL;
+}
+
+static PyObject *
+ticket_terminate(PyObject *module, PyObject *args)
+{
+    PyObject *capsule;
+    unsigned grace_ms;
+    (void)module;
+    if (PyArg_ParseTuple(args, "OI:ticket_terminate", &capsule, &grace_ms)) {
+        tess_ticket_terminate(ticket_of(capsule), grace_ms);
+    }
+    return PyErr_Occurred() == NULL ? Py_NewRef(Py_None) : NULL;
+}
+
+static PyObject *
+ticket_report(PyObject *module, PyObject *args)
+{
+    PyObject *capsule;
+    PyObject *object = NULL;
+    tess_value value;
+    tess_status status = TESS_EINVAL;
+    (void)module;
+    tess_ticket *ticket =
+        PyArg_ParseTuple(args, "OO:ticket_report", &capsule, &object) ? ticket_of(capsule) : NULL;
+    PyObject *keep = ticket != NULL ? PyList_New(0) : NULL;
+    if (tsi_py_value_of(object, Py_None, keep, &value)) {
+        PyThreadState *state = PyEval_SaveThread();
+        status = tess_ticket_report(ticket, value);
+        PyEval_RestoreThread(state);
+    }
+    Py_XDECREF(keep);
+    return status == TESS_OK ? Py_NewRef(Py_None) : tsi_py_raise(status, tess_status_text(status));
+}
+
+static PyObject *
+ticket_progress(PyObject *module, PyObject *capsule)
+{
+    tess_ticket *ticket = ticket_of(capsule);
+    (void)module;
+    PyThreadState *state = PyEval_SaveThread();
+    const tess_value *value = tess_ticket_progress(ticket);
+    PyEval_RestoreThread(state);
+    return ticket != NULL ? tsi_py_object_of(value, Py_None) : NULL;
+}
+
+static PyObject *
 ticket_forget(PyObject *module, PyObject *capsule)
 {
     (void)module;
@@ -246,7 +299,7 @@ ticket_forget(PyObject *module, PyObject *capsule)
 
 PyMethodDef tsi_py_call_methods[] = {
     {"call_task", call_task, METH_VARARGS,
-     "call_task(session, name, arguments, options)\n--\n\nThe ticket of tess_call_with()."},
+     "call_task(session, name, arguments, options, id=0)\n--\n\nThe ticket of tess_call_as()."},
     {"post", post, METH_VARARGS,
      "post(session, name, value, publishes)\n--\n\nSends or publishes."},
     {"ticket_open", ticket_open, METH_VARARGS,
@@ -260,6 +313,13 @@ PyMethodDef tsi_py_call_methods[] = {
     {"ticket_ask", ticket_ask, METH_O, "Whether a runner has the task."},
     {"ticket_detach", ticket_detach, METH_O, "The name by which its result is kept."},
     {"ticket_cancel", ticket_cancel, METH_O, "Ends its task soon."},
+    {"ticket_revoke", ticket_revoke, METH_O, "Cancel its task unless that has started."},
+    {"ticket_terminate", ticket_terminate, METH_VARARGS,
+     "ticket_terminate(ticket, grace_ms)\n--\n\nCancel its task and stop the function."},
+    {"ticket_report", ticket_report, METH_VARARGS,
+     "ticket_report(ticket, value)\n--\n\nAttach a value to its unfinished task."},
+    {"ticket_progress", ticket_progress, METH_O,
+     "Return that value. Two threads must not call this at once."},
     {"ticket_forget", ticket_forget, METH_O, "Lets the scheduler drop its result."},
     {NULL, NULL, 0, NULL},
 };

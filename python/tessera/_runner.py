@@ -39,7 +39,7 @@ class Offer:
         if isinstance(error, Retry):
             pause = 0 if error.countdown is None else max(1, milliseconds(error.countdown))
             error = error.exc or error.__context__ or error
-        return may_retry, pause, serving.report_of(serving.without_own_frames(error))
+        return may_retry, pause, serving.detailed_report_of(serving.without_own_frames(error))
 
 
 def main(name: str, *modules: str) -> None:
@@ -56,6 +56,7 @@ def main(name: str, *modules: str) -> None:
     offers = {key: Offer(function) for key, function in (functions | REGISTERED).items()}
     rows = tuple((key, offer, offer.rate) for key, offer in offers.items())
     worker = pickled.start(name) if _pickling.is_allowed() else serving.Worker(name, None, {})
+    worker._is_runner = True
     own = tuple((key, offer, 0.0) for key, offer in worker._offers.items())
     _core.serve(rows + own, None, os.fsencode(name), STOP_FD, True)
     worker._close()

@@ -24,6 +24,10 @@ Options = tuple[int, int, int, int, int, int]
 
 # The flags of tess_call_options.not_before_ms.
 AFTER_INPUTS, FINAL_LIMIT, CONFIRM = 1 << 63, 1 << 62, 1 << 61
+ANY_OUTCOME, DETACHED, HARD_LIMIT = 1 << 60, 1 << 59, 1 << 58
+START_MS_MAX = HARD_LIMIT - 1
+
+CANCEL_GRACE_MS = 1000  # for which the function of a cancelled future may go on
 
 # The addresses of the open default clients. A forked child calls the last one of its parent.
 ADDRESSES: dict[_core.Session, str] = {}
@@ -52,6 +56,7 @@ ERRORS: dict[str, type[Exception]] = {
     "TESS_ETIMEOUT": TimeLimitExceeded,
     "TESS_ELOST": WorkerLostError,
     "TESS_ECANCELLED": CancelledError,
+    "TESS_EMEMLIMIT": MemoryError,
 }
 
 
@@ -102,15 +107,16 @@ def call(
     args: Sequence[Any],
     kwargs: Mapping[str, Any] | None,
     options: Options,
+    number: int = 0,
 ) -> object:
-    """The handle of a new task."""
+    """The handle of a new task. `number` is its id, unless that is 0."""
     if home not in _calling:
         _calling.difference_update([old for old in tuple(_calling) if old.closed])
         _calling.add(home)
     if _may_end_abruptly():
         options = (*options[:5], options[5] | CONFIRM)
     arguments = (*args, Keywords(kwargs)) if kwargs else tuple(args)
-    return _core.call_task(home, name, arguments, options)
+    return _core.call_task(home, name, arguments, options, number)
 
 
 def exception_of(status: str, text: str) -> BaseException:
@@ -119,13 +125,21 @@ def exception_of(status: str, text: str) -> BaseException:
     head, _, trace = text.partition("\f")[0].partition("\n\nOn the worker:\n")
     raised = re.match(r".*?: raised ([\w.]+):(\w+): (.*)", head, re.DOTALL) if trace else None
     error: BaseException = ERRORS.get(status, TaskError)(head)
-    if raised is not None:
+    if trace and "\f" in text and (whole := _rebuild(text)) is not None:
+        error = whole
+    elif raised is not None:
         kind = getattr(sys.modules.get(raised[1]), "__dict__", {}).get(raised[2])
         if isinstance(kind, type) and issubclass(kind, Exception):
             error = _without_init(kind, raised[3]) or error
     if trace:
         error.add_note(f"\nOn the worker:\n{trace}")
     return error
+
+
+def _rebuild(text: str) -> Exception | None:
+    from tessera._exceptions import rebuild
+
+    return rebuild(text)
 
 
 def _restore_number(error: OSError, message: str) -> None:

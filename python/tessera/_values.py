@@ -13,7 +13,7 @@ from typing import Any
 from tessera import _core, _nested, _tickets
 
 # Kinds of include/tessera/value.h.
-BYTES, BIG_INT, MAP, KEYWORDS, ARRAY, KEPT, TICKET = 5, 6, 9, 10, 11, 12, 13
+BYTES, BIG_INT, MAP, KEYWORDS, ARRAY, KEPT, TICKET, TAGGED = 5, 6, 9, 10, 11, 12, 13, 14
 
 # Kind, dtype, integer, shape, and bytes or items.
 Parts = tuple[int, Any, int, bytes, Any]
@@ -108,9 +108,14 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
         return _elements(value)
     if issubclass(type(value), _core.Array):
         return KEPT, value.dtype.name, _core.keep(_tickets.for_arrays(home), value), b"", b""
+    from tessera._tagged import tagged
+
+    if (pair := tagged(value)) is not None:
+        return TAGGED, None, 0, b"", pair
     raise TypeError(
         f"a {type(value).__name__} cannot travel: tasks and messages take None, numbers, str, "
-        "bytes, plain arrays, and lists, tuples and dicts of these"
+        "bytes, dates and times, Decimal, UUID, paths, plain arrays, and lists, tuples, sets and "
+        "dicts of these"
     )
 
 
@@ -125,5 +130,9 @@ def object_of(parts: Parts, home: Any) -> Any:
         import numpy as np
 
         return np.frombuffer(contents, dtype).reshape(np.frombuffer(shape, np.int64).tolist())[()]
+    if kind == TAGGED:
+        from tessera._tagged import untagged
+
+        return untagged(*contents)
     pairs = zip(contents[::2], contents[1::2], strict=True)
     return _tickets.Keywords(pairs) if kind == KEYWORDS else dict(pairs)

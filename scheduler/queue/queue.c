@@ -31,6 +31,7 @@ tsi_queue_free(struct tsi_queue *queue)
         struct tsi_queue_task *task = (void *)(uintptr_t)record;
         tsi_vec_fini(&task->more_watchers);
         tsi_free(task->value.bytes);
+        tsi_free(task->progress.bytes);
         tsi_free(task);
     }
     for (size_t cursor = 0; tsi_map_next(&queue->names, &cursor, &key, &record);) {

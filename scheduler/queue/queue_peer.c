@@ -122,7 +122,7 @@ take_tasks_back(struct tsi_queue *queue, struct tsi_queue_peer *runner, bool is_
             continue;
         }
         if (is_clean || ++task->losses < LOSSES_MAX) {
-            tsi_queue_task_place(queue, task);
+            tsi_queue_task_requeue(queue, task);
             continue;
         }
         snprintf(text, sizeof text,

@@ -82,12 +82,12 @@ submit(struct tsi_queue *queue, struct tsi_queue_peer *caller, const struct tsi_
 }
 
 // The task itself, or the one that holds it up.
-static const struct tsi_queue_task *
-find_cause(const struct tsi_queue_task *task)
+static struct tsi_queue_task *
+find_cause(struct tsi_queue_task *task)
 {
     size_t at = 0;
     for (int looks = 0; task->state == TESS_TICKET_BLOCKED && looks < LOOKS_MAX; looks++) {
-        const struct tsi_queue_task *input = task->inputs[at++].input;
+        struct tsi_queue_task *input = task->inputs[at++].input;
         if (input->state != TESS_TICKET_ENDED) {
             task = input;
             at = 0;
@@ -97,11 +97,22 @@ find_cause(const struct tsi_queue_task *task)
 }
 
 static void
-tell_state(struct tsi_queue *queue, struct tsi_queue_peer *caller,
-           const struct tsi_queue_task *task)
+tell_state(struct tsi_queue *queue, struct tsi_queue_peer *caller, struct tsi_queue_task *task,
+           uint32_t question)
 {
-    const struct tsi_queue_task *cause = find_cause(task);
+    struct tsi_queue_task *cause = find_cause(task);
     struct tsi_note note = {.kind = TSI_NOTE_STATE, .id = task->id, .number = task->state};
+    if (question == TSI_STATE_URGENT && cause->state == TESS_TICKET_READY &&
+        cause->verb == TSI_VERB_CALL) {
+        tsi_queue_task_hurry(queue, cause);
+    }
+    if (question == TSI_STATE_PROGRESS) {
+        const struct tsi_note progress = {.kind = TSI_NOTE_PROGRESS,
+                                          .id = task->id,
+                                          .bytes = task->progress.bytes,
+                                          .count = task->progress.count};
+        tsi_note_put(tsi_queue_peer_notes(queue, caller), &progress);
+    }
     if (cause->state == TESS_TICKET_READY && cause->verb == TSI_VERB_CALL &&
         cause->name->runners.count == 0) {
         note.number = TESS_TICKET_UNOFFERED;
@@ -136,8 +147,14 @@ offer(struct tsi_queue *queue, struct tsi_queue_peer *runner, const struct tsi_n
 }
 
 static void
-retry(struct tsi_queue *queue, struct tsi_queue_task *task, uint64_t pause_ns)
+retry(struct tsi_queue *queue, struct tsi_queue_task *task, const struct tsi_note *failure)
 {
+    const uint64_t pause_ns = failure->time_ns;
+    const tess_value message = tess_value_bytes((const char *)failure->bytes, failure->count);
+    if (tsi_value_put(&queue->scratch, &message, NULL) == TESS_OK) {
+        tsi_queue_value_report(queue, task, queue->scratch.bytes, queue->scratch.count);
+    }
+    tsi_put_clear(&queue->scratch);
     const uint64_t first = task->options.backoff_ms;
     const uint64_t most =
         task->options.backoff_max_ms > first ? task->options.backoff_max_ms : first;
@@ -147,7 +164,7 @@ retry(struct tsi_queue *queue, struct tsi_queue_task *task, uint64_t pause_ns)
     task->retries++;
     task->name->retried++;
     tsi_queue_write(queue, tsi_queue_retry_note(task));
-    tsi_queue_task_place(queue, task);
+    tsi_queue_task_requeue(queue, task);
 }
 
 // A success counts from anybody: the runner may have begun for the scheduler before.
@@ -169,9 +186,19 @@ take_result(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
             name->duration_ns == 0 ? taken_ns : (3 * name->duration_ns + taken_ns) / 4;
     }
     if (tsi_order_retries(&task->options, (tess_status)note->number, task->retries)) {
-        retry(queue, task, note->time_ns);
+        retry(queue, task, note);
     } else {
         tsi_queue_task_end(queue, task, *note);
+    }
+}
+
+static void
+take_progress(struct tsi_queue *queue, struct tsi_queue_task *task, const struct tsi_note *note)
+{
+    struct tsi_value_summary summary;
+    if (task->state != TESS_TICKET_ENDED && tsi_value_check(note->bytes, note->count, &summary) &&
+        summary.kept == 0 && summary.tickets == 0) {
+        tsi_queue_value_report(queue, task, note->bytes, note->count);
     }
 }
 
@@ -189,12 +216,14 @@ take_about_task(struct tsi_queue *queue, struct tsi_queue_peer *peer, struct tsi
         task->watcher =
             task->watcher == peer->number && task->verb == TSI_VERB_CALL ? 0 : task->watcher;
     } else if (note->kind == TSI_NOTE_STATE) {
-        tell_state(queue, peer, task);
-    } else if (note->kind == TSI_NOTE_CANCEL && task->state != TESS_TICKET_ENDED) {
-        tsi_queue_task_end(queue, task, tsi_note_failure(0, TESS_ECANCELLED, "cancelled"));
+        tell_state(queue, peer, task, note->number);
+    } else if (note->kind == TSI_NOTE_PROGRESS) {
+        take_progress(queue, task, note);
+    } else if (note->kind == TSI_NOTE_CANCEL && note->number <= TSI_CANCEL_UNSTARTED) {
+        tsi_queue_task_cancel(queue, task, (enum tsi_cancel)note->number, note->time_ns);
     } else if (note->kind == TSI_NOTE_RETURN && task->runner == peer &&
                tsi_queue_peer_relieve(queue, task)) {
-        tsi_queue_task_place(queue, task);
+        tsi_queue_task_requeue(queue, task);
     }
 }
 
@@ -218,6 +247,7 @@ take_note(struct tsi_queue *queue, struct tsi_queue_peer *peer, const struct tsi
     case TSI_NOTE_STATE:
     case TSI_NOTE_CANCEL:
     case TSI_NOTE_RETURN:
+    case TSI_NOTE_PROGRESS:
         if (task != NULL) {
             take_about_task(queue, peer, task, note);
         }

@@ -45,6 +45,7 @@ struct tsi_queue_task {
     tess_status status; // once it has ended
     uint8_t verb;
     bool is_forgotten;
+    bool is_revoked; // while a runner had it: it is not given out again
     uint32_t pins;
     uint32_t retries;
     uint32_t losses; // runners that died with it
@@ -54,6 +55,7 @@ struct tsi_queue_task {
     struct tsi_queue_name *name;          // until it has ended
     struct tsi_queue_peer *runner;        // who has it, which may be after its end
     struct tsi_queue_value value;         // of its order; once it has ended, its result
+    struct tsi_queue_value progress;      // until it has ended
     TAILQ_ENTRY(tsi_queue_task) of_queue; // among the open, the ended or the forgotten ones
     TAILQ_ENTRY(tsi_queue_task) of_runner;
     struct tsi_queue_task *next_ended; // whose users have not heard of it
@@ -144,7 +146,10 @@ tsi_queue_first(struct tsi_heap_node *heap)
 bool tsi_queue_value_init(struct tsi_queue *queue, struct tsi_queue_value *value,
                           const unsigned char *bytes, size_t count, bool has_kept);
 void tsi_queue_value_fini(struct tsi_queue *queue, struct tsi_queue_value *value);
-// The value of a task whose inputs have ended well, with their results in it: its bytes, and it.
+// Replaces the progress of an open task; it has none if memory is out.
+void tsi_queue_value_report(struct tsi_queue *queue, struct tsi_queue_task *task,
+                            const unsigned char *bytes, size_t count);
+// The value of a task whose inputs have ended, with their results in it: its bytes, and it.
 size_t tsi_queue_value_bytes(const struct tsi_queue_task *task);
 void tsi_queue_value_put(const struct tsi_queue_task *task, struct tsi_put *put);
 
@@ -158,6 +163,13 @@ tess_status tsi_queue_task_store(struct tsi_queue *queue, const struct tsi_note 
 void tsi_queue_task_move(struct tsi_queue_task *task, tess_ticket_state state);
 // Makes a task that has its inputs DELAYED or READY.
 void tsi_queue_task_place(struct tsi_queue *queue, struct tsi_queue_task *task);
+// The same for one that its runner has not finished, unless it was revoked: then it ends.
+void tsi_queue_task_requeue(struct tsi_queue *queue, struct tsi_queue_task *task);
+// Does what a CANCEL asks for; the task may be gone afterwards.
+void tsi_queue_task_cancel(struct tsi_queue *queue, struct tsi_queue_task *task,
+                           enum tsi_cancel how, uint64_t grace_ns);
+// Puts a READY task before all others.
+void tsi_queue_task_hurry(struct tsi_queue *queue, struct tsi_queue_task *task);
 // Ends a task, with all that follows for its users; it may be gone afterwards.
 void tsi_queue_task_end(struct tsi_queue *queue, struct tsi_queue_task *task,
                         struct tsi_note result);

@@ -69,6 +69,43 @@ tsi_queue_task_place(struct tsi_queue *queue, struct tsi_queue_task *task)
     tsi_queue_name_wake(queue, name);
 }
 
+void
+tsi_queue_task_requeue(struct tsi_queue *queue, struct tsi_queue_task *task)
+{
+    if (task->is_revoked) {
+        tsi_queue_task_cancel(queue, task, TSI_CANCEL_USUAL, 0);
+    } else {
+        tsi_queue_task_place(queue, task);
+    }
+}
+
+// Only the runner knows whether it has begun a task. It may still run one that has ended here.
+void
+tsi_queue_task_cancel(struct tsi_queue *queue, struct tsi_queue_task *task, enum tsi_cancel how,
+                      uint64_t grace_ns)
+{
+    if (task->runner != NULL && how != TSI_CANCEL_USUAL) {
+        const struct tsi_note note = {
+            .kind = TSI_NOTE_CANCEL, .id = task->id, .number = how, .time_ns = grace_ns};
+        tsi_note_put(tsi_queue_peer_notes(queue, task->runner), &note);
+    }
+    if (task->runner != NULL && how == TSI_CANCEL_UNSTARTED) {
+        task->is_revoked = true;
+    } else if (task->state != TESS_TICKET_ENDED) {
+        tsi_queue_task_end(queue, task, tsi_note_failure(0, TESS_ECANCELLED, "cancelled"));
+    }
+}
+
+// The latest one is first, so a tree of tasks that wait for each other is walked depth first.
+void
+tsi_queue_task_hurry(struct tsi_queue *queue, struct tsi_queue_task *task)
+{
+    tsi_heap_remove(&task->node);
+    task->node.key = 0;
+    task->node.order = UINT64_MAX - queue->next_order++;
+    tsi_heap_push(&task->name->ready, &task->node);
+}
+
 struct tsi_note
 tsi_queue_task_result(const struct tsi_queue_task *task)
 {
@@ -125,6 +162,7 @@ conclude(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_note r
     tsi_queue_task_move(task, TESS_TICKET_ENDED);
     TAILQ_REMOVE(&queue->open, task, of_queue);
     keep_result(queue, task, result);
+    tsi_queue_value_report(queue, task, NULL, 0);
     tell_result(queue, task);
     if (task->runner != NULL) {
         tsi_note_put(tsi_queue_peer_notes(queue, task->runner),
@@ -144,8 +182,8 @@ conclude(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_note r
 static void
 release(struct tsi_queue *queue, struct tsi_queue_task *task)
 {
-    const uint64_t flags = TESS_CALL_AFTER_INPUTS | TESS_CALL_FINAL_LIMIT | TESS_CALL_CONFIRM;
-    task->due_ns = tsi_saturate_multiply(task->options.not_before_ms & ~flags, TSI_MILLISECOND);
+    task->due_ns =
+        tsi_saturate_multiply(task->options.not_before_ms & TSI_ORDER_TIME_MASK, TSI_MILLISECOND);
     if ((task->options.not_before_ms & TESS_CALL_AFTER_INPUTS) != 0) {
         task->due_ns = tsi_saturate_add(queue->now_ns, task->due_ns);
         tsi_queue_write(queue, tsi_queue_retry_note(task));
@@ -161,7 +199,8 @@ unblock(struct tsi_queue *queue, struct tsi_queue_task *user, const struct tsi_q
     if (user->state != TESS_TICKET_BLOCKED) {
         return;
     }
-    if (input != NULL && input->status != TESS_OK) {
+    const bool takes_failures = (user->options.not_before_ms & TESS_CALL_ANY_OUTCOME) != 0;
+    if (input != NULL && input->status != TESS_OK && !takes_failures) {
         conclude(queue, user, tsi_queue_task_result(input), ended);
     } else if (--user->missing > 0) {
         return;

@@ -15,7 +15,7 @@ enum { TSI_NOTE_HEAD = 25, TSI_ORDER_NAME_MAX = 255, TSI_NOTE_TEXT_MAX = 16384 }
 enum tsi_note_kind {
     TSI_NOTE_SUBMIT = 1, // caller, journal: the bytes are an order
     TSI_NOTE_WATCH,      // caller: it wants the RESULT of a task that was submitted before
-    TSI_NOTE_CANCEL,     // caller, and on to the runner
+    TSI_NOTE_CANCEL,     // caller, and on to the runner: an enum tsi_cancel, and the grace
     TSI_NOTE_FORGET,     // caller, journal: the result need not be kept
     TSI_NOTE_STATE,      // caller, and back with a tess_ticket_state and the name that it is about
     TSI_NOTE_RESULT, // runner, journal, to callers: status; time taken and value, or pause and text
@@ -26,9 +26,23 @@ enum tsi_note_kind {
     TSI_NOTE_ACK,    // to all: `id` more bytes of their notes are taken in
     TSI_NOTE_RETRY,  // journal: retries so far, and the time of the next
     TSI_NOTE_STORED, // journal: a RESULT that no SUBMIT comes before
-    TSI_NOTE_REFUSED, // to a caller: as a RESULT, of a SUBMIT that was not accepted
-    TSI_NOTE_HOLD,    // caller: 1 if it has the ticket of an ended task, 0 if it has none any more
+    TSI_NOTE_REFUSED,  // to a caller: as a RESULT, of a SUBMIT that was not accepted
+    TSI_NOTE_HOLD,     // caller: 1 if it has the ticket of an ended task, 0 if it has none any more
+    TSI_NOTE_PROGRESS, // caller, and to one that asks: a value that an open task carries
 };
+
+// The number of a CANCEL.
+enum tsi_cancel { TSI_CANCEL_USUAL, TSI_CANCEL_TERMINATE, TSI_CANCEL_UNSTARTED };
+
+// The number of a caller's STATE.
+enum tsi_ask_state {
+    TSI_STATE_USUAL,
+    TSI_STATE_URGENT,  // a running task waits for this one, which should start first
+    TSI_STATE_PROGRESS // a PROGRESS precedes the answer
+};
+
+// The bits of tess_call_options.not_before_ms that are the time, and no flags.
+#define TSI_ORDER_TIME_MASK (TESS_CALL_HARD_LIMIT - 1)
 
 struct tsi_note {
     uint8_t kind;

@@ -23,7 +23,8 @@ form_of(tess_value_kind kind)
         [TESS_VALUE_BIG_INT] = FORM_RUN,    [TESS_VALUE_LIST] = FORM_ITEMS,
         [TESS_VALUE_TUPLE] = FORM_ITEMS,    [TESS_VALUE_MAP] = FORM_ITEMS,
         [TESS_VALUE_KEYWORDS] = FORM_ITEMS, [TESS_VALUE_ARRAY] = FORM_ARRAY,
-        [TESS_VALUE_KEPT] = FORM_KEPT,      [TESS_VALUE_TICKET] = FORM_WORD};
+        [TESS_VALUE_KEPT] = FORM_KEPT,      [TESS_VALUE_TICKET] = FORM_WORD,
+        [TESS_VALUE_TAGGED] = FORM_ITEMS};
     return (unsigned)kind < TESS_VALUE_KIND_COUNT ? forms[kind] : FORM_BAD;
 }
 
@@ -62,6 +63,8 @@ find_flaw(const tess_value *value)
     case TESS_VALUE_MAP:
     case TESS_VALUE_KEYWORDS:
         return value->count % 2 == 0 ? NULL : "a map has a key without a value";
+    case TESS_VALUE_TAGGED:
+        return value->count == 2 ? NULL : "a tagged value does not have two items";
     case TESS_VALUE_ARRAY:
     case TESS_VALUE_KEPT:
         return tess_dtype_bytes(value->dtype) == 0 ? "an array has no dtype"

@@ -49,6 +49,23 @@ tsi_runner_process_count(const struct tsi_worker_options *options, size_t *count
     return status;
 }
 
+// A module that calls tasks is linked with the shared library. That copy of the code must also be
+// the one that serves, since it has to know when a task waits for another.
+static tess_status
+serve_offers(const struct tsi_worker_options *options, const offer_list *offers,
+             const tess_serve_options *how)
+{
+    tess_status (*serve)(const tess_offer *, size_t, const tess_serve_options *) = tess_serve;
+    for (int i = 0; i < options->module_count; i++) {
+        void *library = tsi_module_open(options->modules[i], NULL);
+        void *shared = library != NULL ? dlsym(library, "tess_serve") : NULL;
+        if (shared != NULL) {
+            memcpy(&serve, &shared, sizeof serve);
+        }
+    }
+    return serve(offers->items, offers->count, how);
+}
+
 static tess_status
 serve_c(const struct tsi_worker_options *options, const char *name, struct tsi_error *error)
 {
@@ -58,7 +75,7 @@ serve_c(const struct tsi_worker_options *options, const char *name, struct tsi_e
     fcntl(TSI_RUNNER_STOP_FD, F_SETFD, FD_CLOEXEC);
     tess_status status = collect(options, &offers, error);
     if (status == TESS_OK) {
-        status = tess_serve(offers.items, offers.count, &how);
+        status = serve_offers(options, &offers, &how);
         tsi_error_set(error, status, "%s", tess_status_text(status));
     }
     tsi_vec_fini(&offers);

@@ -219,7 +219,7 @@ class Dispatcher(Book):
                 seen.add(run)
                 stack += run.inputs
                 if run.handle is not None:
-                    _core.ticket_cancel(run.handle)
+                    _core.ticket_terminate(run.handle, _tickets.CANCEL_GRACE_MS)
 
     def forget_stored(self) -> None:
         """Later calls store their large arguments again, and reuse no delayed calls."""

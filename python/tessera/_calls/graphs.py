@@ -201,7 +201,7 @@ class Graph:
     def cancel(self) -> None:
         for reference in reversed(self._submitted):
             if (one := reference()) is not None and one.handle is not None:
-                _core.ticket_cancel(one.handle)
+                _core.ticket_terminate(one.handle, _tickets.CANCEL_GRACE_MS)
 
     def _wait(self, futures: list[Future]) -> None:
         """Wait for the wanted runs, and raise the first failure."""

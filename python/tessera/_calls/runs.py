@@ -272,7 +272,7 @@ class Run:
 
     def cancel(self) -> None:
         if self.status() == "pending":
-            _core.ticket_cancel(self.handle)
+            _core.ticket_terminate(self.handle, _tickets.CANCEL_GRACE_MS)
 
 
 INPUTS = (Run, _values.Promise, _tickets.Ticket)  # what stands for a result among arguments

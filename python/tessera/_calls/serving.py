@@ -14,6 +14,8 @@ from typing import Any
 from tessera import _core, _tickets
 
 MESSAGE_MAX, TRACE_MAX = 2000, 12000  # bytes; of a trace the end is what matters
+DETAILS_MAX = 10000
+OWN_MODULES = ("tessera._calls.", "tessera._runner", "tessera.celery._")
 
 
 def report_of(error: BaseException, trace_max: int = TRACE_MAX) -> bytes:
@@ -27,12 +29,20 @@ def report_of(error: BaseException, trace_max: int = TRACE_MAX) -> bytes:
     return first[:MESSAGE_MAX] + b"\n\nOn the worker:\n" + last[-trace_max:]
 
 
+def detailed_report_of(error: BaseException) -> bytes:
+    """The same, followed by the arguments and attributes of the exception."""
+    from tessera._exceptions import describe
+
+    details = describe(error, DETAILS_MAX)
+    return report_of(error, TRACE_MAX - max(0, len(details) - MESSAGE_MAX)) + details
+
+
 def without_own_frames(error: BaseException) -> BaseException:
     """Drop the frames of this package from the start of the traceback."""
     frames = error.__traceback__
     while frames and frames.tb_next:
         spec = frames.tb_frame.f_globals.get("__spec__")
-        if not getattr(spec, "name", "").startswith(("tessera._calls.", "tessera._runner")):
+        if not getattr(spec, "name", "").startswith(OWN_MODULES):
             break
         frames = frames.tb_next
     return error.with_traceback(frames)
@@ -83,9 +93,9 @@ class _Thread(threading.Thread):
         self._writer = os.fdopen(writer, "wb", 0)
 
     def run(self) -> None:
-        worker = self._worker
+        worker, name = self._worker, self._worker.name.encode()
         try:
-            _core.serve(self._rows, worker._scheduler, worker.name.encode(), self._stop_fd, False)
+            _core.serve(self._rows, worker._scheduler, name, self._stop_fd, worker._is_runner)
         finally:
             self.stop()
             os.close(self._stop_fd)
@@ -105,6 +115,7 @@ class Worker:
     def __init__(self, name: str, scheduler: str | None, offers: Mapping[str, Offer]) -> None:
         self.name = self.id = name
         self._scheduler, self._offers = scheduler, offers
+        self._is_runner = False  # whose process may be ended to stop a call
         self._threads: set[_Thread] = set()
         self._lock = threading.Lock()
         self._client: Callable[[], Any] = lambda: None

@@ -63,9 +63,16 @@ class AsyncResult(_tickets.Ticket):
             return None
         return str(_core.ticket_outcome(self.handle, self.home)).partition("\f")[0]
 
-    def revoke(self) -> None:
-        """Cancels the task. One that runs sees it in `request.is_cancelled`."""
-        _core.ticket_cancel(self.handle)
+    def revoke(self, terminate: bool = False) -> None:
+        """Cancel the task.
+
+        A running task sees that in `request.is_cancelled`. With `terminate`, its runner is killed
+        together with the programs that it started.
+        """
+        if terminate:
+            _core.ticket_terminate(self.handle, 0)
+        else:
+            _core.ticket_cancel(self.handle)
 
     def forget(self) -> None:
         """Lets the scheduler drop the result."""
@@ -96,6 +103,6 @@ class GroupResult(list["AsyncResult | GroupResult"]):
     def completed_count(self) -> int:
         return sum(result.successful() for result in self)
 
-    def revoke(self) -> None:
+    def revoke(self, terminate: bool = False) -> None:
         for result in self:
-            result.revoke()
+            result.revoke(terminate)

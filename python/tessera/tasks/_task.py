@@ -52,7 +52,7 @@ def options_of(
         _flags &= ~_tickets.AFTER_INPUTS
     now = 0 if _flags & _tickets.AFTER_INPUTS else time.time()
     start = max(eta.timestamp() if eta else 0, now + countdown if countdown else 0, 0)
-    start_ms = min(math.ceil(1000 * start), _tickets.CONFIRM - 1)
+    start_ms = min(math.ceil(1000 * start), _tickets.START_MS_MAX)
     return priority, retries, first, most, milliseconds(time_limit or 0), start_ms | _flags
 
 

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of a runner share: runner.c takes tasks and runs them, runner_watch.c ends those
+// that go on for too long, and runner_substitute.c adds a thread while a task waits for another.
+
+#ifndef TSI_TASK_RUNNER_STATE_H
+#define TSI_TASK_RUNNER_STATE_H
+
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#include "engine/base/clock.h"
+#include "engine/task/channel.h"
+#include "engine/task/runner.h"
+
+#define TSI_RUNNER_GRACE_NS (1 * TSI_SECOND)
+
+struct tsi_runner;
+
+struct tsi_runner_job {
+    tess_request request; // the first member
+    STAILQ_ENTRY(tsi_runner_job) of_runner;
+    struct tsi_runner *runner;
+    const tess_offer *offer;
+    uint64_t start_ns;
+    uint64_t exit_ns; // when the process ends if the function has not returned
+    tess_call_options options;
+    atomic_bool is_cancelled;
+    bool has_ended;
+    size_t count;
+    unsigned char arguments[];
+};
+
+struct tsi_runner {
+    struct tsi_channel channel;
+    const tess_offer *offers;
+    size_t offer_count;
+    const tess_serve_options *options;
+    STAILQ_HEAD(, tsi_runner_job) waiting;
+    struct tsi_runner_job *current;
+    bool is_busy; // as the scheduler was told
+    bool is_stopping;
+    bool is_sentinel;   // it stops when it is given a task
+    bool has_lost_note; // for want of memory: the scheduler has to forget this connection
+    uint64_t stop_look_ns;
+    atomic_bool has_substitute;
+    int substitute_fd;       // a byte written to it stops the substitute
+    atomic_int *substitutes; // threads that run on behalf of the same tess_serve()
+};
+
+// Runs tasks until it is told to stop. Fails with TESS_ENOMEM.
+tess_status tsi_runner_serve(struct tsi_runner *runner);
+
+// These need the lock of the channel.
+void tsi_runner_set_busy(struct tsi_runner *runner, bool is_busy);
+void tsi_runner_return_waiting(struct tsi_runner *runner);
+void tsi_runner_end_badly(struct tsi_runner_job *job, tess_status status, const char *text,
+                          uint32_t pause_ms);
+
+// runner_watch.c
+
+// The turn of the channel's thread.
+uint64_t tsi_runner_turn(void *context, uint64_t now);
+// Has the process end at `exit_ns` or before, unless the function returns. It needs the lock.
+void tsi_runner_doom(struct tsi_runner_job *job, uint64_t exit_ns);
+// From now on the process obeys TSI_RUNNER_MEMORY_SIGNAL.
+void tsi_runner_watch_memory(void);
+
+// runner_substitute.c
+
+// The thread that runs a function calls these before and after it.
+void tsi_runner_enter_task(struct tsi_runner *runner);
+void tsi_runner_leave_task(struct tsi_runner *runner);
+// Returns when all substitutes have ended.
+void tsi_runner_await_substitutes(const struct tsi_runner *runner);
+
+#endif

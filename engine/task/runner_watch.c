@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The channel's thread watches over the running task. When it takes longer than its kind did, the
+// tasks that wait behind it are given back. When it has to end, this thread reports the failure,
+// since the function may never return, and ends the process once the scheduler has that report.
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "engine/base/process.h"
+#include "engine/task/runner_state.h"
+
+#define LOOK_NS (20 * TSI_MILLISECOND)
+#define STOP_LOOK_NS (100 * TSI_MILLISECOND)
+
+enum { EXIT_OVERRUN = 124 };
+
+static atomic_bool is_over_memory;
+static atomic_int held_mib;
+
+static void
+note_memory(int number, siginfo_t *info, void *context)
+{
+    (void)number;
+    (void)context;
+    held_mib = info->si_value.sival_int;
+    is_over_memory = true;
+}
+
+void
+tsi_runner_watch_memory(void)
+{
+    const struct sigaction action = {.sa_sigaction = note_memory,
+                                     .sa_flags = SA_SIGINFO | SA_RESTART};
+    sigaction(TSI_RUNNER_MEMORY_SIGNAL, &action, NULL);
+}
+
+void
+tsi_runner_doom(struct tsi_runner_job *job, uint64_t exit_ns)
+{
+    job->is_cancelled = true;
+    job->exit_ns = exit_ns < job->exit_ns ? exit_ns : job->exit_ns;
+}
+
+static void
+watch_limits(struct tsi_runner *runner, struct tsi_runner_job *job, uint64_t now)
+{
+    const uint64_t limit_ns = job->options.time_limit_ms * TSI_MILLISECOND;
+    const bool is_hard = (job->options.not_before_ms & TESS_CALL_HARD_LIMIT) != 0;
+    char text[160];
+    if (limit_ns > 0 && now - job->start_ns > limit_ns) {
+        snprintf(text, sizeof text, "its time limit of %g s is over",
+                 job->options.time_limit_ms / 1000.0);
+        tsi_runner_end_badly(job, TESS_ETIMEOUT, text, 0);
+        tsi_runner_doom(job, job->start_ns + limit_ns + (is_hard ? 0 : TSI_RUNNER_GRACE_NS));
+    }
+    if (is_over_memory && !runner->has_substitute) {
+        snprintf(text, sizeof text,
+                 "its runner held %d MiB, which put the worker over its --memory-limit",
+                 (int)held_mib);
+        tsi_runner_end_badly(job, TESS_EMEMLIMIT, text, 0);
+        tsi_runner_doom(job, now);
+    }
+    if (now - job->start_ns > LOOK_NS || job->exit_ns != UINT64_MAX) {
+        tsi_runner_set_busy(runner, true);
+    }
+}
+
+// Python cannot interrupt a pickled call, so one that is cancelled would hold up its worker's stop.
+static bool
+is_useless(const struct tsi_runner_job *job)
+{
+    return job != NULL && job->is_cancelled &&
+           strncmp(job->offer->name, TSI_RUNNER_PICKLED, strlen(TSI_RUNNER_PICKLED)) == 0;
+}
+
+static void
+exit_if_due(const struct tsi_runner *runner, uint64_t now)
+{
+    const struct tsi_channel *channel = &runner->channel;
+    const struct tsi_runner_job *job = runner->current;
+    const bool is_heard = channel->acked == channel->notes.count || channel->alone_since_ns != 0;
+    if (runner->is_stopping && is_useless(job)) {
+        tsi_process_kill_descendants(getpid());
+        _exit(EXIT_SUCCESS);
+    }
+    if (is_heard && (job != NULL ? now >= job->exit_ns : is_over_memory)) {
+        tsi_process_kill_descendants(getpid());
+        _exit(EXIT_OVERRUN);
+    }
+}
+
+uint64_t
+tsi_runner_turn(void *context, uint64_t now)
+{
+    struct tsi_runner *runner = context;
+    if (now >= runner->stop_look_ns) {
+        struct pollfd stop = {.fd = runner->options->stop_fd, .events = POLLIN};
+        runner->stop_look_ns = now + STOP_LOOK_NS;
+        runner->is_stopping = runner->is_stopping || poll(&stop, 1, 0) > 0;
+    }
+    if (runner->is_stopping || is_over_memory) {
+        tsi_runner_set_busy(runner, true);
+    }
+    if (runner->current != NULL) {
+        watch_limits(runner, runner->current, now);
+    }
+    if (runner->is_busy) {
+        tsi_runner_return_waiting(runner);
+    }
+    if (runner->options->may_exit) {
+        exit_if_due(runner, now);
+    }
+    runner->channel.guest.is_broken = runner->channel.guest.is_broken || runner->has_lost_note;
+    runner->has_lost_note = false;
+    if (runner->is_stopping || !STAILQ_EMPTY(&runner->waiting)) {
+        pthread_cond_broadcast(&runner->channel.changed);
+    }
+    return runner->current != NULL || !STAILQ_EMPTY(&runner->waiting) ? now + LOOK_NS
+                                                                      : runner->stop_look_ns;
+}
