@@ -6,7 +6,7 @@
 #
 #   sh scripts/launchers.sh BUILD-DIRECTORY
 #
-# Debian's packages: openmpi-bin, libopenmpi-dev; slurmctld, slurmd, slurm-client; systemd; iproute2. From PyPI:
+# Debian's packages: openmpi-bin, libopenmpi-dev; slurm-wlm, munge; systemd; iproute2. From PyPI:
 # kubernetes-validate. All runs in namespaces of its own, so Slurm is reached by nothing else and
 # ends with the script.
 
@@ -24,7 +24,7 @@ cd "$room"
 export XDG_RUNTIME_DIR="$room" TMPDIR="$room"
 hostname localhost
 ip link set lo up
-# Neither launcher does with loopback alone; this cable leads nowhere.
+# Open MPI needs more than loopback; this cable leads nowhere.
 ip link add here up type veth peer name there
 ip link set there up
 ip address add 192.0.2.1/24 dev here
@@ -39,41 +39,18 @@ has()
 
 launch_by()
 {
+    name=$1
+    shift
     example=$build/examples/there_and_back
     timeout 120 "$@" -n 4 "$build/bin/tessera-worker" --mpi --nthreads 1 --log-level error -- \
         sh -c "'$example' 1 & '$example' 0; wait; '$build/bin/tessera' status" >said
     grep -q 'the sum ends with 2999997' said
     grep -q 'workers    3 ' said
-    echo "$1: ok"
-}
-
-start_slurm()
-{
-    export SLURM_CONF="$room/slurm.conf"
-    cat >"$SLURM_CONF" <<END
-ClusterName=tessera
-SlurmctldHost=localhost(127.0.0.1)
-AuthType=auth/none
-CredType=cred/none
-ProctrackType=proctrack/linuxproc
-SlurmdParameters=config_overrides
-StateSaveLocation=$room
-SlurmdSpoolDir=$room
-SlurmctldPidFile=$room/slurmctld.pid
-SlurmdPidFile=$room/slurmd.pid
-NodeName=localhost NodeAddr=127.0.0.1 CPUs=4
-PartitionName=all Nodes=ALL Default=YES
-END
-    slurmctld -D >slurmctld.log 2>&1 &
-    slurmd -D >slurmd.log 2>&1 &
-    timeout 30 sh -c 'until sinfo | grep -q idle; do sleep 1; done' || {
-        tail slurmctld.log slurmd.log
-        exit 1
-    }
+    echo "$name: ok"
 }
 
 if has mpirun; then
-    launch_by mpirun --allow-run-as-root --oversubscribe --bind-to none
+    launch_by mpirun mpirun --allow-run-as-root --oversubscribe --bind-to none
 fi
 if has mpicc; then
     mpicc -Wall -Werror -I "$source/include" "$source/examples/mpi/lend.c" -L "$build/lib" -ltessera \
@@ -95,6 +72,5 @@ if has kubernetes-validate; then
     kubernetes-validate --strict "$deploy/kubernetes.yaml"
 fi
 if has srun; then
-    start_slurm
-    launch_by srun
+    launch_by srun sh "$source/scripts/with-slurm.sh" srun
 fi
