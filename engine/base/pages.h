@@ -94,6 +94,9 @@ bool tsi_pages_place(const void *data, uint64_t *offset);
 // shrinks, and grows up to `*bytes_max`.
 int tsi_pages_open(uint64_t *bytes_max);
 
+// The memory that the file takes; 0 without one.
+uint64_t tsi_pages_file_bytes(void);
+
 // Words at the start of the file that are no block's, `*count` of them, all zero at first; NULL
 // without a file.
 _Atomic(uint64_t) *tsi_pages_words(size_t *count);

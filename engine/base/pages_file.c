@@ -166,6 +166,14 @@ tsi_pages_open(uint64_t *most)
     return open(path, O_RDONLY | O_CLOEXEC);
 }
 
+uint64_t
+tsi_pages_file_bytes(void)
+{
+    struct stat info;
+    const bool is_there = atomic_load_explicit(&base, memory_order_acquire) != NULL;
+    return is_there && fstat(file, &info) == 0 ? (uint64_t)info.st_blocks * 512 : 0;
+}
+
 _Atomic(uint64_t) *
 tsi_pages_words(size_t *count)
 {

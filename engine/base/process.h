@@ -6,6 +6,7 @@
 #define TSI_BASE_PROCESS_H
 
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 // Fills `found` with the children of `root`, their children and so on, parents first. Returns how
@@ -14,5 +15,18 @@ size_t tsi_process_descendants(pid_t root, pid_t *found, size_t capacity);
 
 // Kills all descendants of `root`, including those in other process groups and sessions.
 void tsi_process_kill_descendants(pid_t root);
+
+// A process and its descendants, except those that belong to another family.
+struct tsi_process_family {
+    pid_t head;
+    uint32_t count; // of processes
+    // Resident anonymous memory. Pages that a fork shares count once; mapped files and memory files
+    // do not count.
+    uint64_t bytes;
+    uint64_t cpu_ns; // including that of children that have ended
+};
+
+// Measures families, given their heads. The first head must be an ancestor of the others.
+void tsi_process_measure(struct tsi_process_family *families, size_t count);
 
 #endif

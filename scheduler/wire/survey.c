@@ -41,6 +41,9 @@ tsi_survey_put_vitals(struct tsi_put *put, const struct tsi_vitals *vitals,
         put_stall(put, &waits->items[i].stall);
         tsi_put_u64(put, waits->items[i].ns);
     }
+    tsi_put_u64(put, vitals->process_bytes);
+    tsi_put_u64(put, vitals->runner_bytes);
+    tsi_put_u64(put, vitals->cpu_ns);
 }
 
 static uint32_t
@@ -87,6 +90,9 @@ tsi_survey_take_vitals(const unsigned char *bytes, size_t count, struct tsi_vita
         take_stall(&take, &waits->items[i].stall);
         waits->items[i].ns = tsi_take_u64(&take);
     }
+    vitals->process_bytes = tsi_take_u64(&take);
+    vitals->runner_bytes = tsi_take_u64(&take);
+    vitals->cpu_ns = tsi_take_u64(&take);
     return !take.failed && take.at == take.end;
 }
 

@@ -29,6 +29,10 @@ struct tsi_vitals {
     tsi_key running[TSI_VITALS_RUNNING_MAX];
     uint32_t flow_count;
     struct tsi_flow flows[TSI_VITALS_FLOWS_MAX]; // the largest
+    // As engine/base/process.h measures them.
+    uint64_t process_bytes; // of the worker, with its chunks and what its functions have started
+    uint64_t runner_bytes;  // of its runners and their descendants
+    uint64_t cpu_ns;        // of all these, since the worker started
 };
 
 // Stalls since the last survey, each as one of a single thread.

@@ -32,7 +32,7 @@ enum { LOOK_MS = 50, QUICK_DEATHS_MAX = 10 };
 
 struct child {
     const char *kind;
-    pid_t process; // 0: none
+    _Atomic pid_t process; // 0: none
     uint64_t started_ns;
     int quick_deaths;
 };
@@ -73,8 +73,10 @@ spawn(const struct tsi_runners *runners, struct child *child)
         failure = posix_spawn_file_actions_adddup2(&actions, runners->stop[0], TSI_RUNNER_STOP_FD);
     }
     if (failure == 0) {
-        failure = posix_spawn(&child->process, tsi_worker_program(), &actions, &attributes,
-                              runners->words, runners->environment);
+        pid_t process = 0;
+        failure = posix_spawn(&process, tsi_worker_program(), &actions, &attributes, runners->words,
+                              runners->environment);
+        child->process = process;
     }
     runners->environment[0] = NULL;
     posix_spawnattr_destroy(&attributes);
@@ -209,6 +211,21 @@ tsi_runners_open(char **argv, const struct tsi_worker_options *options, struct t
     }
     *out = runners;
     return TESS_OK;
+}
+
+static pid_t
+process_of(void *context, size_t runner)
+{
+    const struct tsi_runners *runners = context;
+    return runners->children[runner].process;
+}
+
+struct tsi_worker_runners
+tsi_runners_for_loop(struct tsi_runners *runners)
+{
+    return (struct tsi_worker_runners){.context = runners,
+                                       .count = runners != NULL ? (size_t)runners->count : 0,
+                                       .process = process_of};
 }
 
 void

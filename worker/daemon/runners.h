@@ -15,6 +15,9 @@ struct tsi_runners;
 tess_status tsi_runners_open(char **argv, const struct tsi_worker_options *options,
                              struct tsi_runners **runners, struct tsi_error *error);
 
+// Accepts NULL.
+struct tsi_worker_runners tsi_runners_for_loop(struct tsi_runners *runners);
+
 // Lets them finish the tasks at hand, unless a signal comes or it is `at_once`. Accepts NULL.
 void tsi_runners_close(struct tsi_runners *runners, bool at_once);
 

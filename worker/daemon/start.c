@@ -34,7 +34,7 @@ load_modules(struct tsi_worker_options *options, tsi_worker_python_load *load_py
 }
 
 static int
-work(char **argv, const struct tsi_worker_options *options)
+work(char **argv, struct tsi_worker_options *options)
 {
     struct tsi_runners *runners;
     struct tsi_error error;
@@ -42,6 +42,7 @@ work(char **argv, const struct tsi_worker_options *options)
         tsi_log(TSI_LOG_ERROR, "cannot start", "%s", error.text);
         return TSI_WORKER_EXIT_NO_MODULE;
     }
+    options->children = tsi_runners_for_loop(runners);
     const int exit_code = tsi_drive_worker(options);
     tsi_runners_close(runners, exit_code != 0);
     return exit_code;

@@ -362,6 +362,7 @@ tsi_worker_loop_fini(struct tsi_worker_loop *loop)
     tsi_files_free(loop->files);
     tsi_vec_fini(&loop->completions);
     tsi_map_fini(&loop->programs);
+    tsi_usage_fini(&loop->usage);
     tsi_arena_fini(&loop->scratch);
     tsi_wire_buf_fini(&loop->out);
     tsi_room_leave(&loop->room);

@@ -18,6 +18,7 @@
 #include "worker/loop/pool.h"
 #include "worker/loop/room.h"
 #include "worker/loop/settings.h"
+#include "worker/loop/usage.h"
 
 enum tsi_worker_end {
     TSI_WORKER_END_ORDERLY,
@@ -44,6 +45,7 @@ struct tsi_worker_loop {
     struct tsi_wire_buf out;
     TSI_VEC(struct tsi_completion) completions; // scratch
     struct tsi_meter meter;
+    struct tsi_usage usage;
 
     // The connection to one scheduler; all NULL or 0 while there is none.
     struct tsi_connection connection;

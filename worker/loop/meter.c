@@ -84,7 +84,11 @@ tsi_meter_tell(struct tsi_worker_loop *loop)
     struct tsi_meter *meter = &loop->meter;
     const struct tsi_worker_stats stats = tsi_worker_stats(loop->core);
     const size_t threads = (size_t)loop->threads;
+    (void)tsi_usage_measure(&loop->usage, &loop->options->children, tsi_clock_ns());
     struct tsi_vitals vitals = {
+        .process_bytes = loop->usage.process_bytes,
+        .runner_bytes = loop->usage.runner_bytes,
+        .cpu_ns = loop->usage.cpu_ns,
         .memory_bytes = stats.bytes_held + stats.bytes_reserved + stats.bytes_fetching,
         .disk_bytes = stats.bytes_spilled,
         .fetched_bytes = loop->fetched_bytes,

@@ -7,12 +7,22 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "engine/base/log.h"
 #include "engine/net/ports.h"
 #include "scheduler/wire/message.h"
 
 #define TSI_WORKER_PATHS_MAX 64
+
+// What the loop may ask of whoever looks after the worker's runners. All NULL if it has none.
+struct tsi_worker_runners {
+    void *context;
+    size_t count;
+    pid_t (*process)(void *context, size_t runner); // 0 while it has none
+    // Has a runner fail its task and exit, since it holds `bytes`, which is too much.
+    void (*end)(void *context, size_t runner, pid_t process, uint64_t bytes);
+};
 
 struct tsi_worker_options {
     char scheduler[TSI_PATH_MAX];       // an address or a connection file; "" for the default file
@@ -35,6 +45,7 @@ struct tsi_worker_options {
     int module_count;
     const char *python_modules[TSI_WORKER_PATHS_MAX];
     int python_module_count;
+    struct tsi_worker_runners children;
     bool allow_pickle;  // it runs Python code that clients send
     void (*rest)(void); // called by a thread that has run tasks and finds no more; may be NULL
     bool insecure;      // a tcp address without keys may be used
