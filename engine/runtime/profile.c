@@ -25,7 +25,8 @@ ask(struct tess_session *session, const char *call, struct tsi_question question
 static tess_status
 fetch_tally(struct tess_session *session)
 {
-    const struct tsi_question question = {TSI_ASK_TALLY, (uint32_t)session->reported_job};
+    const struct tsi_question question = {.what = TSI_ASK_TALLY,
+                                          .job = (uint32_t)session->reported_job};
     struct tsi_put answer = {0};
     if (session->is_local || session->reported_job == 0 ||
         session->backend->has_lost(session->backend, session->reported_job)) {

@@ -17,6 +17,11 @@ struct tsi_cli_options {
     bool insecure;
     bool json;
     uint32_t job; // 0: the latest
+    bool has_task;
+    uint64_t task;
+    const char *pattern; // of functions; NULL: none was given
+    bool all;
+    const char *error; // NULL: none was given
     uint64_t interval_ns;
     uint64_t timeout_ns;
 };
@@ -27,6 +32,10 @@ int tsi_cli_top(const struct tsi_cli_options *options);
 int tsi_cli_profile(const struct tsi_cli_options *options);
 int tsi_cli_trace(const struct tsi_cli_options *options);
 int tsi_cli_metrics(const struct tsi_cli_options *options);
+
+// stop.c: the commands that end work.
+int tsi_cli_cancel(const struct tsi_cli_options *options);
+int tsi_cli_purge(const struct tsi_cli_options *options);
 
 // launch.c: the command that reads its own words, up to NULL.
 int tsi_cli_launch(char **words);

@@ -6,21 +6,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/limits.h"
 #include "scheduler/cli/cli.h"
 #include "tessera/version.h"
 
 static const char help[] =
     "Usage: tessera COMMAND [OPTION]... [SCHEDULER]\n"
     "       mpirun -n N tessera launch [FLAG OF A DAEMON]... [-- PROGRAM [ARGUMENT]...]\n"
-    "Look at a Tessera cluster, or start one.\n"
+    "Look at a Tessera cluster, stop its work, or start one.\n"
     "\n"
     "  status    workers, jobs and tasks, what they wait for, and the link of the page\n"
     "  top       the same, again and again, until q is pressed\n"
     "  profile   where the time of a job went, by operation\n"
     "  trace     the tasks of a job in time, as JSON that Perfetto opens\n"
     "  metrics   what Prometheus gets from /metrics\n"
+    "  cancel    end a job, or terminate tasks; a NUMBER or ID may stand without its option\n"
+    "  purge     drop the tasks that have not started\n"
     "  launch    under mpirun or srun: rank 0 is the scheduler and runs PROGRAM, the rest are "
     "workers;\n"
     "            with --all-ranks each runs PROGRAM instead, which may call tess_worker_run()\n"
@@ -31,7 +35,11 @@ static const char help[] =
     "  --scheduler-file FILE   the same as SCHEDULER\n"
     "  --insecure              a tcp address may be that of a scheduler without keys\n"
     "  --json                  print JSON, one line a document\n"
-    "  --job NUMBER            of profile and trace (default: the latest)\n"
+    "  --job NUMBER            of cancel, and of profile and trace (default: the latest)\n"
+    "  --task ID               of cancel: 16 hexadecimal digits\n"
+    "  --function PATTERN      of cancel and purge: the tasks of functions such as 'tasks.*'\n"
+    "  --all                   of cancel: all jobs and tasks\n"
+    "  --error TEXT            of cancel and purge: the work fails with this message instead\n"
     "  --interval DURATION     of top (default 1s)\n"
     "  --timeout DURATION      how long to wait for the scheduler (default 5s)\n"
     "  --version               print the version and exit\n"
@@ -42,9 +50,12 @@ static const char help[] =
 static const struct command {
     const char *name;
     int (*run)(const struct tsi_cli_options *options);
+    bool ends_work;
 } commands[] = {
-    {"status", tsi_cli_status}, {"top", tsi_cli_top},         {"profile", tsi_cli_profile},
-    {"trace", tsi_cli_trace},   {"metrics", tsi_cli_metrics},
+    {"status", tsi_cli_status, false},   {"top", tsi_cli_top, false},
+    {"profile", tsi_cli_profile, false}, {"trace", tsi_cli_trace, false},
+    {"metrics", tsi_cli_metrics, false}, {"cancel", tsi_cli_cancel, true},
+    {"purge", tsi_cli_purge, true},
 };
 
 enum option_id {
@@ -52,6 +63,10 @@ enum option_id {
     OPTION_INSECURE,
     OPTION_JSON,
     OPTION_JOB,
+    OPTION_TASK,
+    OPTION_FUNCTION,
+    OPTION_ALL,
+    OPTION_ERROR,
     OPTION_INTERVAL,
     OPTION_TIMEOUT,
     OPTION_VERSION,
@@ -63,6 +78,10 @@ static const struct option flags[] = {
     {"insecure", no_argument, NULL, OPTION_INSECURE},
     {"json", no_argument, NULL, OPTION_JSON},
     {"job", required_argument, NULL, OPTION_JOB},
+    {"task", required_argument, NULL, OPTION_TASK},
+    {"function", required_argument, NULL, OPTION_FUNCTION},
+    {"all", no_argument, NULL, OPTION_ALL},
+    {"error", required_argument, NULL, OPTION_ERROR},
     {"interval", required_argument, NULL, OPTION_INTERVAL},
     {"timeout", required_argument, NULL, OPTION_TIMEOUT},
     {"version", no_argument, NULL, OPTION_VERSION},
@@ -80,6 +99,14 @@ parse_job(const char *text, uint32_t *job)
 }
 
 static bool
+parse_task(const char *text, uint64_t *task)
+{
+    *task = strtoull(text, NULL, 16);
+    return strlen(text) == 16 && strspn(text, "0123456789abcdefABCDEF") == 16;
+}
+
+// A second selection would silently replace the first, so it is refused.
+static bool
 set_option(struct tsi_cli_options *options, int id, const char *value)
 {
     switch (id) {
@@ -93,7 +120,19 @@ set_option(struct tsi_cli_options *options, int id, const char *value)
         options->json = true;
         return true;
     case OPTION_JOB:
-        return parse_job(value, &options->job);
+        return options->job == 0 && parse_job(value, &options->job);
+    case OPTION_TASK:
+        options->has_task = !options->has_task && parse_task(value, &options->task);
+        return options->has_task;
+    case OPTION_FUNCTION:
+        options->pattern = options->pattern == NULL ? value : "";
+        return *options->pattern != '\0' && strlen(value) < TSI_ERROR_TEXT_MAX;
+    case OPTION_ALL:
+        options->all = true;
+        return true;
+    case OPTION_ERROR:
+        options->error = value;
+        return *value != '\0' && strlen(value) < TSI_ERROR_TEXT_MAX;
     case OPTION_INTERVAL:
         return tsi_text_parse_duration(value, &options->interval_ns) && options->interval_ns > 0;
     case OPTION_TIMEOUT:
@@ -110,6 +149,40 @@ refuse(void)
     return TSI_CLI_EXIT_USAGE;
 }
 
+// The option that a word of `cancel` stands for. No address is a bare number, but a file may be.
+static int
+option_of(const char *word)
+{
+    uint64_t task;
+    if (access(word, F_OK) == 0) {
+        return OPTION_FILE;
+    }
+    return parse_task(word, &task)                                       ? OPTION_TASK
+           : *word != '\0' && strspn(word, "0123456789") == strlen(word) ? OPTION_JOB
+                                                                         : OPTION_FILE;
+}
+
+static int
+run_command(const struct command *command, struct tsi_cli_options *options, char **words, int count)
+{
+    bool has_scheduler = false;
+    for (int i = 0; i < count; i++) {
+        const int id = command->run == tsi_cli_cancel ? option_of(words[i]) : OPTION_FILE;
+        if (id == OPTION_FILE ? has_scheduler : !set_option(options, id, words[i])) {
+            fprintf(stderr, "tessera: unexpected argument '%s'\n", words[i]);
+            return refuse();
+        }
+        has_scheduler = has_scheduler || id == OPTION_FILE;
+        options->scheduler = id == OPTION_FILE ? words[i] : options->scheduler;
+    }
+    if (!command->ends_work &&
+        (options->has_task || options->pattern != NULL || options->all || options->error != NULL)) {
+        fputs("tessera: --task, --function, --all and --error are for cancel and purge\n", stderr);
+        return refuse();
+    }
+    return command->run(options);
+}
+
 static int
 run(struct tsi_cli_options *options, char **words, int count)
 {
@@ -117,14 +190,9 @@ run(struct tsi_cli_options *options, char **words, int count)
         fputs(help, stderr);
         return TSI_CLI_EXIT_USAGE;
     }
-    if (count > 2) {
-        fprintf(stderr, "tessera: unexpected argument '%s'\n", words[2]);
-        return refuse();
-    }
-    options->scheduler = count == 2 ? words[1] : options->scheduler;
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
         if (strcmp(words[0], commands[i].name) == 0) {
-            return commands[i].run(options);
+            return run_command(&commands[i], options, words + 1, count - 1);
         }
     }
     fprintf(stderr, "tessera: there is no command '%s'\n", words[0]);

@@ -31,8 +31,9 @@ fetch(struct tsi_guest *guest, const struct tsi_cli_options *options, uint8_t wh
 {
     struct tsi_put answer = {0};
     json_t *document = NULL;
-    tess_status status = tsi_guest_ask(guest, (struct tsi_question){what, options->job},
-                                       options->timeout_ns, &answer, error);
+    tess_status status =
+        tsi_guest_ask(guest, (struct tsi_question){.what = what, .job = options->job},
+                      options->timeout_ns, &answer, error);
     const char *text = (const char *)answer.bytes;
     if (status == TESS_OK && (options->json || what == TSI_ASK_TRACE || what == TSI_ASK_METRICS)) {
         tsi_text_add(out, "%s%s", text, what == TSI_ASK_METRICS ? "" : "\n");

@@ -118,7 +118,8 @@ struct tsi_loop {
     struct tsi_job_log job_log;
     struct tsi_tasks tasks;
     struct tsi_watch watch;
-    struct tsi_page *page; // NULL: none
+    struct tsi_page *page;  // NULL: none
+    const char *stop_error; // of the question whose jobs are ending; NULL at other times
 
     // The journal; has_journal is false without one.
     bool has_journal;
@@ -200,6 +201,15 @@ bool tsi_detached_is_too_large(struct tsi_loop *loop, const struct tsi_member *m
                                const struct tsi_message *submit, const struct tsi_program *program);
 // Takes down how a detached job ended, for whoever asks.
 void tsi_detached_note_end(struct tsi_daemon_job *job, tess_status status, const char *text);
+
+// stop.c
+
+// Ends the work that a guest's question selects, and answers it.
+void tsi_stop_ask(struct tsi_loop *loop, struct tsi_member *guest,
+                  const struct tsi_question *question);
+// If the action is the end of such a job, makes it say why.
+void tsi_stop_explain(const struct tsi_loop *loop, struct tsi_sched_action *action);
+
 // members.c
 struct tsi_member *tsi_members_by_route(const struct tsi_loop *loop, const struct tsi_route *route);
 struct tsi_member *tsi_members_by_peer(const struct tsi_loop *loop, uint32_t peer);

@@ -355,6 +355,10 @@ from_worker(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_m
 static bool
 from_guest(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_message *message)
 {
+    if (message->type == TSI_MESSAGE_ASK && message->question.what >= TSI_ASK_CANCEL_JOB) {
+        tsi_stop_ask(loop, member, &message->question);
+        return true;
+    }
     if (message->type == TSI_MESSAGE_ASK) {
         tsi_watch_ask(loop, member, message->question);
         return true;

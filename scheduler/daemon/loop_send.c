@@ -448,6 +448,7 @@ tsi_loop_act(struct tsi_loop *loop)
 {
     struct tsi_sched_action action;
     while (poll_core(loop, &action)) {
+        tsi_stop_explain(loop, &action);
         act(loop, &action);
     }
     tsi_job_log_flush(&loop->job_log);

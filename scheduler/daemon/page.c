@@ -123,9 +123,9 @@ write_document(const struct tsi_loop *loop, const char *path, struct tsi_http_re
         return true;
     }
     if (is_numbered(path, "/trace/", UINT32_MAX, &number)) {
-        question = (struct tsi_question){TSI_ASK_TRACE, (uint32_t)number};
+        question = (struct tsi_question){.what = TSI_ASK_TRACE, .job = (uint32_t)number};
     } else if (is_numbered(path, "/profile/", UINT32_MAX, &number)) {
-        question = (struct tsi_question){TSI_ASK_PROFILE, (uint32_t)number};
+        question = (struct tsi_question){.what = TSI_ASK_PROFILE, .job = (uint32_t)number};
     } else if (strcmp(path, "/metrics") == 0) {
         question.what = TSI_ASK_METRICS;
         reply->type = "text/plain; version=0.0.4; charset=utf-8";

@@ -37,6 +37,19 @@ void tsi_queue_leave(struct tsi_queue *queue, uint32_t peer, bool is_clean, uint
 // Starts what may start. Returns when it has to run again though nothing comes.
 uint64_t tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns);
 
+// Calls that an operator ends. Messages are never among them.
+struct tsi_queue_selection {
+    const char *pattern; // of their functions, for fnmatch(); NULL: only the task `id`
+    uint64_t id;
+    bool only_unstarted; // otherwise running tasks are terminated
+    const char *error;   // they fail with this text and TESS_EWORKERS; NULL: they are cancelled
+};
+
+// Returns how many it has ended. That leaves out unstarted tasks that a runner has fetched: only
+// the runner knows whether it can still drop them.
+uint64_t tsi_queue_stop(struct tsi_queue *queue, const struct tsi_queue_selection *selection,
+                        uint64_t now_ns);
+
 // No more tasks are given to runners.
 void tsi_queue_drain(struct tsi_queue *queue);
 

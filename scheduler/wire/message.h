@@ -103,12 +103,21 @@ enum tsi_ask {
     TSI_ASK_TRACE,
     TSI_ASK_PROFILE,
     TSI_ASK_TALLY, // a profile as survey.h reads it
+    // The following ones end work, and have the further fields of a question.
+    TSI_ASK_CANCEL_JOB,
+    TSI_ASK_CANCEL_TASK,
+    TSI_ASK_CANCEL_FUNCTIONS,
+    TSI_ASK_CANCEL_ALL,
+    TSI_ASK_PURGE,
     TSI_ASK_COUNT
 };
 
 struct tsi_question {
     uint8_t what; // enum tsi_ask
     uint32_t job; // 0: the latest
+    uint64_t task;
+    const char *pattern; // of the names of functions, for fnmatch()
+    const char *error;   // with which the work fails; "": it is cancelled
 };
 
 // Bytes that their receiver decodes.

@@ -294,13 +294,24 @@ take_segment(struct tsi_take *take, struct tsi_message *message)
 }
 
 static void
+take_question(struct tsi_take *take, struct tsi_question *question)
+{
+    question->what = tsi_take_u8(take);
+    question->job = tsi_take_u32(take);
+    tsi_take_check(take, question->what < TSI_ASK_COUNT);
+    if (question->what >= TSI_ASK_CANCEL_JOB) {
+        question->task = tsi_take_u64(take);
+        question->pattern = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
+        question->error = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
+    }
+}
+
+static void
 take_guest_body(struct tsi_take *take, struct tsi_message *message)
 {
     switch (message->type) {
     case TSI_MESSAGE_ASK:
-        message->question.what = tsi_take_u8(take);
-        message->question.job = tsi_take_u32(take);
-        tsi_take_check(take, message->question.what < TSI_ASK_COUNT);
+        take_question(take, &message->question);
         break;
     case TSI_MESSAGE_ANSWER:
         message->body.status = (tess_status)tsi_take_u16(take);

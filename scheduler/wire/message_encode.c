@@ -211,12 +211,23 @@ put_job_ended(struct tsi_put *put, const struct tsi_message *message)
 }
 
 static void
+put_question(struct tsi_put *put, const struct tsi_question *question)
+{
+    tsi_put_u8(put, question->what);
+    tsi_put_u32(put, question->job);
+    if (question->what >= TSI_ASK_CANCEL_JOB) {
+        tsi_put_u64(put, question->task);
+        tsi_put_text(put, question->pattern, TSI_ERROR_TEXT_MAX - 1);
+        tsi_put_text(put, question->error, TSI_ERROR_TEXT_MAX - 1);
+    }
+}
+
+static void
 put_guest_body(struct tsi_put *put, const struct tsi_message *message)
 {
     switch (message->type) {
     case TSI_MESSAGE_ASK:
-        tsi_put_u8(put, message->question.what);
-        tsi_put_u32(put, message->question.job);
+        put_question(put, &message->question);
         break;
     case TSI_MESSAGE_ANSWER:
         tsi_put_u16(put, (uint16_t)message->body.status);

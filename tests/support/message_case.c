@@ -268,6 +268,11 @@ fill_guest(struct test_random *random, struct tsi_arena *arena, struct tsi_messa
     if (message->type == TSI_MESSAGE_ASK) {
         message->question.what = (uint8_t)(any32(random) % TSI_ASK_COUNT);
         message->question.job = any32(random);
+        if (message->question.what >= TSI_ASK_CANCEL_JOB) {
+            message->question.task = (uint64_t)any32(random) << 20;
+            message->question.pattern = any32(random) % 2 == 0 ? "*" : "tasks.[ab]*";
+            message->question.error = any32(random) % 2 == 0 ? "" : "no workers";
+        }
     } else if (message->type >= TSI_MESSAGE_ANSWER && message->type != TSI_MESSAGE_SURVEY) {
         message->body.status = message->type == TSI_MESSAGE_ANSWER ? any_error(random) : TESS_OK;
         message->body.count = any_count(random, 300);

@@ -146,7 +146,11 @@ static bool
 same_of_guest(const struct tsi_message *a, const struct tsi_message *b)
 {
     if (a->type == TSI_MESSAGE_ASK) {
-        return a->question.what == b->question.what && a->question.job == b->question.job;
+        return a->question.what == b->question.what && a->question.job == b->question.job &&
+               (a->question.what < TSI_ASK_CANCEL_JOB ||
+                (a->question.task == b->question.task &&
+                 strcmp(a->question.pattern, b->question.pattern) == 0 &&
+                 strcmp(a->question.error, b->question.error) == 0));
     }
     return a->type < TSI_MESSAGE_ANSWER || a->type == TSI_MESSAGE_SURVEY ||
            (a->body.status == b->body.status && a->body.count == b->body.count &&
