@@ -40,7 +40,7 @@ def refuse():
 
 @task
 def untravelling():
-    return {1}
+    return range(1)
 
 
 @task
