@@ -54,6 +54,10 @@ tsi_map_axis_clip(const struct tsi_map_axis *rule, int64_t start, int64_t count,
 #define TSI_FUNCTION_PYTHON "python"
 #define TSI_FUNCTION_PYTHON_LOCAL "python.local"
 
+// In a declaration, either name may be followed by a line break and the name that people know the
+// function by.
+#define TSI_FUNCTION_LABEL_MARK '\n'
+
 // These three take at most one integer, a token, and bytes. With more integers they run a chain of
 // stages, each on the result of the one before. Each stage then has three integers: its token, how
 // many of the bytes are its own, and the dtype of its result. All results have the same shape.

@@ -127,7 +127,7 @@ static struct tess_array *
 bad_function(struct tess_session *session, const struct tsi_call *call)
 {
     const tess_arguments *arguments = &call->arguments;
-    if (!is_name(call->function)) {
+    if (!is_name(call->function) || (call->label != NULL && !is_name(call->label))) {
         return tsi_node_fail(session, TESS_EINVAL, call->name,
                              "the name of a function is one line of 1 to %d bytes",
                              TESS_FUNCTION_NAME_MAX - 1);

@@ -33,6 +33,7 @@ struct tsi_call_result {
 struct tsi_call {
     const char *name;     // what the user called, for messages and plans: a literal
     const char *function; // the name of a primitive (describe.h) or of a user's function
+    const char *label;    // what plans show in place of `function`; may be NULL
     struct tsi_grid loop;
     const struct tsi_call_input *inputs;
     int input_count; // 0 to TESS_INPUTS_MAX

@@ -46,6 +46,31 @@ take_list(const int64_t **in, size_t *count, size_t item_bytes)
     return items;
 }
 
+// One list: the function's name and, if there is a label, a zero and that.
+static void
+put_names(struct writer *out, const char *function, const char *label)
+{
+    const size_t first = strlen(function);
+    const size_t count = first + (label != NULL ? 1 + strlen(label) : 0);
+    put(out, (int64_t)count);
+    if (out->words != NULL) {
+        char *chars = (char *)(out->words + out->count);
+        memcpy(chars, function, first + 1);
+        if (label != NULL) {
+            memcpy(chars + first + 1, label, count - first);
+        }
+    }
+    out->count += count / sizeof(int64_t) + 1;
+}
+
+static const char *
+label_of(const struct tess_array *node)
+{
+    const char *function = tsi_call_words_function(node);
+    const size_t first = strlen(function);
+    return (size_t)node->call.words[0] > first ? function + first + 1 : NULL;
+}
+
 static void
 put_grid(struct writer *out, const struct tsi_grid *grid)
 {
@@ -116,7 +141,7 @@ tsi_call_words_put(const struct tsi_call *call, const tess_dtype *dtypes, int64_
     struct writer out = {0};
     const tess_arguments *arguments = &call->arguments;
     out.words = words;
-    put_list(&out, call->function, strlen(call->function), 1);
+    put_names(&out, call->function, call->label);
     put_list(&out, arguments->integers, arguments->integer_count, sizeof(int64_t));
     put_list(&out, arguments->reals, arguments->real_count, sizeof(double));
     put_list(&out, arguments->bytes, arguments->byte_count, 1);
@@ -157,6 +182,7 @@ tsi_call_words_take(const struct tess_array *node, struct tsi_call_words *out)
     struct tsi_call *call = &out->call;
     tess_arguments *arguments = &call->arguments;
     *call = (struct tsi_call){.name = node->name,
+                              .label = label_of(node),
                               .inputs = out->inputs,
                               .input_count = node->call.input_count,
                               .results = out->results};
@@ -210,7 +236,7 @@ tsi_call_words_put_shipped(const struct tess_array *node, const tess_shipment *s
 
     struct writer out = {0};
     out.words = words;
-    put_list(&out, shipment->function, strlen(shipment->function), 1);
+    put_names(&out, shipment->function, label_of(node));
     put_list(&out, NULL, 0, sizeof(int64_t));
     put_list(&out, NULL, 0, sizeof(double));
     put_list(&out, shipment->bytes, shipment->byte_count, 1);

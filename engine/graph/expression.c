@@ -42,6 +42,7 @@ describe(const struct tess_array *node, const char *opaque, uint64_t *words)
         tsi_call_words_take(node, &read);
         if (strncmp(read.call.function, opaque, strlen(opaque)) == 0) {
             read.call.function = opaque;
+            read.call.label = NULL;
             read.call.arguments = (tess_arguments){0};
         }
         count += tsi_call_words_put(&read.call, NULL, (int64_t *)words + 1);

@@ -4,6 +4,7 @@
 // calls a chunk is copied out of NumPy's memory and back into it; within one call it stays there.
 // Functions in C work on the chunks themselves, so they gain nothing.
 
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/number.h"
@@ -59,6 +60,22 @@ add_stages(const struct tsi_call *call, tess_dtype dtype, int64_t *integers, cha
     chain->byte_count += own->byte_count;
 }
 
+// "first+last", or "first+..." if that would be too long. NULL if neither has a label.
+static const char *
+join_labels(const char *first, const char *last, char out[TESS_FUNCTION_NAME_MAX])
+{
+    static const char more[] = "+...";
+    if (first == NULL || last == NULL) {
+        return first != NULL ? first : last;
+    }
+    if (strstr(first, more) != NULL || strlen(first) + sizeof more > TESS_FUNCTION_NAME_MAX) {
+        return first;
+    }
+    const bool fits = strlen(first) + 1 + strlen(last) + sizeof more <= TESS_FUNCTION_NAME_MAX;
+    snprintf(out, TESS_FUNCTION_NAME_MAX, "%s+%s", first, fits ? last : more + 1);
+    return out;
+}
+
 static struct tess_array *
 fuse(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
@@ -90,6 +107,8 @@ fuse(struct tsi_rewrite *rewrite, struct tess_array *x)
     add_stages(&last, result.dtype, integers, bytes, &call.arguments);
     // Only this process can run the chain if one of its functions is local.
     call.function = strcmp(last.function, TSI_FUNCTION_PYTHON) == 0 ? call.function : last.function;
+    char label[TESS_FUNCTION_NAME_MAX];
+    call.label = join_labels(call.label, last.label, label);
     call.results = &result;
     call.workspace_bytes = tsi_number_larger_u64(call.workspace_bytes, last.workspace_bytes);
     call.cost_ns = tsi_saturate_add(call.cost_ns, last.cost_ns);

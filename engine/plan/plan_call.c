@@ -81,7 +81,8 @@ set_call(struct tsi_arena *arena, const struct tsi_call_words *words, struct tsi
         .waits = call->waits,
     };
     if (strncmp(call->function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) != 0) {
-        op->label = tsi_arena_printf(arena, "%s(%s)", call->name, call->function);
+        op->label = tsi_arena_printf(arena, "%s(%s)", call->name,
+                                     call->label != NULL ? call->label : call->function);
     }
     if (op->call.function == NULL || op->call.sources == NULL || op->label == NULL) {
         return false;

@@ -62,7 +62,11 @@ class Workers(list[dict[str, Any]]):
 
 
 def _limits(row: dict[str, Any]) -> dict[str, Any]:
-    metrics = {"memory": row["memory_bytes"], "managed_bytes": row["memory_bytes"]}
+    metrics = {
+        "memory": row["process_bytes"] + row["runner_bytes"],
+        "managed_bytes": row["memory_bytes"],
+        "cpu": row["cpu_percent"],
+    }
     return {"memory_limit": row["memory_limit_bytes"] or 0, "metrics": metrics}
 
 

@@ -72,6 +72,10 @@ NOT_ON_WORKERS = (
     "is read through zarr-python, fsspec or h5py, as explain() shows, needs --allow-pickle too"
 )
 KEPT_MAX = 64  # a compute tells of one failure, though all its threads may have had one
+TRACE_MARK = "\n\nOn the worker:\n"
+REPORT_BYTES_MAX = (
+    800  # the library's message has 1023, and starts with the operation and its place
+)
 
 _numbers = itertools.count(1)
 _kept: dict[int, BaseException] = {}
@@ -85,6 +89,23 @@ def summary(error: BaseException, with_module: bool = False) -> str:
     kind = type(error)
     module = f"{kind.__module__}." if with_module and kind.__module__ != "builtins" else ""
     return f"raised {module}{kind.__name__}: {error} ({frame.filename}:{frame.lineno})"
+
+
+def report(error: BaseException, with_module: bool = False) -> str:
+    """The summary, and as many of the innermost frames as fit a message of the library."""
+    import traceback
+
+    head, package = summary(error, with_module), os.path.dirname(__file__) + os.sep
+    frames = traceback.extract_tb(error.__traceback__)
+    own = itertools.dropwhile(lambda frame: frame.filename.startswith(package), frames)
+    lines = traceback.format_list(list(own))
+    last = traceback.format_exception_only(type(error), error)[0][:120].rstrip("\n")
+    while lines:
+        text = f"{head}{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{last}\n"
+        if len(encoded := text.encode(errors="replace")) <= REPORT_BYTES_MAX:
+            return encoded.decode()
+        del lines[0]
+    return head
 
 
 def keep(error: BaseException) -> str:
@@ -108,6 +129,12 @@ def _of_library(status: str, message: str) -> Exception:
 
 def exception_of(status: str, message: str) -> BaseException:
     """What is raised for a status of the library, given by its name."""
+    head, _, trace = message.partition(TRACE_MARK)
+    if trace:
+        trace, _, remark = trace.rpartition("\n")  # which the scheduler has added
+        found = exception_of(status, head + remark)
+        found.add_note(f"\nOn the worker:\n{trace}")
+        return found
     if '"python.local"' in message and "there is no function" in message:
         error: BaseException = ValueError(NOT_ON_WORKERS)
         error.add_note(message)

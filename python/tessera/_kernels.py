@@ -176,7 +176,7 @@ def run_described(token: int, description: bytes, *task: Any) -> str | None:
     """The same in a worker."""
     if not description:
         return "its function has no name that a worker could offer"
-    return _attempt(lambda: _read(description), _errors.summary, *task)
+    return _attempt(lambda: _read(description), _errors.report, *task)
 
 
 def run_pickled(
@@ -187,7 +187,7 @@ def run_pickled(
 
     count = len(inputs) - part_count(argument)
     parts = [box[0] for box in inputs[count:]]
-    report = functools.partial(_errors.summary, with_module=True)
+    report = functools.partial(_errors.report, with_module=True)
     return _attempt(lambda: unpack(argument, parts), report, number, inputs[:count], results)
 
 

@@ -16,7 +16,8 @@ struct tsi_cli_options {
     const char *scheduler; // NULL: the default connection file
     bool insecure;
     bool json;
-    uint32_t job; // 0: the latest
+    bool only_failures; // of a status
+    uint32_t job;       // 0: the latest
     bool has_task;
     uint64_t task;
     const char *pattern; // of functions; NULL: none was given
@@ -29,6 +30,7 @@ struct tsi_cli_options {
 // look.c: the commands; each returns the exit code.
 int tsi_cli_status(const struct tsi_cli_options *options);
 int tsi_cli_top(const struct tsi_cli_options *options);
+int tsi_cli_failures(const struct tsi_cli_options *options);
 int tsi_cli_profile(const struct tsi_cli_options *options);
 int tsi_cli_trace(const struct tsi_cli_options *options);
 int tsi_cli_metrics(const struct tsi_cli_options *options);
@@ -43,6 +45,7 @@ int tsi_cli_launch(char **words);
 // show.c: the documents of a scheduler for people. A status shortens its tables to fit so many
 // lines, as far as that can be.
 void tsi_cli_show_status(const json_t *status, size_t lines_max, struct tsi_text *out);
+void tsi_cli_show_failures(const json_t *status, struct tsi_text *out);
 void tsi_cli_show_profile(const json_t *profile, struct tsi_text *out);
 
 #endif

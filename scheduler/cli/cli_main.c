@@ -20,6 +20,7 @@ static const char help[] =
     "\n"
     "  status    workers, jobs and tasks, what they wait for, and the link of the page\n"
     "  top       the same, again and again, until q is pressed\n"
+    "  failures  the latest failures of jobs and tasks, with their tracebacks\n"
     "  profile   where the time of a job went, by operation\n"
     "  trace     the tasks of a job in time, as JSON that Perfetto opens\n"
     "  metrics   what Prometheus gets from /metrics\n"
@@ -54,8 +55,8 @@ static const struct command {
 } commands[] = {
     {"status", tsi_cli_status, false},   {"top", tsi_cli_top, false},
     {"profile", tsi_cli_profile, false}, {"trace", tsi_cli_trace, false},
-    {"metrics", tsi_cli_metrics, false}, {"cancel", tsi_cli_cancel, true},
-    {"purge", tsi_cli_purge, true},
+    {"metrics", tsi_cli_metrics, false}, {"failures", tsi_cli_failures, false},
+    {"cancel", tsi_cli_cancel, true},    {"purge", tsi_cli_purge, true},
 };
 
 enum option_id {

@@ -24,6 +24,13 @@
 
 enum { KEY_WAIT_MS = 100 };
 
+static int
+append_json(const char *chars, size_t count, void *out)
+{
+    tsi_text_append(out, chars, count);
+    return 0;
+}
+
 // Asks, and writes the answer as it is to be printed.
 static tess_status
 fetch(struct tsi_guest *guest, const struct tsi_cli_options *options, uint8_t what,
@@ -35,10 +42,18 @@ fetch(struct tsi_guest *guest, const struct tsi_cli_options *options, uint8_t wh
         tsi_guest_ask(guest, (struct tsi_question){.what = what, .job = options->job},
                       options->timeout_ns, &answer, error);
     const char *text = (const char *)answer.bytes;
-    if (status == TESS_OK && (options->json || what == TSI_ASK_TRACE || what == TSI_ASK_METRICS)) {
+    const bool is_verbatim =
+        options->json ? !options->only_failures : what == TSI_ASK_TRACE || what == TSI_ASK_METRICS;
+    if (status == TESS_OK && is_verbatim) {
         tsi_text_add(out, "%s%s", text, what == TSI_ASK_METRICS ? "" : "\n");
     } else if (status == TESS_OK && (document = json_loads(text, 0, NULL)) == NULL) {
         status = tsi_error_set(error, TESS_EPROTOCOL, "the scheduler's answer cannot be read");
+    } else if (status == TESS_OK && options->json) {
+        json_dump_callback(json_object_get(document, "failures"), append_json, out,
+                           JSON_COMPACT | JSON_REAL_PRECISION(12));
+        tsi_text_add(out, "\n");
+    } else if (status == TESS_OK && options->only_failures) {
+        tsi_cli_show_failures(document, out);
     } else if (status == TESS_OK && what == TSI_ASK_STATUS) {
         tsi_cli_show_status(document, lines_max, out);
     } else if (status == TESS_OK) {
@@ -78,6 +93,14 @@ int
 tsi_cli_status(const struct tsi_cli_options *options)
 {
     return print_once(options, TSI_ASK_STATUS);
+}
+
+int
+tsi_cli_failures(const struct tsi_cli_options *options)
+{
+    struct tsi_cli_options chosen = *options;
+    chosen.only_failures = true;
+    return print_once(&chosen, TSI_ASK_STATUS);
 }
 
 int

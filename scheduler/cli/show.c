@@ -75,6 +75,55 @@ write_outcome(const json_t *job, const char *key, struct tsi_text *out)
                  *error != '\0' ? ": " : "", error);
 }
 
+static void
+write_percent(const json_t *worker, const char *key, struct tsi_text *out)
+{
+    tsi_text_add(out, "%.0f%%", number_of(worker, key));
+}
+
+static void
+write_culprit(const json_t *failure, const char *key, struct tsi_text *out)
+{
+    const bool is_job = strcmp(text_of(failure, "kind"), "job") == 0;
+    tsi_text_add(out, "%s", is_job ? "job " : "");
+    (is_job ? tsi_cell_count : tsi_cell_text)(failure, key, out);
+}
+
+static void
+write_first_line(const json_t *row, const char *key, struct tsi_text *out)
+{
+    const char *text = text_of(row, key);
+    const size_t count = strcspn(text, "\n");
+    tsi_text_add(out, "%.*s%s", (int)count, text, text[count] != '\0' ? " ..." : "");
+}
+
+// The lines are indented, so that no text of a user can pass for one of ours.
+static void
+write_failure(const json_t *failure, struct tsi_text *out)
+{
+    const char *trace = text_of(failure, "traceback");
+    const char *worker = text_of(failure, "worker");
+    write_culprit(failure, "id", out);
+    tsi_text_add(out, ": %s failed ", text_of(failure, "name"));
+    tsi_cell_seconds(failure, "seconds_ago", out);
+    tsi_text_add(out, " ago%s%s\n", *worker != '\0' ? " on " : "", worker);
+    for (const char *at = *trace != '\0' ? trace : text_of(failure, "error"); *at != '\0';) {
+        const size_t count = strcspn(at, "\n");
+        tsi_text_add(out, "    %.*s\n", (int)count, at);
+        at += count + (at[count] != '\0' ? 1 : 0);
+    }
+}
+
+void
+tsi_cli_show_failures(const json_t *status, struct tsi_text *out)
+{
+    const json_t *failures = json_object_get(status, "failures");
+    for (size_t i = json_array_size(failures); i-- > 0;) {
+        write_failure(json_array_get(failures, i), out);
+        tsi_text_add(out, "%s", i > 0 ? "\n" : "");
+    }
+}
+
 static const struct section {
     const char *key;
     struct tsi_column columns[TSI_TABLE_COLUMNS_MAX];
@@ -82,6 +131,9 @@ static const struct section {
     {"workers",
      {{"WORKER", tsi_cell_text, "name", false},
       {"BUSY", write_threads, "threads", true},
+      {"CPU", write_percent, "cpu_percent", true},
+      {"PROCESS", tsi_cell_bytes, "process_bytes", true},
+      {"RUNNERS", tsi_cell_bytes, "runner_bytes", true},
       {"MEMORY", tsi_cell_bytes, "memory_bytes", true},
       {"LIMIT", tsi_cell_bytes, "memory_limit_bytes", true},
       {"DISK", tsi_cell_bytes, "disk_bytes", true},
@@ -104,6 +156,11 @@ static const struct section {
       {"FAILED", tsi_cell_count, "failed", true},
       {"RETRIED", tsi_cell_count, "retried", true},
       {"WAITS FOR", tsi_cell_text, "waits_for", false}}},
+    {"tasks_running",
+     {{"TASK", tsi_cell_text, "id", false},
+      {"TIME", tsi_cell_seconds, "seconds", true},
+      {"FUNCTION", tsi_cell_text, "name", false},
+      {"ON", tsi_cell_text, "worker", false}}},
     {"finished",
      {{"ENDED", tsi_cell_count, "id", true},
       {"TASKS", tsi_cell_count, "tasks_done", true},
@@ -112,6 +169,11 @@ static const struct section {
       {"MEASURED", tsi_cell_bytes, "peak_bytes_measured", true},
       {"OPERATION", write_place, "operation", false},
       {"OUTCOME", write_outcome, "status", false}}},
+    {"failures",
+     {{"FAILED", write_culprit, "id", false},
+      {"AGO", tsi_cell_seconds, "seconds_ago", true},
+      {"NAME", tsi_cell_text, "name", false},
+      {"ERROR", write_first_line, "error", false}}},
 };
 enum { SECTIONS = sizeof sections / sizeof *sections, HEAD_LINES = 3 };
 
@@ -146,6 +208,11 @@ tsi_cli_show_status(const json_t *status, size_t lines_max, struct tsi_text *out
                  number_of(status, "clients"), number_of(status, "jobs_running"));
     for (int i = 0; i < SECTIONS; i++) {
         tsi_table_write(sections[i].columns, json_object_get(status, sections[i].key), rows, out);
+    }
+    const json_t *latest = json_array_get(json_object_get(status, "failures"), 0);
+    if (*text_of(latest, "traceback") != '\0') {
+        tsi_text_add(out, "\n");
+        write_failure(latest, out);
     }
 }
 

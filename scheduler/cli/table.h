@@ -9,7 +9,7 @@
 
 #include "engine/base/text.h"
 
-enum { TSI_TABLE_COLUMNS_MAX = 10 };
+enum { TSI_TABLE_COLUMNS_MAX = 12 };
 
 struct tsi_column {
     const char *title; // NULL: the end of the columns

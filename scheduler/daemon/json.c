@@ -99,8 +99,8 @@ measure_character(const unsigned char *at)
     return code >= lowest[count] && code <= 0x10FFFF && !is_surrogate ? count : 0;
 }
 
-void
-tsi_json_quote(struct tsi_text *out, const char *text)
+static void
+quote(struct tsi_text *out, const char *text, bool has_lines)
 {
     const char *plain = text;
     append(out, "\"");
@@ -111,7 +111,11 @@ tsi_json_quote(struct tsi_text *out, const char *text)
             continue;
         }
         tsi_text_append(out, plain, (size_t)(text - plain));
-        append(out, count == 0 ? "\uFFFD" : *text == '"' ? "\\\"" : "\\\\");
+        append(out, has_lines && *text == '\n'   ? "\\n"
+                    : has_lines && *text == '\t' ? "    "
+                    : count == 0                 ? "\uFFFD"
+                    : *text == '"'               ? "\\\""
+                                                 : "\\\\");
         plain = ++text;
     }
     append(out, plain);
@@ -119,12 +123,30 @@ tsi_json_quote(struct tsi_text *out, const char *text)
 }
 
 void
-tsi_json_string(struct tsi_text *out, const char *key, const char *text)
+tsi_json_quote(struct tsi_text *out, const char *text)
+{
+    quote(out, text, false);
+}
+
+static void
+write_text(struct tsi_text *out, const char *key, const char *text, bool has_lines)
 {
     begin_value(out, key);
     if (text == NULL) {
         append(out, "null");
     } else {
-        tsi_json_quote(out, text);
+        quote(out, text, has_lines);
     }
+}
+
+void
+tsi_json_string(struct tsi_text *out, const char *key, const char *text)
+{
+    write_text(out, key, text, false);
+}
+
+void
+tsi_json_lines(struct tsi_text *out, const char *key, const char *text)
+{
+    write_text(out, key, text, true);
 }

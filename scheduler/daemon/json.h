@@ -21,6 +21,8 @@ void tsi_json_seconds(struct tsi_text *out, const char *key, uint64_t ns);
 
 // NULL is null.
 void tsi_json_string(struct tsi_text *out, const char *key, const char *text);
+// The same, but line breaks are kept and tabs become spaces.
+void tsi_json_lines(struct tsi_text *out, const char *key, const char *text);
 
 // `text` in quotes, as JSON and Prometheus both read it. Control characters and bytes that are no
 // UTF-8 become U+FFFD, so that a name does nothing to a terminal either.

@@ -23,6 +23,7 @@ tsi_tasks_open(struct tsi_loop *loop, struct tsi_error *error)
     if (tasks->queue == NULL) {
         return tsi_error_set(error, TESS_ENOMEM, "out of memory");
     }
+    tsi_queue_observe(tasks->queue, tsi_watch_try, loop);
     return loop->has_journal ? tsi_tasks_journal_open(tasks, loop->journal.path, error) : TESS_OK;
 }
 

@@ -66,6 +66,12 @@ end_job(struct tsi_watch *watch, struct tsi_watch_job *job, tess_status status, 
     job->status = status;
     job->end_ns = tsi_clock_ns();
     job->text = status != TESS_OK && text != NULL ? tsi_strdup(text) : NULL;
+    if (job->text != NULL) {
+        job->text[tsi_watch_error_bytes(text, strlen(text))] = '\0';
+    }
+    if (status != TESS_OK) {
+        tsi_watch_fail_job(watch, job, text != NULL ? text : tess_status_text(status));
+    }
     watch->failed += status != TESS_OK ? 1 : 0;
     watch->history_rows += job->tally->count;
     while (watch->ended - watch->forgotten == TSI_WATCH_HISTORY ||
@@ -152,6 +158,14 @@ tsi_watch_fini(struct tsi_watch *watch)
         free_job((struct tsi_watch_job *)(uintptr_t)job);
     }
     tsi_map_fini(&watch->jobs);
+    while (watch->names.count > 0) {
+        tsi_free(tsi_vec_pop(&watch->names));
+    }
+    while (watch->failure_count > 0) {
+        tsi_free(watch->failures[--watch->failure_count]);
+    }
+    tsi_vec_fini(&watch->names);
+    tsi_map_fini(&watch->name_numbers);
     tsi_vec_fini(&watch->stalls);
     tsi_free(watch->spans);
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the scheduler keeps for those who watch it: watch.c follows jobs, watch_stream.c the tasks
-// that ran, watch_survey.c asks workers and answers guests; watch_status.c and watch_metrics.c
-// write the documents. All of it is bounded, and where memory is out something is not shown.
+// that ran, watch_queue.c those of the queue, watch_failures.c what failed; watch_survey.c asks
+// workers and answers guests; watch_status.c and watch_metrics.c write the documents. All of it is
+// bounded, and where memory is out something is not shown.
 
 #ifndef TSI_SCHEDULER_WATCH_H
 #define TSI_SCHEDULER_WATCH_H
@@ -11,6 +12,7 @@
 #include "engine/base/text.h"
 #include "engine/base/vec.h"
 #include "scheduler/core/sched_view.h"
+#include "scheduler/queue/queue.h"
 #include "scheduler/wire/message.h"
 #include "scheduler/wire/survey.h"
 
@@ -18,7 +20,12 @@ struct tsi_loop;
 struct tsi_member;
 struct tsi_daemon_job;
 
-enum { TSI_WATCH_HISTORY = 256, TSI_WATCH_SPANS = 32768, TSI_WATCH_FUNCTIONS = 1000 };
+enum {
+    TSI_WATCH_HISTORY = 256,
+    TSI_WATCH_SPANS = 32768,
+    TSI_WATCH_FUNCTIONS = 1000,
+    TSI_WATCH_FAILURES = 20
+};
 
 // A job that runs, or has ended not long ago.
 struct tsi_watch_job {
@@ -40,12 +47,24 @@ struct tsi_watch_span {
     uint64_t start_ns;
     uint32_t duration_us;
     uint32_t peer;
-    uint32_t job;
-    uint32_t chunk; // of the first
+    uint32_t job;   // 0: tasks of the queue, and `op` is the number of their function's name
+    uint32_t chunk; // of the first; for the queue, the number of the runner's name
     uint32_t tasks;
     uint16_t op;
-    uint16_t lane; // one of as many as the worker has threads
+    uint16_t lane; // a thread of the worker, or beyond those a runner
 };
+
+// Where the tasks of a runner are drawn.
+struct tsi_watch_track {
+    uint32_t peer; // its worker, else the first runner of its name; 0: it has run nothing
+    uint16_t lane;
+    uint16_t name;
+    uint64_t end_ns;
+    uint64_t span;    // the number of its last span, plus one
+    uint64_t span_ns; // the duration of that
+};
+
+struct tsi_watch_failure;
 
 // What is kept of a member.
 struct tsi_watch_member {
@@ -54,6 +73,10 @@ struct tsi_watch_member {
     uint64_t tasks_done;
     uint64_t kernel_us;
     uint64_t *lane_ends_ns;
+    uint64_t sampled_ns; // when its processor time was `sampled_cpu_ns`; 0: never
+    uint64_t sampled_cpu_ns;
+    uint64_t cpu_percent;
+    struct tsi_watch_track track;
     struct tsi_question question; // of a guest
     uint64_t asked_ns;            // 0: it waits for no answer
 };
@@ -66,8 +89,12 @@ struct tsi_watch {
     uint64_t ended;
     uint64_t failed;
     uint64_t history_rows;
-    struct tsi_watch_span *spans; // a ring
-    uint64_t span_count;          // that there ever were
+    struct tsi_watch_span *spans;                           // a ring
+    uint64_t span_count;                                    // that there ever were
+    TSI_VEC(char *) names;                                  // that spans of the queue refer to
+    struct tsi_map name_numbers;                            // by checksum
+    struct tsi_watch_failure *failures[TSI_WATCH_FAILURES]; // the oldest first
+    size_t failure_count;
     TSI_VEC(struct tsi_stall) stalls;
     uint64_t stalls_ns;       // when they were seen
     uint64_t survey_ns;       // when the last one began
@@ -93,6 +120,8 @@ void tsi_watch_fini(struct tsi_watch *watch);
 
 // watch_stream.c
 
+// The place of the span with this number in the ring. NULL when memory is out.
+struct tsi_watch_span *tsi_watch_span(struct tsi_watch *watch, uint64_t number);
 void tsi_watch_done(struct tsi_watch *watch, struct tsi_member *worker,
                     const struct tsi_completions *done);
 // The latest spans from number `since` on, for the page.
@@ -100,6 +129,27 @@ void tsi_watch_write_stream(const struct tsi_watch *watch, uint64_t since, struc
 // The spans of a job in the Trace Event Format.
 void tsi_watch_write_trace(const struct tsi_loop *loop, const struct tsi_watch_job *job,
                            struct tsi_text *out);
+
+// watch_queue.c
+
+// The queue's observer; `context` is the loop.
+void tsi_watch_try(void *context, const struct tsi_queue_try *ended);
+// The name that a span of the queue refers to.
+const char *tsi_watch_name(const struct tsi_watch *watch, uint32_t number);
+// Describes the task that a member is running; false if there is none.
+bool tsi_watch_running(const struct tsi_loop *loop, const struct tsi_member *member,
+                       struct tsi_queue_try *running);
+void tsi_watch_write_tasks(const struct tsi_loop *loop, struct tsi_text *out);
+
+// watch_failures.c
+
+// These keep a failure, unless it is a cancellation or only for its caller.
+void tsi_watch_fail_job(struct tsi_watch *watch, const struct tsi_watch_job *job, const char *text);
+void tsi_watch_fail_task(struct tsi_watch *watch, const struct tsi_queue_try *ended,
+                         const char *worker);
+// The bytes of a failure's text before its traceback.
+size_t tsi_watch_error_bytes(const char *text, size_t count);
+void tsi_watch_write_failures(const struct tsi_watch *watch, struct tsi_text *out);
 
 // watch_survey.c
 

@@ -26,13 +26,10 @@ write_runners(const struct tsi_loop *loop, const struct tsi_member *worker, stru
     const size_t count = tsi_queue_stats(loop->tasks.queue).running > 0 ? loop->members.count : 0;
     for (size_t i = 0; i < count; i++) {
         const struct tsi_member *guest = loop->members.items[i];
-        const char *function =
-            guest->role == TSI_ROLE_GUEST && strcmp(guest->name, worker->name) == 0
-                ? tsi_queue_running(loop->tasks.queue, guest->peer)
-                : NULL;
-        if (function != NULL) {
+        struct tsi_queue_try running;
+        if (strcmp(guest->name, worker->name) == 0 && tsi_watch_running(loop, guest, &running)) {
             tsi_json_open(out, NULL, '{');
-            tsi_json_string(out, "operation", function);
+            tsi_json_string(out, "operation", running.name);
             tsi_json_number(out, "pid", guest->pid);
             tsi_json_close(out, '}');
         }
@@ -95,6 +92,10 @@ write_worker(const struct tsi_loop *loop, const struct tsi_member *worker, struc
                     stall->threads > 0 ? tsi_stall_cause_name(stall->cause) : NULL);
     tsi_json_number(out, "memory_bytes", vitals->memory_bytes);
     tsi_json_number(out, "memory_limit_bytes", worker->memory_bytes);
+    tsi_json_number(out, "process_bytes", vitals->process_bytes);
+    tsi_json_number(out, "runner_bytes", vitals->runner_bytes);
+    tsi_json_seconds(out, "cpu_seconds", vitals->cpu_ns);
+    tsi_json_number(out, "cpu_percent", worker->watched.cpu_percent);
     tsi_json_number(out, "disk_bytes", vitals->disk_bytes);
     tsi_json_number(out, "disk_limit_bytes", worker->spill_bytes);
     tsi_json_number(out, "fetched_bytes", vitals->fetched_bytes);
@@ -227,6 +228,9 @@ write_function(const struct tsi_queue_function *function, struct tsi_text *out)
     tsi_json_number(out, "done", function->done);
     tsi_json_number(out, "failed", function->failed);
     tsi_json_number(out, "retried", function->retried);
+    tsi_json_number(out, "ready", function->ready);
+    tsi_json_seconds(out, "seconds_each",
+                     function->duration_ns > 0 ? function->duration_ns : UINT64_MAX);
     tsi_json_string(out, "waits_for", function->waits_for);
     tsi_json_close(out, '}');
 }
@@ -285,7 +289,9 @@ tsi_watch_write_status(const struct tsi_loop *loop, struct tsi_text *out)
     tsi_json_close(out, ']');
     write_jobs(loop, out);
     write_functions(loop->tasks.queue, out);
+    tsi_watch_write_tasks(loop, out);
     write_finished(&loop->watch, out);
+    tsi_watch_write_failures(&loop->watch, out);
     tsi_json_close(out, '}');
 }
 

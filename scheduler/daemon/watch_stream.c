@@ -55,16 +55,22 @@ lay_out(const struct tsi_watch *watch, const struct tsi_member *worker, uint64_t
     }
 }
 
-static bool
-has_room(struct tsi_watch *watch, struct tsi_member *worker)
+struct tsi_watch_span *
+tsi_watch_span(struct tsi_watch *watch, uint64_t number)
 {
     if (watch->spans == NULL) {
         watch->spans = tsi_alloc(TSI_WATCH_SPANS * sizeof *watch->spans);
     }
+    return watch->spans != NULL ? span_at(watch, number) : NULL;
+}
+
+static bool
+has_room(struct tsi_watch *watch, struct tsi_member *worker)
+{
     if (worker->watched.lane_ends_ns == NULL) {
         worker->watched.lane_ends_ns = tsi_calloc(worker->threads, sizeof(uint64_t));
     }
-    return watch->spans != NULL && worker->watched.lane_ends_ns != NULL;
+    return tsi_watch_span(watch, 0) != NULL && worker->watched.lane_ends_ns != NULL;
 }
 
 void
@@ -111,13 +117,17 @@ tsi_watch_write_stream(const struct tsi_watch *watch, uint64_t since, struct tsi
     for (uint64_t i = first_span(watch, since, STREAM_MAX); i < watch->span_count; i++) {
         const struct tsi_watch_span *span = span_at(watch, i);
         const struct tsi_watch_job *job = tsi_watch_job(watch, span->job);
-        if (job != NULL) {
+        if (job != NULL || span->job == 0) {
             tsi_json_open(out, NULL, '[');
             tsi_json_number(out, NULL, (span->start_ns - watch->start_ns) / 1000);
             tsi_json_number(out, NULL, span->duration_us);
             tsi_json_number(out, NULL, span->peer);
             tsi_json_number(out, NULL, span->lane);
-            tsi_json_string(out, NULL, job->tally->rows[span->op].operation);
+            tsi_json_string(out, NULL,
+                            job != NULL ? job->tally->rows[span->op].operation
+                                        : tsi_watch_name(watch, span->op));
+            tsi_json_number(out, NULL, span->tasks);
+            tsi_json_string(out, NULL, job != NULL ? NULL : tsi_watch_name(watch, span->chunk));
             tsi_json_close(out, ']');
         }
     }

@@ -18,6 +18,25 @@
 #define RECENT_NS (20 * TSI_MILLISECOND)
 #define RECENT_MIN_NS (500 * TSI_MILLISECOND)
 
+// The shortest time over which the use of processors is averaged.
+#define SAMPLE_NS (400 * TSI_MILLISECOND)
+
+// The first figure is that since the worker joined, so it includes the start of its processes.
+static void
+sample_processors(struct tsi_member *worker)
+{
+    struct tsi_watch_member *watched = &worker->watched;
+    const uint64_t now = tsi_clock_ns();
+    const uint64_t ns = now - (watched->sampled_ns != 0 ? watched->sampled_ns : worker->joined_ns);
+    const uint64_t cpu_ns = watched->vitals.cpu_ns;
+    if (ns >= SAMPLE_NS) {
+        watched->cpu_percent =
+            cpu_ns > watched->sampled_cpu_ns ? (cpu_ns - watched->sampled_cpu_ns) / (ns / 100) : 0;
+        watched->sampled_ns = now;
+        watched->sampled_cpu_ns = cpu_ns;
+    }
+}
+
 bool
 tsi_watch_vitals(struct tsi_watch *watch, struct tsi_member *worker,
                  const struct tsi_message *message)
@@ -34,6 +53,7 @@ tsi_watch_vitals(struct tsi_watch *watch, struct tsi_member *worker,
         }
     }
     worker->watched.vitals = vitals;
+    sample_processors(worker);
     tsi_watch_excuse(watch, worker);
     return true;
 }

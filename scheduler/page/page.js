@@ -69,7 +69,10 @@ const TABLES = {
   ],
   workers: [
     ["Worker", "name", w => [w.name, marked("warning", w.state !== "up" && w.state)]],
-    ["Memory", "", w => bar(w.memory_bytes, w.memory_limit_bytes,
+    ["CPU", "number", w => `${w.cpu_percent} %`],
+    ["Process", "number", w => bytes(w.process_bytes)],
+    ["Runners", "number", w => bytes(w.runner_bytes)],
+    ["Chunks", "", w => bar(w.memory_bytes, w.memory_limit_bytes,
                             `${bytes(w.memory_bytes)} of ${bytes(w.memory_limit_bytes)}`, 0.9)],
     ["Disk", "number", w => bytes(w.disk_bytes)],
     ["Fetched", "number", w => bytes(w.fetched_bytes)],
@@ -83,6 +86,12 @@ const TABLES = {
     ...["Runners", "Waiting", "Running", "Done", "Failed", "Retried"].map(
       title => [title, "number", f => count(f[title.toLowerCase()])]),
     ["Waits for", "", f => f.waits_for],
+  ],
+  tasks_running: [
+    ["Task", "", task => html("code", {}, task.id)],
+    ["Function", "name", task => task.name],
+    ["Worker", "name", task => task.worker],
+    ["Time", "number", task => time(task.seconds)],
   ],
   flows: [
     ["From", "name", flow => flow.from],
@@ -114,6 +123,29 @@ function showTable(id, rows) {
   section.classList.toggle("filled", rows.length > 0);
 }
 
+function failureItem(failure, key) {
+  const head = [html("b", {}, failure.name), html("small", {}), marked("failure", failure.error)];
+  return html("li", {"data-key": key}, failure.traceback === null ? head :
+    html("details", {}, html("summary", {}, head), html("pre", {tabindex: 0}, failure.traceback)));
+}
+
+// An item stays while its failure is listed, so that an open traceback stays open.
+function showFailures(failures, epoch) {
+  const section = document.getElementById("failures");
+  const list = section.querySelector("ul");
+  const keys = failures.map(f => `${epoch} ${f.kind} ${f.id} ${f.error}`);
+  [...list.children].filter(item => !keys.includes(item.dataset.key)).forEach(item => item.remove());
+  failures.forEach((f, i) => {
+    if (list.children[i]?.dataset.key !== keys[i]) {
+      list.insertBefore(failureItem(f, keys[i]), list.children[i] ?? null);
+    }
+    list.children[i].querySelector("small").textContent =
+      `${f.kind} ${f.id}${f.worker === null ? "" : ` on ${f.worker}`}, ${ago(f.seconds_ago)}`;
+  });
+  [...list.children].slice(failures.length).forEach(item => item.remove());
+  section.classList.toggle("filled", failures.length > 0);
+}
+
 const isUsed = f => f.waiting + f.running + f.done + f.failed > 0;
 
 function showUnused(functions) {
@@ -138,19 +170,23 @@ function colourOf(operation) {
   return colours.get(operation);
 }
 
-// Where the lanes of each worker begin. A few workers have their names above them.
+// Where each worker begins, and the row of each of its lanes that has tasks. A few workers have
+// their names above them.
 function layOut(spans) {
   const lanes = new Map();
-  spans.forEach(span => lanes.set(span.worker, Math.max(lanes.get(span.worker) ?? 0, span.lane + 1)));
-  const laneHeight = Math.min(18, 360 / [...lanes.values()].reduce((a, b) => a + b));
+  spans.forEach(span => lanes.set(span.worker, (lanes.get(span.worker) ?? new Set()).add(span.lane)));
+  const laneHeight = Math.min(18, 360 / [...lanes.values()].reduce((sum, own) => sum + own.size, 0));
   const nameHeight = lanes.size <= 12 ? 20 : 0;
+  const ascending = numbers => [...numbers].sort((a, b) => a - b);
   const tops = new Map();
+  const rows = new Map();
   let height = 0;
-  for (const worker of [...lanes.keys()].sort((a, b) => a - b)) {
+  for (const worker of ascending(lanes.keys())) {
     tops.set(worker, height + nameHeight);
-    height += nameHeight + laneHeight * lanes.get(worker);
+    rows.set(worker, new Map(ascending(lanes.get(worker)).map((lane, row) => [lane, row])));
+    height += nameHeight + laneHeight * lanes.get(worker).size;
   }
-  return {tops, laneHeight, height, hasNames: nameHeight > 0};
+  return {tops, rows, laneHeight, height, hasNames: nameHeight > 0};
 }
 
 function showStream(all, names, nowUs) {
@@ -162,12 +198,13 @@ function showStream(all, names, nowUs) {
   const picture = section.querySelector("svg");
   const width = picture.clientWidth;
   const scale = width / (end - start);
-  const {tops, laneHeight, height, hasNames} = layOut(spans);
+  const {tops, rows, laneHeight, height, hasNames} = layOut(spans);
+  const runners = new Map(spans.filter(span => span.runner).map(span => [span.worker, span.runner]));
   const operations = new Map();
   for (const span of spans) {
     const operation = operations.get(span.operation) ?? {path: "", us: 0};
     const length = Math.max(0.5, span.us * scale - (span.us * scale > 4 ? 1 : 0));
-    const top = tops.get(span.worker) + span.lane * laneHeight;
+    const top = tops.get(span.worker) + rows.get(span.worker).get(span.lane) * laneHeight;
     operation.path += `M${(span.start - start) * scale} ${top}h${length}v${0.9 * laneHeight}` +
                       `h${-length}z`;
     operation.us += span.us;
@@ -180,7 +217,8 @@ function showStream(all, names, nowUs) {
       svg("text", {x: width * i / 2, y: height + 16, "text-anchor": anchor},
           ago((nowUs - start - (end - start) * i / 2) / 1e6))]),
     ...[...hasNames ? tops : []].map(([worker, top]) =>
-      svg("text", {x: 3, y: top - 4}, names.get(worker) ?? `worker ${worker} (gone)`)),
+      svg("text", {x: 3, y: top - 4},
+          names.get(worker) ?? runners.get(worker) ?? `worker ${worker} (gone)`)),
     ...[...operations].map(([name, {path}]) =>
       svg("path", {d: path, fill: colourOf(name)}, svg("title", {}, name))));
   section.querySelector("ul").replaceChildren(...[...operations].map(([name, {us}]) =>
@@ -200,6 +238,7 @@ function show(status, spans) {
   ].map(fact => fact.replaceAll(" ", "\u00a0")).join(" · ");
   Object.keys(TABLES).forEach(id => showTable(id, tables[id] ?? []));
   showUnused(status.functions);
+  showFailures(status.failures, status.epoch);
   showStream(spans, names, status.seconds * 1e6);
   [...document.links].find(link => link.href === focused)?.focus({preventScroll: true});
 }
@@ -216,8 +255,8 @@ async function refresh() {
   const {next, spans} = await load(`stream/${stream.next}.json`);
   // Where spans were left out, the older ones go too: the gap would look like idleness.
   const kept = next - stream.next > spans.length ? [] : stream.spans;
-  const fresh = spans.map(([start, us, worker, lane, operation]) =>
-    ({start, us, worker, lane, operation}));
+  const fresh = spans.map(([start, us, worker, lane, operation, , runner]) =>
+    ({start, us, worker, lane, operation, runner}));
   stream = {status, epoch: status.epoch, next, spans: [...kept, ...fresh].slice(-SPANS_MAX)};
   show(status, stream.spans);
 }

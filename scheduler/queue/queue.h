@@ -85,13 +85,31 @@ struct tsi_queue_function {
     uint64_t done;
     uint64_t failed;
     uint64_t retried;
+    uint64_t ready;       // of the waiting ones, those that lack only a runner
+    uint64_t duration_ns; // of its recent tasks, up to a second; 0: not known
 };
 
 // Steps through the functions: start with `*cursor` NULL; false at the end.
 bool tsi_queue_next_function(const struct tsi_queue *queue, const void **cursor,
                              struct tsi_queue_function *function);
 
-// The function that a peer runs; NULL if none.
-const char *tsi_queue_running(const struct tsi_queue *queue, uint32_t peer);
+// One try of a task. Its pointers are valid until the queue is used again.
+struct tsi_queue_try {
+    uint64_t id;
+    uint32_t peer;          // the runner
+    const char *name;       // of the function; for a pickled call, that which its caller gave
+    const char *offered_as; // the queue's own name for it, once the try has ended
+    uint64_t end_ns;        // the queue's time
+    uint64_t duration_ns;
+    const struct tsi_note *failure; // NULL unless the try has ended the task with one
+};
+
+// `observe` hears of each try that ends, and must not use the queue.
+typedef void tsi_queue_observer(void *context, const struct tsi_queue_try *ended);
+void tsi_queue_observe(struct tsi_queue *queue, tsi_queue_observer *observe, void *context);
+
+// Describes the try that a peer is running at `now_ns`; false if there is none.
+bool tsi_queue_running(struct tsi_queue *queue, uint32_t peer, uint64_t now_ns,
+                       struct tsi_queue_try *running);
 
 #endif

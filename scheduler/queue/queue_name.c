@@ -6,6 +6,8 @@
 #include "engine/base/checksum.h"
 #include "scheduler/queue/queue_state.h"
 
+#define PICKLED "tessera.pickled" // as in engine/task/runner.h
+
 void
 tsi_queue_name_wake(struct tsi_queue *queue, struct tsi_queue_name *name)
 {
@@ -35,6 +37,7 @@ tsi_queue_name(struct tsi_queue *queue, uint8_t verb, const char *text)
     }
     name->key = key;
     name->verb = kind;
+    name->is_pickled = strncmp(text, PICKLED, strlen(PICKLED)) == 0;
     memcpy(name->text, text, bytes);
     if (kind == TSI_VERB_CALL) {
         TAILQ_INSERT_TAIL(&queue->functions, name, of_functions);
@@ -90,6 +93,8 @@ tsi_queue_next_function(const struct tsi_queue *queue, const void **cursor,
                                     .running = name->counts[TESS_TICKET_RUNNING],
                                     .done = name->done,
                                     .failed = name->failed,
-                                    .retried = name->retried};
+                                    .retried = name->retried,
+                                    .ready = name->counts[TESS_TICKET_READY],
+                                    .duration_ns = name->duration_ns};
     return true;
 }

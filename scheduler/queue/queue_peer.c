@@ -104,6 +104,9 @@ bool
 tsi_queue_peer_relieve(struct tsi_queue *queue, struct tsi_queue_task *task)
 {
     const bool is_open = task->state != TESS_TICKET_ENDED;
+    if (task == TAILQ_FIRST(&task->runner->tasks)) {
+        task->runner->first_since_ns = queue->now_ns;
+    }
     TAILQ_REMOVE(&task->runner->tasks, task, of_runner);
     task->runner->load_ns -= task->cost_ns;
     task->runner = NULL;
@@ -128,7 +131,10 @@ take_tasks_back(struct tsi_queue *queue, struct tsi_queue_peer *runner, bool is_
         snprintf(text, sizeof text,
                  "%s: %d runners died with this task; their workers' logs say how",
                  task->name->text, LOSSES_MAX);
-        tsi_queue_task_end(queue, task, tsi_note_failure(0, TESS_ELOST, text));
+        const struct tsi_note failure = tsi_note_failure(0, TESS_ELOST, text);
+        tsi_queue_announce(queue, task,
+                           (struct tsi_queue_try){.peer = runner->number, .failure = &failure});
+        tsi_queue_task_end(queue, task, failure);
     }
 }
 
@@ -182,12 +188,4 @@ tsi_queue_leave(struct tsi_queue *queue, uint32_t number, bool is_clean, uint64_
         LIST_REMOVE(peer, of_news);
     }
     tsi_queue_peer_free(peer);
-}
-
-const char *
-tsi_queue_running(const struct tsi_queue *queue, uint32_t number)
-{
-    const struct tsi_queue_peer *peer = tsi_queue_find(&queue->peers, number);
-    const struct tsi_queue_task *task = peer != NULL ? TAILQ_FIRST(&peer->tasks) : NULL;
-    return task == NULL ? NULL : task->name != NULL ? task->name->text : "a cancelled task";
 }

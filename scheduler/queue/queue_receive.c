@@ -172,6 +172,7 @@ static void
 take_result(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
             struct tsi_queue_task *task, const struct tsi_note *note)
 {
+    const uint64_t since_ns = runner->first_since_ns;
     const bool counts = task->runner == runner
                             ? tsi_queue_peer_relieve(queue, task)
                             : note->number == TESS_OK && task->verb == TSI_VERB_CALL &&
@@ -185,7 +186,16 @@ take_result(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
         name->duration_ns =
             name->duration_ns == 0 ? taken_ns : (3 * name->duration_ns + taken_ns) / 4;
     }
-    if (tsi_order_retries(&task->options, (tess_status)note->number, task->retries)) {
+    const bool has_failed = note->number != TESS_OK;
+    const bool retries =
+        tsi_order_retries(&task->options, (tess_status)note->number, task->retries);
+    // The time of a failure is the pause before a retry, so its duration is measured here.
+    tsi_queue_announce(
+        queue, task,
+        (struct tsi_queue_try){.peer = runner->number,
+                               .duration_ns = has_failed ? queue->now_ns - since_ns : note->time_ns,
+                               .failure = has_failed && !retries ? note : NULL});
+    if (retries) {
         retry(queue, task, note);
     } else {
         tsi_queue_task_end(queue, task, *note);

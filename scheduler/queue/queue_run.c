@@ -36,6 +36,9 @@ give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_peer
                         : name->duration_ns + TASK_NS + BYTE_NS * (notes->count - start);
     task->runner = runner;
     task->pins++;
+    if (TAILQ_EMPTY(&runner->tasks)) {
+        runner->first_since_ns = queue->now_ns;
+    }
     TAILQ_INSERT_TAIL(&runner->tasks, task, of_runner);
     runner->load_ns += task->cost_ns;
     queue->stats.running++;

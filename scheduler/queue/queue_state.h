@@ -72,6 +72,7 @@ struct tsi_queue_task {
 struct tsi_queue_name {
     uint64_t key;
     uint8_t verb;
+    bool is_pickled;   // its calls name their own function
     bool is_active;    // in the list of those to be looked at
     bool is_exhausted; // no runner takes its next task in this pass
     TAILQ_ENTRY(tsi_queue_name) of_active;
@@ -103,6 +104,7 @@ struct tsi_queue_peer {
     TSI_VEC(struct tsi_queue_name *) offers;
     struct tsi_queue_tasks tasks; // that it has, in order
     uint64_t load_ns;
+    uint64_t first_since_ns; // when the first of these became the first
 };
 
 struct tsi_queue {
@@ -123,6 +125,9 @@ struct tsi_queue {
     LIST_HEAD(, tsi_queue_peer) news;
     struct tsi_put *journal; // NULL: none
     struct tsi_put scratch;
+    tsi_queue_observer *observe; // NULL: none
+    void *observer;
+    char label[TSI_ORDER_NAME_MAX + 1];
     struct tsi_queue_stats stats;
 };
 
@@ -203,6 +208,14 @@ void tsi_queue_peer_free(struct tsi_queue_peer *peer);
 
 // Gives the values of a name to those who wait for one.
 void tsi_queue_match(struct tsi_queue *queue, struct tsi_queue_name *name);
+
+// queue_view.c
+
+// The function of an open task as people know it; valid until the next call.
+const char *tsi_queue_label(struct tsi_queue *queue, const struct tsi_queue_task *task);
+// Tells the observer that a try of an open task has ended.
+void tsi_queue_announce(struct tsi_queue *queue, const struct tsi_queue_task *task,
+                        struct tsi_queue_try ended);
 
 // queue_journal.c
 

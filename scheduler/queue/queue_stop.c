@@ -37,9 +37,11 @@ terminate_ended(struct tsi_queue *queue)
 }
 
 static bool
-is_selected(const struct tsi_queue_task *task, const char *pattern)
+is_selected(struct tsi_queue *queue, const struct tsi_queue_task *task, const char *pattern)
 {
-    return task->verb == TSI_VERB_CALL && fnmatch(pattern, task->name->text, 0) == 0;
+    return task->verb == TSI_VERB_CALL &&
+           (fnmatch(pattern, task->name->text, 0) == 0 ||
+            (task->name->is_pickled && fnmatch(pattern, tsi_queue_label(queue, task), 0) == 0));
 }
 
 static uint64_t
@@ -51,7 +53,7 @@ stop_matching(struct tsi_queue *queue, const struct tsi_queue_selection *selecti
     for (struct tsi_queue_task *task = TAILQ_LAST(&queue->open, tsi_queue_tasks); task != NULL;
          task = older) {
         older = TAILQ_PREV(task, tsi_queue_tasks, of_queue);
-        if (!is_selected(task, selection->pattern)) {
+        if (!is_selected(queue, task, selection->pattern)) {
             continue;
         }
         if (!selection->only_unstarted || task->runner == NULL) {

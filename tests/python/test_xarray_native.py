@@ -36,7 +36,7 @@ def lazy(x):
 )
 def test_linear_interpolation_on_a_grid_runs_no_python(dtype, labels):
     found = lazy(maps(dtype)).interp(labels)
-    assert "(python)" not in found.data.explain()
+    assert "map_blocks(" not in found.data.explain()
     xr.testing.assert_identical(found.compute(), maps(dtype).interp(labels))
     assert found.dtype == maps(dtype).interp(labels).dtype
 

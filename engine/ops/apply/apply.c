@@ -5,6 +5,7 @@
 #include "engine/ops/apply/apply.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "engine/base/memory.h"
 #include "engine/graph/broadcast.h"
@@ -50,6 +51,17 @@ cut_results(struct tsi_apply *apply, const struct tsi_grid *usual)
 }
 
 static void
+split_label(struct tsi_call *call, const char *function)
+{
+    const size_t count = strlen(function);
+    if (call->function != NULL && strncmp(call->function, function, count) == 0 &&
+        call->function[count] == TSI_FUNCTION_LABEL_MARK) {
+        call->label = call->function + count + 1;
+        call->function = function;
+    }
+}
+
+static void
 declare(struct tsi_apply *apply, const char *name, int count)
 {
     const tess_apply *declared = apply->declared;
@@ -63,6 +75,8 @@ declare(struct tsi_apply *apply, const char *name, int count)
                                     .workspace_bytes = declared->workspace_bytes,
                                     .cost_ns = UNKNOWN_COST_NS,
                                     .tied = declared->tied};
+    split_label(&apply->call, TSI_FUNCTION_PYTHON);
+    split_label(&apply->call, TSI_FUNCTION_PYTHON_LOCAL);
     apply->results[0].dtype = count > 0 ? apply->arrays[0]->dtype : TESS_NONE;
     for (int i = 0; declared->results != NULL && i < declared->result_count; i++) {
         apply->results[i].dtype = declared->results[i].dtype;

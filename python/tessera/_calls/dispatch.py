@@ -21,6 +21,7 @@ from tessera._calls.in_process import InProcess, Memo, private
 from tessera._calls.pickled import PARCEL, PLAIN
 from tessera._calls.runs import INPUTS, LOCAL, USUAL, Book, Ready, Run, Watcher
 from tessera._delayed import _itself
+from tessera._labels import label_of_call
 from tessera._values import Kept, Promise
 
 INPUTS_MAX = 128  # whose inline results fit the arguments of one task
@@ -198,10 +199,12 @@ class Dispatcher(Book):
             inputs, levels = self._bundled(inputs, options), levels + 1
         depth, options = serving.nested(options)
         header, names = (self.secret, options[1], depth, levels, is_export), list(keywords)
+        label = label_of_call(function, args)  # which only the scheduler reads
 
         def start(run: Run) -> object:
             given, forms = [one.argument for one in run.inputs], [one.form for one in run.inputs]
-            return _tickets.call(self.home, name, (header, parts, names, given, forms), {}, options)
+            arguments = label, header, parts, names, given, forms
+            return _tickets.call(self.home, name, arguments, {}, options)
 
         return Run.started(self, PLAIN if is_export else PARCEL, start, inputs)
 

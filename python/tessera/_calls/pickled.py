@@ -196,7 +196,8 @@ def start(name: str) -> serving.Worker:
 
     A second thread takes the calls of Client.run(), which do not wait for a long call to end.
     """
-    offer = serving.Offer(lambda *arguments: _run(worker, *arguments))
+    # The first of six arguments is a label. Calls in older journals have only the other five.
+    offer = serving.Offer(lambda *arguments: _run(worker, *arguments[-5:]))
     worker: serving.Worker = serving.Worker(name, None, {NAME: offer, name_at(name): offer})
     worker._add_thread({name_at(name, runner_place()[0]): offer})
     threading.Thread(target=_cache.expire, daemon=True).start()

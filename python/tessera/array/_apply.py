@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from tessera import _core
+from tessera._labels import label_of, label_of_call
 from tessera._session import current
 from tessera.array._chunks import Sizes, packed
 
@@ -54,10 +55,11 @@ def apply(
 
     keeper = Keeper(kernel, math.prod(map(len, results[0][1])), is_source=not inputs)
     description = describe(kernel)
+    label = label_of_call(*keeper.calls[-1][:2]) if keeper.calls else label_of(kernel)
     # NumPy has a copy of each chunk that is read or made.
     copies = [*((x.dtype, x.chunks) for x in inputs), *results]
     return _core.apply(
-        "python.local" if description is None else "python",
+        ("python.local" if description is None else "python") + (label and f"\n{label}"),
         keeper.token,
         description or b"",
         _core.from_buffer(current(), keeper, "uint8", (-1,)),
