@@ -208,7 +208,7 @@ static const struct bench benches[] = {
         .python_program = "tessera_tasks.py",
         .python_job = "tasks",
         .rivals = {{BENCH_PEER, "celery", "celery_tasks.py", "tasks", 0}},
-        .targets = {{BENCH_RATIO, "celery", 50, 0}},
+        .targets = {{BENCH_RATIO, "celery", 100, 0}},
     },
     {
         .name = "python-task-latency",

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tasks and messages while workers, runners and the scheduler are killed at random:
+"""Tasks, workflows, messages and arrays while workers, runners and the scheduler are killed at random:
 
     python scripts/soak.py SECONDS [--tasks N] [--seed S]     (with the package installed)
 
 Each result must be right and have come once: a task returns a random mark, and the caller and the
-task after it must see the same. Messages must come once and in order. At the end the queue must be
-empty, and memory and descriptors be where they began. One worker is spared for that, and the
-scheduler in the last fifth of the time.
+task after it must see the same. A chord of tessera.celery, whose tasks are retried, must have its
+sum, and an array the same bits in each round. Messages must come once and in order.
+At the end the queue must be empty, and memory and descriptors be where they began. One worker is
+spared for that, and the scheduler in the last fifth of the time.
 """
 
 import argparse
@@ -19,8 +20,10 @@ import sys
 import tempfile
 import time
 
+import tessera.array as da
 from tessera import messages, task
 from tessera._programs import path_of
+from tessera.celery import Celery, chord
 
 ROUND_SECONDS = 1.0
 KILL_EVERY = 8  # rounds, on average
@@ -39,11 +42,29 @@ def collect(results):
     return results
 
 
+app = Celery("soak")
+
+
+@app.task(bind=True)
+def double(self, number):
+    if not self.request.retries:
+        raise self.retry(countdown=0.01)
+    return 2 * number
+
+
+@app.task
+def total(numbers):
+    return sum(numbers)
+
+
 class Cluster:
     def __init__(self, room):
         self.room = room
         self.file = f"{room}/scheduler.json"
         self.daemons = {name: self.start(name) for name in ("scheduler", "worker", "spared")}
+        values = da.random.default_rng(1).normal(size=(2000, 1000), chunks=(100, 100))
+        self.array = (values - values.mean(axis=0)).std(axis=1)
+        self.bits = self.array.compute().tobytes()
         self.kills = dict.fromkeys(("scheduler", "worker", "runner"), 0)
 
     def start(self, name):
@@ -107,6 +128,8 @@ def measure(cluster, client):
 
 
 def play_round(cluster, first, count, victim):
+    array = cluster.client.compute(cluster.array)
+    workflow = chord(double.s(first + i) for i in range(10))(total.s())
     results = [square.delay(first + i) for i in range(count)]
     together = collect.delay(results)
     messages.send(first, "soak")
@@ -118,9 +141,13 @@ def play_round(cluster, first, count, victim):
     assert [value for value, _ in seen] == [(first + i) ** 2 for i in range(count)]
     assert together.get(PATIENCE) == seen, "a task had two results"
     assert [messages.receive("soak", PATIENCE) for _ in range(2)] == [first, first + 1]
+    assert workflow.get(PATIENCE) == 20 * first + 90
+    workflow.forget()
+    assert array.result(PATIENCE).tobytes() == cluster.bits, "an array has other bits"
 
 
 def soak(cluster, client, seconds, count):
+    cluster.client = client
     play_round(cluster, 0, count, None)
     before = measure(cluster, client)
     end, rounds = time.monotonic() + seconds, 0
@@ -131,7 +158,8 @@ def soak(cluster, client, seconds, count):
         play_round(cluster, rounds * count, count, victim)
         time.sleep(ROUND_SECONDS)
     after = measure(cluster, client)
-    print(f"{seconds:g} s, {rounds * (count + 1)} tasks, {2 * rounds} messages, kills {cluster.kills}")
+    print(f"{seconds:g} s, {rounds * (count + 12)} tasks, {2 * rounds} messages, {rounds} arrays")
+    print(f"kills: {cluster.kills}")
     for name in before:
         print(f"{name}: kB and descriptors {before[name]} before, {after[name]} after")
     return all(

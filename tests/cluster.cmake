@@ -51,7 +51,7 @@ tess_plant(cluster_firewall detour.c ${detour_calls})
 
 # Modules of functions, the example among them.
 foreach(source ../examples/module/halve.c planted/unruly_module.c
-               ../examples/module/tasks.c planted/unruly_tasks.c)
+               ../examples/module/tasks.c planted/unruly_tasks.c planted/nested_tasks.c)
     cmake_path(GET source STEM stem)
     add_library(${stem} MODULE ${source})
     set_target_properties(${stem} PROPERTIES
@@ -59,3 +59,4 @@ foreach(source ../examples/module/halve.c planted/unruly_module.c
     target_link_libraries(${stem} PRIVATE tess_settings tess_warnings)
     add_dependencies(cluster_module ${stem} blas_that_exits)
 endforeach()
+target_link_libraries(nested_tasks PRIVATE tessera)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Celery with Redis as broker and for results: a server on a Unix socket in a directory of its own,
-# and one worker with two processes.
+# and one worker with two processes. tessera_tasks.py runs the same with tessera.celery, whose worker
+# starts a scheduler with a journal in that directory.
 
 import os
 import shutil
@@ -16,10 +17,12 @@ from peer import SIZE, checked, need, percentile, serve_job, tell
 PROCESSES = 2
 START_TIMEOUT_S = 30
 
-celery, _ = need("celery", "redis")
+PACKAGE = os.environ.get("CELERY_BENCH_PACKAGE", "celery")
+celery = need("celery", "redis")[0] if PACKAGE == "celery" else need(PACKAGE)
 # The worker's processes are told where the room is.
 room = os.environ.get("CELERY_BENCH_ROOM") or tempfile.mkdtemp(prefix="tessera-bench-")
-os.environ["CELERY_BENCH_ROOM"] = room
+os.environ.update(CELERY_BENCH_ROOM=room, XDG_RUNTIME_DIR=room, XDG_STATE_HOME=room)
+os.environ.pop("TESSERA_SCHEDULER", None)
 address = "redis+socket://" + os.path.join(room, "redis.sock")
 app = celery.Celery("celery_tasks", broker=address, backend=address)
 app.conf.update(task_ignore_result=False, worker_hijack_root_logger=False, result_expires=600)
@@ -46,11 +49,11 @@ def start_redis():
 
 def start_worker():
     # As root, as in a container, Celery warns and works.
-    command = [sys.executable, "-m", "celery", "-A", "celery_tasks", "worker", "--pool", "prefork",
+    command = [sys.executable, "-m", PACKAGE, "-A", "celery_tasks", "worker", "--pool", "prefork",
                "--concurrency", str(PROCESSES), "--loglevel", "ERROR", "--without-gossip",
                "--without-mingle"]
-    environment = dict(os.environ, PYTHONPATH=os.path.dirname(os.path.abspath(__file__)),
-                       PYTHONDONTWRITEBYTECODE="1")
+    paths = [os.path.dirname(os.path.abspath(__file__)), os.environ.get("PYTHONPATH", "")]
+    environment = dict(os.environ, PYTHONPATH=os.pathsep.join(paths), PYTHONDONTWRITEBYTECODE="1")
     return subprocess.Popen(command, cwd=room, env=environment, stdout=subprocess.DEVNULL)
 
 
@@ -67,7 +70,7 @@ def latency():
 
 
 def main():
-    server = start_redis()
+    servers = [start_redis()] if PACKAGE == "celery" else []
     worker = start_worker()
     try:
         add.delay(2, 3).get(timeout=START_TIMEOUT_S)
@@ -75,9 +78,9 @@ def main():
     except celery.exceptions.TimeoutError:
         tell("failed", "the worker did not answer")
     finally:
-        for process in (worker, server):
+        for process in (worker, *servers):
             process.send_signal(signal.SIGTERM)
-        for process in (worker, server):
+        for process in (worker, *servers):
             process.wait(timeout=10)
         shutil.rmtree(room, ignore_errors=True)
 

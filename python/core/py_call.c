@@ -205,6 +205,31 @@ ticket_outcome(PyObject *module, PyObject *args)
 }
 
 static PyObject *
+ticket_take(PyObject *module, PyObject *args)
+{
+    PyObject *capsule;
+    PyObject *home;
+    PyObject *otherwise;
+    long long timeout_ms;
+    (void)module;
+    tess_ticket *ticket =
+        PyArg_ParseTuple(args, "OOLO:ticket_take", &capsule, &home, &timeout_ms, &otherwise)
+            ? ticket_of(capsule)
+            : NULL;
+    if (ticket == NULL) {
+        return NULL;
+    }
+    tess_status status = tess_ticket_poll(ticket);
+    if (status == TESS_RUNNING) {
+        PyThreadState *state = PyEval_SaveThread();
+        status = tess_ticket_wait(ticket, timeout_ms);
+        PyEval_RestoreThread(state);
+    }
+    return status == TESS_OK ? tsi_py_object_of(tess_ticket_result(ticket), home)
+                             : Py_NewRef(otherwise);
+}
+
+static PyObject *
 ticket_ask(PyObject *module, PyObject *capsule)
 {
     tess_ticket *ticket = ticket_of(capsule);
@@ -310,6 +335,9 @@ PyMethodDef tsi_py_call_methods[] = {
     {"ticket_status", ticket_status, METH_O, "The name of its status."},
     {"ticket_outcome", ticket_outcome, METH_VARARGS,
      "ticket_outcome(ticket, session)\n--\n\nIts result, or the message of its failure."},
+    {"ticket_take", ticket_take, METH_VARARGS,
+     "ticket_take(ticket, session, timeout_ms, otherwise)\n--\n\n"
+     "Return its result if it succeeds in time, else `otherwise`."},
     {"ticket_ask", ticket_ask, METH_O, "Whether a runner has the task."},
     {"ticket_detach", ticket_detach, METH_O, "The name by which its result is kept."},
     {"ticket_cancel", ticket_cancel, METH_O, "Ends its task soon."},

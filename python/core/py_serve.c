@@ -14,18 +14,19 @@ fail_by_exception(tess_request *request)
     PyObject *error;
     PyObject *trace;
     const char *text = "its exception cannot be described";
-    int may_retry = 0;
+    int judged = 0;
     PyErr_Fetch(&type, &error, &trace);
     PyErr_NormalizeException(&type, &error, &trace);
     if (trace != NULL) {
         PyException_SetTraceback(error, trace);
     }
     PyObject *verdict = PyObject_CallMethod(request->user, "judge", "(O)", error);
-    if (verdict == NULL ||
-        !PyArg_ParseTuple(verdict, "pIy", &may_retry, &request->pause_ms, &text)) {
+    if (verdict == NULL || !PyArg_ParseTuple(verdict, "iIy", &judged, &request->pause_ms, &text)) {
         PyErr_Clear();
     }
-    request->fail(request, may_retry ? TESS_EIO : TESS_EINVAL, "%s", text);
+    // 1: it may be retried. 2: it counts as cancelled.
+    const tess_status status = judged == 1 ? TESS_EIO : judged == 2 ? TESS_ECANCELLED : TESS_EINVAL;
+    request->fail(request, status, "%s", text);
     Py_XDECREF(verdict);
     Py_XDECREF(type);
     Py_XDECREF(error);

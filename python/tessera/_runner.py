@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import importlib
 import os
 import sys
 from collections.abc import Callable
@@ -54,12 +55,17 @@ def main(name: str, *modules: str) -> None:
         if not key.startswith("tessera.") and not isinstance(function, (Task, type))
     }
     offers = {key: Offer(function) for key, function in (functions | REGISTERED).items()}
+    celery = "tessera.celery" in sys.modules and importlib.import_module("tessera.celery._serving")
+    if celery:
+        offers |= celery.offers()
     rows = tuple((key, offer, offer.rate) for key, offer in offers.items())
     worker = pickled.start(name) if _pickling.is_allowed() else serving.Worker(name, None, {})
     worker._is_runner = True
     own = tuple((key, offer, 0.0) for key, offer in worker._offers.items())
     _core.serve(rows + own, None, os.fsencode(name), STOP_FD, True)
     worker._close()
+    if celery:
+        celery.end()
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 //
 // tessera: the program. The first word is a command; all commands find their scheduler alike.
 
+#include <errno.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,12 +11,14 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/limits.h"
+#include "engine/base/memory.h"
 #include "scheduler/cli/cli.h"
 #include "tessera/version.h"
 
 static const char help[] =
     "Usage: tessera COMMAND [OPTION]... [SCHEDULER]\n"
     "       mpirun -n N tessera launch [FLAG OF A DAEMON]... [-- PROGRAM [ARGUMENT]...]\n"
+    "       tessera -A APP worker|beat|...     for an application of tessera.celery\n"
     "Look at a Tessera cluster, stop its work, or start one.\n"
     "\n"
     "  status    workers, jobs and tasks, what they wait for, and the link of the page\n"
@@ -200,6 +203,26 @@ run(struct tsi_cli_options *options, char **words, int count)
     return refuse();
 }
 
+// The commands of an application of tessera.celery are written in Python.
+static int
+run_application(int argc, char **argv)
+{
+    const char *named = getenv("TESSERA_PYTHON");
+    const char *python = named != NULL && named[0] != '\0' ? named : "python3";
+    const char *const own[] = {python, "-P", "-m", "tessera.celery"};
+    const size_t own_count = sizeof own / sizeof *own;
+    char **words = tsi_calloc(own_count + (size_t)argc, sizeof *words);
+    if (words != NULL) {
+        memcpy(words, own, sizeof own);
+        memcpy(words + own_count, argv + 1, (size_t)(argc - 1) * sizeof *words);
+        execvp(python, words);
+    }
+    fprintf(stderr, "tessera: %s: %s; TESSERA_PYTHON names another interpreter\n", python,
+            strerror(errno));
+    tsi_free(words);
+    return EXIT_FAILURE;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -210,6 +233,9 @@ main(int argc, char **argv)
                                       .timeout_ns = 5 * TSI_SECOND};
     int index = 0;
     int id;
+    if (argc > 1 && (strncmp(argv[1], "-A", 2) == 0 || strncmp(argv[1], "--app", 5) == 0)) {
+        return run_application(argc, argv);
+    }
     if (argc > 1 && strcmp(argv[1], "launch") == 0 &&
         (argc == 2 || strcmp(argv[2], "--help") != 0)) {
         return tsi_cli_launch(argv + 2);

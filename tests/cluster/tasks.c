@@ -212,6 +212,46 @@ report_lost_calls(const char *self)
     test_cluster_stop(&cluster);
 }
 
+static void
+await_start(tess_ticket *ticket)
+{
+    while (tess_ticket_ask(ticket) != TESS_TICKET_RUNNING) {
+        test_check(tess_ticket_poll(ticket) == TESS_RUNNING, "%s", tess_ticket_error(ticket));
+        test_sleep_ms(1);
+    }
+}
+
+// There is one runner, so no task ends unless the one before has made way.
+static void
+steer_one_runner(void)
+{
+    struct test_cluster cluster;
+    char module[TEST_PATH_MAX];
+    snprintf(module, sizeof module, "--module=%s", test_program("../tests/nested_tasks.so"));
+    test_cluster_start_with(&cluster, NULL, 1, (const char *const[]){module, "--runners=1", NULL});
+    tess_session *session = open_session(&cluster, -1);
+    const tess_value seven = tess_value_int(7);
+    tess_ticket *stuck = tess_call_as(session, 0xabc, "stubborn", NULL, 0, NULL);
+    await_start(stuck);
+    tess_ticket *revoked = tess_call(session, "fibonacci", &seven, 1);
+    tess_ticket_revoke(revoked);
+    expect(revoked, TESS_ECANCELLED, "");
+
+    tess_session *other = open_session(&cluster, -1);
+    tess_ticket *same = tess_ticket_attach(other, "0000000000000abc");
+    test_check(tess_ticket_progress(same)->kind == TESS_VALUE_NONE, "progress from nowhere");
+    test_check(tess_ticket_report(stuck, seven) == TESS_OK, "the report");
+    test_check(tess_ticket_progress(same)->integer == 7, "the progress");
+    test_check(tess_ticket_report(stuck, tess_ticket_value(stuck)) == TESS_EINVAL, "a ticket");
+    tess_ticket_terminate(same, 0);
+    expect(same, TESS_ECANCELLED, "");
+    expect(stuck, TESS_ECANCELLED, "");
+    test_check(expect(tess_call(session, "fibonacci", &seven, 1), TESS_OK, "") == 13, "subtasks");
+    tess_session_close(other);
+    tess_session_close(session);
+    test_cluster_stop(&cluster);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -235,6 +275,7 @@ main(int argc, char **argv)
     look(session);
     tess_session_close(session);
     test_cluster_stop(&cluster);
+    steer_one_runner();
     report_lost_calls(argv[0]);
     puts("tasks: ok");
     return EXIT_SUCCESS;

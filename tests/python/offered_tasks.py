@@ -4,6 +4,7 @@
 import os
 import pathlib
 import signal
+import subprocess
 import time
 
 from tessera import task
@@ -125,3 +126,29 @@ def squares(count):
     import tessera.array as da
 
     return da.arange(count, chunks=7) ** 2
+
+
+class Detailed(OSError):
+    __slots__ = ("slotted",)
+
+    def __init__(self, code, *, extra):
+        super().__init__(code, "it broke", "a file")
+        self.extra, self.slotted, self.lock = extra, (1, b"\xff"), range(3)
+
+
+@task
+def break_down(extra):
+    raise Detailed(5, extra=extra)
+
+
+@task
+def fibonacci(n):
+    return n if n < 2 else sum(r.get() for r in [fibonacci.delay(n - 1), fibonacci.delay(n - 2)])
+
+
+@task
+def run_program(path):
+    """Starts a program in a session of its own, notes its pid, and waits for it."""
+    child = subprocess.Popen(["sleep", "3600"], start_new_session=True)
+    note(path, child.pid)
+    child.wait()

@@ -290,7 +290,19 @@ step(struct world *world, bool is_stormy)
         read_inbox(world, &world->peers[who]);
     } else if (chance == 94 && id % 4 != 0) {
         world->tasks[id].is_cancelled = true;
-        say(&world->peers[CALLER], TSI_NOTE_CANCEL, id);
+        const struct tsi_note cancel = {.kind = TSI_NOTE_CANCEL,
+                                        .id = id,
+                                        .number = (uint32_t)draw(world, TSI_CANCEL_UNSTARTED)};
+        tsi_note_put(&world->peers[CALLER].unacked, &cancel);
+    } else if (chance == 95 && id % 4 != 0) {
+        static const unsigned char none[] = {TESS_VALUE_NONE};
+        const struct tsi_note notes[] = {
+            {.kind = TSI_NOTE_PROGRESS, .id = id, .bytes = none, .count = sizeof none},
+            {.kind = TSI_NOTE_STATE,
+             .id = id,
+             .number = (uint32_t)draw(world, TSI_STATE_PROGRESS)}};
+        tsi_note_put(&world->peers[CALLER].unacked, &notes[0]);
+        tsi_note_put(&world->peers[CALLER].unacked, &notes[1]);
     } else if (chance >= 98) {
         restart(world);
     } else if (who == CALLER || ++world->deaths < 5) {

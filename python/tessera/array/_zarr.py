@@ -92,7 +92,8 @@ def from_zarr(
     location = _location_of(url, storage_options)
     if location is None and hasattr(url, "shape"):
         is_decoded = hasattr(url, "metadata") and options.pop("decode_cf", False)
-        given = {"component": component, "storage_options": storage_options, **options}
+        given: dict[str, Any] = {"component": component, "storage_options": storage_options}
+        given |= options
         given["zarr_format"] = None if hasattr(url, "metadata") else zarr_format
         warn_unknown("from_zarr", [key for key, value in given.items() if value])
         if hasattr(url, "metadata"):

@@ -56,7 +56,7 @@ def options_of(
     return priority, retries, first, most, milliseconds(time_limit or 0), start_ms | _flags
 
 
-def _rate_of(limit: str | float | None) -> float:
+def rate_of(limit: str | float | None) -> float:
     """Tasks a second, of "10/s", "100/m" or "5/h"."""
     count, _, unit = str(limit or 0).partition("/")
     rate = float(count) / {"": 1, "s": 1, "m": 60, "h": 3600}.get(unit, math.nan)
@@ -115,7 +115,7 @@ class Task:
             raise ValueError(f"the name of a task has {NAME_BYTES_MAX} bytes at most")
         self.run: Callable[..., Any] = functools.partial(function, self) if bind else function
         self.autoretry_for = tuple(autoretry_for)
-        self.rate = _rate_of(rate_limit)
+        self.rate = rate_of(rate_limit)
         self.options = {"max_retries": 3 if bind or self.autoretry_for else 0, **options}
         # A time limit is a reason to retry only if the user has asked for that.
         self._is_limit_final = "max_retries" not in options and not issubclass(

@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the queue holds for a task, as one of Celery's states.
+
+A result is normally the value itself. If there is more to say it is an *envelope*, which has the
+type of keywords and so cannot be a task's own value. Its keys are all optional:
+
+value, pickled   the result
+state            the state, if it is not SUCCESS
+stops            tasks that take this result do not run
+children         the tasks that it has called
+forward          the id of a task that has taken its place
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from typing import Any, NamedTuple, cast
+
+from tessera import _tickets
+from tessera.celery import _content, exceptions, states
+
+Envelope = _tickets.Keywords
+
+UNKNOWN = "the scheduler does not know the task"
+
+
+class Meta(NamedTuple):
+    state: str = states.PENDING
+    result: Any = None
+    traceback: str | None = None
+    children: Any = ()
+
+
+def value_in(envelope: Envelope, conf: Any) -> Any:
+    if "pickled" not in envelope:
+        return envelope.get("value")
+    accepted = conf.result_accept_content or conf.accept_content
+    return _content.unpickled(envelope["pickled"], accepted)
+
+
+def _named(module: str | None, name: str, args: Any) -> Exception:
+    """Return an exception of this class, or of a new one with its name if that is not loaded."""
+    kind: Any = getattr(sys.modules.get(module or "builtins"), "__dict__", {}).get(name)
+    if not (isinstance(kind, type) and issubclass(kind, Exception)):
+        kind = type(name, (Exception,), {"__module__": module or __name__})
+    error: Exception = cast(Any, kind).__new__(kind)
+    error.args = tuple(args) if isinstance(args, (list, tuple)) else (args,)
+    return error
+
+
+def reported(state: str, meta: Any) -> Meta:
+    """Return the Meta of update_state(). Failures are described by a dict, as in Celery."""
+    if state in states.EXCEPTION_STATES and isinstance(meta, dict) and "exc_type" in meta:
+        meta = _named(meta.get("exc_module"), str(meta["exc_type"]), meta.get("exc_message", ()))
+    return Meta(state, meta)
+
+
+def failed(status: str, text: str) -> Meta:
+    """Return the Meta of a task that has ended with this status and message."""
+    head, _, trace = text.partition("\f")[0].partition("\n\nOn the worker:\n")
+    if status == "TESS_ECANCELLED":
+        reason = "expired" if head.endswith("expired") else "revoked"
+        return Meta(states.REVOKED, exceptions.TaskRevokedError(reason))
+    error = _tickets.exception_of(status, text)
+    if limit := status == "TESS_ETIMEOUT" and re.search(r"limit of (\S+) s is over", head):
+        error = exceptions.TimeLimitExceeded(
+            int(limit[1]) if limit[1].isdigit() else float(limit[1])
+        )
+    elif status == "TESS_ELOST":
+        error = exceptions.WorkerLostError(head)
+    elif type(error) is _tickets.TaskError:
+        raised = re.search(r": raised ([\w.]+):(\w+): (.*)", head, re.DOTALL)
+        error = _named(raised[1], raised[2], raised[3]) if raised else error
+    return Meta(states.FAILURE, error, trace or None)
+
+
+def in_progress(progress: Any) -> Meta:
+    """Return the Meta of an unfinished task, from the value that the scheduler has for it."""
+    if isinstance(progress, bytes):
+        return failed("TESS_EIO", progress.decode(errors="replace"))._replace(state=states.RETRY)
+    return Meta() if progress is None else reported(*progress)

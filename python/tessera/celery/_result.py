@@ -1,0 +1,341 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The result of one task."""
+
+from __future__ import annotations
+
+import collections
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from tessera import _core, _tickets
+from tessera.celery import _content, _current, _ids, _outcome, exceptions, states
+from tessera.celery._current import local
+from tessera.celery._outcome import Envelope, Meta
+
+LOOK_SECONDS = 0.05  # between two looks at a task that the scheduler does not know yet
+VACATE_SECONDS = 5.0
+NEVER_JOIN = (
+    "Never call result.get() within a task! Use a chain or a chord, or pass "
+    "disable_sync_subtasks=False"
+)
+
+KILLING = ("NONE", "TERM", "KILL", "9", "15")
+
+_MORE = Envelope()  # in place of a result that needs a closer look
+_asking = threading.Lock()  # for ticket_progress()
+
+
+def check_join(disable_sync_subtasks: bool) -> None:
+    if disable_sync_subtasks and not local.may_join:
+        raise RuntimeError(NEVER_JOIN)
+
+
+class AsyncResult:
+    """The result of the task with this id. An id that the scheduler does not know is PENDING."""
+
+    TimeoutError = exceptions.TimeoutError
+
+    parent: Any = None
+    ignored = False
+    name = args = kwargs = worker = retries = queue = None  # Celery's without result_extended
+
+    _id: str | None = None
+    _home: Any = None
+    _handle: object = None
+    _followed: int = 0  # the number of the task that has taken this one's place
+    _final: Meta | None = None
+
+    def __init__(self, id: Any, backend: Any = None, app: Any = None, parent: Any = None) -> None:
+        if id is None:
+            raise ValueError("AsyncResult requires valid id, not None")
+        self.app, self.parent = app or _current.app(), parent
+        self._id, self._number = str(id), _ids.number_of(str(id))
+
+    @property
+    def id(self) -> str:
+        return self._id or _ids.text_of(self._number)
+
+    task_id = id
+
+    def _attach(self, number: int) -> bool:
+        """Ask for the task with this number, and return whether the scheduler knows it."""
+        self.app._announce()
+        try:
+            self._home = _tickets.session()
+            handle = _core.ticket_open(self._home, "attach", f"{number:016x}")
+        except ConnectionError as error:
+            raise exceptions.OperationalError(str(error)) from error
+        is_lost = _core.ticket_status(handle) == "TESS_ELOST"
+        is_known = not is_lost or _outcome.UNKNOWN not in _core.ticket_outcome(handle, self._home)
+        self._handle = handle if is_known else None
+        return is_known
+
+    def _open(self) -> object:
+        """Return the handle of the task, or None. That of a parent process is closed."""
+        handle = self._handle
+        if handle is None or _core.ticket_status(handle) == "TESS_ECLOSED":
+            self._attach(self._followed or self._number)
+        return self._handle
+
+    def _ticket(self) -> _tickets.Ticket:
+        """Return what stands for this result as the feed of another task."""
+        if (handle := self._open()) is None:
+            raise exceptions.WorkerLostError(f"{self.id}: {_outcome.UNKNOWN}")
+        return _tickets.Ticket(self._home, handle)
+
+    def _settle(self) -> Meta | None:
+        """Return the final state, or None if the task has not ended. It follows replacements."""
+        while self._final is None and (handle := self._open()) is not None:
+            if (status := _core.ticket_status(handle)) == "TESS_RUNNING":
+                break
+            value = _core.ticket_outcome(handle, self._home)
+            if status != "TESS_OK":
+                self._final = _outcome.failed(status, value)
+            elif type(value) is not Envelope:
+                self._final = Meta(states.SUCCESS, value)
+            elif "forward" in value:
+                self._followed, self._handle = _ids.number_of(value["forward"]), None
+            else:
+                state = value.get("state", states.SUCCESS)
+                shown = None if state == states.PENDING else _outcome.value_in(value, self.app.conf)
+                self._final = _outcome.reported(state, shown)._replace(
+                    children=value.get("children", ())
+                )
+        return self._final
+
+    def _meta(self) -> Meta:
+        if self._settle() is None and (handle := self._handle) is not None:
+            with _asking:
+                progress = _core.ticket_progress(handle)
+            return self._settle() or _outcome.in_progress(progress)
+        return self._final or Meta()
+
+    def _pause(self, seconds: float) -> None:
+        """Wait until the task has ended, but no longer than `seconds`."""
+        if (handle := self._handle) is None or self._final is not None:
+            time.sleep(min(seconds, LOOK_SECONDS))
+            return
+        try:
+            _core.ticket_wait((handle,), int(1000 * min(seconds, _tickets.SLICE_SECONDS) + 0.999))
+        except ConnectionError as error:
+            raise exceptions.OperationalError(str(error)) from error
+        except TimeoutError as error:  # a worker may yet come
+            function = str(error).rpartition(" offers ")[2]
+            _current.say_once(f"waiting for a worker that has the task and queue {function}")
+
+    def _message(self, meta: Meta) -> dict[str, Any]:
+        told = {"status": meta.state, "result": meta.result, "traceback": meta.traceback}
+        return told | {"children": list(meta.children), "task_id": self.id}
+
+    def _wait(self, timeout: Any, interval: float, on_message: Any, on_interval: Any) -> Meta:
+        deadline, called, last = _tickets.Deadline(timeout or None), time.monotonic(), Meta()
+        while True:
+            meta = self._meta() if on_message else self._settle() or last
+            if on_message and meta != last:
+                on_message(self._message(last := meta))
+            if self._final is not None and meta.state in states.READY_STATES:
+                return meta
+            if deadline.left() == 0:
+                raise exceptions.TimeoutError("The operation timed out.")
+            self._pause(min(deadline.left(), interval, LOOK_SECONDS if on_message else interval))
+            if on_interval and time.monotonic() - called >= interval:
+                called = time.monotonic()
+                on_interval()
+
+    def get(
+        self,
+        timeout: float | None = None,
+        propagate: bool = True,
+        interval: float = 0.5,
+        no_ack: bool = True,
+        follow_parents: bool = True,
+        callback: Callable[[str, Any], Any] | None = None,
+        on_message: Callable[[dict[str, Any]], Any] | None = None,
+        on_interval: Callable[[], Any] | None = None,
+        disable_sync_subtasks: bool = True,
+    ) -> Any:
+        """Wait for the result. A failure is raised, or without `propagate` returned."""
+        if self.ignored:
+            return None
+        if not local.may_join:
+            check_join(disable_sync_subtasks)
+        if (handle := self._handle) is not None and not (callback or on_message):
+            value = _core.ticket_take(
+                handle, self._home, 0 if timeout and timeout < 1 else 20, _MORE
+            )
+            if type(value) is not Envelope:
+                return value
+        meta = self._wait(timeout, interval, on_message, on_interval)
+        if propagate and meta.state in states.PROPAGATE_STATES:
+            for before in reversed(list(self._parents()) if follow_parents else []):
+                before.maybe_throw()
+            self.maybe_throw()
+        if callback is not None:
+            callback(self.id, meta.result)
+        return meta.result
+
+    wait = get
+
+    def _parents(self) -> Iterator[AsyncResult]:
+        """Yield the tasks before this one in its chain, but not the members of groups."""
+        node = self.parent
+        while node is not None:
+            if isinstance(node, AsyncResult):
+                yield node
+            node = node.parent
+
+    def maybe_throw(self, propagate: bool = True, callback: Any = None) -> Any:
+        """Raise the failure if there is one. Otherwise return the result so far."""
+        meta = self._meta()
+        if propagate and meta.state in states.PROPAGATE_STATES:
+            is_error = isinstance(meta.result, BaseException)
+            raise meta.result if is_error else exceptions.TaskError(meta.result)
+        if callback is not None:
+            callback(self.id, meta.result)
+        return meta.result
+
+    maybe_reraise = maybe_throw
+
+    @property
+    def state(self) -> str:
+        """PENDING, STARTED, RETRY, SUCCESS, FAILURE, REVOKED, or what the task has reported."""
+        return self._meta().state
+
+    @property
+    def result(self) -> Any:
+        """The return value, the exception, or the `meta` that the task has reported."""
+        return self._meta().result
+
+    status, info = state, result
+
+    @property
+    def traceback(self) -> str | None:
+        return self._meta().traceback
+
+    @property
+    def children(self) -> list[Any] | None:
+        """The results of the tasks that this one has called, once it has ended."""
+        from tessera.celery.result import result_from_tuple
+
+        meta = self._settle()
+        return meta and [result_from_tuple(one, self.app) for one in meta.children]
+
+    def ready(self) -> bool:
+        return self.state in states.READY_STATES
+
+    def successful(self) -> bool:
+        return self.state == states.SUCCESS
+
+    def failed(self) -> bool:
+        return self.state == states.FAILURE
+
+    def iterdeps(self, intermediate: bool = False) -> Iterator[tuple[Any, Any]]:
+        """Yield this result and its descendants, each after its parent."""
+        pairs: collections.deque[tuple[Any, Any]] = collections.deque([(None, self)])
+        while pairs:
+            yield (pair := pairs.popleft())
+            if pair[1].ready():
+                pairs.extend((pair[1], child) for child in pair[1].children or ())
+            elif not intermediate:
+                raise exceptions.IncompleteStream
+
+    def collect(self, intermediate: bool = False, **kwargs: Any) -> Iterator[tuple[Any, Any]]:
+        """Yield this result and its descendants with their values."""
+        return ((node, node.get(**kwargs)) for _, node in self.iterdeps(intermediate))
+
+    def get_leaf(self) -> Any:
+        return list(self.collect())[-1][1]
+
+    def revoke(self, terminate: bool = False, signal: Any = None, **unused: Any) -> None:
+        """Keep the task from starting. With `terminate`, kill it if it has started."""
+        if str(getattr(signal, "name", signal)).removeprefix("SIG").upper() not in KILLING:
+            raise exceptions.NotSupported(f"revoke with the signal {signal}")
+        for option in unused:
+            _current.say_once(f"the option {option} of revoke has no effect")
+        self._settle()
+        if (handle := self._handle) is not None:
+            if terminate:
+                _core.ticket_terminate(handle, 0)
+            else:
+                _core.ticket_revoke(handle)
+            _core.ticket_detach(handle)  # which waits for the scheduler
+
+    def _report(self, state: Any, meta: Any) -> None:
+        if self._settle() is not None or (handle := self._handle) is None:
+            _current.say_once("update_state has no effect on a task that is unknown or has ended")
+        else:
+            _core.ticket_report(handle, [state, _content.as_json(meta)])
+
+    def forget(self) -> None:
+        """Let the scheduler drop this result and those before it in its chain."""
+        node: Any = self
+        while isinstance(node, AsyncResult):
+            node._settle()
+            for number in {node._followed, node._number} - {0}:
+                if node._attach(number):
+                    _core.ticket_forget(node._handle)
+                    _core.ticket_detach(node._handle)
+            node._handle, node._followed, node._final = None, 0, None
+            node = node.parent
+        if node is not None:
+            node.forget()
+
+    def _vacate(self) -> None:
+        """Make this id free for a new task, whose result replaces that of an earlier one."""
+        deadline = _tickets.Deadline(VACATE_SECONDS)
+        while self._attach(self._number):
+            if self._settle() is None or deadline.left() == 0:
+                raise ValueError(f"the task id {self.id!r} is that of a task that is still in use")
+            self.forget()
+
+    def as_tuple(self) -> Any:
+        return (self.id, self.parent and self.parent.as_tuple()), None
+
+    def as_list(self) -> list[str]:
+        return [self.id, *(self.parent.as_list() if self.parent else ())]
+
+    __json__ = as_tuple
+
+    def __getattr__(self, name: str) -> Any:
+        is_lacking = name in ("backend", "date_done", "graph", "then")
+        raise exceptions.NotSupported(f"AsyncResult.{name}") if is_lacking else AttributeError(name)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return AsyncResult, (self.id, None, None, self.parent)
+
+    def __eq__(self, other: object) -> bool:
+        return self.id == (other.id if isinstance(other, AsyncResult) else other)
+
+    def __hash__(self) -> int:
+        return hash(self.id)
+
+    def __str__(self) -> str:
+        return self.id
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__}: {self.id}>"
+
+
+class EagerResult(AsyncResult):
+    """The result of a task that has run in this process."""
+
+    def __init__(self, id: Any, ret_value: Any, state: str, traceback: str | None = None) -> None:
+        super().__init__(id)
+        self._final = Meta(state, ret_value, traceback)
+
+    def _wait(self, timeout: Any, interval: float, on_message: Any, on_interval: Any) -> Meta:
+        return self._meta()
+
+    def ready(self) -> bool:
+        return True
+
+    def revoke(self, terminate: bool = False, signal: Any = None, **unused: Any) -> None:
+        self._final = self._meta()._replace(state=states.REVOKED)
+
+    def forget(self) -> None:
+        """Do nothing, since no scheduler has the result."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return EagerResult, (self.id, self.result, self.state, self.traceback)

@@ -1,0 +1,223 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Turns a call with Celery's options into a task of the queue.
+
+What only the worker needs travels in a *header*: a dict under the keyword "". A call without
+options has none. Its "feed" is the result that the task waits for: a ticket, or a list for a group.
+"""
+
+from __future__ import annotations
+
+import datetime
+import math
+import time
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from tessera import _tickets
+from tessera.celery import _content, _ids, _routes, signals
+from tessera.celery._current import local, say_once
+from tessera.celery.exceptions import EncodeError, OperationalError
+from tessera.celery.result import AsyncResult, ResultSet
+from tessera.tasks._task import UINT32_MAX, milliseconds
+
+ERRBACK_TASK = "celery.errback"
+
+# The worker decides about retries, and any time limit is final.
+FLAGS = _tickets.FINAL_LIMIT | _tickets.HARD_LIMIT
+
+# Attributes of a task that are the defaults of its calls.
+OF_TASKS = (
+    *("queue", "routing_key", "exchange", "priority", "expires", "serializer"),
+    *("time_limit", "soft_time_limit"),
+)
+# Options that the header carries as they are.
+CARRIED = (
+    *("time_limit", "soft_time_limit", "priority", "shadow", "retries", "parent_id", "root_id"),
+    *("group_id", "group_index", "is_fed", "is_input", "headers", "ignore_result"),
+)
+
+
+def timestamp(moment: Any) -> float:
+    """As in Celery, a datetime without a time zone is in UTC."""
+    if isinstance(moment, str):
+        moment = datetime.datetime.fromisoformat(moment)
+    aware = moment if moment.tzinfo else moment.replace(tzinfo=datetime.UTC)
+    return float(aware.timestamp())
+
+
+def listed(links: Any) -> list[Any]:
+    return list(links) if isinstance(links, (list, tuple)) else [links] if links else []
+
+
+def _tickets_of(feed: Any) -> Any:
+    return [_tickets_of(one) for one in feed] if isinstance(feed, ResultSet) else feed._ticket()
+
+
+def _ids_of(feed: Any) -> Any:
+    return [_ids_of(one) for one in feed] if isinstance(feed, ResultSet) else feed.id
+
+
+def _take_times(options: dict[str, Any], header: dict[str, Any]) -> None:
+    countdown, eta = options.pop("countdown", None), options.pop("eta", None)
+    expires = options.pop("expires", None)
+    if countdown and "feed" in header:
+        header["countdown"] = countdown
+    elif countdown or eta:
+        header["eta"] = time.time() + countdown if countdown else timestamp(eta)
+    if not isinstance(expires, (int, float, type(None))):
+        header["expires"] = timestamp(expires)
+    elif expires is not None and "feed" in header:
+        say_once(
+            "`expires` in seconds has no effect on a task that follows another; use a datetime"
+        )
+    elif expires is not None:
+        header["expires"] = time.time() + expires
+
+
+def _take_header(options: dict[str, Any]) -> dict[str, Any]:
+    header = {key: options.pop(key) for key in CARRIED if key in options}
+    for key in ("link", "link_error"):
+        if links := listed(options.pop(key, None)):
+            header[key] = _content.as_json(links)
+    if (feed := options.pop("feed", None)) is not None:
+        header["feed"] = _tickets_of(feed)
+        if isinstance(feed, ResultSet):
+            header["feed_ids"] = _ids_of(feed)
+            if feed.parent is not None and "link_error" in header:
+                header["before"] = _tickets_of(feed.parent)
+    _take_times(options, header)
+    if header.get("soft_time_limit", 0) > header.get("time_limit", math.inf):
+        raise ValueError("soft_time_limit must be less than or equal to time_limit")
+    return header
+
+
+def queue_options(app: Any, header: Mapping[str, Any], is_kept: bool) -> _tickets.Options:
+    """Return the options of the queue for a task with this header."""
+    flags = FLAGS | (_tickets.DETACHED if is_kept else 0)
+    start = max(0, header.get("countdown") or header.get("eta") or 0)
+    flags |= _tickets.AFTER_INPUTS if "countdown" in header else 0
+    flags |= _tickets.ANY_OUTCOME if "feed_ids" in header or "watched" in header else 0
+    priority = int(header.get("priority", 0))
+    if priority and str(app.conf.broker_url).startswith(("redis", "sentinel")):
+        priority = -priority  # with Redis, 0 is the highest
+    start_ms = min(math.ceil(1000 * start), _tickets.START_MS_MAX)
+    return priority, UINT32_MAX, 0, 0, milliseconds(header.get("time_limit", 0)), start_ms | flags
+
+
+def call(
+    app: Any, function: str, args: Sequence[Any], kwargs: Any, options: Any, number: int = 0
+) -> AsyncResult:
+    """Submit to the queue, and return the result."""
+    result = AsyncResult.__new__(AsyncResult)
+    result.app = app
+    result._number = number = number or _ids.new_number()
+    try:
+        result._home = home = _tickets.session()
+        result._handle = _tickets.call(home, function, args, kwargs, options, number)
+    except ConnectionError as error:
+        raise OperationalError(f"{error}; `tessera -A APP worker` starts a scheduler") from error
+    except TypeError as error:
+        raise EncodeError(f"{function.rpartition('@')[0]}: {error}") from error
+    return result
+
+
+def submit(
+    app: Any, name: str, queue: str, message: tuple[Any, Any, dict[str, Any]], number: int = 0
+) -> AsyncResult:
+    """Submit the args, kwargs and header of a task.
+
+    A task that is killed cannot call its error callbacks, so another task watches its outcome.
+    """
+    args, kwargs, header = message
+    is_kept = not header.get("ignore_result") or header.get("is_input", False)
+    options = queue_options(app, header, is_kept)
+    keywords = {**kwargs, "": header} if header else kwargs
+    result = call(app, _routes.function_name(name, queue), args, keywords, options, number)
+    if "link_error" in header:
+        watch = {"watched": result._ticket(), "link_error": header["link_error"]}
+        watch |= {"id": header.get("id", result.id), "task": name, "before": header.get("feed")}
+        function = _routes.function_name(ERRBACK_TASK, queue)
+        call(app, function, (), {"": watch}, queue_options(app, watch, False))
+    return result
+
+
+def resolved(
+    app: Any, name: str, task: Any, call: tuple[Any, Any], given: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the options of a call: those given, else the task's, else those of its route."""
+    options: dict[str, Any] = {key: getattr(task, key, None) for key in OF_TASKS}
+    options["ignore_result"] = getattr(task, "_hides_errors", False) or None
+    options = {key: value for key, value in (*options.items(), *given.items()) if value is not None}
+    route = _routes.route_of(app.conf, options.pop("route_name", name), (*call, options), task)
+    options = route | options
+    if (parent := local.served) is not None:
+        options = {"parent_id": parent.id, "root_id": parent.root_id} | options
+        if app.conf.task_inherit_parent_priority and "priority" in parent._header:
+            options.setdefault("priority", parent._header["priority"])
+    return options
+
+
+def _take_number(app: Any, options: dict[str, Any], header: dict[str, Any]) -> int:
+    """A task that replaces another has that one's id as an alias, and a number of its own."""
+    alias, given = options.pop("alias", None), options.pop("task_id", None)
+    if alias is not None:
+        header["id"] = alias
+    if given is None or alias is not None:
+        return _ids.new_number()
+    AsyncResult(str(given), app=app)._vacate()
+    number = _ids.number_of(str(given))
+    if _ids.text_of(number) != given:
+        header["id"] = str(given)
+    return number
+
+
+def send(
+    app: Any, name: str, task: Any, args: Any, kwargs: Any, given: Mapping[str, Any]
+) -> AsyncResult:
+    """Call the task `name`, whose object is `task` if this process has one."""
+    if not isinstance(args, (list, tuple)) or not isinstance(kwargs, Mapping):
+        raise TypeError(f"{name}: args must be a list or a tuple, and kwargs a mapping")
+    app.finalize()
+    app._announce()
+    options = resolved(app, name, task, (args, kwargs), given)
+    queue, header = _routes.take_queue(app.conf, options), _take_header(options)
+    number = _take_number(app, options, header)
+    serializer = options.pop("serializer", app.conf.task_serializer)
+    is_child = options.pop("add_to_parent", True)
+    if serializer not in ("json", "pickle"):
+        options[f"serializer={serializer!r}"] = None
+    for key in options:
+        say_once(f"the option {key} has no effect")
+    own = {"id": header.get("id") or _ids.text_of(number), "task": name}
+    told = {"body": (args, kwargs, {}), "exchange": "", "routing_key": queue}
+    headers = dict(header.pop("headers", ())) | own
+    signals.before_task_publish.send(name, headers=headers, properties={}, **told)
+    if extra := {key: value for key, value in headers.items() if key not in own}:
+        header["headers"] = _content.as_json(extra)
+    if serializer == "pickle":
+        header["pickled"], args, kwargs = _content.pickled((args, kwargs)), (), {}
+    result = submit(app, name, queue, (*_content.as_json((args, kwargs)), header), number)
+    result._id = None if given.get("alias") else own["id"]
+    result.ignored = bool(header.get("ignore_result", task is not None and task.ignore_result))
+    signals.after_task_publish.send(name, headers=headers, **told)
+    if is_child and local.served is not None and local.served._task.trail:
+        local.served.children.append(result)
+    return result
+
+
+def plan_of(task: Any) -> tuple[Any, ...] | None:
+    """Return what all calls of `task` without options have in common, unless those need a header.
+
+    That is the application, the name and the options for the queue.
+    """
+    app, conf = task.app, task.app.conf
+    app.finalize()
+    is_watched = signals.before_task_publish.receivers or signals.after_task_publish.receivers
+    if conf.task_always_eager or is_watched or not _routes.is_static(conf):
+        return None
+    options = resolved(app, task.name, task, ((), {}), {})
+    function = _routes.function_name(task.name, _routes.take_queue(conf, options))
+    if options != {"serializer": "json"} or task.ignore_result:
+        return None
+    app._announce()
+    return app, function, queue_options(app, {}, True)

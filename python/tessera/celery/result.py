@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The results of tasks and of groups."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator
+from typing import Any
+
+from tessera.celery import _current
+from tessera.celery._group_result import GroupResult, ResultSet
+from tessera.celery._result import AsyncResult, EagerResult
+
+__all__ = [
+    "AsyncResult",
+    "EagerResult",
+    "GroupResult",
+    "ResultSet",
+    "allow_join_result",
+    "result_from_tuple",
+]
+
+
+@contextlib.contextmanager
+def allow_join_result() -> Iterator[None]:
+    """Let a task wait for other tasks within a with-statement."""
+    before, _current.local.may_join = _current.local.may_join, True
+    try:
+        yield
+    finally:
+        _current.local.may_join = before
+
+
+def result_from_tuple(parts: Any, app: Any = None) -> Any:
+    """Return the result whose `as_tuple()` is `parts`."""
+    if isinstance(parts, (AsyncResult, ResultSet)):
+        return parts
+    (name, before), members = parts
+    parent = result_from_tuple(before, app) if before else None
+    if members is None:
+        return AsyncResult(name, app=app, parent=parent)
+    return GroupResult(name, [result_from_tuple(one, app) for one in members], parent, app=app)

@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stopping tasks, tasks that wait for tasks, and what travels without pickle. There is one runner."""
+
+import datetime
+import decimal
+import pathlib
+import uuid
+import zoneinfo
+from concurrent.futures import CancelledError
+
+import offered_tasks as offered
+import pytest
+from daemons import PATIENCE, Daemons, until
+from tessera import _tickets, messages, tasks
+from tessera.distributed import Client
+
+BERLIN = zoneinfo.ZoneInfo("Europe/Berlin")
+VALUES = [
+    datetime.datetime(2020, 1, 2, 3, 4, 5, 6),
+    datetime.datetime(2020, 1, 2, tzinfo=datetime.timezone(datetime.timedelta(hours=-3.5))),
+    datetime.datetime(2020, 10, 25, 2, 30, tzinfo=BERLIN, fold=1),
+    datetime.date.min,
+    datetime.time(1, 2, tzinfo=datetime.UTC),
+    datetime.timedelta(-5, 7, 9),
+    decimal.Decimal("-1.10E+400"),
+    uuid.UUID(int=5),
+    {(1, uuid.UUID(int=1))},
+    {frozenset({2}): set()},
+    pathlib.Path("/a b/\udcff"),
+    pathlib.PurePosixPath("a"),
+    pathlib.PureWindowsPath("c:/a"),
+]
+
+
+@pytest.fixture(scope="module")
+def client(tmp_path_factory):
+    with Daemons(tmp_path_factory.mktemp("control")) as daemons:
+        daemons.scheduler()
+        daemons.worker("--python-module", offered.__file__)
+        with Client(daemons.file, timeout=PATIENCE) as opened:
+            yield opened
+
+
+def test_types_of_the_standard_library_travel(client):
+    assert repr(offered.echo.delay(*VALUES).get(PATIENCE)[0]) == repr(tuple(VALUES))
+    messages.send(VALUES, "types")
+    assert repr(messages.receive("types", PATIENCE)) == repr(VALUES)
+    with pytest.raises(TypeError, match="a Day cannot travel"):
+        offered.echo.delay(type("Day", (datetime.date,), {})(2020, 1, 2))
+
+
+def test_exception_keeps_its_attributes(client):
+    for error in (
+        offered.break_down.delay(VALUES).get(PATIENCE, propagate=False),
+        client.submit(offered.break_down, VALUES).exception(PATIENCE),
+    ):
+        assert type(error) is offered.Detailed
+        assert str(error) == str(offered.Detailed(5, extra=None))
+        assert (error.errno, error.filename, error.slotted) == (5, "a file", (1, b"\xff"))
+        assert (repr(error.extra), error.lock) == (repr(VALUES), "range(0, 3)")
+
+
+def test_large_attribute_is_cut_and_the_others_stay(client):
+    error = offered.break_down.delay("é" * 10**6).get(PATIENCE, propagate=False)
+    assert error.extra.strip("é") == "..."
+    assert error.errno == 5
+    assert "raise Detailed" in error.__notes__[-1]
+
+
+def test_tasks_that_wait_for_tasks_end(client):
+    results = [offered.fibonacci.delay(n) for n in range(8)]
+    assert [result.get(PATIENCE) for result in results] == [0, 1, 1, 2, 3, 5, 8, 13]
+
+
+def has_ended(pid):
+    try:
+        return ") Z " in pathlib.Path(f"/proc/{pid}/stat").read_text()
+    except OSError:
+        return True
+
+
+@pytest.mark.parametrize("how", ["time limit", "terminate", "revoke, then terminate", "cancel"])
+def test_stopped_task_takes_its_programs_along(client, tmp_path, how):
+    path, limit = tmp_path / "pid", {"time_limit": 0.5} if how == "time limit" else {}
+    if how == "cancel":
+        result = client.submit(offered.run_program, str(path))
+    else:
+        result = offered.run_program.apply_async((str(path),), **limit)
+    pid = int(until(lambda: path.exists() and path.read_text()))
+    if how.startswith("revoke"):
+        result.revoke()
+    if how.endswith("terminate"):
+        result.revoke(terminate=True)
+    if how == "cancel":
+        assert result.cancel()
+    with pytest.raises(tasks.TimeLimitExceeded if limit else CancelledError):
+        _tickets.Ticket.outcome(result, PATIENCE)
+    until(lambda: has_ended(pid))
+    assert offered.add.delay(1, 2).get(PATIENCE) == 3
