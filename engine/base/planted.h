@@ -19,6 +19,8 @@
     X(leaked_reservation, "a worker's memory stays reserved for an attempt that was lost")         \
     X(missed_wakeup, "a worker that was turned away for lack of memory is never looked at again")  \
     X(uncounted_kill, "the death of a worker is not held against the task that it ran")            \
+    X(held_up, "tasks stay with a worker whose threads are held, though another one is idle")      \
+    X(blamed_neighbor, "a task keeps running beside the function that has killed its worker")      \
     X(forgotten_users, "users of a lost chunk that were ready stay ready")                         \
     X(lost_retry, "a task that failed is not tried again")                                         \
     X(reused_sequence, "an attempt has the number of the one before")                              \

@@ -22,7 +22,7 @@
 enum { KILLED_MAX = 4096, ROUNDS_MAX = 16, TEXT_MAX = 4096 };
 
 // Fields of /proc/PID/stat, counted from the one after the name.
-enum { FIELD_PARENT = 1, FIELD_TIMES = 11, TIME_COUNT = 4 };
+enum { FIELD_PARENT = 1, FIELD_TIMES = 11, TIME_COUNT = 4, FIELD_SIZES = 20, SIZE_COUNT = 2 };
 
 struct kinship {
     pid_t process;
@@ -169,6 +169,19 @@ tsi_process_kill_descendants(pid_t root)
     }
 }
 
+void
+tsi_process_kill_children_of_thread(pid_t thread)
+{
+    kin_list children = {0};
+    add_children_of_thread(&children, getpid(), thread);
+    for (size_t i = 0; i < children.count; i++) {
+        kill(children.items[i].process, SIGSTOP);
+        tsi_process_kill_descendants(children.items[i].process);
+        kill(children.items[i].process, SIGKILL);
+    }
+    tsi_vec_fini(&children);
+}
+
 // False if the file has no such line.
 static bool
 add_kib(pid_t process, const char *name, const char *label, uint64_t *bytes)
@@ -196,6 +209,14 @@ family_of(const kin_list *tree, size_t at, const struct tsi_process_family *fami
     return 0;
 }
 
+// Between vfork() and exec(), a child shows all the memory of its parent as its own.
+static bool
+is_twin(const struct kinship *one)
+{
+    return sum_fields(one->process, FIELD_SIZES, SIZE_COUNT) ==
+           sum_fields(one->parent, FIELD_SIZES, SIZE_COUNT);
+}
+
 void
 tsi_process_measure(struct tsi_process_family *families, size_t count)
 {
@@ -212,7 +233,9 @@ tsi_process_measure(struct tsi_process_family *families, size_t count)
     for (size_t i = 0; i < tree.count; i++) {
         const pid_t process = tree.items[i].process;
         struct tsi_process_family *family = &families[tree.items[i].family];
-        if (family->count == 1 || !add_kib(process, "smaps_rollup", "Pss_Anon:", &family->bytes)) {
+        const bool is_counted = process == family->head || !is_twin(&tree.items[i]);
+        if (is_counted && (family->count == 1 ||
+                           !add_kib(process, "smaps_rollup", "Pss_Anon:", &family->bytes))) {
             (void)add_kib(process, "status", "RssAnon:", &family->bytes);
         }
         family->cpu_ns += sum_fields(process, FIELD_TIMES, TIME_COUNT) * tick_ns;

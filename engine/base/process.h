@@ -16,6 +16,10 @@ size_t tsi_process_descendants(pid_t root, pid_t *found, size_t capacity);
 // Kills all descendants of `root`, including those in other process groups and sessions.
 void tsi_process_kill_descendants(pid_t root);
 
+// Kills the processes that a thread of this process has started, and their descendants. Does
+// nothing on a kernel that does not list the children of threads.
+void tsi_process_kill_children_of_thread(pid_t thread);
+
 // A process and its descendants, except those that belong to another family.
 struct tsi_process_family {
     pid_t head;

@@ -43,6 +43,7 @@ tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_c
     slot->input_count = input_count;
     slot->output = NULL;
     slot->place = NULL;
+    slot->mark = NULL;
     slot->is_apart = false;
     slot->is_made = false;
     atomic_store_explicit(&slot->cancelled, false, memory_order_relaxed);
@@ -136,12 +137,31 @@ end_task(struct tsi_attempt_slot *slot, tess_status status)
     }
 }
 
+static _Thread_local atomic_int *volatile own_mark;
+
+void
+tsi_attempts_mark_crash(void)
+{
+    if (own_mark != NULL) {
+        *own_mark = TSI_ATTEMPT_CRASHED;
+    }
+}
+
 static void
 execute(struct tsi_attempt_slot *slot, struct tsi_files *files)
 {
     struct tsi_exec_task task;
-    if (prepare_task(slot, files, &task)) {
-        end_task(slot, tsi_exec_run(&task, &slot->error));
+    if (!prepare_task(slot, files, &task)) {
+        return;
+    }
+    if (slot->mark != NULL) {
+        own_mark = slot->mark;
+        atomic_store_explicit(slot->mark, TSI_ATTEMPT_INSIDE, memory_order_release);
+    }
+    end_task(slot, tsi_exec_run(&task, &slot->error));
+    if (slot->mark != NULL) {
+        atomic_store_explicit(slot->mark, TSI_ATTEMPT_OUTSIDE, memory_order_release);
+        own_mark = NULL;
     }
 }
 
@@ -187,13 +207,17 @@ tsi_attempt_batch_end(struct tsi_attempt_batch *batch, struct tsi_attempts *atte
 }
 
 bool
-tsi_attempt_batch_next(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts)
+tsi_attempt_batch_take(const struct tsi_attempt_batch *batch, struct tsi_attempts *attempts,
+                       uint32_t *run)
 {
-    uint32_t run = 0;
-    if (batch->count >= TSI_ATTEMPT_BATCH || batch->last_ns - batch->first_ns >= GATHER_NS ||
-        !tsi_ring_take(&attempts->ring, &run)) {
-        return false;
-    }
+    return batch->count < TSI_ATTEMPT_BATCH && batch->last_ns - batch->first_ns < GATHER_NS &&
+           tsi_ring_take(&attempts->ring, run);
+}
+
+void
+tsi_attempt_batch_execute(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts,
+                          uint32_t run)
+{
     if (atomic_load_explicit(&attempts->waiting_count, memory_order_relaxed) > 0) {
         execute_in_gate(attempts, run, false);
     } else {
@@ -203,5 +227,15 @@ tsi_attempt_batch_next(struct tsi_attempt_batch *batch, struct tsi_attempts *att
     if (tsi_clock_ticks() - batch->last_ticks >= TICKS_TOGETHER) {
         tsi_attempt_batch_end(batch, attempts);
     }
+}
+
+bool
+tsi_attempt_batch_next(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts)
+{
+    uint32_t run = 0;
+    if (!tsi_attempt_batch_take(batch, attempts, &run)) {
+        return false;
+    }
+    tsi_attempt_batch_execute(batch, attempts, run);
     return true;
 }

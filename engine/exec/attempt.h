@@ -25,6 +25,9 @@ enum {
 
 static_assert((int)TSI_ATTEMPT_SLOTS <= (int)TSI_RING_CAPACITY, "there is room for all runs");
 
+// What a thread writes into the mark of a slot.
+enum tsi_attempt_mark { TSI_ATTEMPT_OUTSIDE, TSI_ATTEMPT_INSIDE, TSI_ATTEMPT_CRASHED };
+
 // From its start until its end is told, a slot is the thread's that took its number, but for
 // `cancelled`. What every task needs comes first.
 struct tsi_attempt_slot {
@@ -38,10 +41,12 @@ struct tsi_attempt_slot {
     struct tsi_buf *output; // how it ended: this, the duration, the error
     uint32_t duration_us;
     int op;
-    void *reader;  // the driver's: the job, if it must not end before this run
-    bool is_long;  // likewise: it is expected to take long
-    bool is_apart; // the place is a part of a larger array, with the strides below
-    bool is_made;  // the place holds the output already
+    void *reader;     // the driver's: the job, if it must not end before this run
+    atomic_int *mark; // likewise: says whether a thread is executing it; may be NULL
+    bool may_block;   // likewise: there is no telling how long it takes
+    bool is_long;     // likewise: it is expected to take long
+    bool is_apart;    // the place is a part of a larger array, with the strides below
+    bool is_made;     // the place holds the output already
     atomic_bool cancelled;
     struct tsi_error error; // its text is set if its status is not TESS_OK
     int64_t place_strides[TESS_NDIM_MAX];
@@ -71,6 +76,10 @@ void tsi_attempts_cancel(struct tsi_attempts *attempts);
 // Executes a run on an extra thread, and notes how long it took.
 void tsi_attempts_execute_waiting(struct tsi_attempts *attempts, uint32_t run);
 
+// Sets the mark of the slot that the calling thread executes, if there is one, to
+// TSI_ATTEMPT_CRASHED. For a signal handler.
+void tsi_attempts_mark_crash(void);
+
 // What one thread executed and has not told of.
 struct tsi_attempt_batch {
     size_t count;
@@ -84,6 +93,12 @@ struct tsi_attempt_batch {
 void tsi_attempt_batch_begin(struct tsi_attempt_batch *batch);
 // Executes the next task, if there is one and the batch is neither full nor old.
 bool tsi_attempt_batch_next(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts);
+// The same in two steps.
+bool tsi_attempt_batch_take(const struct tsi_attempt_batch *batch, struct tsi_attempts *attempts,
+                            uint32_t *run);
+void tsi_attempt_batch_execute(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts,
+                               uint32_t run);
+
 // Notes how long all of them took; before anybody is told.
 void tsi_attempt_batch_end(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts);
 

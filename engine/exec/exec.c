@@ -14,6 +14,7 @@
 #include "engine/exec/files.h"
 #include "engine/exec/operand.h"
 #include "engine/exec/run.h"
+#include "engine/program/user.h"
 
 tess_status
 tsi_run_take(struct tsi_run *run, size_t bytes, void **memory)
@@ -150,10 +151,7 @@ bool
 tsi_exec_makes_in_place(const struct tsi_chunk_op *op)
 {
 
-    const bool is_foreign =
-        op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_NONE &&
-        strncmp(op->call.function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) != 0;
-    return !op->is_planes && op->result_count == 0 && !is_foreign;
+    return !op->is_planes && op->result_count == 0 && !tsi_user_is_called(op);
 }
 
 bool

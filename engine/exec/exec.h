@@ -48,9 +48,6 @@ struct tsi_exec_task {
 // embedded.
 void tsi_exec_look_up(struct tsi_program *program, const char *worker);
 
-// The task whose function the calling thread is in, or NULL. A signal handler may ask.
-const struct tsi_exec_task *tsi_exec_in_function(void);
-
 // The error of a program that lacks a function.
 tess_status tsi_exec_fail_lacking(const struct tsi_program *program, struct tsi_error *error);
 

@@ -21,14 +21,6 @@ struct calling {
     struct tsi_error error;
 };
 
-static _Thread_local const struct tsi_exec_task *volatile in_function;
-
-const struct tsi_exec_task *
-tsi_exec_in_function(void)
-{
-    return in_function;
-}
-
 static void *
 take(tess_task *task, size_t bytes)
 {
@@ -118,9 +110,7 @@ call_into(struct tsi_run *run, tess_box *boxes, const int64_t *strides, void *ou
     }
     place_results(run, out, boxes + op->input_count);
     const struct tsi_scratch_mark mark = tsi_scratch_mark(run->scratch);
-    in_function = run->task;
     const tess_status returned = tsi_function_run(op->call.function, &calling.function);
-    in_function = NULL;
     const tess_status status = calling.is_short ? calling.error.status : returned;
     tsi_scratch_rewind(run->scratch, mark);
     if (status == TESS_OK) {

@@ -10,6 +10,7 @@
 #ifndef TSI_PROGRAM_EXCHANGE_H
 #define TSI_PROGRAM_EXCHANGE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -163,6 +164,13 @@ struct tsi_sequences {
 struct tsi_keys {
     const tsi_key *keys;
     size_t count;
+};
+
+// The tasks whose users' functions were running when a worker died.
+struct tsi_suspects {
+    const tsi_key *keys;
+    size_t count;
+    bool is_certain; // one of them ended the process, and nothing outside did
 };
 
 #endif

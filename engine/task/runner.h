@@ -33,6 +33,12 @@ void tsi_runner_substitute(void);
 // much. The runner fails its task with TESS_EMEMLIMIT, kills its descendants and exits with 124.
 #define TSI_RUNNER_MEMORY_SIGNAL (SIGRTMIN + 5)
 
+// The exit status of a runner that has ended itself in order to stop its task.
+enum { TSI_RUNNER_EXIT_ENDED = 124 };
+
+// A runner gets this signal when its worker dies, and kills its process group.
+#define TSI_RUNNER_ORPHAN_SIGNAL (SIGRTMIN + 6)
+
 // The variable by which a worker tells its runners that it logs JSON.
 #define TSI_RUNNER_LOG_JSON "TESSERA_RUNNER_LOG_JSON"
 

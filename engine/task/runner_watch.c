@@ -15,8 +15,6 @@
 #define LOOK_NS (20 * TSI_MILLISECOND)
 #define STOP_LOOK_NS (100 * TSI_MILLISECOND)
 
-enum { EXIT_OVERRUN = 124 };
-
 static atomic_bool is_over_memory;
 static atomic_int held_mib;
 
@@ -29,12 +27,20 @@ note_memory(int number, siginfo_t *info, void *context)
     is_over_memory = true;
 }
 
+static void
+die_with_group(int number)
+{
+    (void)number;
+    kill(getpgrp() == getpid() ? 0 : getpid(), SIGKILL);
+}
+
 void
 tsi_runner_watch_memory(void)
 {
     const struct sigaction action = {.sa_sigaction = note_memory,
                                      .sa_flags = SA_SIGINFO | SA_RESTART};
     sigaction(TSI_RUNNER_MEMORY_SIGNAL, &action, NULL);
+    sigaction(TSI_RUNNER_ORPHAN_SIGNAL, &(struct sigaction){.sa_handler = die_with_group}, NULL);
 }
 
 void
@@ -88,7 +94,7 @@ exit_if_due(const struct tsi_runner *runner, uint64_t now)
     }
     if (is_heard && (job != NULL ? now >= job->exit_ns : is_over_memory)) {
         tsi_process_kill_descendants(getpid());
-        _exit(EXIT_OVERRUN);
+        _exit(TSI_RUNNER_EXIT_ENDED);
     }
 }
 

@@ -9,7 +9,7 @@
 
 #include "engine/base/reads.h"
 #include "engine/function/function.h"
-#include "python/core/py.h"
+#include "python/core/py_interrupt.h"
 
 static _Thread_local int calls_back; // that are under way
 
@@ -123,6 +123,8 @@ run_task(tess_task *task)
 {
     keep_thread_state();
     const PyGILState_STATE gil = PyGILState_Ensure();
+    struct tsi_py_interruptible interruptible;
+    tsi_py_interrupt_enter(&interruptible, task);
     calls_back++;
     PyObject *failure = tsi_py_call_back(
         "tessera._kernels", "run_stages",
@@ -132,6 +134,7 @@ run_task(tess_task *task)
                                      ((struct tsi_function_task *)task)->input_strides, PyBUF_READ),
                       describe_boxes(task->results, task->result_count, NULL, PyBUF_WRITE)));
     calls_back--;
+    tsi_py_interrupt_leave(&interruptible);
     tess_status status = TESS_OK;
     if (failure != Py_None) {
         const char *text = failure != NULL ? PyUnicode_AsUTF8AndSize(failure, NULL) : NULL;
@@ -187,6 +190,7 @@ tsi_py_function_init(PyObject *module)
         PyErr_SetString(PyExc_ImportError, "the function \"python\" cannot be registered");
         return -1;
     }
+    tsi_py_interrupt_init();
     if (PyModule_AddFunctions(module, methods) < 0) {
         return -1;
     }

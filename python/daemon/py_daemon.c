@@ -65,6 +65,19 @@ register_functions(struct tsi_worker_options *options)
            (!options->allow_pickle || tess_function_register(&noted) == TESS_OK);
 }
 
+// The traceback has been printed, but that may have gone to a client and not to the log.
+static void
+log_load_failure(const char *module)
+{
+    PyObject *error = PySys_GetObject("last_value");
+    PyObject *reason = error != NULL ? PyObject_Repr(error) : NULL;
+    const char *text = reason != NULL ? PyUnicode_AsUTF8AndSize(reason, NULL) : NULL;
+    tsi_log(TSI_LOG_ERROR, "cannot start", "--python-module: cannot load %s: %s", module,
+            text != NULL ? text : "for an unknown reason");
+    Py_XDECREF(reason);
+    PyErr_Clear();
+}
+
 static bool
 load(struct tsi_worker_options *options)
 {
@@ -73,8 +86,7 @@ load(struct tsi_worker_options *options)
     for (int i = 0; is_good && i < options->python_module_count; i++) {
         is_good = call("load", options->python_modules[i]);
         if (!is_good) {
-            tsi_log(TSI_LOG_ERROR, "cannot start", "--python-module: cannot load %s",
-                    options->python_modules[i]);
+            log_load_failure(options->python_modules[i]);
         }
     }
     PyGILState_Release(gil);

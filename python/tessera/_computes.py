@@ -4,12 +4,13 @@
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import copy
 import functools
 from collections.abc import Iterator
 from typing import Any
 
-from tessera import _core, _session
+from tessera import _core, _progress, _session
 from tessera._annotations import QUEUE_OPTIONS, annotate, annotated
 from tessera._calls import graphs
 from tessera._calls.dispatch import Dispatcher
@@ -46,18 +47,24 @@ def _begin(
 ) -> None:
     annotations = annotated()
 
+    def check() -> None:
+        if all(one.cancelled() for one in futures):
+            raise concurrent.futures.CancelledError
+
     def fulfil() -> None:
-        wanted = [one for one in futures if one.set_running_or_notify_cancel()]
+        wanted = [one for one in futures if one._start()]
         try:
-            with _session.using(session), annotate(**annotations):
+            with _session.using(session), annotate(**annotations), _progress.stopped_by(check):
                 results = compute(*[one._wanted for one in wanted], **options)
         except BaseException as error:
             for future in wanted:
-                future.set_exception(error)
+                with contextlib.suppress(concurrent.futures.InvalidStateError):  # it is cancelled
+                    future.set_exception(error)
         else:
             for future, result in zip(wanted, results, strict=True):
                 future._wanted = None
-                future.set_result(result)
+                with contextlib.suppress(concurrent.futures.InvalidStateError):
+                    future.set_result(result)
 
     executor.submit(fulfil)
 

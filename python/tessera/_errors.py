@@ -11,6 +11,8 @@ import sys
 
 import numpy as np
 
+from tessera import _exceptions
+
 
 class SizeError(ValueError, OverflowError):
     """A size or a number that is too large."""
@@ -73,9 +75,11 @@ NOT_ON_WORKERS = (
 )
 KEPT_MAX = 64  # a compute tells of one failure, though all its threads may have had one
 TRACE_MARK = "\n\nOn the worker:\n"
-REPORT_BYTES_MAX = (
-    800  # the library's message has 1023, and starts with the operation and its place
-)
+
+# A message of the library has 1023 bytes. The rest is for the place of the call and for a remark.
+REPORT_BYTES_MAX = 800
+DETAILS_BYTES_MAX = 400
+FRAMES_MAX = 16
 
 _numbers = itertools.count(1)
 _kept: dict[int, BaseException] = {}
@@ -91,21 +95,35 @@ def summary(error: BaseException, with_module: bool = False) -> str:
     return f"raised {module}{kind.__name__}: {error} ({frame.filename}:{frame.lineno})"
 
 
-def report(error: BaseException, with_module: bool = False) -> str:
-    """The summary, and as many of the innermost frames as fit a message of the library."""
+def _trace(error: BaseException, room: int) -> str:
+    """A traceback with as many of the innermost frames as fit in `room` bytes."""
     import traceback
 
-    head, package = summary(error, with_module), os.path.dirname(__file__) + os.sep
+    package = os.path.dirname(__file__) + os.sep
     frames = traceback.extract_tb(error.__traceback__)
-    own = itertools.dropwhile(lambda frame: frame.filename.startswith(package), frames)
-    lines = traceback.format_list(list(own))
+    own = list(itertools.dropwhile(lambda frame: frame.filename.startswith(package), frames))
+    lines = traceback.format_list(own[-FRAMES_MAX:])
     last = traceback.format_exception_only(type(error), error)[0][:120].rstrip("\n")
     while lines:
-        text = f"{head}{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{last}\n"
-        if len(encoded := text.encode(errors="replace")) <= REPORT_BYTES_MAX:
-            return encoded.decode()
+        text = _clean(f"{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{last}\n")
+        if len(text.encode()) <= room:
+            return text
         del lines[0]
-    return head
+    return ""
+
+
+def _clean(text: str) -> str:
+    return text.replace("\f", " ").replace("\0", " ").encode(errors="replace").decode()
+
+
+def report(error: BaseException, with_module: bool = False) -> str:
+    """The text that a worker sends: the summary, a traceback, and what rebuilds the exception."""
+    head = _clean(summary(error, with_module))
+    room = REPORT_BYTES_MAX - len(head.encode())
+    details = _exceptions.describe(error, min(room, DETAILS_BYTES_MAX)).decode()
+    if len(error.args) == 1 and not vars(error) and '..."' in details:
+        details = ""  # they have only a shortened message
+    return head + _trace(error, room - len(details)) + details
 
 
 def keep(error: BaseException) -> str:
@@ -127,14 +145,7 @@ def _of_library(status: str, message: str) -> Exception:
     return error
 
 
-def exception_of(status: str, message: str) -> BaseException:
-    """What is raised for a status of the library, given by its name."""
-    head, _, trace = message.partition(TRACE_MARK)
-    if trace:
-        trace, _, remark = trace.rpartition("\n")  # which the scheduler has added
-        found = exception_of(status, head + remark)
-        found.add_note(f"\nOn the worker:\n{trace}")
-        return found
+def _of_message(status: str, message: str) -> BaseException:
     if '"python.local"' in message and "there is no function" in message:
         error: BaseException = ValueError(NOT_ON_WORKERS)
         error.add_note(message)
@@ -155,4 +166,21 @@ def exception_of(status: str, message: str) -> BaseException:
         error = kind(message)
     except Exception:  # its constructor takes other arguments
         error = kind.__new__(kind, message)
+    return error
+
+
+def exception_of(status: str, message: str) -> BaseException:
+    """What is raised for a status of the library, given by its name."""
+    text, mark, details = message.partition(_exceptions.MARK)
+    details, end, remark = details.rpartition("]")  # the scheduler adds a remark to a report
+    head, _, trace = text.partition(TRACE_MARK)
+    if trace and not mark:
+        trace, _, remark = trace.rpartition("\n")
+    error: BaseException | None = _exceptions.rebuild(mark + details + end) if mark else None
+    if error is None:
+        error = _of_message(status, head + remark)
+    else:
+        error.add_note(head + remark)
+    if trace:
+        error.add_note(f"\nOn the worker:\n{trace.rstrip()}")
     return error

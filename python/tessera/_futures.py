@@ -173,9 +173,13 @@ class Future(_Common, _tickets.Ticket):
 
 
 class Computed(_Common, concurrent.futures.Future[Any]):
-    """The future of a compute that a thread of this process waits for."""
+    """The future of a compute that a thread of this process waits for.
+
+    For its base class it stays pending while it runs, so that it can be cancelled.
+    """
 
     _label = "compute"
+    _has_started = False
 
     def __init__(
         self, dispatcher: Any, begin: Callable[[list[Computed]], object], wanted: Any
@@ -210,13 +214,29 @@ class Computed(_Common, concurrent.futures.Future[Any]):
             return "cancelled" if self.cancelled() else "pending"
         return "finished" if super().exception() is None else "error"
 
+    def _start(self) -> bool:
+        self._has_started = not self.cancelled()
+        return self._has_started
+
+    def running(self) -> bool:
+        return self._has_started and not self.done()
+
+    def cancel(self) -> bool:
+        """Stop the compute, once all its futures are cancelled. False if it has ended already."""
+        if not super().cancel():
+            return False
+        with self._condition:
+            if self._state == "CANCELLED":  # concurrent.futures.wait() has not been told
+                self.set_running_or_notify_cancel()
+        return True
+
     def _reset(self) -> None:
         concurrent.futures.Future.__init__(self)
-        self._run = None
+        self._run, self._has_started = None, False
 
     def release(self) -> None:
-        """Let go of the result, unless the compute is running or a call has taken this future."""
-        if not self.cancel() and self.done() and self._run is None:
+        """Let go of the result, or stop the compute, unless a call has taken this future."""
+        if self._run is None and not self.cancel():
             self._reset()
             self.cancel()
 

@@ -157,7 +157,8 @@ class LocalCluster:
         processors = len(os.sched_getaffinity(0))
         count = n_workers if n_workers is not None else _usual_count(processors, threads_per_worker)
         threads = threads_per_worker or max(1, processors // max(1, count))
-        if memory_limit == "auto":
+        is_soft = memory_limit == "auto"  # a function may take more than an equal share
+        if is_soft:
             memory_limit = f"{1 / max(1, count):.3f}"
         room = tempfile.mkdtemp(prefix="tessera-")
         self.scheduler_file = str(pathlib.Path(room, "scheduler.json"))
@@ -173,6 +174,7 @@ class LocalCluster:
             *("--scheduler-file", self.scheduler_file),
             *("--nthreads", str(threads)),
             *("--memory-limit", str(memory_limit or 0)),
+            *["--soft-memory-limit"] * is_soft,
             *(f"--module={os.fspath(module)}" for module in modules),
             *(f"--python-module={module}" for module in self.python_modules),
             *([f"--spill-dir={_absolute(local_directory)}"] if local_directory else []),

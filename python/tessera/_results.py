@@ -15,6 +15,7 @@ from collections.abc import Hashable, Iterable
 from heapq import heappop, heappush
 from typing import Any
 
+from tessera import _progress
 from tessera._recipe import Calls, run
 
 
@@ -93,6 +94,7 @@ class Results:
         todo = sorted(number for number in numbers if calls.keys[number] not in self._done)
         if threads == 1 or not todo:
             for number in todo:
+                _progress.go_on()
                 self._require(calls, number, blocks)
             return
         from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
@@ -105,6 +107,7 @@ class Results:
         running: dict[Future[None], int] = {}
         with ThreadPoolExecutor(threads, "tessera") as pool:
             while order.is_active():
+                _progress.go_on()
                 for number in order.get_ready():
                     heappush(ready, number)
                 while ready and len(running) < threads:

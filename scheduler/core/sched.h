@@ -29,7 +29,8 @@ struct tsi_sched_config {
     // elsewhere). 0: never, as in the embedded runtime.
     uint64_t suspect_ns;
     uint64_t lost_ns;
-    // A job fails when this many workers were lost while they ran the same task.
+    // A job fails when this many workers were lost while they ran the same task, or at once
+    // if its function has certainly ended one.
     int kills_max;
     // How often a task is tried again after an error of input or output, and the first pause
     // before.
@@ -78,6 +79,7 @@ enum tsi_sched_event_kind {
     TSI_SCHED_TICK,           // only the time
     TSI_SCHED_WORKER_LIMITED, // chunks may take another amount of its memory than before
     TSI_SCHED_JOB_AMENDED,    // a client says what has become of a job with kept chunks
+    TSI_SCHED_WORKER_BLOCKED, // tasks that do not end have all its threads, or no more
 };
 
 struct tsi_sched_event {
@@ -99,7 +101,9 @@ struct tsi_sched_event {
         struct {
             bool clean;       // said goodbye
             const char *text; // how it died, as far as known; may be NULL
+            struct tsi_suspects suspects;
         } worker_left;
+        bool is_blocked;
         struct {
             bool clean; // said goodbye, and will not claim its jobs
         } client_left;

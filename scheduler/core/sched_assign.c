@@ -20,6 +20,7 @@
 #include "scheduler/core/sched_pickle.h"
 #include "scheduler/core/sched_place.h"
 #include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_trouble.h"
 
 enum {
     // How long the tasks that a worker has ready may take, for each thread, besides those for the
@@ -198,6 +199,7 @@ record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         .task = task,
         .rank = job->tasks[task].where,
         .estimate_us = job->ops[op].waits > 0 ? 0 : estimate(&job->ops[op], worker, bytes),
+        .is_apart = job->attempts.count > 0 && tsi_sched_trouble_get(job, task).is_apart,
         .waits = job->ops[op].waits > 0,
         .bytes = bytes,
     };
@@ -248,6 +250,22 @@ steer_away(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
     return true;
 }
 
+// Leaves a task to any other worker. If it is left to them already, or must go to this one, the
+// worker gets nothing more, so that it comes to be free for the task.
+static enum outcome
+leave_to_others(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+                const struct tsi_sched_pick *pick)
+{
+    if (pick->source == TSI_PICK_LOOSE || pick->source == TSI_PICK_STEERED) {
+        return NOTHING;
+    }
+    tsi_sched_ready_take(sched, worker, pick);
+    if (!tsi_sched_ready_push(sched, pick->job, pick->task, TSI_SLOT_NONE)) {
+        tsi_sched_job_doom_memory(sched, pick->job);
+    }
+    return GIVEN;
+}
+
 // Gives a worker the best task there is for it.
 static enum outcome
 give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
@@ -268,6 +286,10 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
     }
     if (sched->links.count > 0 && steer_away(sched, worker, &pick, op)) {
         return GIVEN;
+    }
+    if ((worker->apart > 0 || job->attempts.count > 0) &&
+        tsi_sched_blame_separates(sched, worker, job, pick.task)) {
+        return leave_to_others(sched, worker, &pick);
     }
     const size_t location_first = worker->locations.count;
     struct missing missing = {0};
@@ -482,10 +504,10 @@ count_idle(const struct tsi_sched *sched, uint32_t *idle, uint32_t *asked)
     for (size_t i = 0; i < sched->workers.count; i++) {
         const struct tsi_sched_worker *worker = sched->workers.items[i];
         const bool starves = (sched->starving.items[i / 64] >> (i % 64) & 1) != 0;
-        if (worker->peer != TSI_PEER_NONE) {
+        if (worker->peer != TSI_PEER_NONE && !worker->is_sidelined) {
             *asked += worker->retracting;
         }
-        if (starves && tsi_sched_worker_is_open(sched, worker) &&
+        if (starves && !worker->is_blocked && tsi_sched_worker_is_open(sched, worker) &&
             worker->outstanding < (uint32_t)worker->threads) {
             *idle += (uint32_t)worker->threads - worker->outstanding;
         }
@@ -508,6 +530,10 @@ tsi_sched_assign_balance(struct tsi_sched *sched)
     uint32_t idle = 0;
     uint32_t asked = 0;
     count_idle(sched, &idle, &asked);
+    if (idle > 0 && tsi_sched_blocked_relieve(sched)) {
+        sched->balance_due_ns = sched->now_ns + balance_pause_ns;
+        return;
+    }
     for (; asked < idle; asked++) {
         struct tsi_sched_worker *worker = most_loaded(sched);
         if (worker == NULL || !retract_one(sched, worker)) {

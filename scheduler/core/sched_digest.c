@@ -29,7 +29,8 @@ mix_worker(uint64_t hash, const struct tsi_sched_worker *worker)
     hash = tsi_hash_add(hash, worker->refused_until_ns);
     hash =
         tsi_hash_add(hash, (worker->suspect ? 1U : 0U) | (worker->draining ? 2U : 0U) |
-                               (worker->drained_told ? 4U : 0U) | (worker->drained_due ? 8U : 0U));
+                               (worker->drained_told ? 4U : 0U) | (worker->drained_due ? 8U : 0U) |
+                               (worker->is_blocked ? 16U : 0U) | (worker->is_sidelined ? 32U : 0U));
     hash = tsi_hash_add(hash, worker->next_sequence);
     hash = tsi_hash_add(hash, worker->held_bytes);
     hash = tsi_hash_add(hash, worker->reserved_bytes);

@@ -11,8 +11,6 @@
 // What is made again goes through activation and admission as everything else, with the rank of the
 // first that needs it.
 
-#include <stdio.h>
-
 #include "engine/base/check.h"
 #include "engine/base/planted.h"
 #include "scheduler/core/sched_lineage.h"
@@ -196,69 +194,10 @@ forget_chunks(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t slot)
     }
 }
 
-// Notes how the worker died for the job's message; without memory the message is shorter.
-static void
-note_death(struct tsi_sched_job *job, uint32_t task, const struct tsi_sched_worker *worker,
-           const char *text)
-{
-    char line[TSI_ERROR_TEXT_MAX / 4];
-    snprintf(line, sizeof line, "%s (%s)", worker->name, text);
-    struct tsi_sched_death death = {task, tsi_strdup(line)};
-    if (death.text != NULL && !tsi_vec_push(&job->deaths, death)) {
-        tsi_free(death.text);
-    }
-}
-
-// Fails a job since too many workers died of one task.
-static void
-doom_poison(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task, uint32_t kills)
-{
-    char place[TSI_ERROR_TEXT_MAX / 2];
-    char deaths[TSI_ERROR_TEXT_MAX / 2] = "";
-    size_t used = 0;
-    for (size_t i = 0; i < job->deaths.count; i++) {
-        if (job->deaths.items[i].task == task && used < sizeof deaths) {
-            const int added = snprintf(deaths + used, sizeof deaths - used, "%s%s",
-                                       used == 0 ? "" : ", ", job->deaths.items[i].text);
-            used += added > 0 ? (size_t)added : 0;
-        }
-    }
-    tsi_sched_job_place(job, task, place, sizeof place);
-    tsi_sched_job_doom(sched, job, TESS_ELOST, "%s: %u workers were lost while they ran it: %s",
-                       place, kills, deaths);
-}
-
-// The task may have been running when its worker died.
-static void
-blame(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
-      const struct tsi_sched_worker *worker, const char *text)
-{
-    struct tsi_sched_trouble trouble = tsi_sched_trouble_get(job, task);
-    if (!TSI_PLANTED(uncounted_kill)) {
-        trouble.kills++;
-    }
-    note_death(job, task, worker, text);
-    if (!tsi_sched_trouble_put(job, task, trouble)) {
-        tsi_sched_job_doom_memory(sched, job);
-        return;
-    }
-    if ((int)trouble.kills >= sched->config.kills_max) {
-        doom_poison(sched, job, task, trouble.kills);
-    }
-}
-
 // Its tasks are demanded again.
 static void
-requeue_attempts(struct tsi_sched *sched, struct tsi_sched_worker *worker, const char *text)
+requeue_attempts(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
-    uint32_t at = worker->attempt_first;
-    while (text != NULL && at != TSI_ATTEMPT_NONE) {
-        const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
-        if (tsi_sched_worker_may_run(worker, at)) {
-            blame(sched, sched->jobs.items[attempt->job_slot], attempt->task, worker, text);
-        }
-        at = attempt->next;
-    }
     while (worker->attempt_last != TSI_ATTEMPT_NONE) {
         const struct tsi_sched_attempt attempt = worker->attempts.items[worker->attempt_last];
         struct tsi_sched_job *job = sched->jobs.items[attempt.job_slot];
@@ -268,11 +207,15 @@ requeue_attempts(struct tsi_sched *sched, struct tsi_sched_worker *worker, const
 }
 
 void
-tsi_sched_lost_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker, const char *text)
+tsi_sched_lost_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker, const char *text,
+                      struct tsi_suspects suspects)
 {
     tsi_sched_peak_of_worker(sched, worker);
     tsi_sched_ready_disown(sched, worker);
-    requeue_attempts(sched, worker, text);
+    if (text != NULL) {
+        tsi_sched_blame(sched, worker, text, suspects);
+    }
+    requeue_attempts(sched, worker);
     for (size_t i = 0; i < sched->jobs.count; i++) {
         if (sched->jobs.items[i] != NULL && !sched->jobs.items[i]->dropping) {
             forget_chunks(sched, sched->jobs.items[i], worker->slot);

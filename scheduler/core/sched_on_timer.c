@@ -69,7 +69,7 @@ lose_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker)
     // There is room: it was made when the worker joined.
     sched->drops.items[sched->drops.count++] = (struct tsi_sched_drop){worker->peer, text};
     sched->workers_lost++;
-    tsi_sched_lost_worker(sched, worker, text);
+    tsi_sched_lost_worker(sched, worker, text, (struct tsi_suspects){0});
 }
 
 static void

@@ -84,5 +84,6 @@ tsi_sched_on_worker_left(struct tsi_sched *sched, const struct tsi_sched_event *
         sched->workers_lost++;
         text = text == NULL ? "for an unknown reason" : text;
     }
-    tsi_sched_lost_worker(sched, worker, event->worker_left.clean ? NULL : text);
+    tsi_sched_lost_worker(sched, worker, event->worker_left.clean ? NULL : text,
+                          event->worker_left.suspects);
 }

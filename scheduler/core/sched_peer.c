@@ -197,7 +197,7 @@ bool
 tsi_sched_worker_is_open(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
 {
     return worker->peer != TSI_PEER_NONE && !worker->suspect && !worker->draining &&
-           worker->refused_until_ns <= sched->now_ns;
+           !worker->is_sidelined && worker->refused_until_ns <= sched->now_ns;
 }
 
 uint32_t
@@ -226,6 +226,7 @@ tsi_sched_worker_add_attempt(struct tsi_sched_worker *worker,
     worker->attempt_last = at;
     worker->outstanding++;
     worker->waiting += attempt->waits ? 1 : 0;
+    worker->apart += attempt->is_apart ? 1 : 0;
     worker->queued_us += attempt->estimate_us;
     worker->reserved_bytes += attempt->bytes;
     tsi_sched_peak_note(worker);
@@ -249,6 +250,7 @@ tsi_sched_worker_remove_attempt(struct tsi_sched_worker *worker, uint32_t attemp
     }
     worker->outstanding--;
     worker->waiting -= gone->waits ? 1 : 0;
+    worker->apart -= gone->is_apart ? 1 : 0;
     worker->retracting -= gone->retracting ? 1 : 0;
     worker->queued_us -= gone->estimate_us;
     worker->reserved_bytes -= TSI_PLANTED(leaked_reservation) ? 0 : gone->bytes;

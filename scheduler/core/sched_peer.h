@@ -28,6 +28,7 @@ struct tsi_sched_attempt {
     uint32_t next;
     uint32_t estimate_us;
     bool retracting;
+    bool is_apart;  // no function of another job may run beside it
     bool waits;     // for a server, without a thread
     bool has_copy;  // the worker has what is to be made, from elsewhere
     uint64_t bytes; // reserved for it, and of the copy
@@ -51,6 +52,8 @@ struct tsi_sched_worker {
     uint64_t spill_bytes;       // that chunks may take on its disk besides
     uint64_t heard_ns;
     bool suspect;
+    bool is_blocked;   // tasks that do not end have all its threads
+    bool is_sidelined; // it is blocked, and has been relieved of all other tasks
     bool allows_pickle;
     bool is_unsure; // it may have what the books do not know of: it had an earlier life, or was to
                     // copy what was given up meanwhile
@@ -71,6 +74,7 @@ struct tsi_sched_worker {
     uint32_t attempt_last;
     uint32_t outstanding;
     uint32_t waiting; // of those, the attempts that wait for a server
+    uint32_t apart;   // likewise, those that run apart
     uint32_t retracting;
     uint32_t next_sequence;
     uint64_t queued_us;

@@ -23,8 +23,8 @@ tsi_sched_pickle_is_needed(const struct tsi_program *program)
     return false;
 }
 
-// The slot of the worker that allows pickle and has the fewest tasks for each thread. A silent one
-// is the last choice.
+// The slot of the worker that allows pickle and has the fewest tasks for each thread. A silent or
+// blocked one is the last choice.
 static uint32_t
 least_loaded_that_allows(const struct tsi_sched *sched)
 {
@@ -36,7 +36,9 @@ least_loaded_that_allows(const struct tsi_sched *sched)
             continue;
         }
         const uint64_t tasks = worker->outstanding + worker->steered.places.count;
-        const uint64_t load = worker->suspect ? UINT32_MAX : tasks / (uint64_t)worker->threads;
+        const uint64_t load = worker->suspect || worker->is_sidelined
+                                  ? UINT32_MAX
+                                  : tasks / (uint64_t)worker->threads;
         best = load < least ? slot : best;
         least = load < least ? load : least;
     }

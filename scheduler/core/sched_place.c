@@ -5,6 +5,7 @@
 
 #include "scheduler/core/sched_place.h"
 
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "scheduler/core/sched_pickle.h"
 #include "scheduler/core/sched_state.h"
@@ -145,7 +146,10 @@ score_room(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
             tsi_sched_pickle_admits(worker, job) &&
             (is_any || tsi_sched_link_reaches(sched, job, op, task, worker))) {
             const uint64_t missing = tsi_sched_place_missing(sched, job, op, task, slot);
-            const uint64_t room = room_for(worker, bytes, tsi_saturate_add(own, missing));
+            // One that is blocked is the last choice among those that have room.
+            const uint64_t room =
+                tsi_number_smaller_u64(room_for(worker, bytes, tsi_saturate_add(own, missing)),
+                                       worker->is_sidelined ? slack(0, 0) : UINT64_MAX);
             // Of equals, rather one that has not just refused something.
             sched->scores.items[slot] = room - (worker->refused_until_ns > 0 && room > 1 ? 1 : 0);
             count++;

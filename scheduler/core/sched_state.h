@@ -241,7 +241,24 @@ void tsi_sched_lost_chunk(struct tsi_sched *sched, struct tsi_sched_job *job, ui
 void tsi_sched_on_dropped(struct tsi_sched *sched, const struct tsi_sched_event *event);
 // The worker is gone, with all that it had. `text` says how, for messages; NULL if it went cleanly.
 void tsi_sched_lost_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker,
-                           const char *text);
+                           const char *text, struct tsi_suspects suspects);
+
+// sched_blame.c
+
+// Holds the death of a worker against the tasks that may have caused it.
+void tsi_sched_blame(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+                     const char *text, struct tsi_suspects suspects);
+
+// Whether a task must not run beside what the worker has, since one of them runs apart.
+bool tsi_sched_blame_separates(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+                               struct tsi_sched_job *job, uint32_t task);
+
+// sched_blocked.c
+
+void tsi_sched_on_worker_blocked(struct tsi_sched *sched, const struct tsi_sched_event *event);
+
+// Some worker is idle: blocked ones give up the tasks that wait for them. False if none did.
+bool tsi_sched_blocked_relieve(struct tsi_sched *sched);
 
 // sched_on_restore.c
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Six counters in the 64 bits of a map's value.
+// Six counters and a flag in the 64 bits of a map's value.
 
 #include "scheduler/core/sched_trouble.h"
 
@@ -13,7 +13,8 @@ tsi_sched_trouble_get(const struct tsi_sched_job *job, uint32_t task)
     const uint64_t bits = value == NULL ? 0 : *value;
     return (struct tsi_sched_trouble){
         .kills = (uint16_t)bits,
-        .retries = (uint16_t)(bits >> 16),
+        .retries = (uint16_t)(bits >> 16 & INT16_MAX),
+        .is_apart = (bits >> 31 & 1) != 0,
         .fetches = (uint8_t)(bits >> 32),
         .refusals = (uint8_t)(bits >> 40),
         .drops = (uint8_t)(bits >> 48),
@@ -24,9 +25,10 @@ tsi_sched_trouble_get(const struct tsi_sched_job *job, uint32_t task)
 bool
 tsi_sched_trouble_put(struct tsi_sched_job *job, uint32_t task, struct tsi_sched_trouble trouble)
 {
-    const uint64_t bits = (uint64_t)trouble.kills | (uint64_t)trouble.retries << 16 |
-                          (uint64_t)trouble.fetches << 32 | (uint64_t)trouble.refusals << 40 |
-                          (uint64_t)trouble.drops << 48 | (uint64_t)trouble.cuts << 56;
+    const uint64_t bits = (uint64_t)trouble.kills | (uint64_t)(trouble.retries & INT16_MAX) << 16 |
+                          (uint64_t)trouble.is_apart << 31 | (uint64_t)trouble.fetches << 32 |
+                          (uint64_t)trouble.refusals << 40 | (uint64_t)trouble.drops << 48 |
+                          (uint64_t)trouble.cuts << 56;
     return tsi_map_put(&job->attempts, task, bits);
 }
 

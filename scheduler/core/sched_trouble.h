@@ -13,6 +13,7 @@ struct tsi_sched_job;
 struct tsi_sched_trouble {
     uint16_t kills;   // workers lost while they may have run it
     uint16_t retries; // after errors of input or output
+    bool is_apart;    // a worker died while it ran beside a function of another job
     uint8_t fetches;  // attempts that ended since an input could not be had
     uint8_t refusals; // attempts that a worker with nothing else to do had no memory for
     uint8_t drops;    // how often its chunk was lost, since its holder gave it up

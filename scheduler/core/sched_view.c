@@ -53,7 +53,7 @@ explain_ready(const struct tsi_sched *sched, const struct tsi_sched_job *job)
             return "memory: the next task does not fit beside those that run";
         }
         has_open = has_open || (worker != NULL && worker->peer != TSI_PEER_NONE &&
-                                tsi_sched_worker_is_open(sched, worker));
+                                (worker->is_sidelined || tsi_sched_worker_is_open(sched, worker)));
     }
     return has_open ? "threads: all are busy"
                     : "workers: all are silent, draining or short of memory";

@@ -328,6 +328,10 @@ from_worker(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_m
         event.kind = TSI_SCHED_DROPPED;
         event.dropped = message->keys;
         break;
+    case TSI_MESSAGE_BLOCKED:
+        event.kind = TSI_SCHED_WORKER_BLOCKED;
+        event.is_blocked = message->is_blocked;
+        break;
     case TSI_MESSAGE_LIMITED:
         event.kind = TSI_SCHED_WORKER_LIMITED;
         event.worker_limited.memory_bytes = message->limited.memory_bytes;

@@ -227,8 +227,9 @@ forget(struct tsi_loop *loop, struct tsi_member *member)
     }
 }
 
-void
-tsi_members_leave(struct tsi_loop *loop, struct tsi_member *member, bool clean, const char *text)
+static void
+leave(struct tsi_loop *loop, struct tsi_member *member, bool clean, const char *text,
+      struct tsi_suspects suspects)
 {
     const bool is_worker = member->role == TSI_ROLE_WORKER;
     tsi_tasks_leave(loop, member, clean);
@@ -247,12 +248,19 @@ tsi_members_leave(struct tsi_loop *loop, struct tsi_member *member, bool clean, 
     if (is_worker) {
         event.worker_left.clean = clean;
         event.worker_left.text = text;
+        event.worker_left.suspects = suspects;
         tsi_journal_note_workers(loop);
     } else {
         event.client_left.clean = clean;
     }
     tsi_loop_event(loop, &event);
     free_member(member);
+}
+
+void
+tsi_members_leave(struct tsi_loop *loop, struct tsi_member *member, bool clean, const char *text)
+{
+    leave(loop, member, clean, text, (struct tsi_suspects){0});
 }
 
 // Tells a member that it is none any more, in case it still listens. The message is small enough
@@ -275,7 +283,7 @@ tsi_members_bury(struct tsi_loop *loop, const struct tsi_obituary *obituary)
         struct tsi_member *member = loop->members.items[i];
         if (member->is_watched && member->pid == obituary->pid &&
             strcmp(member->host, obituary->host) == 0) {
-            tsi_members_leave(loop, member, false, obituary->text);
+            leave(loop, member, false, obituary->text, obituary->suspects);
             return;
         }
     }

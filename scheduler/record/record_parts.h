@@ -22,4 +22,7 @@ const tsi_key *tsi_record_take_keys(struct tsi_take *take, size_t *count);
 void tsi_record_worker_put(struct tsi_put *put, const struct tsi_record *record);
 void tsi_record_worker_take(struct tsi_take *take, struct tsi_record *record);
 
+// The bits of the first byte of a WORKER_LEFT. With suspects, their keys follow the text.
+enum { TSI_RECORD_LEFT_CLEAN = 1, TSI_RECORD_LEFT_SUSPECTS = 2, TSI_RECORD_LEFT_CERTAIN = 4 };
+
 #endif

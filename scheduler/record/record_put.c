@@ -111,6 +111,19 @@ tsi_record_put_keys(struct tsi_put *put, const tsi_key *keys, size_t count)
 }
 
 static void
+put_left(struct tsi_put *put, const struct tsi_sched_event *event)
+{
+    const struct tsi_suspects *suspects = &event->worker_left.suspects;
+    tsi_put_u8(put, (uint8_t)((event->worker_left.clean ? TSI_RECORD_LEFT_CLEAN : 0) |
+                              (suspects->count > 0 ? TSI_RECORD_LEFT_SUSPECTS : 0) |
+                              (suspects->is_certain ? TSI_RECORD_LEFT_CERTAIN : 0)));
+    tsi_record_put_text(put, event->worker_left.text);
+    if (suspects->count > 0) {
+        tsi_record_put_keys(put, suspects->keys, suspects->count);
+    }
+}
+
+static void
 put_restored(struct tsi_put *put, const struct tsi_sched_event *event)
 {
     tsi_put_u32(put, event->job_restored.job);
@@ -170,8 +183,10 @@ put_event(struct tsi_put *put, const struct tsi_sched_event *event)
         put_joined(put, event);
         break;
     case TSI_SCHED_WORKER_LEFT:
-        tsi_put_u8(put, event->worker_left.clean);
-        tsi_record_put_text(put, event->worker_left.text);
+        put_left(put, event);
+        break;
+    case TSI_SCHED_WORKER_BLOCKED:
+        tsi_put_u8(put, event->is_blocked);
         break;
     case TSI_SCHED_CLIENT_LEFT:
         tsi_put_u8(put, event->client_left.clean);

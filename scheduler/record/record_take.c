@@ -163,6 +163,19 @@ tsi_record_take_keys(struct tsi_take *take, size_t *count)
 }
 
 static void
+take_left(struct tsi_take *take, struct tsi_sched_event *event)
+{
+    const uint8_t flags = tsi_take_u8(take);
+    struct tsi_suspects *suspects = &event->worker_left.suspects;
+    event->worker_left.clean = (flags & TSI_RECORD_LEFT_CLEAN) != 0;
+    event->worker_left.text = tsi_record_take_text(take);
+    *suspects = (struct tsi_suspects){.is_certain = (flags & TSI_RECORD_LEFT_CERTAIN) != 0};
+    if ((flags & TSI_RECORD_LEFT_SUSPECTS) != 0) {
+        suspects->keys = tsi_record_take_keys(take, &suspects->count);
+    }
+}
+
+static void
 take_joined(struct tsi_take *take, struct tsi_sched_event *event)
 {
     event->worker_joined.threads = (int)tsi_take_u32(take);
@@ -208,8 +221,10 @@ take_event(struct tsi_take *take, struct tsi_sched_event *event)
         take_joined(take, event);
         return;
     case TSI_SCHED_WORKER_LEFT:
-        event->worker_left.clean = tsi_take_u8(take) != 0;
-        event->worker_left.text = tsi_record_take_text(take);
+        take_left(take, event);
+        return;
+    case TSI_SCHED_WORKER_BLOCKED:
+        event->is_blocked = tsi_take_u8(take) != 0;
         return;
     case TSI_SCHED_CLIENT_LEFT:
         event->client_left.clean = tsi_take_u8(take) != 0;

@@ -91,6 +91,8 @@ enum tsi_message_type {
     // of jobs with kept chunks, after their end
     TSI_MESSAGE_AMEND, // client → scheduler
     TSI_MESSAGE_GONE,  // and back: nothing is left of the job; has the fields of JOB_ENDED
+    // worker → scheduler
+    TSI_MESSAGE_BLOCKED, // long tasks have all its threads, or no more
     TSI_MESSAGE_TYPE_COUNT
 };
 
@@ -152,6 +154,7 @@ struct tsi_obituary {
     const char *host;
     uint32_t pid;
     const char *text; // how it died
+    struct tsi_suspects suspects;
 };
 
 struct tsi_refuse {
@@ -210,6 +213,7 @@ struct tsi_message {
         struct {
             uint64_t memory_bytes;
         } limited;
+        bool is_blocked;
         struct tsi_assignments assign;
         struct tsi_sequences retract;
         struct tsi_keys keys; // FREE, COPIED, DROPPED

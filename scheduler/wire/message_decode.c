@@ -219,6 +219,16 @@ take_keys(struct tsi_take *take, size_t *count)
 }
 
 static void
+take_obituary(struct tsi_take *take, struct tsi_obituary *obituary)
+{
+    obituary->host = tsi_take_text(take, TSI_WIRE_NAME_MAX);
+    obituary->pid = tsi_take_u32(take);
+    obituary->text = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
+    obituary->suspects.is_certain = take_bool(take);
+    obituary->suspects.keys = take_keys(take, &obituary->suspects.count);
+}
+
+static void
 take_ended(struct tsi_take *take, struct tsi_attempt *ended)
 {
     ended->job = tsi_take_u32(take);
@@ -398,6 +408,9 @@ take_client_body(struct tsi_take *take, struct tsi_message *message)
     case TSI_MESSAGE_AMEND:
         take_amend(take, message);
         break;
+    case TSI_MESSAGE_BLOCKED:
+        message->is_blocked = take_bool(take);
+        break;
     case TSI_MESSAGE_LIMITED:
         message->limited.memory_bytes = tsi_take_u64(take);
         break;
@@ -429,9 +442,7 @@ take_body(struct tsi_take *take, struct tsi_message *message)
         message->refuse.text = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
         break;
     case TSI_MESSAGE_OBITUARY:
-        message->obituary.host = tsi_take_text(take, TSI_WIRE_NAME_MAX);
-        message->obituary.pid = tsi_take_u32(take);
-        message->obituary.text = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
+        take_obituary(take, &message->obituary);
         break;
     case TSI_MESSAGE_PEER:
         take_news(take, &message->news);

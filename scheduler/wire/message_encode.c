@@ -172,6 +172,16 @@ put_keys(struct tsi_put *put, const tsi_key *keys, size_t count)
 }
 
 static void
+put_obituary(struct tsi_put *put, const struct tsi_obituary *obituary)
+{
+    tsi_put_text(put, obituary->host, TSI_WIRE_NAME_MAX);
+    tsi_put_u32(put, obituary->pid);
+    tsi_put_text(put, obituary->text, TSI_ERROR_TEXT_MAX - 1);
+    tsi_put_u8(put, obituary->suspects.is_certain);
+    put_keys(put, obituary->suspects.keys, obituary->suspects.count);
+}
+
+static void
 put_ended(struct tsi_put *put, const struct tsi_attempt *ended)
 {
     tsi_put_u32(put, ended->job);
@@ -312,6 +322,9 @@ put_client_body(struct tsi_put *put, const struct tsi_message *message)
     case TSI_MESSAGE_AMEND:
         put_amend(put, message);
         break;
+    case TSI_MESSAGE_BLOCKED:
+        tsi_put_u8(put, message->is_blocked);
+        break;
     case TSI_MESSAGE_LIMITED:
         tsi_put_u64(put, message->limited.memory_bytes);
         break;
@@ -338,9 +351,7 @@ put_body(struct tsi_put *put, const struct tsi_message *message)
         tsi_put_text(put, message->refuse.text, TSI_ERROR_TEXT_MAX - 1);
         break;
     case TSI_MESSAGE_OBITUARY:
-        tsi_put_text(put, message->obituary.host, TSI_WIRE_NAME_MAX);
-        tsi_put_u32(put, message->obituary.pid);
-        tsi_put_text(put, message->obituary.text, TSI_ERROR_TEXT_MAX - 1);
+        put_obituary(put, &message->obituary);
         break;
     case TSI_MESSAGE_PEER:
         put_news(put, &message->news);

@@ -22,7 +22,8 @@
 // The other numbers are in scheduler/core/sched_verify.c (I1 to I5, I7, I8: the scheduler's own
 // books), worker/core/worker_verify.c (W1 to W7), sim_worker.c (I6: a worker that has tasks does
 // something; I11), sim_client.c (I11: results are the oracle's) and sim_run.c (I8: all ends);
-// sim_detached.c and sim_commons.c have I15 and I16, sim_loop.c I17 and I18.
+// sim_detached.c and sim_commons.c have I15 and I16, sim_loop.c I17 and I18, sim_unruly.c I20 and
+// I21.
 
 #include <stdlib.h>
 

@@ -505,7 +505,7 @@ sim_client_explains(const struct sim_world *world, const struct sim_job *job, te
         // One that was given back, as a way to cancel it, may have ended well just before.
         return sim_commons_lacks_source(world, job) ||
                (world->rebirths > 0 && needs_checksums(world, job)) ||
-               world->losses >= (uint64_t)world->sched_config.kills_max ||
+               sim_unruly_explains(world, job) ||
                (job->detached && job->cancelled && world->rebirths > 0);
     case TESS_ENOMEM:
         return world->faults.kernel_memory;
@@ -559,7 +559,8 @@ ended(struct sim_client *client, const struct tsi_sched_action *action)
     if (job->status == TESS_OK) {
         check_complete(world, job);
     } else if (!sim_client_explains(world, job, job->status)) {
-        sim_fail(world, "I11: job %u failed for no reason: %s: %s", job->number,
+        sim_fail(world, "%s: job %u failed for no reason: %s: %s",
+                 job->status == TESS_ELOST && world->told_losses > 0 ? "I21" : "I11", job->number,
                  tess_status_name(job->status), action->ended.text);
     }
 }

@@ -167,6 +167,7 @@ sim_job_new(struct sim_world *world, struct sim_client *client, struct tsi_progr
     TSI_CHECK(tsi_vec_push(&world->jobs, job));
     evaluate(world, job);
     draw_failures(world, job);
+    sim_unruly_job(world, job);
     return job;
 }
 

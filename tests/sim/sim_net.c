@@ -153,6 +153,9 @@ send_leave(struct sim_world *world, uint32_t peer, bool clean)
         mail->to_sched.kind = TSI_SCHED_WORKER_LEFT;
         mail->to_sched.worker_left.clean = clean;
         mail->to_sched.worker_left.text = clean ? NULL : "signal 9";
+        mail->to_sched.worker_left.suspects = link->suspects;
+        mail->to_sched.worker_left.suspects.keys =
+            sim_mail_copy(mail, link->suspects.keys, link->suspects.count * sizeof(tsi_key));
     } else {
         mail->to_sched.kind = TSI_SCHED_CLIENT_LEFT;
         mail->to_sched.client_left.clean = clean;

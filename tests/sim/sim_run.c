@@ -368,6 +368,7 @@ sim_open(const struct sim_config *config)
         sim_loop_draw(world);
     }
     sim_restart_draw(world);
+    sim_unruly_draw(world);
     populate(world);
     sim_commons_draw(world);
     return world;

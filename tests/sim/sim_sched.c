@@ -13,11 +13,11 @@
 enum { DEEP_EVERY = 32, DIGEST_EVERY = 64 };
 
 static const char *const event_names[] = {
-    "worker joined", "worker heard",  "worker draining", "worker left",  "client joined",
-    "client left",   "job submitted", "job cancelled",   "job released", "targets taken",
-    "tasks done",    "attempt ended", "job restored",    "restored",     "job claimed",
-    "worker holds",  "copied",        "dropped",         "tick",         "worker limited",
-    "job amended",
+    "worker joined", "worker heard",   "worker draining", "worker left",  "client joined",
+    "client left",   "job submitted",  "job cancelled",   "job released", "targets taken",
+    "tasks done",    "attempt ended",  "job restored",    "restored",     "job claimed",
+    "worker holds",  "copied",         "dropped",         "tick",         "worker limited",
+    "job amended",   "worker blocked",
 };
 
 static const char *

@@ -108,7 +108,7 @@ sim_worker_join(struct sim_worker *worker)
         memset(worker->runs, 0, sizeof *worker->runs * worker->run_count);
     }
     worker->alive = true;
-    worker->draining = false;
+    worker->draining = worker->is_blocked = worker->was_full = false;
     worker->epoch++;
     tsi_vec_clear(&worker->left);
     for (size_t i = 0; i < world->gone.count; i++) {
@@ -183,6 +183,7 @@ sim_worker_heartbeat(struct sim_worker *worker)
     struct sim_mail *mail = sim_mail_new(world, SIM_MAIL_TO_SCHED, worker->peer);
     mail->to_sched.kind = TSI_SCHED_WORKER_HEARD;
     sim_mail_send(world, mail);
+    sim_unruly_beat(worker);
     struct sim_event *beat = sim_at(world, world->now + TSI_SECOND, SIM_HEARTBEAT);
     beat->worker = worker;
     beat->epoch = worker->epoch;
@@ -272,11 +273,7 @@ execute(struct sim_worker *worker, const struct tsi_worker_action *action)
     world->executions++;
     sim_trace(world, "worker %d: run %u is task %u:%u", worker->id, index, action->execute.job,
               task);
-    struct sim_event *end =
-        sim_at(world, world->now + sim_delay(world, world->task_ns), SIM_RUN_END);
-    end->worker = worker;
-    end->run = index;
-    run->number = end->number;
+    sim_unruly_start(worker, index);
 }
 
 void
@@ -287,8 +284,8 @@ sim_worker_run_end(struct sim_worker *worker, const struct sim_event *event)
         return; // of an earlier life, or cancelled
     }
     if (run->kills && !run->cancelled) {
-        run->job->is_hurt = true;
-        sim_fault_kill(worker);
+        run->job->is_hurt = run->job->has_killed = true;
+        sim_unruly_kill(worker, event->run);
         return;
     }
     struct tsi_worker_event ended = {.kind = TSI_WORKER_EXECUTED};
@@ -308,6 +305,7 @@ sim_worker_run_end(struct sim_worker *worker, const struct sim_event *event)
     }
     run->job->is_hurt = run->job->is_hurt || ended.executed.status == TESS_EFORMAT;
     run->busy = false;
+    sim_unruly_ended(worker);
     sim_worker_feed(worker, &ended);
 }
 
@@ -319,7 +317,7 @@ cancel_run(struct sim_worker *worker, uint32_t index)
     if (!run->busy) {
         sim_fail(world, "run %u is cancelled and is not there", index);
     }
-    run->cancelled = sim_chance(&world->random, 700);
+    run->cancelled = sim_chance(&world->random, 700) && !run->is_parked && !run->overruns;
     if (run->cancelled) {
         struct sim_event *end = sim_at(world, world->now + sim_delay(world, 1000), SIM_RUN_END);
         end->worker = worker;
@@ -540,6 +538,9 @@ sim_worker_feed(struct sim_worker *worker, const struct tsi_worker_event *event)
         TSI_CHECK(tsi_vec_push(&worker->left, event->peer_left.peer));
     }
     step(worker, event);
+    if (event->kind == TSI_WORKER_RETRACT) {
+        sim_unruly_recall(worker, event->retract);
+    }
     sim_worker_poll(worker);
     const struct tsi_worker_stats stats = tsi_worker_stats(worker->core);
     if (world->config.big_workers == 0) {

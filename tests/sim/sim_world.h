@@ -54,6 +54,7 @@ struct sim_faults {
     bool clock;         // clocks jump, forward and back
     bool corrupt;       // records with broken fields
     bool block;         // nothing that one member asks of another comes through
+    bool overrun;       // some tasks take many seconds
     bool rebirth;       // the scheduler dies and is started again with its journal
     bool none;
 };
@@ -96,7 +97,8 @@ struct sim_job {
     int refs;        // of the program: the scheduler and workers
     bool is_pickled;
     bool is_poisoned;
-    bool is_hurt; // a task ran that cannot succeed
+    bool has_killed; // a worker
+    bool is_hurt;    // a task ran that cannot succeed
     bool cancelled;
     bool ended;
     bool ended_early; // its client had all before the scheduler told of the end
@@ -136,11 +138,12 @@ struct sim_attempt {
 struct sim_link {
     struct sim_worker *worker;
     struct sim_client *client;
-    bool dead;        // cut: what was sent to the peer is lost
-    bool closed;      // the scheduler's side is closed
-    bool drained;     // the worker was told that it may leave
-    uint64_t to_time; // of the last arrival, so that order holds
-    uint64_t to_cut;  // nothing arrives before
+    bool dead;                    // cut: what was sent to the peer is lost
+    bool closed;                  // the scheduler's side is closed
+    struct tsi_suspects suspects; // for the message that it has left
+    bool drained;                 // the worker was told that it may leave
+    uint64_t to_time;             // of the last arrival, so that order holds
+    uint64_t to_cut;              // nothing arrives before
     uint64_t from_cut;
     uint64_t heard_ns; // when something came last, by the time that the scheduler was awake
     uint64_t opened_ns;
@@ -248,6 +251,8 @@ struct sim_run {
     bool busy;
     bool cancelled;
     bool kills;
+    bool overruns;
+    bool is_parked; // it waits for a thread that an overrun holds
     bool is_checked;
     struct sim_job *job;
     uint32_t task;
@@ -281,6 +286,9 @@ struct sim_worker {
     uint32_t life; // how often the core was made anew
     struct tsi_worker *core;
     struct sim_run *runs;
+    bool was_full;          // at the last heartbeat, and no run has ended since
+    bool is_blocked;        // as the scheduler was told
+    int beats_in_the_way;   // in a row, at which tasks waited behind its overruns
     TSI_VEC(uint32_t) left; // peers of which it knows that they left
     uint32_t peers_from;    // it knows no peers that left before this number of leaves
 };
@@ -330,6 +338,10 @@ struct sim_world {
     struct sim_random restart_random;
     struct sim_random detach_random;
     struct sim_random commons_random;
+    struct sim_random unruly_random;
+    int overruns_left;
+    bool has_nannies;         // who tell which functions ran when a worker died
+    uint64_t told_losses;     // of workers that a function killed, and of which they told
     bool has_worker;          // one has joined the scheduler
     bool first_allows_pickle; // that one
     bool publishes;
@@ -534,6 +546,27 @@ void sim_fault_happen(struct sim_world *world);
 // A worker may take all of its memory again.
 void sim_fault_relax(const struct sim_event *event);
 void sim_fault_heal(struct sim_world *world);
+
+// sim_unruly.c
+
+void sim_unruly_draw(struct sim_world *world);
+
+// Makes functions of users of some operations, and may let several of their tasks kill workers.
+void sim_unruly_job(struct sim_world *world, struct sim_job *job);
+
+// Sets the end of a run that is given to the threads, unless it has to wait for one.
+void sim_unruly_start(struct sim_worker *worker, uint32_t index);
+
+// A run has ended, and the core is about to hear of it.
+void sim_unruly_ended(struct sim_worker *worker);
+void sim_unruly_recall(struct sim_worker *worker, struct tsi_sequences retract);
+void sim_unruly_beat(struct sim_worker *worker);
+
+// A run kills its worker.
+void sim_unruly_kill(struct sim_worker *worker, uint32_t index);
+
+// Whether workers have died often enough for a job to fail of it.
+bool sim_unruly_explains(const struct sim_world *world, const struct sim_job *job);
 
 // sim_restart.c
 

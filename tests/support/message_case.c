@@ -324,6 +324,9 @@ fill_client(struct test_random *random, struct tsi_arena *arena, struct tsi_mess
         message->amend.amendment.what = (uint8_t)(any32(random) % TSI_AMEND_COUNT);
         message->amend.amendment.base = any32(random);
         break;
+    case TSI_MESSAGE_BLOCKED:
+        message->is_blocked = any32(random) % 2 == 0;
+        break;
     case TSI_MESSAGE_LIMITED:
         message->limited.memory_bytes = any(random);
         break;
@@ -358,6 +361,9 @@ test_message_fill(struct test_random *random, uint8_t type, struct tsi_arena *ar
     case TSI_MESSAGE_OBITUARY:
         message->obituary.host = any_text(random, arena, TSI_WIRE_NAME_MAX);
         message->obituary.pid = any32(random);
+        message->obituary.suspects.is_certain = any32(random) % 2 == 0;
+        message->obituary.suspects.count = any_count(random, 20);
+        message->obituary.suspects.keys = any_keys(random, arena, message->obituary.suspects.count);
         message->obituary.text = any_text(random, arena, TSI_ERROR_TEXT_MAX - 1);
         break;
     case TSI_MESSAGE_PEER:

@@ -195,6 +195,9 @@ client_difference(const struct tsi_message *a, const struct tsi_message *b)
                a->amend.amendment.what == b->amend.amendment.what &&
                a->amend.amendment.base == b->amend.amendment.base;
         break;
+    case TSI_MESSAGE_BLOCKED:
+        same = a->is_blocked == b->is_blocked;
+        break;
     case TSI_MESSAGE_LIMITED:
         same = a->limited.memory_bytes == b->limited.memory_bytes;
         break;
@@ -243,6 +246,10 @@ test_message_difference(const struct tsi_message *a, const struct tsi_message *b
     case TSI_MESSAGE_OBITUARY:
         same = strcmp(a->obituary.host, b->obituary.host) == 0 &&
                a->obituary.pid == b->obituary.pid &&
+               a->obituary.suspects.is_certain == b->obituary.suspects.is_certain &&
+               a->obituary.suspects.count == b->obituary.suspects.count &&
+               same_bytes(a->obituary.suspects.keys, b->obituary.suspects.keys,
+                          a->obituary.suspects.count * 8) &&
                strcmp(a->obituary.text, b->obituary.text) == 0;
         break;
     case TSI_MESSAGE_PEER:

@@ -17,7 +17,7 @@
 #include "tests/support/sched_programs.h"
 
 // TICK is the last kind.
-enum { KINDS = TSI_SCHED_JOB_AMENDED + 1 };
+enum { KINDS = TSI_SCHED_WORKER_BLOCKED + 1 };
 
 static const unsigned char data[] = {1, 2, 3, 4, 5, 6, 7, 8};
 static const uint32_t tasks[] = {3, 9, UINT32_MAX};
@@ -95,6 +95,7 @@ example(enum tsi_sched_event_kind kind)
     case TSI_SCHED_WORKER_LEFT:
         event.worker_left.clean = true;
         event.worker_left.text = "signal 9";
+        event.worker_left.suspects = (struct tsi_suspects){keys, 2, true};
         break;
     case TSI_SCHED_JOB_SUBMITTED:
         submit(&event);
@@ -131,6 +132,9 @@ example(enum tsi_sched_event_kind kind)
         break;
     case TSI_SCHED_JOB_AMENDED:
         amend(&event);
+        break;
+    case TSI_SCHED_WORKER_BLOCKED:
+        event.is_blocked = true;
         break;
     case TSI_SCHED_WORKER_LIMITED:
         event.worker_limited.memory_bytes = 0x123456789abc;
@@ -217,6 +221,8 @@ is_same(const struct tsi_sched_event *a, const struct tsi_sched_event *b)
         return same && is_same_worker(a, b);
     case TSI_SCHED_WORKER_LEFT:
         return same && a->worker_left.clean == b->worker_left.clean &&
+               b->worker_left.suspects.is_certain && b->worker_left.suspects.count == 2 &&
+               memcmp(b->worker_left.suspects.keys, keys, sizeof keys) == 0 &&
                is_same_text(a->worker_left.text, b->worker_left.text);
     case TSI_SCHED_JOB_SUBMITTED:
         return same && a->job_submitted.token == b->job_submitted.token &&
@@ -255,6 +261,8 @@ is_same(const struct tsi_sched_event *a, const struct tsi_sched_event *b)
                memcmp(a->dropped.keys, b->dropped.keys, sizeof keys) == 0;
     case TSI_SCHED_JOB_AMENDED:
         return same && is_amended(b);
+    case TSI_SCHED_WORKER_BLOCKED:
+        return same && b->is_blocked;
     case TSI_SCHED_WORKER_LIMITED:
         return same && a->worker_limited.memory_bytes == b->worker_limited.memory_bytes;
     case TSI_SCHED_WORKER_HEARD:

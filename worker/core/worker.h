@@ -106,8 +106,8 @@ struct tsi_worker_event {
         } fetch_failed;
         struct {
             uint32_t run;
-            tess_status status;
-            void *handle; // of the output, if TESS_OK
+            tess_status status; // TESS_RUNNING: it had not begun, and was given back on a RETRACT
+            void *handle;       // of the output, if TESS_OK
             uint64_t bytes;
             uint32_t duration_us;
             const char *text;  // if not TESS_OK

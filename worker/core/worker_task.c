@@ -334,6 +334,8 @@ tsi_worker_task_executed(struct tsi_worker *worker, const struct tsi_worker_even
         end_orphan(worker, task, output, event);
     } else if (is_good) {
         finish(worker, task, output, event);
+    } else if (event->executed.status == TESS_RUNNING) {
+        tsi_worker_task_end(worker, task, TSI_ATTEMPT_RETRACTED, TESS_OK, NULL);
     } else {
         // What has no memory beside others may have it later, or elsewhere.
         const bool has_others = worker->free_run_count < worker->run_count;

@@ -61,3 +61,40 @@ tsi_worker_view_running(const struct tsi_worker *worker, tsi_key *keys, uint32_t
     }
     return count;
 }
+
+bool
+tsi_worker_view_is_full(const struct tsi_worker *worker)
+{
+    const size_t running = worker->run_count - worker->free_run_count;
+    return running - worker->waiting_count >= (size_t)worker->threads;
+}
+
+bool
+tsi_worker_view_is_spare(const struct tsi_worker *worker)
+{
+    return worker->assignments == 0 && worker->bytes_counted == 0;
+}
+
+struct tsi_attempt
+tsi_worker_view_attempt(const struct tsi_worker *worker, uint32_t run)
+{
+    const struct tsi_worker_task *task = run < worker->run_count ? worker->runs[run] : NULL;
+    if (task == NULL || task->orphan || task->job->detached) {
+        return (struct tsi_attempt){0};
+    }
+    return (struct tsi_attempt){
+        .job = task->job->number, .task = task->task, .sequence = task->sequence};
+}
+
+bool
+tsi_worker_view_is_retracted(const struct tsi_worker *worker, uint32_t run,
+                             struct tsi_sequences retract)
+{
+    const struct tsi_attempt attempt = tsi_worker_view_attempt(worker, run);
+    for (size_t i = 0; i < retract.count && attempt.job != TSI_JOB_NONE; i++) {
+        if (retract.sequences[i] == attempt.sequence) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -15,4 +15,17 @@ struct tsi_stall tsi_worker_view_stall(const struct tsi_worker *worker);
 uint32_t tsi_worker_view_running(const struct tsi_worker *worker, tsi_key *keys,
                                  uint32_t count_max);
 
+// Whether every thread has a task.
+bool tsi_worker_view_is_full(const struct tsi_worker *worker);
+
+// Whether the scheduler would miss no task and no chunk if the worker ended now.
+bool tsi_worker_view_is_spare(const struct tsi_worker *worker);
+
+// The job, task and sequence of a run. All are 0 if it is free, or no scheduler waits for it.
+struct tsi_attempt tsi_worker_view_attempt(const struct tsi_worker *worker, uint32_t run);
+
+// Whether a RETRACT asks for a run. If that still waits for a thread, the driver gives it back.
+bool tsi_worker_view_is_retracted(const struct tsi_worker *worker, uint32_t run,
+                                  struct tsi_sequences retract);
+
 #endif

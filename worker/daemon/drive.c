@@ -52,7 +52,7 @@ turn(void *context, const zmq_pollitem_t *ready)
 }
 
 int
-tsi_drive_worker(const struct tsi_worker_options *options)
+tsi_drive_worker(const struct tsi_worker_options *options, bool *has_threads)
 {
     static const struct tsi_reactor_calls calls = {turn, take_signal};
     const int exit_codes[] = {
@@ -74,5 +74,6 @@ tsi_drive_worker(const struct tsi_worker_options *options)
     }
     tsi_reactor_free(drive.reactor);
     tsi_worker_loop_fini(&drive.loop);
+    *has_threads = drive.loop.warden.is_abandoning;
     return exit_codes[drive.loop.end];
 }

@@ -8,6 +8,7 @@
 #include "worker/daemon/options.h"
 
 // Works until signals or a failure end it. Returns the exit code.
-int tsi_drive_worker(const struct tsi_worker_options *options);
+// Sets `*has_threads` if functions still run, so that the process must end by _exit().
+int tsi_drive_worker(const struct tsi_worker_options *options, bool *has_threads);
 
 #endif

@@ -1,57 +1,90 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The handler writes one record, which a pipe keeps whole; the nanny makes words of it.
+// A function has certainly ended the worker if its own thread crashed, or if the process exited
+// without the worker's knowledge. Any other signal may have come from outside.
 
 #include "worker/daemon/last_words.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
-#include "engine/exec/exec.h"
-
-struct record {
-    int64_t chunk;
-    char function[TESS_FUNCTION_NAME_MAX];
-};
-
-static int pipe_fd;
+static pid_t worker;
 static struct sigaction before[NSIG];
 
+static struct tsi_marks *
+map_marks(int fd)
+{
+    void *marks = mmap(NULL, sizeof(struct tsi_marks), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    return marks != MAP_FAILED ? marks : NULL;
+}
+
+struct tsi_marks *
+tsi_last_words_open(int *fd)
+{
+    *fd = memfd_create("tessera-marks", MFD_CLOEXEC);
+    return *fd >= 0 && ftruncate(*fd, sizeof(struct tsi_marks)) == 0 ? map_marks(*fd) : NULL;
+}
+
+// A child that a function has forked shares the marks.
 static void
 on_crash(int number)
 {
-    const struct tsi_exec_task *task = tsi_exec_in_function();
-    if (task != NULL) {
-        struct record record = {.chunk = task->chunk};
-        const char *name = task->program->ops[task->op].call.function;
-        memcpy(record.function, name, strnlen(name, sizeof record.function - 1));
-        (void)!write(pipe_fd, &record, sizeof record);
+    if (getpid() == worker) {
+        tsi_attempts_mark_crash();
     }
     sigaction(number, &before[number], NULL);
     raise(number);
 }
 
-void
+struct tsi_marks *
 tsi_last_words_prepare(int fd)
 {
     // SIGBUS belongs to the guard of mapped files.
     static const int crashes[] = {SIGSEGV, SIGILL, SIGFPE, SIGABRT};
     const struct sigaction action = {.sa_handler = on_crash};
-    pipe_fd = fd;
+    struct tsi_marks *marks = map_marks(fd);
+    close(fd);
+    worker = getpid();
     for (size_t i = 0; i < sizeof crashes / sizeof *crashes; i++) {
         sigaction(crashes[i], &action, &before[crashes[i]]);
     }
+    return marks;
+}
+
+// Lists the marks that are in `state`, and returns the first, or NULL.
+static const struct tsi_mark *
+list_marks(const struct tsi_marks *marks, int state, struct tsi_last_words *words)
+{
+    const struct tsi_mark *first = NULL;
+    for (size_t run = 0; run < TSI_ATTEMPT_SLOTS && !marks->is_ending; run++) {
+        if (marks->runs[run].state == state) {
+            first = first != NULL ? first : &marks->runs[run];
+            words->keys[words->suspects.count++] = marks->runs[run].key;
+        }
+    }
+    return first;
 }
 
 void
-tsi_last_words_append(int fd, char *text, size_t bytes)
+tsi_last_words_read(struct tsi_marks *marks, bool has_exited, struct tsi_last_words *words,
+                    char *text, size_t bytes)
 {
-    struct record record;
+    const bool has_reason = marks->reason[0] != '\0';
     const size_t used = strlen(text);
-    while (read(fd, &record, sizeof record) == (ssize_t)sizeof record) {
-        snprintf(text + used, bytes - used, ", in %.*s of chunk %lld", (int)sizeof record.function,
-                 record.function, (long long)record.chunk);
+    words->suspects = (struct tsi_suspects){.keys = words->keys};
+    const struct tsi_mark *crashed = list_marks(marks, TSI_ATTEMPT_CRASHED, words);
+    const struct tsi_mark *first =
+        crashed != NULL ? crashed : list_marks(marks, TSI_ATTEMPT_INSIDE, words);
+    words->suspects.is_certain = first != NULL && !has_reason && (crashed != NULL || has_exited);
+    words->is_of_function = first != NULL || has_reason;
+    if (has_reason) {
+        snprintf(text, bytes, "%.*s", (int)sizeof marks->reason - 1, marks->reason);
+    } else if (words->suspects.count == 1) {
+        snprintf(text + used, bytes - used, ", in %.*s of chunk %lld", (int)sizeof first->function,
+                 first->function, (long long)first->chunk);
     }
+    memset(marks, 0, sizeof *marks);
 }

@@ -27,11 +27,11 @@
 #include "engine/net/net.h"
 #include "worker/daemon/last_words.h"
 
-// Its value is the pipe for last words, or −1.
+// Its value is the descriptor of the marks, or −1.
 #define MARK "TESSERA_WORKER_IS_WATCHED"
 
 // A worker that dies is started again after a pause, which doubles from one quick death to the
-// next. More of them in a row than two tasks cost that kill whoever runs them are the worker's own.
+// next. Deaths while a function of a user runs do not count: the scheduler ends the guilty job.
 #define PAUSE_MIN_NS (100 * TSI_MILLISECOND)
 #define QUICK_NS (10 * TSI_SECOND)
 
@@ -47,19 +47,14 @@ tsi_nanny_is_parent(void)
 }
 
 bool
-tsi_nanny_watches(void)
+tsi_nanny_watches(struct tsi_marks **marks)
 {
-    static int watched = -1;
-    if (watched < 0) {
-        const char *mark = getenv(MARK);
-        const int words_fd = mark != NULL ? (int)strtol(mark, NULL, 10) : -1;
-        watched = mark != NULL ? 1 : 0;
-        if (words_fd > STDERR_FILENO && fcntl(words_fd, F_SETFD, FD_CLOEXEC) == 0) {
-            tsi_last_words_prepare(words_fd);
-        }
-        unsetenv(MARK);
-    }
-    return watched == 1;
+    const char *mark = getenv(MARK);
+    const bool is_watched = mark != NULL;
+    const int words_fd = is_watched ? (int)strtol(mark, NULL, 10) : -1;
+    *marks = words_fd > STDERR_FILENO ? tsi_last_words_prepare(words_fd) : NULL;
+    unsetenv(MARK);
+    return is_watched;
 }
 
 // Processes that the kernel has killed for want of memory since the machine started.
@@ -93,7 +88,8 @@ become_worker(char **argv, pid_t parent, int words_fd)
     _exit(EXIT_FAILURE);
 }
 
-// Waits for the child's end, and hands on signals meanwhile; what waitid() tells of the end.
+// Waits for the child's end, and hands on signals meanwhile; what waitid() tells of the end. The
+// child is not reaped, so its number still names its process group.
 static siginfo_t
 watch(pid_t child, int child_fd, int signals)
 {
@@ -101,7 +97,8 @@ watch(pid_t child, int child_fd, int signals)
                               {.fd = signals, .events = POLLIN}};
     siginfo_t info = {0};
     int number;
-    while (waitid(P_PID, (id_t)child, &info, WEXITED | WNOHANG) == 0 && info.si_pid == 0) {
+    while (waitid(P_PID, (id_t)child, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+           info.si_pid == 0) {
         // Without a descriptor for the child its end is noticed a little later.
         poll(polled, 2, child_fd >= 0 ? -1 : 20);
         while ((number = tsi_signals_next()) != 0) {
@@ -134,15 +131,27 @@ has_said_why(const siginfo_t *info)
             info->si_status == TSI_WORKER_EXIT_NO_MODULE);
 }
 
+// One life of the worker.
+struct life {
+    pid_t child;
+    siginfo_t end;
+    uint64_t ns;
+    char text[256]; // how it died
+    struct tsi_last_words words;
+};
+
 static void
-send_obituary(const struct tsi_worker_options *options, pid_t child, const char *text)
+send_obituary(const struct tsi_worker_options *options, const struct life *life)
 {
     struct tsi_connection connection;
     struct tsi_wire_buf frame = {NULL, 0, 0};
     char host[TSI_WIRE_NAME_MAX + 1];
     tsi_net_host_identity(host, sizeof host);
     struct tsi_message message = {.type = TSI_MESSAGE_OBITUARY,
-                                  .obituary = {.host = host, .pid = (uint32_t)child, .text = text}};
+                                  .obituary = {.host = host,
+                                               .pid = (uint32_t)life->child,
+                                               .text = life->text,
+                                               .suspects = life->words.suspects}};
     if (tsi_connection_find(options->scheduler, options->insecure, 0, NULL, &connection, NULL) !=
         TESS_OK) {
         return;
@@ -160,17 +169,9 @@ send_obituary(const struct tsi_worker_options *options, pid_t child, const char 
     explicit_bzero(&connection, sizeof connection);
 }
 
-// One life of the worker.
-struct life {
-    pid_t child;
-    siginfo_t end;
-    uint64_t ns;
-    char text[256]; // how it died
-};
-
 // Starts the worker and waits for its end. False if there is no process for it.
 static bool
-live(char **argv, int signals, const int words[2], struct life *life)
+live(char **argv, int signals, struct tsi_marks *marks, int marks_fd, struct life *life)
 {
     const unsigned long long kills = count_memory_kills();
     const uint64_t start = tsi_clock_ns();
@@ -181,7 +182,7 @@ live(char **argv, int signals, const int words[2], struct life *life)
         return false;
     }
     if (life->child == 0) {
-        become_worker(argv, parent, words[1]);
+        become_worker(argv, parent, marks_fd);
     }
     const int child_fd = (int)syscall(SYS_pidfd_open, life->child, 0);
     life->end = watch(life->child, child_fd, signals);
@@ -190,7 +191,14 @@ live(char **argv, int signals, const int words[2], struct life *life)
         close(child_fd);
     }
     describe(&life->end, count_memory_kills() > kills, life->text, sizeof life->text);
-    tsi_last_words_append(words[0], life->text, sizeof life->text);
+    const bool has_exited = life->end.si_code == CLD_EXITED;
+    if (marks != NULL) {
+        tsi_last_words_read(marks, has_exited, &life->words, life->text, sizeof life->text);
+    }
+    if (!has_exited || life->words.is_of_function) {
+        kill(-life->child, SIGKILL); // the programs that its functions have started
+    }
+    waitpid(life->child, NULL, 0);
     return true;
 }
 
@@ -218,30 +226,33 @@ tsi_nanny_run(char **argv, const struct tsi_worker_options *options)
     const int signals = tsi_signals_open();
     uint64_t pause_ns = PAUSE_MIN_NS;
     int quick_deaths = 0;
-    struct life life;
-    int words[2] = {-1, -1};
+    struct life life = {0};
+    int marks_fd = -1;
     const bool has_modules =
         options->module_count + options->python_module_count > 0 || options->allow_pickle;
-    if (signals < 0 || (has_modules && pipe2(words, O_CLOEXEC | O_NONBLOCK) != 0)) {
+    struct tsi_marks *marks = has_modules ? tsi_last_words_open(&marks_fd) : NULL;
+    if (signals < 0 || (has_modules && marks == NULL)) {
         tsi_log(TSI_LOG_ERROR, "cannot start", "out of descriptors");
         return EXIT_FAILURE;
     }
     for (;;) {
-        if (!live(argv, signals, words, &life)) {
+        if (!live(argv, signals, marks, marks_fd, &life)) {
             return EXIT_FAILURE;
         }
+        // A function may exit with any status.
+        const bool is_own = !life.words.is_of_function;
         const int exit_code = exit_code_of(&life.end);
-        if (exit_code == EXIT_SUCCESS) {
+        if (is_own && exit_code == EXIT_SUCCESS) {
             return EXIT_SUCCESS;
         }
-        tsi_log(has_said_why(&life.end) ? TSI_LOG_DEBUG : TSI_LOG_ERROR, "worker died", "%s",
-                life.text);
-        send_obituary(options, life.child, life.text);
-        if (!options->restart || was_asked_to_end || has_said_why(&life.end)) {
-            return exit_code;
+        const bool is_final = is_own && has_said_why(&life.end);
+        tsi_log(is_final ? TSI_LOG_DEBUG : TSI_LOG_ERROR, "worker died", "%s", life.text);
+        send_obituary(options, &life);
+        if (!options->restart || was_asked_to_end || is_final) {
+            return exit_code == EXIT_SUCCESS ? EXIT_FAILURE : exit_code;
         }
-        const bool was_quick = life.ns < QUICK_NS;
-        quick_deaths = was_quick ? quick_deaths + 1 : 1;
+        const bool was_quick = is_own && life.ns < QUICK_NS;
+        quick_deaths = was_quick ? quick_deaths + 1 : is_own ? 1 : 0;
         pause_ns = was_quick ? pause_ns : PAUSE_MIN_NS;
         if (quick_deaths == QUICK_DEATHS_MAX) {
             tsi_log(TSI_LOG_ERROR, "worker given up", "it died %d times in a row within %d s",

@@ -32,10 +32,14 @@ static const char help[] =
     "  --scheduler-file FILE     the scheduler's connection file\n"
     "  --insecure                use a scheduler at a tcp address without encryption and keys\n"
     "  --nthreads N              tasks to run at once (default, and 0: the processors it may use)\n"
-    "  --memory-limit SIZE       resident memory of the process: 4GiB, 500MB, a share such as 0.5, "
-    "or\n"
-    "                            1 or 0 for all that machine, control group and limits allow\n"
+    "  --memory-limit SIZE       memory of the worker and its runners: 4GiB, 500MB, a share such "
+    "as\n"
+    "                            0.5, or 1 or 0 for all that machine, control group and limits "
+    "allow\n"
     "                            (default: auto, a share like that of other workers here)\n"
+    "  --soft-memory-limit       hold only chunks to that limit, and not the memory that "
+    "functions\n"
+    "                            and runners allocate\n"
     "  --spill-dir DIR           where chunks go that memory has no room for (default: $TMPDIR, "
     "else\n"
     "                            /var/tmp)\n"
@@ -83,6 +87,7 @@ enum option_id {
     OPTION_FILE = 256,
     OPTION_THREADS,
     OPTION_MEMORY,
+    OPTION_SOFT_MEMORY,
     OPTION_SPILL_DIR,
     OPTION_SPILL_LIMIT,
     OPTION_NAME,
@@ -105,6 +110,7 @@ static const struct option flags[] = {
     {"scheduler-file", required_argument, NULL, OPTION_FILE},
     {"nthreads", required_argument, NULL, OPTION_THREADS},
     {"memory-limit", required_argument, NULL, OPTION_MEMORY},
+    {"soft-memory-limit", no_argument, NULL, OPTION_SOFT_MEMORY},
     {"spill-dir", required_argument, NULL, OPTION_SPILL_DIR},
     {"spill-limit", required_argument, NULL, OPTION_SPILL_LIMIT},
     {"name", required_argument, NULL, OPTION_NAME},
@@ -177,6 +183,9 @@ set_option(void *context, int id, const char *value)
         return parse_number(value, TSI_THREADS_MAX, &options->threads);
     case OPTION_MEMORY:
         return parse_memory(value, &options->memory_bytes);
+    case OPTION_SOFT_MEMORY:
+        options->has_soft_limit = true;
+        return true;
     case OPTION_SPILL_DIR:
         return tsi_command_line_copy(options->spill_directory, sizeof options->spill_directory,
                                      value);

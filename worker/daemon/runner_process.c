@@ -121,7 +121,7 @@ tsi_runner_process_run(const struct tsi_worker_options *options, bool is_python)
 {
     char name[TSI_WIRE_NAME_MAX + 1];
     struct tsi_error error;
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)prctl(PR_SET_PDEATHSIG, TSI_RUNNER_ORPHAN_SIGNAL);
     tsi_worker_options_name(options, getppid(), name);
     setenv("TESSERA_SCHEDULER", options->scheduler[0] != '\0' ? options->scheduler : "default", 1);
     setenv("TESSERA_INSECURE", options->insecure ? "1" : "0", 1);

@@ -22,7 +22,9 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/base/process.h"
 #include "engine/base/signals.h"
+#include "engine/task/runner.h"
 #include "worker/daemon/python.h"
 
 enum { LOOK_MS = 50, QUICK_DEATHS_MAX = 10 };
@@ -30,11 +32,17 @@ enum { LOOK_MS = 50, QUICK_DEATHS_MAX = 10 };
 // One that dies again and again within this time is started only once in it.
 #define QUICK_NS (2 * TSI_SECOND)
 
+// How long one that holds too much memory may take to fail its task and exit.
+#define MEMORY_PATIENCE_NS (2 * TSI_SECOND)
+
 struct child {
     const char *kind;
     _Atomic pid_t process; // 0: none
     uint64_t started_ns;
     int quick_deaths;
+    _Atomic pid_t condemned; // the process that the worker's loop found to hold too much memory
+    atomic_int held_mib;     // how much
+    uint64_t warned_ns;      // when it was told; 0: it was not
 };
 
 struct tsi_runners {
@@ -101,22 +109,58 @@ start(const struct tsi_runners *runners, struct child *child)
 }
 
 static void
+kill_with_descendants(const struct child *child)
+{
+    tsi_process_kill_descendants(child->process);
+    kill(child->process, SIGKILL);
+}
+
+static void
+enforce_limit(struct child *child)
+{
+    const uint64_t now = tsi_clock_ns();
+    if (child->warned_ns == 0) {
+        child->warned_ns = now;
+        tsi_log(TSI_LOG_WARNING, "over the memory limit", "the runner with pid=%ld holds %d MiB",
+                (long)child->process, (int)child->held_mib);
+        sigqueue(child->process, TSI_RUNNER_MEMORY_SIGNAL,
+                 (union sigval){.sival_int = child->held_mib});
+    } else if (now - child->warned_ns > MEMORY_PATIENCE_NS) {
+        kill_with_descendants(child);
+    }
+}
+
+// Until a runner is reaped, its number cannot name the process group of anybody else.
+static void
 reap(struct tsi_runners *runners, struct child *child)
 {
-    int status = 0;
-    if (waitpid(child->process, &status, WNOHANG) == 0) {
+    const pid_t process = child->process;
+    siginfo_t end = {0};
+    const bool is_known = waitid(P_PID, (id_t)process, &end, WEXITED | WNOHANG | WNOWAIT) == 0;
+    if (is_known && end.si_pid == 0) {
         return;
     }
-    if (runners->is_dormant && child == &runners->children[runners->c_count] && status == 0) {
-        runners->is_dormant = false;
-    } else if (!runners->is_closing) {
-        tsi_log(TSI_LOG_WARNING, "runner died", "pid=%ld %s=%d", (long)child->process,
-                WIFSIGNALED(status) ? "signal" : "exit_status",
-                WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+    const bool has_exited = end.si_code == CLD_EXITED;
+    const bool is_orderly = has_exited && end.si_status == 0;
+    const bool was_ended = has_exited && end.si_status == TSI_RUNNER_EXIT_ENDED;
+    const bool is_sentinel = runners->is_dormant && child == &runners->children[runners->c_count];
+    if (is_known && !(is_orderly && runners->is_closing)) {
+        kill(-process, SIGKILL);
     }
+    waitpid(process, NULL, WNOHANG);
+    if (is_sentinel && (is_orderly || !is_known)) {
+        runners->is_dormant = false;
+    } else if (was_ended) {
+        tsi_log(TSI_LOG_INFO, "runner ended", "pid=%ld was ended with its task", (long)process);
+    } else if (!runners->is_closing) {
+        tsi_log(TSI_LOG_WARNING, "runner died", "pid=%ld %s=%d", (long)process,
+                has_exited ? "exit_status" : "signal", end.si_status);
+    }
+    const bool was_quick = !was_ended && tsi_clock_ns() < child->started_ns + QUICK_NS;
     child->process = 0;
-    child->quick_deaths =
-        tsi_clock_ns() < child->started_ns + QUICK_NS ? child->quick_deaths + 1 : 0;
+    child->condemned = 0;
+    child->warned_ns = 0;
+    child->quick_deaths = was_quick ? child->quick_deaths + 1 : 0;
 }
 
 // Once the worker's loop has ended, signals are this thread's to take.
@@ -131,7 +175,9 @@ look_after(void *argument)
         for (int i = 0; i < runners->count; i++) {
             struct child *child = &runners->children[i];
             if (child->process != 0 && kills) {
-                kill(child->process, SIGKILL);
+                kill_with_descendants(child);
+            } else if (child->process != 0 && child->process == child->condemned) {
+                enforce_limit(child);
             }
             if (child->process != 0) {
                 reap(runners, child);
@@ -220,12 +266,21 @@ process_of(void *context, size_t runner)
     return runners->children[runner].process;
 }
 
+static void
+condemn(void *context, size_t runner, pid_t process, uint64_t bytes)
+{
+    struct tsi_runners *runners = context;
+    runners->children[runner].held_mib = (int)(bytes >> 20);
+    runners->children[runner].condemned = process;
+}
+
 struct tsi_worker_runners
 tsi_runners_for_loop(struct tsi_runners *runners)
 {
     return (struct tsi_worker_runners){.context = runners,
                                        .count = runners != NULL ? (size_t)runners->count : 0,
-                                       .process = process_of};
+                                       .process = process_of,
+                                       .end = condemn};
 }
 
 void

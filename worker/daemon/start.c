@@ -43,8 +43,12 @@ work(char **argv, struct tsi_worker_options *options)
         return TSI_WORKER_EXIT_NO_MODULE;
     }
     options->children = tsi_runners_for_loop(runners);
-    const int exit_code = tsi_drive_worker(options);
+    bool has_threads = false;
+    const int exit_code = tsi_drive_worker(options, &has_threads);
     tsi_runners_close(runners, exit_code != 0);
+    if (has_threads) {
+        _exit(exit_code);
+    }
     return exit_code;
 }
 
@@ -109,6 +113,6 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
         tsi_worker_python_exec(argc, argv);
         return TSI_WORKER_EXIT_NO_MODULE;
     }
-    options.is_watched = tsi_nanny_watches();
+    options.is_watched = tsi_nanny_watches(&options.marks);
     return load_modules(&options, load_python) ? work(argv, &options) : TSI_WORKER_EXIT_NO_MODULE;
 }

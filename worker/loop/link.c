@@ -159,6 +159,8 @@ end_link(struct tsi_worker_loop *loop, int linger_ms, enum tsi_worker_event_kind
     tsi_fetcher_free(loop->fetcher);
     loop->fetcher = NULL;
     tsi_meter_forget(&loop->meter);
+    loop->warden.is_blocked = false;
+    loop->warden.memory.job = loop->warden.memory.guilty_job = TSI_JOB_NONE;
     tsi_server_free(loop->server);
     tsi_net_free(loop->net);
     loop->server = NULL;

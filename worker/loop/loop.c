@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/number.h"
 #include "tessera/version.h"
 
 // Between tries to find a scheduler.
@@ -98,7 +99,7 @@ start(struct tsi_worker_loop *loop, struct tsi_error *error)
                                 options->allow_path_count);
     loop->pool =
         loop->files != NULL ? tsi_pool_new(loop->threads, loop->files, options->rest) : NULL;
-    return loop->core != NULL && loop->pool != NULL
+    return loop->core != NULL && loop->pool != NULL && tsi_warden_init(loop)
                ? TESS_OK
                : tsi_error_set(error, TESS_ENOMEM, "out of memory or threads");
 }
@@ -126,7 +127,8 @@ tsi_worker_loop_deadline(const struct tsi_worker_loop *loop)
         return tsi_clock_ns() + RETRY_NS;
     }
     const uint64_t until = loop->peer != 0 ? loop->next_heartbeat_ns : loop->next_look_ns;
-    return tsi_poll_deadline(loop->server, loop->fetcher, until);
+    return tsi_poll_deadline(loop->server, loop->fetcher,
+                             tsi_number_smaller_u64(until, tsi_warden_deadline(loop)));
 }
 
 // It goes on trying: the file may be replaced by the present one.
@@ -324,6 +326,7 @@ tsi_worker_loop_turn(struct tsi_worker_loop *loop)
     tsi_worker_loop_spilled(loop);
     const uint64_t now = tsi_clock_ns();
     tsi_worker_loop_watch_limit(loop, now);
+    tsi_warden_look(loop, now);
     if (loop->socket == NULL) {
         look_for_scheduler(loop, now);
     } else {
@@ -349,11 +352,18 @@ void
 tsi_worker_loop_fini(struct tsi_worker_loop *loop)
 {
     struct tsi_message goodbye = {.type = TSI_MESSAGE_GOODBYE};
-    tsi_link_send(loop, &goodbye);
     // The core is told first, and cancels what runs; the threads read chunks and programs of the
     // core until they have ended.
-    tsi_link_close(loop, 1000);
+    if (!loop->leaves_unseen) {
+        tsi_link_send(loop, &goodbye);
+        tsi_link_close(loop, 1000);
+    }
+    if (!tsi_warden_outwait(loop)) {
+        tsi_worker_loop_record_close(loop);
+        return;
+    }
     tsi_pool_free(loop->pool);
+    tsi_warden_fini(loop);
     tsi_worker_loop_record_close(loop);
     tsi_worker_loop_spill_close(loop);
     if (loop->core != NULL) {

@@ -19,6 +19,7 @@
 #include "worker/loop/room.h"
 #include "worker/loop/settings.h"
 #include "worker/loop/usage.h"
+#include "worker/loop/warden.h"
 
 enum tsi_worker_end {
     TSI_WORKER_END_ORDERLY,
@@ -46,6 +47,7 @@ struct tsi_worker_loop {
     TSI_VEC(struct tsi_completion) completions; // scratch
     struct tsi_meter meter;
     struct tsi_usage usage;
+    struct tsi_warden warden;
 
     // The connection to one scheduler; all NULL or 0 while there is none.
     struct tsi_connection connection;
@@ -78,13 +80,15 @@ struct tsi_worker_loop {
     uint64_t damaged;        // chunks that did not fit their checksums
     uint64_t bad_frames;     // on the data socket
     bool stopping;
+    bool leaves_unseen; // without a goodbye, so that the scheduler takes it for dead
     bool has_started;
     enum tsi_worker_end end;
     struct tsi_error error; // why, unless it is orderly
 };
 
 // One that cannot start is `stopping` at once. Either is finished, after which `end` and `error`
-// are left.
+// are left. If `warden.is_abandoning` is set then, threads still run, and the process must end by
+// _exit().
 void tsi_worker_loop_init(struct tsi_worker_loop *loop, const struct tsi_worker_options *options);
 void tsi_worker_loop_fini(struct tsi_worker_loop *loop);
 
@@ -157,6 +161,8 @@ void tsi_worker_loop_spilled(struct tsi_worker_loop *loop);
 
 // loop_act.c
 void tsi_worker_loop_act(struct tsi_worker_loop *loop);
+// Gives back the runs that the scheduler asks for, if no thread has begun them.
+void tsi_worker_loop_recall(struct tsi_worker_loop *loop, struct tsi_sequences retract);
 // Feeds the ends of runs to the core.
 void tsi_worker_loop_collect(struct tsi_worker_loop *loop);
 

@@ -6,17 +6,19 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/exec/files.h"
+#include "engine/program/user.h"
+#include "worker/core/worker_view.h"
 #include "worker/loop/loop.h"
 
 // Times in one turn that the loop executes short tasks itself, each for the ends of those before.
 enum { ROUNDS_HERE = 8 };
 
 static void
-fail_run(struct tsi_worker_loop *loop, uint32_t run, const char *text)
+end_run(struct tsi_worker_loop *loop, uint32_t run, tess_status status, const char *text)
 {
     struct tsi_worker_event event = {.kind = TSI_WORKER_EXECUTED};
     event.executed.run = run;
-    event.executed.status = TESS_ENOMEM;
+    event.executed.status = status;
     event.executed.text = text;
     tsi_worker_loop_event(loop, &event);
 }
@@ -31,6 +33,21 @@ touches_files(const struct tsi_program *program, const struct tsi_chunk_op *op)
     return any;
 }
 
+// False if the run has failed instead.
+static bool
+admit_function(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
+{
+    const char *refusal = tsi_warden_admit(loop, action);
+    if (refusal != NULL) {
+        char place[TSI_PLACE_TEXT_MAX];
+        struct tsi_error error;
+        tsi_chunk_op_place(&action->execute.program->ops[action->execute.op], place, sizeof place);
+        tsi_error_set(&error, TESS_EMEMLIMIT, "%s: %s", place, refusal);
+        end_run(loop, action->execute.run, error.status, error.text);
+    }
+    return refusal == NULL;
+}
+
 static void
 execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
 {
@@ -39,7 +56,7 @@ execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
     struct tsi_attempts *attempts = tsi_pool_attempts(loop->pool);
     struct tsi_attempt_slot *slot = tsi_attempts_prepare(attempts, run, count);
     if (slot == NULL) {
-        fail_run(loop, run, "out of memory before the task could start");
+        end_run(loop, run, TESS_ENOMEM, "out of memory before the task could start");
         return;
     }
     for (size_t i = 0; i < count; i++) {
@@ -56,12 +73,30 @@ execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
     slot->output_bytes = (size_t)action->execute.output_bytes;
     const struct tsi_chunk_op *op = &slot->program->ops[slot->op];
     *tsi_pool_checksum(loop->pool, run) = action->execute.is_checked ? 1 : 0;
+    const bool calls_user = tsi_user_is_called(op);
+    slot->may_block = calls_user || touches_files(slot->program, op);
+    if (calls_user && !admit_function(loop, action)) {
+        return;
+    }
     if (action->execute.waits) {
         tsi_pool_start_waiting(loop->pool, run);
         return;
     }
-    tsi_pool_start(loop->pool, run,
-                   touches_files(slot->program, op) ? UINT64_MAX : action->execute.cost_ns);
+    tsi_pool_start(loop->pool, run, slot->may_block ? UINT64_MAX : action->execute.cost_ns);
+}
+
+void
+tsi_worker_loop_recall(struct tsi_worker_loop *loop, struct tsi_sequences retract)
+{
+    uint32_t runs[TSI_ATTEMPT_SLOTS];
+    const size_t count = tsi_pool_recall(loop->pool, runs);
+    for (size_t i = 0; i < count; i++) {
+        if (tsi_worker_view_is_retracted(loop->core, runs[i], retract)) {
+            end_run(loop, runs[i], TESS_RUNNING, NULL);
+        } else {
+            tsi_pool_start(loop->pool, runs[i], UINT64_MAX);
+        }
+    }
 }
 
 // A task that has read memory that was taken back meanwhile has read anything. The worker starts
@@ -89,6 +124,9 @@ tsi_worker_loop_collect(struct tsi_worker_loop *loop)
 {
     uint32_t runs[TSI_ATTEMPT_SLOTS];
     const size_t count = tsi_pool_ended(loop->pool, runs);
+    if (count > 0) {
+        tsi_warden_note_ends(loop);
+    }
     for (size_t i = 0; i < count; i++) {
         struct tsi_attempt_slot *slot = &tsi_pool_attempts(loop->pool)->slots[runs[i]];
         struct tsi_worker_event event = {.kind = TSI_WORKER_EXECUTED};
@@ -192,6 +230,9 @@ act(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
     case TSI_WORKER_REPORT_ENDED:
         message.type = TSI_MESSAGE_ENDED;
         message.ended = action->ended;
+        if (action->ended.end == TSI_ATTEMPT_REFUSED) {
+            tsi_warden_memory_yield(loop);
+        }
         tsi_link_send(loop, &message);
         break;
     case TSI_WORKER_REPORT_COPIED:

@@ -230,7 +230,9 @@ take_task_message(struct tsi_worker_loop *loop, const struct tsi_message *messag
     case TSI_MESSAGE_RETRACT:
         event.retract.sequences = message->retract.sequences;
         event.retract.count = message->retract.count;
-        break;
+        tsi_worker_loop_event(loop, &event);
+        tsi_worker_loop_recall(loop, message->retract);
+        return;
     case TSI_MESSAGE_FREE:
         event.kind = TSI_WORKER_FREE;
         event.free.keys = message->keys.keys;

@@ -5,6 +5,9 @@
 // when there is nothing left to execute; so a burst of small tasks costs few wake-ups, and the loop
 // reports them in few messages. A short task alone, when all threads sleep, is executed by the loop
 // itself: that saves two switches between threads, which take longer than it does.
+//
+// A thread that begins a task which may block *exposes* the ends that it has gathered. The loop may
+// then take them, so that they need not wait for that task.
 
 #include "worker/loop/pool.h"
 
@@ -25,12 +28,19 @@
 #define HERE_TOOK_NS_MAX 200000
 #define HERE_PAUSE_NS (100 * TSI_MILLISECOND)
 
+struct thread {
+    struct tsi_pool *pool;
+    pthread_t handle;
+    const uint32_t *gathered;
+    atomic_size_t exposed; // how many of them; whoever exchanges it for 0 has them
+};
+
 struct tsi_pool {
     struct tsi_attempts attempts;
     struct tsi_waiters *waiters;
     uint64_t started_ns;   // the loop's: expected time of what was started and nobody was woken for
     uint64_t here_from_ns; // likewise: the loop executes nothing before
-    pthread_t threads[TSI_THREADS_MAX];
+    struct thread threads[TSI_THREADS_MAX];
     int thread_count;
     int fd;
     void (*rest)(void);
@@ -97,27 +107,52 @@ report_waiting(void *context, uint32_t run)
     pthread_mutex_unlock(&pool->lock);
 }
 
-// Executes the next task, and takes the checksum while the output is still in the caches.
-static bool
-run_next(struct tsi_pool *pool, struct tsi_attempt_batch *batch)
+static void
+execute_exposed(struct thread *thread, struct tsi_attempt_batch *batch, uint32_t run)
 {
-    const size_t first = batch->count;
-    const bool has_run = tsi_attempt_batch_next(batch, &pool->attempts);
-    for (size_t i = first; i < batch->count; i++) {
-        take_checksum(pool, batch->runs[i]);
+    struct tsi_pool *pool = thread->pool;
+    const size_t count = batch->count;
+    tsi_attempt_batch_end(batch, &pool->attempts);
+    thread->gathered = batch->runs;
+    thread->exposed = count;
+    tsi_attempt_batch_execute(batch, &pool->attempts, run);
+    if (atomic_exchange(&thread->exposed, 0) == 0) {
+        pthread_mutex_lock(&pool->lock); // the loop may still be reading them
+        batch->runs[0] = run;
+        batch->count -= count;
+        batch->timed -= count;
+        pthread_mutex_unlock(&pool->lock);
     }
-    return has_run;
+}
+
+// Executes the next task, and takes the checksum while the output is still in the caches. `thread`
+// is NULL for the loop.
+static bool
+run_next(struct tsi_pool *pool, struct thread *thread, struct tsi_attempt_batch *batch)
+{
+    uint32_t run = 0;
+    if (!tsi_attempt_batch_take(batch, &pool->attempts, &run)) {
+        return false;
+    }
+    if (pool->attempts.slots[run].may_block && thread != NULL && batch->count > 0) {
+        execute_exposed(thread, batch, run);
+    } else {
+        tsi_attempt_batch_execute(batch, &pool->attempts, run);
+    }
+    take_checksum(pool, run);
+    return true;
 }
 
 // Executes tasks, without the lock, and hands their ends over.
 static void
-run_some(struct tsi_pool *pool)
+run_some(struct tsi_pool *pool, struct thread *thread)
 {
     struct tsi_attempt_batch batch;
     pthread_mutex_unlock(&pool->lock);
     tsi_attempt_batch_begin(&batch);
     // Somebody who has nothing to do may get something when the loop hears of an end.
-    while (run_next(pool, &batch) && atomic_load_explicit(&pool->idle, memory_order_relaxed) == 0) {
+    while (run_next(pool, thread, &batch) &&
+           atomic_load_explicit(&pool->idle, memory_order_relaxed) == 0) {
     }
     tsi_attempt_batch_end(&batch, &pool->attempts);
     rest_if_done(pool);
@@ -131,12 +166,13 @@ run_some(struct tsi_pool *pool)
 static void *
 run_tasks(void *argument)
 {
-    struct tsi_pool *pool = argument;
+    struct thread *thread = argument;
+    struct tsi_pool *pool = thread->pool;
     tsi_pages_may_wait();
     pthread_mutex_lock(&pool->lock);
     while (!pool->closing) {
         if (tsi_ring_count(&pool->attempts.ring) > 0) {
-            run_some(pool);
+            run_some(pool, thread);
             continue;
         }
         pool->idle++;
@@ -145,6 +181,14 @@ run_tasks(void *argument)
     }
     pthread_mutex_unlock(&pool->lock);
     return NULL;
+}
+
+static bool
+add_thread(struct tsi_pool *pool)
+{
+    struct thread *thread = &pool->threads[pool->thread_count];
+    thread->pool = pool;
+    return pthread_create(&thread->handle, NULL, run_tasks, thread) == 0;
 }
 
 struct tsi_pool *
@@ -162,7 +206,7 @@ tsi_pool_new(int threads, struct tsi_files *files, void (*rest)(void))
     pool->waiters =
         tsi_waiters_new(&pool->attempts, threads, tsi_pages_may_wait, report_waiting, pool);
     while (pool->fd >= 0 && pool->waiters != NULL && pool->thread_count < threads &&
-           pthread_create(&pool->threads[pool->thread_count], NULL, run_tasks, pool) == 0) {
+           add_thread(pool)) {
         pool->thread_count++;
     }
     if (pool->thread_count < threads) {
@@ -184,7 +228,7 @@ tsi_pool_free(struct tsi_pool *pool)
     pthread_cond_broadcast(&pool->work);
     pthread_mutex_unlock(&pool->lock);
     for (int i = 0; i < pool->thread_count; i++) {
-        pthread_join(pool->threads[i], NULL);
+        pthread_join(pool->threads[i].handle, NULL);
     }
     tsi_waiters_free(pool->waiters);
     for (size_t i = 0; i < pool->ended_count; i++) {
@@ -240,7 +284,7 @@ tsi_pool_run_here(struct tsi_pool *pool)
     if (batch.first_ns < pool->here_from_ns) {
         return false;
     }
-    while (run_next(pool, &batch)) {
+    while (run_next(pool, NULL, &batch)) {
     }
     tsi_attempt_batch_end(&batch, &pool->attempts);
     if (batch.last_ns - batch.first_ns > HERE_TOOK_NS_MAX) {
@@ -282,6 +326,32 @@ tsi_pool_ended(struct tsi_pool *pool, uint32_t runs[TSI_ATTEMPT_SLOTS])
     memcpy(runs, pool->ended, count * sizeof runs[0]);
     pool->ended_count = 0;
     pthread_mutex_unlock(&pool->lock);
+    return count;
+}
+
+void
+tsi_pool_take_exposed(struct tsi_pool *pool)
+{
+    pthread_mutex_lock(&pool->lock);
+    for (int i = 0; i < pool->thread_count; i++) {
+        const size_t count = atomic_exchange(&pool->threads[i].exposed, 0);
+        if (count > 0) {
+            memcpy(pool->ended + pool->ended_count, pool->threads[i].gathered,
+                   count * sizeof *pool->ended);
+            pool->ended_count += count;
+            wake_loop(pool);
+        }
+    }
+    pthread_mutex_unlock(&pool->lock);
+}
+
+size_t
+tsi_pool_recall(struct tsi_pool *pool, uint32_t runs[TSI_ATTEMPT_SLOTS])
+{
+    size_t count = 0;
+    while (count < TSI_ATTEMPT_SLOTS && tsi_ring_take(&pool->attempts.ring, &runs[count])) {
+        count++;
+    }
     return count;
 }
 

@@ -36,6 +36,12 @@ void tsi_pool_wake(struct tsi_pool *pool, bool has_more);
 // The runs that ended since the last call, oldest first; how many.
 size_t tsi_pool_ended(struct tsi_pool *pool, uint32_t runs[TSI_ATTEMPT_SLOTS]);
 
+// Adds to them the ends that threads had gathered before they began a task that may block.
+void tsi_pool_take_exposed(struct tsi_pool *pool);
+
+// Takes back all runs that no thread has begun, oldest first; how many.
+size_t tsi_pool_recall(struct tsi_pool *pool, uint32_t runs[TSI_ATTEMPT_SLOTS]);
+
 // Readable while there are ended runs.
 int tsi_pool_fd(const struct tsi_pool *pool);
 

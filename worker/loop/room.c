@@ -182,7 +182,18 @@ static void
 fit_chunks(struct tsi_room *room)
 {
     const uint64_t beside = tsi_number_smaller_u64(room->beside_bytes, room->pages_bytes_now / 2);
-    room->chunk_bytes_now = tsi_room_promise(room) - beside;
+    const uint64_t left = tsi_room_promise(room) - beside;
+    room->chunk_bytes_now = left - tsi_number_smaller_u64(room->outside_bytes, left - left / 8);
+}
+
+bool
+tsi_room_give_up(struct tsi_room *room, uint64_t outside_bytes)
+{
+    const uint64_t before = room->chunk_bytes_now;
+    const uint64_t step = room->pages_bytes_now / BESIDE_STEPS + 1;
+    room->outside_bytes = (outside_bytes + step - 1) / step * step;
+    fit_chunks(room);
+    return room->chunk_bytes_now != before;
 }
 
 bool

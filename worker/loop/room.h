@@ -23,6 +23,7 @@ struct tsi_room {
     uint64_t chunk_bytes;     // of that, what chunks and workspaces may take together
     uint64_t chunk_bytes_now; // less than that after the limit became less
     uint64_t beside_bytes;    // likewise, what blocks take beside chunks: tsi_room_fit()
+    uint64_t outside_bytes;   // likewise, what functions and runners take: tsi_room_give_up()
     uint64_t wire_bytes;      // of the reserve: chunks that are just being received
     bool has_addresses;       // enough to map what other processes lend
     bool is_beside_host;      // the limit is not that of the process: its program takes more
@@ -52,6 +53,10 @@ bool tsi_room_reserve(struct tsi_room *room, uint64_t bytes, int threads);
 // Looks what the blocks of chunks, headers and whole pages, take beside these. True if that changes
 // what is left to chunks.
 bool tsi_room_fit(struct tsi_room *room);
+
+// Takes what functions and runners have allocated from the room of the chunks, which keep an eighth
+// of it. True if that changes what is left to them.
+bool tsi_room_give_up(struct tsi_room *room, uint64_t outside_bytes);
 
 // What chunks may take by the limit of now, in blocks that take little beside them: by that the
 // scheduler judges jobs.

@@ -15,6 +15,8 @@
 
 #define TSI_WORKER_PATHS_MAX 64
 
+struct tsi_marks;
+
 // What the loop may ask of whoever looks after the worker's runners. All NULL if it has none.
 struct tsi_worker_runners {
     void *context;
@@ -46,12 +48,14 @@ struct tsi_worker_options {
     const char *python_modules[TSI_WORKER_PATHS_MAX];
     int python_module_count;
     struct tsi_worker_runners children;
-    bool allow_pickle;  // it runs Python code that clients send
-    void (*rest)(void); // called by a thread that has run tasks and finds no more; may be NULL
-    bool insecure;      // a tcp address without keys may be used
-    bool nanny;         // a parent process watches over the worker
-    bool restart;       // and starts it again when it died
-    bool is_watched;    // this process is the child of that parent
+    struct tsi_marks *marks; // shared with the nanny; may be NULL
+    bool has_soft_limit;     // functions and runners are not held to `memory_bytes`
+    bool allow_pickle;       // it runs Python code that clients send
+    void (*rest)(void);      // called by a thread that has run tasks and finds no more; may be NULL
+    bool insecure;           // a tcp address without keys may be used
+    bool nanny;              // a parent process watches over the worker
+    bool restart;            // and starts it again when it died
+    bool is_watched;         // this process is the child of that parent
     bool is_hosted; // by a program, whose memory is beside `memory_bytes` and whose allocator stays
 };
 

@@ -5,6 +5,7 @@
 
 #include "worker/loop/usage.h"
 
+#include <time.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
@@ -17,6 +18,15 @@
 
 enum { PAUSE_TIMES_COST = 100 };
 
+// Processor time, so that a busy machine does not lengthen the pause.
+static uint64_t
+thread_ns(void)
+{
+    struct timespec time = {0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return (uint64_t)time.tv_sec * TSI_SECOND + (uint64_t)time.tv_nsec;
+}
+
 bool
 tsi_usage_measure(struct tsi_usage *usage, const struct tsi_worker_runners *runners,
                   uint64_t now_ns)
@@ -24,14 +34,13 @@ tsi_usage_measure(struct tsi_usage *usage, const struct tsi_worker_runners *runn
     if (now_ns < usage->next_ns) {
         return false;
     }
-    usage->next_ns = now_ns + PAUSE_MIN_NS;
     if (usage->families == NULL) {
         usage->families = tsi_calloc(1 + runners->count, sizeof *usage->families);
     }
     if (usage->families == NULL) {
         return false;
     }
-    const uint64_t start_ns = tsi_clock_ns();
+    const uint64_t start_ns = thread_ns();
     usage->families[0].head = getpid();
     for (size_t i = 0; i < runners->count; i++) {
         usage->families[1 + i].head = runners->process(runners->context, i);
@@ -46,10 +55,9 @@ tsi_usage_measure(struct tsi_usage *usage, const struct tsi_worker_runners *runn
     }
     // The time of a process whose parent has died is lost.
     usage->cpu_ns = cpu_ns > usage->cpu_ns ? cpu_ns : usage->cpu_ns;
-    const uint64_t pause_ns = (tsi_clock_ns() - start_ns) * PAUSE_TIMES_COST;
-    if (pause_ns > PAUSE_MIN_NS) {
-        usage->next_ns = now_ns + tsi_number_smaller_u64(pause_ns, PAUSE_MAX_NS);
-    }
+    const uint64_t pause_ns = (thread_ns() - start_ns) * PAUSE_TIMES_COST;
+    usage->next_ns = now_ns + tsi_number_larger_u64(tsi_number_smaller_u64(pause_ns, PAUSE_MAX_NS),
+                                                    PAUSE_MIN_NS);
     return true;
 }
 

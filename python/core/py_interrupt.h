@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Makes a Python function on chunks end soon after its task was cancelled.
+
+#ifndef TSI_PY_INTERRUPT_H
+#define TSI_PY_INTERRUPT_H
+
+#include "python/core/py.h"
+
+// After Python.h, which has to be the first.
+#include <sys/queue.h>
+
+struct tsi_py_interruptible {
+    LIST_ENTRY(tsi_py_interruptible) link;
+    const tess_task *task;
+    unsigned long thread; // as Python calls it
+    pid_t thread_id;      // as the kernel does
+    int looks;            // at which the task was cancelled
+    bool was_raised;
+};
+
+void tsi_py_interrupt_init(void);
+
+// The calling thread, which holds the GIL, begins and ends the function of `task`.
+void tsi_py_interrupt_enter(struct tsi_py_interruptible *one, const tess_task *task);
+void tsi_py_interrupt_leave(struct tsi_py_interruptible *one);
+
+#endif

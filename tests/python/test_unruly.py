@@ -1,0 +1,201 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A function that hangs, crashes or takes too much memory harms only its own compute."""
+
+import _thread
+import concurrent.futures
+import contextlib
+import errno
+import os
+import pathlib
+import signal
+import threading
+
+import numpy as np
+import pytest
+import tessera.array as da
+import unruly_functions as unruly
+from daemons import PATIENCE, Daemons, until
+from tessera import delayed
+from tessera.distributed import Client
+
+LIMIT = "--memory-limit=200MB"
+
+
+@contextlib.contextmanager
+def cluster(room, *flags, workers=1, threads=1):
+    with Daemons(room) as daemons:
+        daemons.scheduler()
+        for _ in range(workers):
+            daemons.worker("--python-module", unruly.__file__, *flags, threads=threads)
+        with Client(daemons.file, timeout=PATIENCE, set_as_default=False) as client:
+            until(lambda: len(pids(client)) == workers)
+            yield client
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    """One worker with two threads, and one runner."""
+    with cluster(tmp_path_factory.mktemp("shared"), LIMIT, "--runners=1", threads=2) as client:
+        yield client
+
+
+@pytest.fixture
+def path(tmp_path):
+    return tmp_path / "noted"
+
+
+def pids(client):
+    return [worker["pid"] for worker in client.scheduler_info()["workers"]]
+
+
+def noted(path):
+    return list(map(int, path.read_text().split())) if path.exists() else []
+
+
+def is_gone(pid):
+    with contextlib.suppress(OSError):
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "Z"
+    return True
+
+
+def mapped(function, *args, source=None):
+    words = [str(one) if isinstance(one, os.PathLike) else one for one in args]
+    return (da.ones(1) if source is None else source).map_blocks(function, *words, dtype=float)
+
+
+def test_a_long_chunk_holds_up_neither_its_own_job_nor_readers_of_its_worker(tmp_path, path):
+    with cluster(tmp_path, "--runners=0", workers=2) as client:
+        kept = client.persist(da.arange(40_000.0, chunks=1000) + 1)
+        long = client.compute(mapped(unruly.stall_at, path, 30, source=da.arange(200.0, chunks=1)))
+        until(path.exists)
+        assert client.compute((kept * 2).sum()).result(PATIENCE / 2) == 40_000 * 40_001
+
+        def left():
+            jobs = client.scheduler_info()["jobs"]
+            return sum(job["tasks_total"] - job["tasks_done"] for job in jobs)
+
+        until(lambda: left() == 1)
+        assert not long.done()
+        path.unlink()
+        np.testing.assert_array_equal(long.result(PATIENCE), np.arange(200.0))
+
+
+@pytest.mark.parametrize(("how", "deaths"), [("fault", 1), (0, 1), (1, 1), ("kill", 3)])
+def test_a_crash_fails_its_job_after_few_deaths(shared, path, how, deaths):
+    with pytest.raises(RuntimeError, match=r"crash\b.*chunk"):
+        shared.compute(mapped(unruly.crash, how, path, source=da.ones(9, chunks=1))).result()
+    assert len(set(noted(path))) == deaths
+    assert shared.compute(da.ones(4).sum()).result(PATIENCE) == 4
+
+
+def test_a_job_beside_a_crashing_one_finishes(shared, tmp_path, path):
+    innocent = shared.compute(mapped(unruly.stall, path))
+    until(path.exists)
+    guilty = shared.compute(mapped(unruly.crash, "kill", tmp_path / "crashes"))
+    until(lambda: len(noted(path)) == 2)
+    while not innocent.done():
+        path.unlink(missing_ok=True)
+        concurrent.futures.wait([innocent], 0.02)
+    assert innocent.result() == 1
+    assert "3 workers were lost" in str(guilty.exception(PATIENCE))
+
+
+def test_a_function_over_the_memory_limit_fails_and_the_worker_lives_on(shared, path):
+    before = until(lambda: pids(shared))
+    with pytest.raises(MemoryError, match=r"hoard.*held [\d.]+ MiB.*--memory-limit of 19"):
+        shared.compute(mapped(unruly.hoard, 300, path)).result()
+    assert shared.compute(mapped(unruly.stall_at, path, 0)).result(PATIENCE) == 1
+    assert pids(shared) == before
+
+
+def test_chunks_make_room_for_a_function(shared, path):
+    kept = shared.persist(
+        da.random.random(13_000_000, chunks=500_000).map_blocks(
+            unruly.stall_at, "", -1, dtype=float
+        )
+    )
+    total = shared.compute(kept.sum()).result(PATIENCE)
+    future = shared.compute(mapped(unruly.hoard, 90, path))
+    until(lambda: shared.scheduler_info()["workers"][0]["disk_bytes"] > 0 and path.exists())
+    path.unlink()
+    assert future.result(PATIENCE) == 1
+    assert shared.compute(kept.sum()).result(PATIENCE) == total
+
+
+def test_a_task_over_the_memory_limit_fails(shared, path):
+    with pytest.raises(MemoryError, match=r"held \d+ MiB.*--memory-limit"):
+        shared.submit(unruly.hoarding_task, 300, str(path)).result(PATIENCE)
+
+
+@pytest.mark.parametrize("function", [unruly.stall, unruly.command])
+def test_a_cancelled_function_is_interrupted(shared, path, function):
+    before = until(lambda: pids(shared))
+    future = shared.compute(mapped(function, path, source=da.ones(2, chunks=1)))
+    until(lambda: len(noted(path)) == 2)
+    assert future.running() and future.cancel() and future.status == "cancelled"
+    assert concurrent.futures.wait([future], 0).done
+    assert shared.compute(da.ones(4).sum()).result(PATIENCE / 2) == 4
+    assert pids(shared) == before
+    until(lambda: all(is_gone(pid) for pid in noted(path) if pid not in before))
+
+
+def test_a_function_that_cannot_be_interrupted_costs_a_restart(shared, path):
+    future = shared.compute(mapped(unruly.sleep, path, source=da.ones(2, chunks=1)))
+    pid, _ = until(lambda: len(noted(path)) == 2 and noted(path))
+    shared.cancel(future)
+    until(lambda: is_gone(pid))
+    assert shared.compute(da.ones(4).sum()).result(PATIENCE) == 4
+
+
+@contextlib.contextmanager
+def ctrl_c_after(path):
+    thread = threading.Thread(
+        target=lambda: until(lambda: noted(path)) and _thread.interrupt_main()
+    )
+    thread.start()
+    with pytest.raises(KeyboardInterrupt):
+        yield
+    thread.join()
+
+
+@pytest.mark.parametrize("method", ["compute", "persist"])
+def test_ctrl_c_stops_a_function_of_this_process(path, method):
+    x = mapped(unruly.command, path, source=da.from_array(np.ones(1)))
+    with ctrl_c_after(path):
+        getattr(x, method)(scheduler="threads")
+    until(lambda: is_gone(noted(path)[0]))
+
+
+@pytest.mark.parametrize("how", ["cancel", "ctrl-c", "runner", "worker"])
+def test_the_programs_of_a_task_end_with_it(shared, path, how):
+    if how == "ctrl-c":
+        with Client(n_workers=1, threads_per_worker=1, allow_pickle=True), ctrl_c_after(path):
+            delayed(os.system)(f"echo $$ > {path}; exec sleep {unruly.LIFE}").compute()
+        until(lambda: is_gone(noted(path)[0]))
+        return
+    future = shared.submit(unruly.sleeping_task, str(path))
+    program, runner = until(lambda: len(noted(path)) == 2 and noted(path))
+    if how != "cancel":
+        os.kill(runner if how == "runner" else until(lambda: pids(shared))[0], signal.SIGKILL)
+        until(lambda: is_gone(program))
+    assert future.cancel()
+    until(lambda: all(map(is_gone, noted(path))))
+
+
+def test_an_exception_keeps_its_class_attributes_and_traceback(shared, path):
+    error = shared.compute(mapped(unruly.refuse)).exception(PATIENCE)
+    assert (type(error), str(error)) == (unruly.BandError, "no band 7")
+    assert (error.band, error.code) == (7, ("a", 2.5))
+    error = shared.compute(mapped(unruly.read, path)).exception(PATIENCE)
+    assert (type(error), error.errno, error.filename) == (
+        FileNotFoundError,
+        errno.ENOENT,
+        str(path),
+    )
+    assert "Traceback" in error.__notes__[-1] and "pathlib" in error.__notes__[-1]
+
+
+def test_a_client_tells_why_its_worker_did_not_start(tmp_path):
+    (tmp_path / "needy.py").write_text("import an_absent_package")
+    with pytest.raises(RuntimeError, match=r"ModuleNotFoundError.*an_absent_package"):
+        Client(n_workers=1, python_modules=[tmp_path / "needy.py"])
