@@ -49,7 +49,7 @@ enum { TSI_RUNNER_EXIT_ENDED = 124 };
 void tsi_runner_log_setup(void);
 
 // Logs a failed try, unless it was cancelled: one line for each line of `text`. What follows a
-// form feed is for the caller alone.
+// form feed is for the caller alone, so a text that begins with one is not logged.
 void tsi_runner_log_failure(const char *name, const tess_request *request,
                             const tess_call_options *options, tess_status status, const char *text);
 

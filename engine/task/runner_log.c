@@ -25,7 +25,7 @@ tsi_runner_log_failure(const char *name, const tess_request *request,
     const char *event = tsi_order_retries(options, status, request->retries)
                             ? "task will be retried"
                             : "task failed";
-    if (status == TESS_ECANCELLED) {
+    if (status == TESS_ECANCELLED || text[0] == '\f') {
         return;
     }
     do {

@@ -225,7 +225,8 @@ class Offer:
             seconds = _send.timestamp(when) - time.time() if is_moment else when
             verdict, pause = IS_RETRIED, min(max(1, int(1000 * seconds + 1)), UINT32_MAX)
             error = error.exc or error
-        return verdict, pause, serving.detailed_report_of(serving.without_own_frames(error))
+        report = serving.detailed_report_of(serving.without_own_frames(error))
+        return verdict, pause, b"\f" * (verdict == IS_RETRIED) + report  # which is not logged
 
 
 class ErrbackOffer:
