@@ -16,7 +16,7 @@ from tessera._programs import path_of
 
 HERE = pathlib.Path(__file__).parent
 SOURCES = (HERE / "celery_app.py", HERE / "celery_programs.py")
-NAMES = re.findall(r"\w+", SOURCES[1].read_text().partition("PROGRAMS =")[2].partition("def ")[0])
+NAMES = re.findall(r"^def (\w+)\(\):", SOURCES[1].read_text(), re.MULTILINE)
 WORKER = ("-A", "celery_app", "worker", "-c", "2", "-Q", "celery,other", "-n", "here")
 
 
