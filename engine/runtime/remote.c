@@ -123,11 +123,11 @@ remote_crew(struct tsi_backend *backend)
     remote->knows_workers = true; // or never will
     const bool are_there = remote->workers > 0 && remote->workers <= remote->worker_threads &&
                            remote->worker_threads < INT_MAX;
-    const struct tsi_estimate_crew crew = {.workers = are_there ? (int)remote->workers : 1,
-                                           .threads = are_there ? (int)remote->worker_threads : 1,
-                                           .memory_bytes = remote->worker_bytes,
-                                           .is_apart =
-                                               remote->has_far_worker && remote->workers > 1};
+    const struct tsi_estimate_crew crew = {
+        .workers = are_there ? (int)remote->workers : 1,
+        .threads = are_there ? (int)remote->worker_threads : 1,
+        .memory_bytes = remote->worker_bytes > 0 ? remote->worker_bytes : remote->expected_bytes,
+        .is_apart = remote->has_far_worker && remote->workers > 1};
     pthread_mutex_unlock(&remote->lock);
     return crew;
 }
@@ -229,6 +229,7 @@ start(const struct tsi_connection *connection, const char *place,
     }
     remote->connection = *connection;
     snprintf(remote->where, sizeof remote->where, "%s", connection->address);
+    remote->expected_bytes = options->memory_limit_bytes;
     remote->worker_timeout_ns = timeout_ns(options->worker_timeout_ms, DEFAULT_TIMEOUT_MS);
     remote->connect_timeout_ns = timeout_ns(options->connect_timeout_ms, DEFAULT_TIMEOUT_MS);
     remote->return_timeout_ns = timeout_ns(options->scheduler_timeout_ms, RETURN_TIMEOUT_MS);

@@ -192,6 +192,7 @@ tsi_ticket_lock(tess_ticket *ticket)
 {
     if (ticket->caller != NULL && ticket->caller->generation != generation) {
         ticket->caller = NULL;
+        ticket->is_inherited = ticket->status == TESS_RUNNING;
         ticket->status = ticket->status == TESS_RUNNING ? TESS_ECLOSED : ticket->status;
     }
     if (ticket->caller != NULL) {

@@ -55,9 +55,10 @@ struct tess_ticket {
     bool is_detached;
     bool is_cancelled;
     bool is_forgotten;
-    bool is_refused;  // the scheduler has not accepted its call
-    bool is_seen;     // the program has been given its final status
-    bool is_finished; // says the scheduler; the result is on its way
+    bool is_inherited; // by a forked child, before it had ended
+    bool is_refused;   // the scheduler has not accepted its call
+    bool is_seen;      // the program has been given its final status
+    bool is_finished;  // says the scheduler; the result is on its way
     uint8_t verb;
     tess_ticket_state state; // as it was told last
     uint64_t told_ns;        // and when

@@ -204,6 +204,10 @@ tess_ticket_error(tess_ticket *ticket)
     tsi_ticket_lock(ticket);
     const bool has_failed = ticket->status != TESS_OK && ticket->status != TESS_RUNNING;
     const char *text = ticket->status == TESS_RUNNING ? ticket->why : ticket->text;
+    if (ticket->is_inherited) {
+        text = "the task had not ended when this process was forked, so only the parent can wait "
+               "for it";
+    }
     text = text != NULL ? text : has_failed ? tess_status_text(ticket->status) : "";
     unlock(ticket);
     return text;

@@ -41,6 +41,7 @@ typedef struct tess_session_options {
     // chunk included. Code, stacks, records, a workspace of 512 KiB a thread, what OpenBLAS keeps
     // and mapped pages of input files, a sixteenth of it at most, are beside it. 0, or more than
     // that: what the machine, its control groups and its resource limits leave.
+    // On a cluster, it is what plans expect of a worker until the first one has joined.
     uint64_t memory_limit_bytes;
 
     // The seed of all random arrays of the session. The same seed gives the same arrays.

@@ -98,20 +98,23 @@ tsi_py_free_array(struct tsi_py_session *home, tess_array *array)
 static PyObject *
 session_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
 {
-    static char *names[] = {"where", "threads", "memory_limit", "seed", "timeout_ms", NULL};
+    static char *names[] = {"where",          "threads", "memory_limit", "seed", "timeout_ms",
+                            "awaits_workers", NULL};
     const char *where = NULL;
     long long timeout_ms = 0;
+    int awaits_workers = 0;
     unsigned long long memory_limit = 0;
     unsigned long long seed = TESS_SEED_DEFAULT;
     tess_session_options options = TESS_SESSION_OPTIONS_INIT;
-    if (!PyArg_ParseTupleAndKeywords(args, keywords, "|ziKKL:Session", names, &where,
-                                     &options.threads, &memory_limit, &seed, &timeout_ms)) {
+    if (!PyArg_ParseTupleAndKeywords(args, keywords, "|ziKKLp:Session", names, &where,
+                                     &options.threads, &memory_limit, &seed, &timeout_ms,
+                                     &awaits_workers)) {
         return NULL;
     }
     options.memory_limit_bytes = memory_limit;
     options.seed = seed;
     options.connect_timeout_ms = timeout_ms;
-    options.worker_timeout_ms = timeout_ms;
+    options.worker_timeout_ms = awaits_workers != 0 ? -1 : timeout_ms;
     struct tsi_py_session *home = (struct tsi_py_session *)PyType_GenericAlloc(type, 0);
     if (home == NULL || (home->lock = PyThread_allocate_lock()) == NULL) {
         Py_XDECREF((PyObject *)home);
@@ -195,7 +198,8 @@ static PyType_Slot slots[] = {
     {Py_tp_dealloc, session_dealloc},
     {Py_tp_methods, methods},
     {Py_tp_getset, properties},
-    {Py_tp_doc, "Session(where=None, threads=0, memory_limit=0, seed=0, timeout_ms=0)\n--\n\n"
+    {Py_tp_doc, "Session(where=None, threads=0, memory_limit=0, seed=0, timeout_ms=0, "
+                "awaits_workers=False)\n--\n\n"
                 "Where arrays live and who computes them."},
     {0, NULL},
 };

@@ -153,11 +153,13 @@ class Administration:
         return link
 
     def _await_workers(self, count: int, timeout: Any) -> list[dict[str, Any]]:
-        deadline = _tickets.Deadline(seconds_of(timeout))
+        deadline, start = _tickets.Deadline(seconds_of(timeout)), time.monotonic()
         while len(rows := self._dispatcher.status()["workers"]) < count:
             if deadline.left() == 0:
                 raise TimeoutError(f"Only {len(rows)}/{count} workers arrived after {timeout}")
-            time.sleep(0.01)
+            if self.cluster is not None:
+                self.cluster._expect_workers()
+            time.sleep(min(0.01 + (time.monotonic() - start) / 20, 0.5, deadline.left()))
         return list(rows)
 
     @awaitable
@@ -255,7 +257,7 @@ class Administration:
 
         Tasks that have a name go on, as they do whenever a worker is replaced.
         """
-        if self.cluster is None:
+        if not hasattr(self.cluster, "restart"):
             raise NotImplementedError("restart: only the workers of a LocalCluster can be replaced")
         self._dispatcher.cancel_all()
         for future in list(self._dispatcher.futures):

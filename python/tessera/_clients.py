@@ -23,7 +23,6 @@ defaults: list[weakref.ref[Client]] = []
 current = contextvars.ContextVar["Client | None"]("client", default=None)
 _opened: list[Client] = []  # by get_client()
 _lock = threading.RLock()
-os.register_at_fork(after_in_child=defaults.clear)
 os.register_at_fork(after_in_child=_opened.clear)
 
 

@@ -28,6 +28,7 @@ class Session:
         memory_limit: int = 0,
         seed: int = 0,
         timeout_ms: int = 0,
+        awaits_workers: bool = False,
     ) -> Session: ...
     @property
     def closed(self) -> bool: ...

@@ -5,13 +5,19 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
+import threading
 import weakref
+from typing import IO
 
+from tessera import _janitor
 from tessera._pickling import STDERR_VARIABLE
 from tessera._programs import path_of
 
@@ -22,16 +28,24 @@ STOP_SECONDS = 10.0
 # it is gone, however that died. SIGINT of the terminal does not reach a session of its own.
 KEEPER = '"$@" </dev/null & trap "" TERM; read -r nothing; kill -TERM "$!" 2>/dev/null; wait "$!"'
 
+# Waits for the same end of its input, and then runs a program with the last line that it has read.
+JANITOR = 'while read -r line; do last=$line; done; exec "$@" "$last"'
+
 PASSED_FD_MIN = 20  # above the descriptors that a worker gives to its runners
 
 
-def _environment(room: str) -> dict[str, str]:
+def import_paths() -> dict[str, str]:
     """Workers import the modules that pickles name from the same places as this process."""
     is_same_python = os.environ.get("TESSERA_PYTHON", sys.executable) == sys.executable
     installed = (f"{sys.prefix}/lib", f"{sys.base_prefix}/lib")
     own = [path for path in map(os.path.abspath, sys.path) if not path.startswith(installed)]
-    paths = {"PYTHONPATH": os.pathsep.join(own)}
-    return {"XDG_RUNTIME_DIR": room} | (paths if is_same_python else {})
+    return {"PYTHONPATH": os.pathsep.join(own)} if is_same_python else {}
+
+
+def _input_of(shell: subprocess.Popen[bytes]) -> IO[bytes]:
+    assert shell.stdin is not None
+    _PIPES.add(shell.stdin)
+    return shell.stdin
 
 
 class Daemon:
@@ -39,7 +53,8 @@ class Daemon:
 
     def __init__(self, words: list[str], room: str, *, is_silent: bool) -> None:
         name = words[0]
-        environment = {"TESSERA_PYTHON": sys.executable, **os.environ, **_environment(room)}
+        environment = {"TESSERA_PYTHON": sys.executable, **os.environ, **import_paths()}
+        environment["XDG_RUNTIME_DIR"] = room
         with open(pathlib.Path(room, f"{name}.log"), "ab") as log, contextlib.ExitStack() as stack:
             passed = []
             if "--allow-pickle" in words:  # the program's own functions print where it does
@@ -57,11 +72,10 @@ class Daemon:
                 start_new_session=True,
             )
         self.is_patient = True  # a worker may finish its calls when it is asked to stop
-        _DAEMONS.add(self)
+        self.session, self._input = self._shell.pid, _input_of(self._shell)
 
     def ask_to_stop(self) -> None:
-        assert self._shell.stdin is not None
-        self._shell.stdin.close()
+        self._input.close()
 
     def wait(self) -> None:
         if not self.is_patient:
@@ -72,15 +86,83 @@ class Daemon:
         try:
             self._shell.wait(STOP_SECONDS)
         except subprocess.TimeoutExpired:
-            os.killpg(self._shell.pid, 9)
+            _janitor.kill_sessions([self.session])
             self._shell.wait()
+
+
+class Room:
+    """A private directory and the daemons that use it. Both are removed if this process is killed."""
+
+    def __init__(self, parent: str | None = None) -> None:
+        self.path = tempfile.mkdtemp(prefix=".tessera-" if parent else "tessera-", dir=parent)
+        self.daemons: list[Daemon] = []
+        self.owner = os.getpid()
+        self._commands: list[list[str]] = []
+        self._sockets: list[str] = []
+        self._lock = threading.RLock()
+        self._janitor = subprocess.Popen(
+            ["/bin/sh", "-c", JANITOR, "sh", sys.executable, "-I", "-S", _janitor.__file__],
+            bufsize=0,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+        self._orders = _input_of(self._janitor)
+        self._instruct()
+
+    def _instruct(self) -> None:
+        sessions = [daemon.session for daemon in self.daemons]
+        orders = {"sessions": sessions, "commands": self._commands, "directory": self.path}
+        rest = json.dumps(orders | {"sockets": self._sockets}).encode() + b"\n"
+        with self._lock, contextlib.suppress(BrokenPipeError):  # somebody has killed the janitor
+            while rest and not self._orders.closed:
+                rest = rest[self._orders.write(rest) :]
+
+    def run_if_killed(self, commands: list[list[str]]) -> None:
+        """Set the commands that are run if this process ends without close()."""
+        if commands != self._commands:
+            self._commands = commands
+            self._instruct()
+
+    def note_sockets(self) -> None:
+        """Have the sockets of this process's sessions removed too."""
+        if os.getpid() == self.owner:
+            self._sockets = _janitor.sockets_of([self.owner])
+            self._instruct()
+
+    def check_owner(self, method: str) -> None:
+        if os.getpid() != self.owner:
+            raise RuntimeError(f"{method}: only the process that made the cluster can change it")
+
+    def start(self, words: list[str], *, is_silent: bool) -> Daemon:
+        self.daemons.append(Daemon(words, self.path, is_silent=is_silent))
+        self._instruct()
+        return self.daemons[-1]
+
+    def stop_last(self) -> None:
+        daemon = self.daemons.pop()
+        daemon.ask_to_stop()
+        daemon.wait()
+        self._instruct()
+
+    def close(self) -> None:
+        """The scheduler is the last to stop, so that workers take their leave of it."""
+        if os.getpid() != self.owner:
+            return
+        while self.daemons:
+            self.stop_last()
+        shutil.rmtree(self.path, ignore_errors=True)
+        self._janitor.kill()
+        self._janitor.wait()
+        self._orders.close()
 
 
 def _let_go() -> None:
     """A forked child closes its ends of the pipes, which would keep its parent's daemons alive."""
-    for daemon in _DAEMONS:
-        daemon.ask_to_stop()
+    for pipe in _PIPES:
+        pipe.close()
 
 
-_DAEMONS = weakref.WeakSet[Daemon]()
+_PIPES = weakref.WeakSet[IO[bytes]]()
 os.register_at_fork(after_in_child=_let_go)

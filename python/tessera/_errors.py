@@ -8,6 +8,7 @@ import itertools
 import os
 import re
 import sys
+from concurrent.futures import CancelledError
 
 import numpy as np
 
@@ -30,6 +31,10 @@ class MissingConnectionFileError(FileNotFoundError, ConnectionError):
     """No scheduler has written the connection file."""
 
 
+class JobCancelledError(CancelledError, RuntimeError):
+    """A compute was ended from outside, as by `tessera cancel`."""
+
+
 # RuntimeError stands for all others.
 ERRORS: dict[str, type[Exception]] = {
     "TESS_EINVAL": ValueError,
@@ -50,6 +55,7 @@ ERRORS: dict[str, type[Exception]] = {
     "TESS_EPROTOCOL": ConnectionError,
     "TESS_EWORKERS": TimeoutError,
     "TESS_ETIMEOUT": TimeoutError,
+    "TESS_ECANCELLED": JobCancelledError,
     "TESS_EACCESS": PermissionError,
 }
 

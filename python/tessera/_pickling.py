@@ -28,7 +28,7 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 
 if TYPE_CHECKING:
-    from tessera._local_cluster import LocalCluster
+    from tessera._cluster import Cluster
 
 is_serving_dask = False  # set by `python -m tessera`
 
@@ -55,14 +55,18 @@ _rules: dict[_core.Session, Rule] = {}
 
 
 def set_rule(
-    session: _core.Session, allow_pickle: bool | None, cluster: LocalCluster | None, timeout: float
+    session: _core.Session, allow_pickle: bool | None, cluster: Cluster | None, timeout: float
 ) -> None:
     """Record the arguments of the client that has `session`."""
     for closed in [old for old in _rules if old.closed]:
         del _rules[closed]
     is_open = None if cluster is None else cluster.allows_pickle
-    if is_open and cluster is not None and cluster.worker_count == 0:  # others may join it
-        is_open = None
+    if (
+        is_open
+        and cluster is not None
+        and not (cluster.worker_count or cluster._queued_worker_bytes)
+    ):
+        is_open = None  # others may join it
     modules = () if cluster is None else tuple(cluster.python_modules)
     _rules[session] = Rule(False if allow_pickle is False else is_open, modules, timeout)
 

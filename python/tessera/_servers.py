@@ -3,14 +3,11 @@
 
 from __future__ import annotations
 
-import os
-import shutil
-import tempfile
 import weakref
 from collections.abc import Generator
 from typing import Any, Self
 
-from tessera._daemons import Daemon
+from tessera._daemons import Room
 from tessera._keywords import warn_unknown
 from tessera._local_cluster import LocalCluster
 
@@ -62,13 +59,6 @@ class Scheduler(_Server):
         self._cluster.close()
 
 
-def _stop_worker(daemon: Daemon, room: str, owner: int) -> None:
-    if os.getpid() == owner:
-        daemon.ask_to_stop()
-        daemon.wait()
-        shutil.rmtree(room, ignore_errors=True)
-
-
 class Worker(_Server):
     """A worker in a child process. As in Dask, it runs pickled code, unless you forbid that."""
 
@@ -87,9 +77,9 @@ class Worker(_Server):
         words = ["tessera-worker", scheduler_ip, f"--nthreads={nthreads or 0}"]
         words += [f"--memory-limit={memory_limit or 0}", "--log-level=warning"]
         words += ["--allow-pickle"] * allow_pickle + ([] if name is None else [f"--name={name}"])
-        room = tempfile.mkdtemp(prefix="tessera-")
-        daemon = Daemon(words, room, is_silent=False)
-        self._finalizer = weakref.finalize(self, _stop_worker, daemon, room, os.getpid())
+        room = Room()
+        self._finalizer = weakref.finalize(self, room.close)
+        room.start(words, is_silent=False)
 
     def _stop(self) -> None:
         self._finalizer()

@@ -17,6 +17,7 @@ import datetime
 import json
 import os
 import sys
+import threading
 import weakref
 from collections.abc import Callable, Iterator, ValuesView
 from typing import Any, Self
@@ -26,6 +27,7 @@ from tessera._administration import Administration, awaitable, performance_repor
 from tessera._calls.dispatch import Dispatcher
 from tessera._calls.serving import get_worker, rejoin, secede
 from tessera._clients import default_client, get_client, worker_client
+from tessera._cluster import Cluster
 from tessera._computes import futures_for
 from tessera._coordination import Event, Lock, Queue, Semaphore, Variable, close_sessions
 from tessera._dask_graphs import get
@@ -37,6 +39,7 @@ from tessera._local_cluster import LocalCluster
 from tessera._servers import Nanny, Scheduler, Security, Worker
 from tessera._waiting import as_completed, progress, wait
 from tessera.array import compute, persist
+from tessera.jobqueue import SLURMCluster
 
 __all__ = [
     "CancelledError",
@@ -48,6 +51,7 @@ __all__ = [
     "Lock",
     "Nanny",
     "Queue",
+    "SLURMCluster",
     "Scheduler",
     "Security",
     "Semaphore",
@@ -72,11 +76,14 @@ __all__ = [
 KilledWorker = _tickets.WorkerLostError
 CancelledError, TimeoutError = concurrent.futures.CancelledError, concurrent.futures.TimeoutError
 
+# The attributes of a client that a forked child replaces when it first uses one.
+CONNECTION = ("session", "_by_key", "_executor", "_dispatcher")
+
 for _name in DISTRIBUTED_PARTS:
     sys.modules[f"{__name__}.{_name}"] = sys.modules[__name__]
 
 
-def _warn_of_unfinished(cluster: LocalCluster) -> None:
+def _warn_of_unfinished(cluster: Cluster) -> None:
     with contextlib.suppress(OSError, ValueError):  # the scheduler may be gone already
         with contextlib.closing(_core.Session(cluster.scheduler_file, timeout_ms=5000)) as session:
             functions = json.loads(_core.cluster(session))["functions"]
@@ -87,7 +94,7 @@ def _warn_of_unfinished(cluster: LocalCluster) -> None:
 class Client(Administration):
     """A connection to a scheduler, by which everything is computed while it is open.
 
-    `address` is tcp://host:port, ipc://path, a connection file or a LocalCluster; without it the
+    `address` is tcp://host:port, ipc://path, a connection file or a cluster; without it the
     client makes a LocalCluster of its own, to which further arguments go.
 
     Delayed and submitted calls are pickled and run on the workers if `allow_pickle` is true, or if
@@ -98,7 +105,7 @@ class Client(Administration):
 
     def __init__(
         self,
-        address: str | os.PathLike[str] | LocalCluster | None = None,
+        address: str | os.PathLike[str] | Cluster | None = None,
         *,
         timeout: float | str | datetime.timedelta = 10,
         set_as_default: bool = True,
@@ -109,34 +116,62 @@ class Client(Administration):
         **cluster: Any,
     ) -> None:
         self.name, self._timeout = name, _seconds(timeout)
-        self._process = os.getpid()
-        self._by_key = weakref.WeakValueDictionary[Any, Future]()
-        self.cluster: LocalCluster | None = None
+        self.cluster: Cluster | None = None
         self._own = address is None and scheduler_file is None
         wants_threads = self._own and cluster.pop("processes", None) is False
         if self._own:
             address = LocalCluster(allow_pickle=allow_pickle, **cluster)
         else:
             warn_unknown("Client with an address", cluster)
-        if isinstance(address, LocalCluster):
+        if isinstance(address, Cluster):
             self.cluster = address
             address = address.scheduler_file
-        where = os.fspath(scheduler_file or address or "")
-        self._executor = concurrent.futures.ThreadPoolExecutor(thread_name_prefix="tessera")
+        self._where = os.fspath(scheduler_file or address or "")
+        self._allow_pickle, self._is_default = allow_pickle, set_as_default
+        self._is_asynchronous, self._wants_threads = asynchronous, wants_threads
         try:
-            self.session = _core.Session(where, timeout_ms=int(1000 * self._timeout))
+            self._connect()
         except BaseException:
             if self._own and self.cluster is not None:
                 self.cluster.close()
             raise
-        _pickling.set_rule(self.session, allow_pickle, self.cluster, self._timeout)
-        self._dispatcher = Dispatcher(self, where, allow_pickle)
-        self._dispatcher.is_asynchronous, self._dispatcher.is_dask = asynchronous, self._is_dask
-        self._dispatcher.wants_threads = wants_threads and not allow_pickle
+        _OPEN.add(self)
         if set_as_default:
-            _session.enter(self.session)
-            _tickets.ADDRESSES[self.session] = where
             _clients.defaults.append(weakref.ref(self))
+
+    def _connect(self) -> None:
+        """Make the attributes that CONNECTION names."""
+        timeout_ms = int(1000 * self._timeout)
+        queued_bytes = 0 if self.cluster is None else self.cluster._queued_worker_bytes
+        self.session = _core.Session(
+            self._where,
+            memory_limit=queued_bytes,
+            timeout_ms=timeout_ms,
+            awaits_workers=queued_bytes > 0,
+        )
+        if self.cluster is not None:
+            self.cluster._room.note_sockets()
+        self._by_key = weakref.WeakValueDictionary[Any, Future]()
+        self._executor = concurrent.futures.ThreadPoolExecutor(thread_name_prefix="tessera")
+        _pickling.set_rule(self.session, self._allow_pickle, self.cluster, self._timeout)
+        dispatcher = Dispatcher(self, self._where, self._allow_pickle)
+        dispatcher.is_asynchronous, dispatcher.is_dask = self._is_asynchronous, self._is_dask
+        dispatcher.wants_threads = self._wants_threads and not self._allow_pickle
+        self._dispatcher = dispatcher
+        if self._is_default:
+            _session.enter(self.session)
+            _tickets.ADDRESSES[self.session] = self._where
+
+    def _leave_to_parent(self) -> None:
+        """In a forked child: set the parent's connection aside, until one is needed here."""
+        self._own = False
+        self._reconnecting = threading.Lock()
+        vars(self).pop("loop", None)
+        if "_dispatcher" in vars(self):
+            self._is_asynchronous = self._dispatcher.is_asynchronous
+            self._dispatcher.abandon()
+            self._inherited = {name: vars(self).pop(name) for name in CONNECTION}
+            _INHERITED.append(self._inherited)
 
     @classmethod
     def current(cls, allow_global: bool = True) -> Client:
@@ -281,7 +316,7 @@ class Client(Administration):
 
     @awaitable
     def shutdown(self) -> None:
-        """Ends the connection, and the cluster if it is a LocalCluster. Arrays stay usable."""
+        """Ends the connection, and the cluster if it was given one. Arrays stay usable."""
         self._close()
         if self.cluster is not None:
             self.cluster.close()
@@ -292,11 +327,21 @@ class Client(Administration):
         self._close()
 
     def _close(self) -> None:
-        if os.getpid() != self._process:  # the threads and daemons are the parent's
+        _OPEN.discard(self)
+        _clients.defaults[:] = [one for one in _clients.defaults if one() not in (self, None)]
+        if "_inherited" in vars(self) and vars(self).get("session") in (
+            None,
+            self._inherited["session"],
+        ):
+            vars(self).update(self._inherited)  # whose threads and connection are the parent's
+            self.session.close()
             return
         _session.leave(self.session)
         _tickets.ADDRESSES.pop(self.session, None)
-        _clients.defaults[:] = [one for one in _clients.defaults if one() not in (self, None)]
+        if self.cluster is not None and self.cluster._queued_worker_bytes:
+            for future in list(self._dispatcher.futures):  # which could wait for hours
+                if isinstance(future, concurrent.futures.Future):
+                    future.cancel()
         self._executor.shutdown()
         self._dispatcher.close()
         if "loop" in vars(self):
@@ -333,9 +378,24 @@ class Client(Administration):
         raise TypeError("a Client cannot be pickled; inside a call, get_client() returns one")
 
     def __getattr__(self, name: str) -> Any:
+        if name in CONNECTION and "_inherited" in vars(self):
+            with self._reconnecting:
+                if name not in vars(self):
+                    self._connect()
+            return vars(self)[name]
         raise AttributeError(
             f"a client of Tessera has no {name}; docs/futures.md lists what it has"
         )
 
     def __repr__(self) -> str:
         return f"Client({self.cluster or 'connected' if not self.session.closed else 'closed'})"
+
+
+def _after_fork() -> None:
+    for client in _OPEN:
+        client._leave_to_parent()
+
+
+_OPEN = weakref.WeakSet[Client]()
+_INHERITED: list[object] = []  # is never freed, since that would take locks of the parent's threads
+os.register_at_fork(after_in_child=_after_fork)

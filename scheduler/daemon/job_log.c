@@ -13,9 +13,10 @@ write_line(struct tsi_job_log *log, tess_status status, const char *text)
 {
     log->is_unwritten = false;
     tsi_log(status == TESS_OK ? TSI_LOG_INFO : TSI_LOG_WARNING, "job ended",
-            "job=%u client=%u status=%s tasks=%llu seconds=%.3f%s%s", log->job, log->client,
+            "job=%u client=%u status=%s tasks=%llu seconds=%.3f%s%.*s", log->job, log->client,
             tess_status_name(status), (unsigned long long)log->tasks,
-            (double)log->took_ns / (double)TSI_SECOND, *text != '\0' ? " " : "", text);
+            (double)log->took_ns / (double)TSI_SECOND, *text != '\0' ? " " : "",
+            (int)strcspn(text, "\f"), text);
 }
 
 void

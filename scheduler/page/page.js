@@ -149,7 +149,8 @@ function showFailures(failures, epoch) {
 const isUsed = f => f.waiting + f.running + f.done + f.failed > 0;
 
 function showUnused(functions) {
-  const names = functions.filter(f => !isUsed(f)).map(f => f.name).join(", ");
+  const names = functions.filter(f => !isUsed(f) && !f.name.startsWith("tessera.pickled"))
+    .map(f => f.name).join(", ");
   const line = document.getElementById("unused");
   const text = names && `Offered, and not called yet: ${names}`;
   if (line.textContent !== text) line.textContent = text;

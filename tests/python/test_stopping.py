@@ -45,7 +45,7 @@ def test_cancel_ends_one_job_and_tells_its_client(idle):
         second = other.compute(da.ones(5).sum())
         until(lambda: len(idle.status()["jobs"]) == 2)
         assert idle.tessera("cancel", job["id"]) == "cancelled 1 job\n"
-        with pytest.raises((CancelledError, RuntimeError), match="cancelled with `tessera cancel`"):
+        with pytest.raises(CancelledError, match="cancelled with `tessera cancel`"):
             first.result(PATIENCE)
         assert "already ended" in idle.run("tessera", "cancel", "--job", job["id"]).stderr
         idle.worker()

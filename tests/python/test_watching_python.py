@@ -162,7 +162,7 @@ def test_a_failed_job_shows_its_traceback(cluster):
     with pytest.raises(ZeroDivisionError) as raised:
         da.ones(2).map_blocks(reciprocal, dtype=float).compute()
     assert "\n" not in str(raised.value)
-    assert "in reciprocal" in raised.value.__notes__[0]
+    assert "in reciprocal" in raised.value.__notes__[-1]
     status = cluster.status()
     failure, job = status["failures"][0], status["finished"][0]
     assert (failure["kind"], failure["id"], failure["error"]) == ("job", job["id"], job["error"])

@@ -10,6 +10,7 @@ import hashlib
 import json
 import logging
 import os
+import threading
 import time
 import weakref
 from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -30,6 +31,9 @@ REPEATED_BYTES_MAX = 2**18  # that go with calls before a repeated pickle is sto
 CALL_BYTES_MAX = 2**23
 LINGER_SECONDS = 2.0  # for which a stored argument waits for another call
 STATUS_SECONDS = 0.5  # for which the answer of the scheduler is used
+FORKED = (
+    "the compute had not ended when this process was forked, so only the parent can wait for it"
+)
 
 is_in_sync = contextvars.ContextVar("is_in_sync", default=False)  # on the loop of a client
 by_session: dict[_core.Session, Dispatcher] = {}  # of the open clients
@@ -245,6 +249,19 @@ class Dispatcher(Book):
                 guarded()
 
         self.watcher.add(run, submit)
+
+    def abandon(self) -> None:
+        """In a forked child: the parent's threads are gone, and may have held any lock."""
+        self.lock = threading.RLock()
+        self.watcher = Watcher()
+        self.watch = self.watcher.add
+        self._callbacks = concurrent.futures.ThreadPoolExecutor(1, "tessera-callbacks")
+        for future in list(self.futures):
+            if isinstance(future, concurrent.futures.Future):
+                future._condition, future._waiters = threading.Condition(), []
+                vars(future)["_done_callbacks"] = []
+                if not future.done():
+                    future.set_exception(RuntimeError(FORKED))
 
     def close(self) -> None:
         by_session.pop(self.home, None)

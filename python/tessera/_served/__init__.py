@@ -18,7 +18,8 @@ from typing import Any
 from tessera import _imports, _pickling
 
 DASK_VERSION = "2026.11.0"  # whose interface is followed
-PACKAGES = ("dask", "distributed")
+VERSIONS = {"dask": DASK_VERSION, "distributed": DASK_VERSION, "dask_jobqueue": "0.9.0"}
+PACKAGES = tuple(VERSIONS)
 SHIMS = os.path.join(os.path.dirname(__file__), "shims")
 
 ARRAY = ("array", "_served.array")
@@ -39,6 +40,7 @@ ARRAY_FILES = (
     "blockwise chunk core creation einsumfuncs gufunc percentile rechunk reductions reshape"
 )
 ARRAY_FILES += " routines slicing ufunc utils wrap"
+JOBQUEUE_PARTS = ",.core,.htcondor,.local,.lsf,.moab,.oar,.pbs,.sge,.slurm"
 
 # The modules of Tessera whose names each served module has.
 SOURCES: dict[str, tuple[str, ...]] = {
@@ -55,6 +57,7 @@ SOURCES: dict[str, tuple[str, ...]] = {
     "dask.diagnostics.progress": ("diagnostics",),
     "dask.distributed": CLIENT,
     "dask.utils": ("utils",),
+    **{f"dask_jobqueue{name}": ("jobqueue",) for name in JOBQUEUE_PARTS.split(",")},
     "distributed": CLIENT,
     **{f"distributed.{name}": CLIENT for name in _imports.DISTRIBUTED_PARTS},
 }
@@ -112,18 +115,18 @@ class _Finder:
             vars(module).update({name: getattr(found, name) for name in names})
             module.__doc__ = module.__doc__ or found.__doc__
         if module.__name__ in PACKAGES:
-            vars(module)["__version__"] = DASK_VERSION
+            vars(module)["__version__"] = VERSIONS[module.__name__]
         if module.__name__ == "dask.array":
             for name in ("fft", "lib", "linalg", "ma", "overlap", "random"):
                 importlib.import_module(f"dask.array.{name}")
 
     def find_distributions(self, context: Any = None) -> list[Any]:
         """Libraries look up Dask's version in its metadata."""
-        if getattr(context, "name", None) not in PACKAGES:
+        if (name := str(getattr(context, "name", None)).replace("-", "_")) not in PACKAGES:
             return []
         from tessera._served.metadata import Served
 
-        return [Served(context.name, DASK_VERSION)]
+        return [Served(context.name, VERSIONS[name])]
 
 
 def install() -> None:

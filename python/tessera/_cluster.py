@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What all clusters have in common whose scheduler is a child of this process."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import json
+import logging
+import os
+import pathlib
+import socket
+import time
+import weakref
+from collections.abc import Generator
+from typing import Any, Self
+
+from tessera import _core, _pickling
+from tessera._daemons import Room
+from tessera._keywords import warn
+
+START_SECONDS = 30.0
+
+
+def log_flags(silence_logs: bool | int | str) -> list[str]:
+    """The flags for a level of the logging module, below which Dask prints nothing."""
+    if isinstance(silence_logs, bool):
+        return []
+    names = logging.getLevelNamesMapping()
+    level = names[silence_logs.upper()] if isinstance(silence_logs, str) else silence_logs
+    ours = (name for name in ("debug", "info", "warning") if level <= names[name.upper()])
+    return [f"--log-level={next(ours, 'error')}"]
+
+
+def dashboard_flags(address: str | int | None) -> list[str]:
+    """As in Dask, a port that is in use is replaced by a free one."""
+    if address is None or address is False:
+        return ["--no-dashboard"]
+    if address == "":
+        return []
+    host, colon, port = str(address).removeprefix("http://").rpartition(":")
+    if not colon and not port.isdigit():
+        host, port = port, "0"
+    try:
+        socket.create_server((host or "127.0.0.1", int(port))).close()
+    except OSError as error:
+        warn(f"dashboard_address={address!r} cannot be used ({error.strerror})")
+        return []
+    return [f"--dashboard-address={host}:{port}"]
+
+
+def listen_flags(host: str | None, port: int | None, interface: str | None) -> list[str]:
+    """Without any of these, the scheduler listens on a socket in the cluster's folder."""
+    if not (host or port or interface):
+        return []
+    name, _, own_port = (host or "127.0.0.1").removeprefix("tcp://").partition(":")
+    place = f"--interface={interface}" if interface else f"--host={name}"
+    return [place, f"--port={port or own_port or 0}"]
+
+
+def absolute(path: str | os.PathLike[str]) -> str:
+    return os.path.abspath(os.path.expanduser(path))
+
+
+class Cluster:
+    """A scheduler that ends with the cluster or with this process. Subclasses add the workers."""
+
+    allows_pickle: bool
+    pickles_calls: bool | None
+    python_modules: list[str]
+    threads: int  # for calls in the client's process
+    name: str | None
+    asynchronous: bool
+
+    # If workers are queued, a client waits for them without a limit and plans for their memory.
+    _queued_worker_bytes = 0
+
+    def __init__(self, room: Room) -> None:
+        self._room = room
+        self._finalizer = weakref.finalize(self, room.close)
+        self.scheduler_file = str(pathlib.Path(room.path, "scheduler.json"))
+
+    def _start_scheduler(self, flags: list[str], *, is_silent: bool) -> None:
+        words = ["tessera-scheduler", "--scheduler-file", self.scheduler_file, *flags]
+        self._room.start(words, is_silent=is_silent)
+        end = time.monotonic() + START_SECONDS
+        while not os.path.exists(self.scheduler_file):
+            log = self.logs()
+            if time.monotonic() > end or "cannot start" in log or "--help" in log:
+                raise TimeoutError(f"the scheduler did not start:\n{log}")
+            time.sleep(0.002)
+
+    def _status(self) -> dict[str, Any]:
+        with contextlib.closing(_core.Session(self.scheduler_file)) as session:
+            return dict(json.loads(_core.cluster(session)))
+
+    def _expect_workers(self) -> None:
+        """Somebody waits for more workers. Raises if they will not come."""
+
+    @property
+    def worker_count(self) -> int:
+        """The number of workers that are children of this process."""
+        return max(0, len(self._room.daemons) - 1)
+
+    def get_client(self) -> Any:
+        """Return a new client of this cluster."""
+        return importlib.import_module(
+            "distributed" if _pickling.is_serving_dask else "tessera.distributed"
+        ).Client(self)
+
+    @property
+    def workers(self) -> dict[str, dict[str, Any]]:
+        """The status of the workers that have joined, by their names."""
+        return {worker["name"]: worker for worker in self._status()["workers"]}
+
+    @property
+    def dashboard_link(self) -> str:
+        """Where a browser finds the scheduler's page; empty if there is none."""
+        return str(self._status()["page"] or "")
+
+    def get_logs(self) -> dict[str, str]:
+        """Return what the scheduler and the workers wrote."""
+        paths = sorted(pathlib.Path(self._room.path).glob("*.log"))
+        return {path.stem: path.read_text(errors="replace") for path in paths}
+
+    @property
+    def scheduler_address(self) -> str:
+        """Where programs reach the scheduler."""
+        with open(self.scheduler_file, encoding="utf-8") as file:
+            return str(json.load(file)["address"])
+
+    def logs(self) -> str:
+        """What the daemons wrote."""
+        return "".join(self.get_logs().values())
+
+    def close(self, timeout: float | None = None) -> Any:
+        """Ends the daemons. With `asynchronous=True`, the result can be awaited."""
+        self._finalizer()
+        return self if self.asynchronous else None
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *unused: object) -> None:
+        self.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *unused: object) -> None:
+        self.close()

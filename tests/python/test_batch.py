@@ -1,0 +1,262 @@
+# SPDX-License-Identifier: Apache-2.0
+"""SLURMCluster, with mock commands of Slurm that run jobs on this machine."""
+
+import json
+import os
+import pathlib
+import shlex
+import signal
+import subprocess
+import sys
+import time
+
+import pytest
+import tessera.array as da
+from daemons import PATIENCE, until
+from tessera import config, jobqueue
+from tessera._batch import control, slurm
+from tessera.distributed import Client, SLURMCluster
+from tessera.tasks import TaskError
+
+# A job is queued while the file `hold` exists, and has a file NUMBER.job until it ends.
+MOCKS = {
+    "sbatch": """
+        if [ -e refuse ]; then cat refuse >&2; exit 1; fi
+        echo >>count; n=$(wc -l <count); cp "$1" $n.sh
+        SLURM_JOB_ID=$n sh -c 'while [ -e hold ]; do sleep 0.02; done; exec bash $0.sh' $n \\
+            >slurm-$n.out 2>&1 &
+        echo $! >$n.job
+        (while grep -qs '^State:.[^Z]' /proc/$!/status; do sleep 0.02; done; rm $n.job) >/dev/null 2>&1 &
+        echo "Submitted batch job $n"
+    """,
+    "squeue": """
+        for job in *.job; do
+            [ -e $job ] || continue
+            n=${job%.job}; [ -e $n.time ] && time=$(cat $n.time) || time='0:00|30:00'
+            [ -e hold ] && echo "$n|PENDING|$time|Resources" || echo "$n|RUNNING|$time|None"
+        done
+    """,
+    "scancel": """
+        echo "$@" >>cancelled
+        for n; do [ -e "$n.job" ] && kill $(cat "$n.job"); done; true
+    """,
+}
+LOOPBACK = {"scheduler_options": {"host": "127.0.0.1"}}
+
+
+@pytest.fixture
+def site(tmp_path, monkeypatch):
+    (tmp_path / "bin").mkdir()
+    for name, text in MOCKS.items():
+        (tmp_path / "bin" / name).write_text(f"#!/bin/sh\ncd {tmp_path}\n{text}")
+        (tmp_path / "bin" / name).chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
+    for name in ("HOME", "DASK_ROOT_CONFIG", "XDG_RUNTIME_DIR"):
+        monkeypatch.setenv(name, str(tmp_path))
+    monkeypatch.setattr(control, "TURN_SECONDS", 0.02)
+    monkeypatch.setattr(control, "NOTICE_SECONDS", 0)
+    monkeypatch.chdir(tmp_path)
+    yield tmp_path
+    until(lambda: not list(tmp_path.glob("*.job")) and not list(tmp_path.glob(".tessera-*")))
+
+
+def cluster_of(n_workers=0, **options):
+    return SLURMCluster(n_workers, **{"cores": 1, "memory": "1GB"} | LOOPBACK | options)
+
+
+def counted(path):
+    """Ones whose chunks leave a mark each time that they are made."""
+
+    def mark(block):
+        with open(path, "a") as file:
+            file.write("x")
+        return block
+
+    return da.ones(40_000, chunks=10_000).map_blocks(mark, dtype=float)
+
+
+def test_scripts_are_those_of_dask_jobqueue(site):
+    named = {"queue": "q", "account": "a", "walltime": "1-2", "log_directory": str(site / "logs")}
+    cases = [
+        {"cores": 1, "memory": "500MB"},
+        {"cores": 4, "memory": "24GB", **named},
+        {"cores": 7, "memory": "8GiB", "job_cpu": 14, "job_mem": "9G"},
+        {"cores": 24, "memory": 10**11, "job_extra_directives": ["--gres=gpu:1", "-C 'a&b'"]},
+        {"cores": 10, "memory": "1 TB", "processes": 3, "job_directives_skip": ["--mem"]},
+        {"cores": 36, "memory": "2GB", "job_script_prologue": ["module load x", "cd $HOME"]},
+    ]
+    cases = [case | {"job_name": "j"} for case in cases]
+    code = f"""if True:
+        import json
+        from dask_jobqueue.slurm import SLURMJob
+        jobs = [SLURMJob("tcp://nowhere:1", "n", **case) for case in {cases!r}]
+        print(json.dumps([(x.job_script(), x.worker_processes, x.worker_process_threads,
+                           x.worker_memory // x.worker_processes) for x in jobs]))
+    """
+    theirs = json.loads(subprocess.check_output([sys.executable, "-c", code], timeout=PATIENCE))
+    for case, (text, *division) in zip(cases, theirs, strict=True):
+        with cluster_of(**case) as cluster:
+            *head, command = filter(None, cluster.job_script().split("\n"))
+        assert head == list(filter(None, text.split("\n")))[:-1]
+        words = command.split()
+        flags = ("--nworkers", "--nthreads", "--memory-limit")
+        assert [int(words[words.index(flag) + 1]) for flag in flags] == division
+
+
+def test_values_are_quoted_and_keys_stay_in_their_file(site):
+    odd = "a b'c\"; `touch x` $(touch x) *"
+    extra = ["--spill-limit 1GB", f"--python-module={odd}", "--lifetime", "55m"]
+    options = {"local_directory": f"$SCRATCH/{odd}", "worker_extra_args": extra, "name": odd}
+    with cluster_of(job_name=odd, python="printf '%s\\n'", **options) as cluster:
+        text, file = cluster.job_script(), pathlib.Path(cluster.scheduler_file)
+        keys = [value for name, value in json.loads(file.read_text()).items() if "secret" in name]
+        assert keys and not any(key in text for key in keys)
+        assert (file.stat().st_mode | file.parent.stat().st_mode) & 0o077 == 0
+    said = subprocess.check_output(["bash", "-c", text], env={"SCRATCH": "/s t"}, text=True)
+    assert {f"/s t/{odd}", odd, f"--name={odd}-N", "1GB", "3300"} <= set(said.split("\n"))
+    assert shlex.split(text.split("\n")[2]) == ["#SBATCH", "-J", odd]
+    assert not (site / "x").exists()
+
+
+@pytest.mark.parametrize(
+    ("options", "word"),
+    [
+        ({"cores": None}, "cores"),
+        ({"processes": 2}, "processes"),
+        ({"walltime": "1h"}, "1h"),
+        ({"queue": "a\n#SBATCH -x"}, "queue"),
+        ({"job_extra_directives": "-x"}, "job_extra_directives"),
+        ({"colour": 1}, "colour"),
+        ({"protocol": "ucx://"}, "protocol"),
+        ({"worker_command": "dask_cuda.cli"}, "worker_command"),
+        ({"worker_extra_args": ["--resources GPU=1"]}, "--resources"),
+        ({"worker_extra_args": ["--allow-path=/a"], "allow_pickle": True}, "--allow-path"),
+        ({"scheduler_options": {"preload": "x"}}, "preload"),
+    ],
+)
+def test_what_cannot_be_done_is_named(site, options, word):
+    with pytest.raises((ValueError, TypeError, NotImplementedError), match=word):
+        cluster_of(**options)
+
+
+def test_defaults_come_from_files_and_settings(site):
+    (site / "jobqueue.yaml").write_text("jobqueue:\n  slurm: {cores: 3, queue: a, account: a}\n")
+    with (
+        config.set({"jobqueue.slurm.queue": "b", "jobqueue.slurm.job-mem": "1G"}),
+        SLURMCluster(memory="1GB", job_mem="2G", **LOOPBACK) as cluster,
+    ):
+        lines = set(cluster.job_header.replace("#SBATCH ", "").split("\n"))
+    assert {"--cpus-per-task=3", "-A a", "-p b", "--mem=2G"} <= lines
+
+
+def test_times_of_slurm():
+    texts = ("90", "1:30", "1:02:03", "2-3", "2-3:04", "2-3:04:05")
+    assert list(map(slurm.seconds_of, texts)) == [5400, 90, 3723, 183600, 183840, 183845]
+
+
+def test_amounts_become_whole_jobs(site):
+    (site / "hold").touch()
+    with cluster_of(cores=4, processes=2, memory="2GB") as cluster:
+        for method, amounts, count in (
+            (cluster.scale, {"n": 3}, 2),
+            (cluster.scale, {"jobs": 1}, 1),
+            (cluster.scale, {"cores": 5, "memory": "5GB"}, 3),
+            (cluster.adapt, {"minimum": 1, "interval": 0}, 1),
+            (cluster.adapt, {"minimum_jobs": 2, "maximum_jobs": 2}, 2),
+        ):
+            method(**amounts)
+            until(lambda count=count: len(list(site.glob("*.job"))) == count)
+        assert len((site / "count").read_text()) == 5
+        with Client(cluster) as client:
+            future = client.compute(da.ones(4).sum())
+            until(lambda: client.scheduler_info()["jobs"])
+        assert future.cancelled()
+        with pytest.raises(ValueError, match="maximum"):
+            cluster.adapt(minimum_jobs=2, maximum_cores=7)
+
+
+def test_work_waits_for_queued_jobs_and_scaling_down_drains(site, caplog):
+    (site / "hold").touch()
+    with cluster_of(2) as cluster, Client(cluster, timeout=1) as client:
+        call = client.submit(lambda: os.environ["SLURM_JOB_ID"])
+        total = client.compute(da.ones(4).sum())
+        until(lambda: "2 queued (Resources), 0 starting" in caplog.text)
+        with pytest.raises(TimeoutError, match="not ended in time"):
+            call.result(1.3)
+        (site / "hold").unlink()
+        assert call.result(PATIENCE) in ("1", "2")
+        assert total.result(PATIENCE) == 4
+        client.wait_for_workers(2, PATIENCE)
+        kept = counted(site / "marks").persist()
+        cluster.scale(1)
+        until(lambda: len(cluster.job_ids) == 1)
+        assert (site / "cancelled").read_text().startswith("--batch --signal=TERM")
+        assert (kept.sum().compute(), (site / "marks").read_text()) == (kept.size, "xxxx")
+
+
+def test_work_fails_with_the_reason_why_no_worker_comes(site):
+    (site / "refuse").write_text("sbatch: error: invalid partition specified")
+    prologue = ["echo no such module >&2; exit 1"]
+    with cluster_of(1, job_script_prologue=prologue) as cluster, Client(cluster) as client:
+        with pytest.raises(TimeoutError, match="invalid partition"):
+            da.ones(4).sum().compute()
+        with pytest.raises(RuntimeError, match="invalid partition"):
+            client.wait_for_workers(1, PATIENCE)
+        (site / "refuse").unlink()
+        cluster.scale(3)
+        with pytest.raises(TaskError, match=r"slurm-\d.out ends with:\nno such module"):
+            client.submit(abs, 1).result(PATIENCE)
+
+
+def test_adapt_replaces_a_job_before_it_drains_and_ends_idle_ones(site):
+    with cluster_of() as cluster, Client(cluster) as client:
+        cluster.adapt(maximum_jobs=1, interval=0.05)
+        kept = counted(site / "marks").persist()
+        (site / "1.time").write_text("26:00|4:00")
+        client.wait_for_workers(2, PATIENCE)
+        os.kill(int((site / "1.job").read_text()), signal.SIGTERM)
+        until(lambda: cluster.job_ids == ["2"])
+        assert (kept.sum().compute(), (site / "marks").read_text()) == (kept.size, "xxxx")
+        del kept
+        until(lambda: not cluster.job_ids)
+
+
+def test_a_job_drains_by_itself_and_lets_its_call_end(site):
+    def outlast(log):
+        while "their time is ending" not in log.read_text():
+            time.sleep(0.02)
+        return os.environ["SLURM_JOB_ID"]
+
+    (site / "1.time").write_text("26:58|3:02")
+    with cluster_of(1) as cluster, Client(cluster) as client:
+        call = client.submit(outlast, site / "slurm-1.out")
+        if (error := call.exception(PATIENCE)) is not None:  # a slow worker drains before the call
+            assert "adapt() replaces" in str(error)
+        until(lambda: not cluster.job_ids)
+        with pytest.raises(TimeoutError, match=r"job 1 has ended.*adapt\(\) replaces"):
+            da.ones(4).sum().compute()
+        assert not (site / "cancelled").exists()
+
+
+def test_a_killed_program_for_dask_leaves_no_jobs(site):
+    code = f"""if True:
+        import os, time
+        from dask_jobqueue import SLURMCluster
+        from dask.distributed import Client
+        cluster = SLURMCluster(cores=1, memory="1GB", **{LOOPBACK})
+        cluster.scale(jobs=1)
+        print(Client(cluster).submit(lambda: 7).result(), flush=True)
+        open("hold", "w").close()
+        cluster.scale(jobs=2)
+        while len(cluster.job_ids) < 2: time.sleep(0.01)
+        os.kill(os.getpid(), 9)
+    """
+    words = [sys.executable, "-m", "tessera", "-c", code]
+    done = subprocess.run(words, stdout=subprocess.PIPE, timeout=PATIENCE, check=False)
+    assert (done.returncode, done.stdout) == (-9, b"7\n")
+    until(lambda: (site / "cancelled").exists() and (site / "cancelled").read_text() == "1 2\n")
+
+
+def test_other_batch_systems_are_refused_by_name():
+    with pytest.raises(NotImplementedError, match="PBSCluster"):
+        jobqueue.PBSCluster(cores=1, memory="1GB")

@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Clients whose process forks, or is killed."""
+
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+from daemons import PATIENCE, Daemons, until
+
+MODULE = """
+import os, subprocess, time
+from tessera import task
+
+@task
+def add(x, y): return x + y
+
+@task
+def command(path): subprocess.run(["sh", "-c", f"touch {path}; exec sleep 999"])
+
+def hold(value, path):
+    open(path + ".begun", "w").close()
+    while not os.path.exists(path): time.sleep(0.01)
+    return value
+"""
+
+FORKING = """
+import os, sys, threading, chores, tessera.array as da
+from tessera.distributed import Client, default_client, wait
+from tessera.tasks import AsyncResult
+
+client = Client({arguments})
+x = da.arange(10, chunks=3)
+done, result = client.submit(lambda: 5), chores.add.delay(1, 2)
+assert (done.result(), result.get()) == (5, 3)
+name = result.id
+pending = [client.submit(chores.hold, 6, "go"),
+           client.compute(da.ones(1).map_blocks(chores.hold, "go", dtype=float).sum())]
+late = chores.add.apply_async((1, 2), countdown=999)
+pending[0].add_done_callback(id)
+
+def child(uses_client):
+    for wait_for in (pending[0].result, pending[1].result, late.get):
+        try:
+            wait_for()
+        except Exception as error:
+            assert "forked" in str(error), repr(error)
+        else:
+            raise AssertionError
+    assert len(wait(pending).done) == 2
+    called = threading.Event()
+    pending[0].add_done_callback(lambda _: called.set())
+    called.wait()
+    assert (done.result(), chores.add.delay(3, 4).get(), AsyncResult(name).get()) == (5, 7, 3)
+    if uses_client:
+        assert default_client() is client
+        assert client.submit(lambda a: a + 1, done).result() == 6
+        assert client.gather(client.map(abs, [-1, -2])) == [1, 2]
+        before = client.scheduler_info()["tasks_done"]
+        assert client.compute(x.sum()).result() == x.sum().compute() == 45
+        assert client.scheduler_info()["tasks_done"] > before
+        if os.fork() == 0:
+            sys.exit(client.submit(abs, 0).result())
+        assert os.wait()[1] == 0
+    client.shutdown()
+    assert client.status == "closed"
+
+for uses_client in (True, False):
+    if os.fork() == 0:
+        sys.exit(child(uses_client))
+    assert os.wait()[1] == 0
+open("go", "w").close()
+late.revoke()
+print(client.gather(pending) == [6, 1], client.submit(abs, -7).result())
+client.close()
+"""
+
+
+def run(room, code, **environment):
+    (room / "chores.py").write_text(MODULE)
+    return subprocess.run(
+        [sys.executable, "-c", code],
+        cwd=room,
+        env=os.environ | environment,
+        stdout=subprocess.PIPE,
+        text=True,
+        timeout=PATIENCE,
+        check=False,
+    )
+
+
+def test_a_client_with_its_own_cluster_works_in_forked_children(tmp_path):
+    arguments = "threads_per_worker=2, python_modules=['chores.py']"
+    assert run(tmp_path, FORKING.format(arguments=arguments)).stdout == "True 7\n"
+
+
+def test_a_client_of_an_address_works_in_forked_children(tmp_path):
+    (tmp_path / "chores.py").write_text(MODULE)
+    with Daemons(tmp_path) as daemons:
+        daemons.scheduler()
+        flags = ("--nthreads=2", "--allow-pickle", "--python-module=chores.py")
+        daemons.start("tessera-worker", *flags, cwd=tmp_path)
+        code = FORKING.format(arguments=f"{daemons.file!r}, timeout={PATIENCE}")
+        assert run(tmp_path, code).stdout == "True 7\n"
+
+
+def processes_with(mark):
+    found = []
+    for path in pathlib.Path("/proc").glob("[0-9]*/environ"):
+        try:
+            found += [path.parent.name] * (mark.encode() in path.read_bytes())
+        except OSError:
+            continue
+    return found
+
+
+def test_a_killed_client_leaves_nothing_of_its_busy_cluster(tmp_path):
+    code = """if True:
+        import os, threading, time, chores, numpy as np, tessera.array as da
+        from tessera.distributed import Client
+        made = []
+        thread = threading.Thread(target=lambda: made.append(Client(python_modules=["chores.py"])))
+        thread.start(); thread.join()
+        da.from_array(np.ones(10**6)).sum().compute()
+        chores.command.delay("started")
+        future = made[0].compute(da.ones(1).map_blocks(chores.hold, "never", dtype=float))
+        while not (os.path.exists("started") and os.path.exists("never.begun")): time.sleep(0.01)
+        print(os.listdir(os.environ["TMPDIR"]), flush=True)
+        os.kill(os.getpid(), 9)
+    """
+    with tempfile.TemporaryDirectory(dir="/tmp") as short:  # which has room for sockets
+        done = run(tmp_path, code, TMPDIR=short, XDG_RUNTIME_DIR="", MARK=f"mark of {short}")
+        assert done.returncode == -9
+        assert "tessera-" in done.stdout
+        until(lambda: not processes_with(f"mark of {short}"))
+        assert [path.name for path in pathlib.Path(short).rglob("*")] == [f"tessera-{os.getuid()}"]
