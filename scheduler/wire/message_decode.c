@@ -408,9 +408,6 @@ take_client_body(struct tsi_take *take, struct tsi_message *message)
     case TSI_MESSAGE_AMEND:
         take_amend(take, message);
         break;
-    case TSI_MESSAGE_BLOCKED:
-        message->is_blocked = take_bool(take);
-        break;
     case TSI_MESSAGE_LIMITED:
         message->limited.memory_bytes = tsi_take_u64(take);
         break;
@@ -440,6 +437,9 @@ take_body(struct tsi_take *take, struct tsi_message *message)
     case TSI_MESSAGE_REFUSE:
         message->refuse.status = take_error_status(take);
         message->refuse.text = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
+        break;
+    case TSI_MESSAGE_BLOCKED:
+        message->is_blocked = take_bool(take);
         break;
     case TSI_MESSAGE_OBITUARY:
         take_obituary(take, &message->obituary);

@@ -20,9 +20,11 @@
 #include "engine/base/vec.h"
 #include "scheduler/core/sched.h"
 #include "scheduler/wire/journal.h"
+#include "tests/sim/sim_fault.h"
 #include "tests/sim/sim_loop.h"
 #include "tests/sim/sim_program.h"
 #include "tests/sim/sim_random.h"
+#include "tests/sim/sim_unruly.h"
 #include "worker/core/worker.h"
 
 struct search;
@@ -30,34 +32,6 @@ struct sim_extent;
 struct sim_world;
 struct sim_worker;
 struct sim_client;
-
-// What may go wrong in this run.
-struct sim_faults {
-    bool crash;         // workers die and are seen to
-    bool silent;        // workers die unseen
-    bool restart;       // those that died come back, empty
-    bool freeze;        // workers stop for a while
-    bool late;          // workers join late
-    bool drain;         // workers want to leave
-    bool kernel_io;     // tasks fail at first
-    bool kernel_poison; // tasks fail always
-    bool kernel_kill;   // tasks kill their worker
-    bool kernel_memory; // tasks have no memory now and then
-    bool fetch;         // fetches fail
-    bool tight;         // workers have little memory
-    bool disk;          // disks are full, and lose chunks
-    bool squeeze;       // the memory that a worker may take shrinks for a while
-    bool vanish;        // clients go away
-    bool cancel;        // clients cancel
-    bool partition;     // links, or one direction of them, stand still for a while
-    bool stall;         // the scheduler stands still for a while
-    bool clock;         // clocks jump, forward and back
-    bool corrupt;       // records with broken fields
-    bool block;         // nothing that one member asks of another comes through
-    bool overrun;       // some tasks take many seconds
-    bool rebirth;       // the scheduler dies and is started again with its journal
-    bool none;
-};
 
 struct sim_config {
     uint64_t seed;
@@ -546,27 +520,6 @@ void sim_fault_happen(struct sim_world *world);
 // A worker may take all of its memory again.
 void sim_fault_relax(const struct sim_event *event);
 void sim_fault_heal(struct sim_world *world);
-
-// sim_unruly.c
-
-void sim_unruly_draw(struct sim_world *world);
-
-// Makes functions of users of some operations, and may let several of their tasks kill workers.
-void sim_unruly_job(struct sim_world *world, struct sim_job *job);
-
-// Sets the end of a run that is given to the threads, unless it has to wait for one.
-void sim_unruly_start(struct sim_worker *worker, uint32_t index);
-
-// A run has ended, and the core is about to hear of it.
-void sim_unruly_ended(struct sim_worker *worker);
-void sim_unruly_recall(struct sim_worker *worker, struct tsi_sequences retract);
-void sim_unruly_beat(struct sim_worker *worker);
-
-// A run kills its worker.
-void sim_unruly_kill(struct sim_worker *worker, uint32_t index);
-
-// Whether workers have died often enough for a job to fail of it.
-bool sim_unruly_explains(const struct sim_world *world, const struct sim_job *job);
 
 // sim_restart.c
 

@@ -341,6 +341,17 @@ fill_client(struct test_random *random, struct tsi_arena *arena, struct tsi_mess
     }
 }
 
+static void
+fill_obituary(struct test_random *random, struct tsi_arena *arena, struct tsi_obituary *obituary)
+{
+    obituary->host = any_text(random, arena, TSI_WIRE_NAME_MAX);
+    obituary->pid = any32(random);
+    obituary->suspects.is_certain = any32(random) % 2 == 0;
+    obituary->suspects.count = any_count(random, 20);
+    obituary->suspects.keys = any_keys(random, arena, obituary->suspects.count);
+    obituary->text = any_text(random, arena, TSI_ERROR_TEXT_MAX - 1);
+}
+
 void
 test_message_fill(struct test_random *random, uint8_t type, struct tsi_arena *arena,
                   struct tsi_message *message)
@@ -359,12 +370,7 @@ test_message_fill(struct test_random *random, uint8_t type, struct tsi_arena *ar
         message->refuse.text = any_text(random, arena, TSI_ERROR_TEXT_MAX - 1);
         break;
     case TSI_MESSAGE_OBITUARY:
-        message->obituary.host = any_text(random, arena, TSI_WIRE_NAME_MAX);
-        message->obituary.pid = any32(random);
-        message->obituary.suspects.is_certain = any32(random) % 2 == 0;
-        message->obituary.suspects.count = any_count(random, 20);
-        message->obituary.suspects.keys = any_keys(random, arena, message->obituary.suspects.count);
-        message->obituary.text = any_text(random, arena, TSI_ERROR_TEXT_MAX - 1);
+        fill_obituary(random, arena, &message->obituary);
         break;
     case TSI_MESSAGE_PEER:
         fill_news(random, arena, &message->news);

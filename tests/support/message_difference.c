@@ -227,6 +227,16 @@ same_welcome(const struct tsi_welcome *a, const struct tsi_welcome *b)
            a->keeps_journal == b->keeps_journal;
 }
 
+static bool
+same_obituary(const struct tsi_obituary *a, const struct tsi_obituary *b)
+{
+    return strcmp(a->host, b->host) == 0 && a->pid == b->pid &&
+           a->suspects.is_certain == b->suspects.is_certain &&
+           a->suspects.count == b->suspects.count &&
+           same_bytes(a->suspects.keys, b->suspects.keys, a->suspects.count * 8) &&
+           strcmp(a->text, b->text) == 0;
+}
+
 const char *
 test_message_difference(const struct tsi_message *a, const struct tsi_message *b)
 {
@@ -244,13 +254,7 @@ test_message_difference(const struct tsi_message *a, const struct tsi_message *b
         same = a->refuse.status == b->refuse.status && strcmp(a->refuse.text, b->refuse.text) == 0;
         break;
     case TSI_MESSAGE_OBITUARY:
-        same = strcmp(a->obituary.host, b->obituary.host) == 0 &&
-               a->obituary.pid == b->obituary.pid &&
-               a->obituary.suspects.is_certain == b->obituary.suspects.is_certain &&
-               a->obituary.suspects.count == b->obituary.suspects.count &&
-               same_bytes(a->obituary.suspects.keys, b->obituary.suspects.keys,
-                          a->obituary.suspects.count * 8) &&
-               strcmp(a->obituary.text, b->obituary.text) == 0;
+        same = same_obituary(&a->obituary, &b->obituary);
         break;
     case TSI_MESSAGE_PEER:
         same = a->news.peer == b->news.peer && a->news.is_there == b->news.is_there &&

@@ -63,6 +63,14 @@ restore(struct tsi_sched_event *event)
 }
 
 static void
+leave(struct tsi_sched_event *event)
+{
+    event->worker_left.clean = true;
+    event->worker_left.text = "signal 9";
+    event->worker_left.suspects = (struct tsi_suspects){keys, 2, true};
+}
+
+static void
 join(struct tsi_sched_event *event)
 {
     event->worker_joined.threads = 12;
@@ -93,9 +101,7 @@ example(enum tsi_sched_event_kind kind)
         join(&event);
         break;
     case TSI_SCHED_WORKER_LEFT:
-        event.worker_left.clean = true;
-        event.worker_left.text = "signal 9";
-        event.worker_left.suspects = (struct tsi_suspects){keys, 2, true};
+        leave(&event);
         break;
     case TSI_SCHED_JOB_SUBMITTED:
         submit(&event);

@@ -82,7 +82,7 @@ tsi_last_words_read(struct tsi_marks *marks, bool has_exited, struct tsi_last_wo
     words->is_of_function = first != NULL || has_reason;
     if (has_reason) {
         snprintf(text, bytes, "%.*s", (int)sizeof marks->reason - 1, marks->reason);
-    } else if (words->suspects.count == 1) {
+    } else if (first != NULL && words->suspects.count == 1) {
         snprintf(text + used, bytes - used, ", in %.*s of chunk %lld", (int)sizeof first->function,
                  first->function, (long long)first->chunk);
     }

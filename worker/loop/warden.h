@@ -22,7 +22,7 @@ struct tsi_warden_memory {
     uint64_t outside_bytes;   // in the process, at the last look
     uint64_t yields_until_ns; // chunks get all their room, since a task did not fit
     uint32_t job;             // whose function was started last
-    uint64_t before_bytes;    // `outside_bytes` before the functions of that job
+    uint64_t before_bytes;    // the least `outside_bytes` since just before that job
     bool is_recent;           // one was started since the last look
     uint32_t guilty_job;      // its functions fail with `verdict`
     char verdict[256];

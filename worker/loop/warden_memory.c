@@ -70,6 +70,7 @@ make_account(struct tsi_worker_loop *loop)
     struct account account = {0};
     memory->outside_bytes =
         memory->has_functions ? less(loop->usage.process_bytes, planned + reserve) : 0;
+    memory->before_bytes = tsi_number_smaller_u64(memory->before_bytes, memory->outside_bytes);
     for (size_t i = 0; i < loop->options->children.count; i++) {
         const uint64_t bytes =
             less(loop->usage.families[1 + i].bytes, memory->base_bytes + ALLOWANCE_BYTES);
