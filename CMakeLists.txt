@@ -69,12 +69,13 @@ tess_shared_library(tessera)
 # process, which a library has to leave to the program that uses it.
 tess_layer(queue scheduler/queue DEPENDS base wire)
 tess_layer(daemon engine/daemon DEPENDS base net LIBRARIES PkgConfig::zmq PkgConfig::czmq)
+tess_layer(ranks engine/ranks DEPENDS base wire net LIBRARIES Threads::Threads)
 include(cmake/TessPage.cmake)
 tess_program(tessera-scheduler scheduler/daemon
              DEPENDS base program scheduler_core queue wire record net daemon)
 tess_program(tessera-worker worker/daemon
              DEPENDS base worker_loop task daemon)
-tess_program(tessera-cli scheduler/cli DEPENDS base net LIBRARIES PkgConfig::jansson)
+tess_program(tessera-cli scheduler/cli DEPENDS base net ranks LIBRARIES PkgConfig::jansson)
 set_target_properties(tessera-cli PROPERTIES OUTPUT_NAME tessera)
 tess_program(tessera-store engine/shell DEPENDS ops)
 

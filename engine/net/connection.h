@@ -59,6 +59,9 @@ tess_status tsi_connection_read(const char *path, struct tsi_connection *connect
 tess_status tsi_connection_try(const char *path, struct tsi_connection *connection, bool *is_absent,
                                struct tsi_error *error);
 
+// Whether somebody takes connections at the address of the scheduler.
+bool tsi_connection_is_live(const struct tsi_connection *connection);
+
 // Parses the text of a connection file, from anywhere; pure.
 tess_status tsi_connection_parse(const char *text, size_t count, struct tsi_connection *connection,
                                  struct tsi_error *error);

@@ -18,6 +18,7 @@
 #include "engine/base/file_name.h"
 #include "engine/net/address.h"
 #include "engine/net/connection.h"
+#include "engine/net/ipc.h"
 
 #define WAIT_STEP_NS (50 * TSI_MILLISECOND)
 
@@ -115,6 +116,13 @@ tsi_connection_detour(char *out, size_t bytes)
         snprintf(out, bytes, "XDG_RUNTIME_DIR is too long for the paths of sockets; they are in %s",
                  sockets);
     }
+}
+
+bool
+tsi_connection_is_live(const struct tsi_connection *connection)
+{
+    const char *path = tsi_ipc_path(connection->address);
+    return path != NULL ? tsi_ipc_is_live(path) : tsi_address_is_live(connection->address);
 }
 
 // Whether the file that was read tells of the scheduler at `address`, in whatever words. Then the

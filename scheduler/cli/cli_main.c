@@ -17,7 +17,7 @@
 
 static const char help[] =
     "Usage: tessera COMMAND [OPTION]... [SCHEDULER]\n"
-    "       mpirun -n N tessera launch [FLAG OF A DAEMON]... [-- PROGRAM [ARGUMENT]...]\n"
+    "       tessera launch [-n N] [--all-ranks] [FLAG OF A DAEMON]... [-- PROGRAM [ARGUMENT]...]\n"
     "       tessera -A APP worker|beat|...     for an application of tessera.celery\n"
     "Look at a Tessera cluster, stop its work, or start one.\n"
     "\n"
@@ -29,9 +29,9 @@ static const char help[] =
     "  metrics   what Prometheus gets from /metrics\n"
     "  cancel    end a job, or terminate tasks; a NUMBER or ID may stand without its option\n"
     "  purge     drop the tasks that have not started\n"
-    "  launch    under mpirun or srun: rank 0 is the scheduler and runs PROGRAM, the rest are "
-    "workers;\n"
-    "            with --all-ranks each runs PROGRAM instead, which may call tess_worker_run()\n"
+    "  launch    with -n N ranks on this host, or under mpirun or srun: rank 0 is the scheduler\n"
+    "            and runs PROGRAM, the rest are workers; with --all-ranks each runs PROGRAM\n"
+    "            instead, which may use tessera.mpi or call tess_worker_run()\n"
     "\n"
     "SCHEDULER is an address or a connection file (default: $TESSERA_SCHEDULER, else the file\n"
     "that tessera-scheduler writes without options).\n"

@@ -11,8 +11,6 @@
 
 #include <string.h>
 
-#include "engine/net/address.h"
-#include "engine/net/ipc.h"
 #include "scheduler/daemon/loop.h"
 
 bool
@@ -44,9 +42,7 @@ tsi_predecessor_check(const char *path, struct tsi_error *error)
     if (tsi_connection_read(path, &other, NULL) != TESS_OK) {
         return TESS_OK;
     }
-    const char *socket_path = tsi_ipc_path(other.address);
-    const bool is_live =
-        socket_path != NULL ? tsi_ipc_is_live(socket_path) : tsi_address_is_live(other.address);
+    const bool is_live = tsi_connection_is_live(&other);
     if (is_live) {
         tsi_error_set(
             error, TESS_EACCESS,

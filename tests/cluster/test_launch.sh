@@ -31,6 +31,17 @@ launch()
 }
 
 runs 2 "$bin/tessera" launch
+runs 2 "$bin/tessera" launch -n 1 -- true
+runs 2 "$bin/tessera" launch -n many --all-ranks -- true
+runs 7 "$bin/tessera" launch -n 3 --nthreads 1 -- sh -c "'$bin/tessera' status --timeout 100; exit 7"
+says "workers    2 "
+runs 2 "$bin/tessera" launch -n 2 --no-such-flag -- true
+runs 127 "$bin/tessera" launch -n 2 --all-ranks -- ./absent
+# The scheduler outlives a rank 0 that fails.
+runs 3 "$bin/tessera" launch -n 2 --all-ranks -- sh -ec "[ \$TESSERA_RANK = 1 ] || exit 3
+    until [ -e \$TESSERA_LAUNCH.ranks/ended-0 ]; do sleep 0.05; done; sleep 0.2; '$bin/tessera' status"
+says "workers    0 "
+[ -z "$(find . -name 'tessera-*.json*')" ] || fail "the connection file is left"
 
 export SLURM_STEP_NUM_TASKS=3 SLURM_JOB_NUM_NODES=1 SLURM_JOB_ID=7
 runs 2 "$bin/tessera" launch true
