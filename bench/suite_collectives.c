@@ -204,6 +204,14 @@ run(void *context)
         .targets = {{BENCH_RATIO, "mpi", 1, 0}},                                                   \
     }
 
+// Both sides of these rows run peer/mpi_programs.py. A message is half of a round trip.
+#define PROGRAM(title, job, n)                                                                     \
+    .name = "mpi4py-" title, .work = job " of n float64 between two ranks of tessera.mpi",         \
+    .unit = "s", .size = (n), .quick_size = (n) < 10000 ? (n) : 10000,                             \
+    .python_program = "mpi_programs.py", .python_job = "tessera." job,                             \
+    .rivals = {{BENCH_PEER, "mpi", "mpi_programs.py", "mpi4py." job, 0}}
+#define MESSAGE_TARGET .targets = {{BENCH_RATIO, "mpi", 0.8, 0}}
+
 static const struct bench benches[] = {
     ROW("broadcast", BROADCAST),
     ROW("scatter", SCATTER),
@@ -216,6 +224,12 @@ static const struct bench benches[] = {
     ROW("message", MESSAGE),
     NAMED_ROW("mpi-broadcast-malloc", "broadcast", OF_MALLOC + BROADCAST),
     NAMED_ROW("mpi-scatter-malloc", "scatter", OF_MALLOC + SCATTER),
+    {PROGRAM("message-8mb", "message", 1000000), MESSAGE_TARGET},
+    {PROGRAM("message-16mb", "message", 2000000), MESSAGE_TARGET},
+    {PROGRAM("message-128mb", "message", 16000000), MESSAGE_TARGET},
+    {PROGRAM("latency", "message", 1)},
+    {PROGRAM("allreduce", "allreduce", 2000000)},
+    {PROGRAM("broadcast", "broadcast", 2000000)},
     {.name = NULL},
 };
 

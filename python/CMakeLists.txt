@@ -33,3 +33,14 @@ target_link_libraries(python_daemon PRIVATE tess_settings tess_warnings tess_wor
                                             tess_daemon)
 target_link_options(python_daemon PRIVATE -Wl,--exclude-libs,ALL)
 add_dependencies(python_core python_daemon)
+
+# tessera._ranks moves the messages of tessera.mpi. It has its own copy of the lower layers, too.
+tess_sources(python/ranks ranks_sources)
+add_library(python_ranks MODULE ${ranks_sources})
+set_target_properties(python_ranks PROPERTIES PREFIX "" OUTPUT_NAME _ranks SUFFIX .abi3.so)
+target_compile_definitions(python_ranks PRIVATE Py_LIMITED_API=0x030B0000)
+target_include_directories(python_ranks SYSTEM PRIVATE ${Python3_INCLUDE_DIRS})
+target_link_libraries(python_ranks PRIVATE tess_settings tess_warnings tess_ranks)
+target_link_options(python_ranks PRIVATE -Wl,--exclude-libs,ALL)
+set_source_files_properties(${ranks_sources} PROPERTIES COMPILE_OPTIONS -Wno-pedantic)
+add_dependencies(python_core python_ranks)

@@ -75,7 +75,8 @@ def build(directory: pathlib.Path) -> None:
 def built_files(directory: pathlib.Path) -> dict[str, pathlib.Path]:
     """What CMake made, by its name in the package. The library goes by the name that is loaded."""
     library = next(path for path in (directory / "lib").glob("libtessera.so.?") if path.exists())
-    files = {name: directory / "lib" / name for name in ("_core.abi3.so", "_daemon.abi3.so")}
+    extensions = ("_core.abi3.so", "_daemon.abi3.so", "_ranks.abi3.so")
+    files = {name: directory / "lib" / name for name in extensions}
     files[library.name] = library.resolve()
     return files | {f"bin/{name}": directory / "bin" / name for name in PROGRAMS}
 

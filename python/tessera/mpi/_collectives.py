@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The collectives that move buffers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from tessera.mpi._buffers import Flat, blocks, copy, is_in_place, memory, typed, vector
+from tessera.mpi._point import PointToPoint
+from tessera.mpi._requests import Request
+from tessera.mpi._steps import Step
+
+Parser = Callable[[Any, int], list[Flat]]
+
+
+class Collectives(PointToPoint):
+    def Barrier(self) -> None:
+        step = Step(self)
+        for bit in range((step.size - 1).bit_length()):
+            step.send(b"", [(step.rank + (1 << bit)) % step.size])
+            step.receive(None, (step.rank - (1 << bit)) % step.size)
+            step.wait()
+
+    barrier = Barrier
+
+    def Ibarrier(self) -> Request:
+        step = Step(self)
+        step.send(b"", step.others())
+        step.receive_each([None] * step.size)
+        return step.request()
+
+    def Bcast(self, buf: Any, root: int = 0) -> None:
+        data = memory(buf)
+        Step(self, root).broadcast(data, root)
+
+    def Ibcast(self, buf: Any, root: int = 0) -> Request:
+        data, step = memory(buf), Step(self, root)
+        if step.rank == root:
+            step.send(data, step.others())
+        else:
+            step.receive(data, root)
+        return step.request()
+
+    def _scatter(self, sendbuf: Any, recvbuf: Any, root: int, parse: Parser) -> Request:
+        if self.rank != root:
+            data, step = memory(recvbuf), Step(self, root)
+            step.receive(data, root)
+            return step.request()
+        parts = parse(sendbuf, self.size)
+        own = None if is_in_place(recvbuf) else typed(recvbuf)[0]
+        step = Step(self)
+        step.send_each(parts)
+        if own is not None:
+            copy(parts[root], own)
+        return step.request()
+
+    def _gather(self, sendbuf: Any, recvbuf: Any, root: int, parse: Parser) -> Request:
+        if self.rank != root:
+            data, step = memory(sendbuf), Step(self, root)
+            step.send(data, [root])
+            return step.request()
+        parts = parse(recvbuf, self.size)
+        if not is_in_place(sendbuf):
+            copy(typed(sendbuf)[0], parts[root])
+        step = Step(self)
+        step.receive_each(parts)
+        return step.request()
+
+    def _allgather(self, sendbuf: Any, recvbuf: Any, parse: Parser) -> Request:
+        parts = parse(recvbuf, self.size)
+        own = parts[self.rank]
+        if not is_in_place(sendbuf):
+            own = typed(sendbuf)[0]
+            copy(own, parts[self.rank])
+        step = Step(self)
+        step.send(own, step.others())
+        step.receive_each(parts)
+        return step.request()
+
+    def _alltoall(self, sendbuf: Any, recvbuf: Any, parse: Parser) -> Request:
+        targets = parse(recvbuf, self.size)
+        is_own = is_in_place(sendbuf)
+        sources = [part.copy() for part in targets] if is_own else parse(sendbuf, self.size)
+        copy(sources[self.rank], targets[self.rank])
+        step = Step(self)
+        step.send_each(sources)
+        step.receive_each(targets)
+        return step.request()
+
+    def Iscatter(self, sendbuf: Any, recvbuf: Any, root: int = 0) -> Request:
+        return self._scatter(sendbuf, recvbuf, root, blocks)
+
+    def Scatter(self, sendbuf: Any, recvbuf: Any, root: int = 0) -> None:
+        self._scatter(sendbuf, recvbuf, root, blocks)._wait_or_cancel()
+
+    def Iscatterv(self, sendbuf: Any, recvbuf: Any, root: int = 0) -> Request:
+        return self._scatter(sendbuf, recvbuf, root, vector)
+
+    def Scatterv(self, sendbuf: Any, recvbuf: Any, root: int = 0) -> None:
+        self._scatter(sendbuf, recvbuf, root, vector)._wait_or_cancel()
+
+    def Igather(self, sendbuf: Any, recvbuf: Any, root: int = 0) -> Request:
+        return self._gather(sendbuf, recvbuf, root, blocks)
+
+    def Gather(self, sendbuf: Any, recvbuf: Any, root: int = 0) -> None:
+        self._gather(sendbuf, recvbuf, root, blocks)._wait_or_cancel()
+
+    def Igatherv(self, sendbuf: Any, recvbuf: Any, root: int = 0) -> Request:
+        return self._gather(sendbuf, recvbuf, root, vector)
+
+    def Gatherv(self, sendbuf: Any, recvbuf: Any, root: int = 0) -> None:
+        self._gather(sendbuf, recvbuf, root, vector)._wait_or_cancel()
+
+    def Iallgather(self, sendbuf: Any, recvbuf: Any) -> Request:
+        return self._allgather(sendbuf, recvbuf, blocks)
+
+    def Allgather(self, sendbuf: Any, recvbuf: Any) -> None:
+        self._allgather(sendbuf, recvbuf, blocks)._wait_or_cancel()
+
+    def Iallgatherv(self, sendbuf: Any, recvbuf: Any) -> Request:
+        return self._allgather(sendbuf, recvbuf, vector)
+
+    def Allgatherv(self, sendbuf: Any, recvbuf: Any) -> None:
+        self._allgather(sendbuf, recvbuf, vector)._wait_or_cancel()
+
+    def Ialltoall(self, sendbuf: Any, recvbuf: Any) -> Request:
+        return self._alltoall(sendbuf, recvbuf, blocks)
+
+    def Alltoall(self, sendbuf: Any, recvbuf: Any) -> None:
+        self._alltoall(sendbuf, recvbuf, blocks)._wait_or_cancel()
+
+    def Ialltoallv(self, sendbuf: Any, recvbuf: Any) -> Request:
+        return self._alltoall(sendbuf, recvbuf, vector)
+
+    def Alltoallv(self, sendbuf: Any, recvbuf: Any) -> None:
+        self._alltoall(sendbuf, recvbuf, vector)._wait_or_cancel()

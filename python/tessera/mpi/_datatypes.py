@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The basic datatypes, each of which is a dtype of NumPy."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from tessera.mpi._errors import Constant
+
+
+class Datatype(Constant):
+    def __init__(self, name: str, dtype: Any) -> None:
+        super().__init__(name)
+        self._dtype: np.dtype[Any] = np.dtype(dtype, align=True)
+        fields = self._dtype.names
+        self.name = "MPI_" + {"TWOINT": "2INT", "LONG_LONG": "LONG_LONG_INT"}.get(name, name)
+        self.lb = 0
+        self.extent = self.ub = self._dtype.itemsize
+        self.size: int = (
+            sum(self._dtype[field].itemsize for field in fields) if fields else self.extent
+        )
+        self.typechar: str = {"CHAR": "c", "WCHAR": "w"}.get(name, self._dtype.char)
+        self.typestr = self._dtype.str[1:]
+        self.is_predefined = self.is_named = True
+
+    def Get_size(self) -> int:
+        return self.size
+
+    def Get_extent(self) -> tuple[int, int]:
+        return self.lb, self.extent
+
+    def Get_name(self) -> str:
+        return self.name
+
+    def Commit(self) -> Datatype:
+        return self
+
+    def tocode(self) -> str:
+        return self.typechar
+
+    @classmethod
+    def fromcode(cls, code: str) -> Datatype:
+        found = BY_CODE.get(code) or BY_DTYPE.get(_dtype_or_none(code))
+        if found is None:
+            raise ValueError(f"cannot map {code!r} to an MPI datatype")
+        return found
+
+
+def _dtype_or_none(code: str) -> Any:
+    try:
+        return np.dtype(code)
+    except TypeError:
+        return None
+
+
+# The first name of a line is the datatype of buffers with that code; names joined by = are one.
+_TABLE = {
+    "?": "C_BOOL=BOOL CXX_BOOL",
+    "b": "SIGNED_CHAR CHAR CHARACTER INT8_T=SINT8_T INTEGER1 LOGICAL1",
+    "B": "UNSIGNED_CHAR BYTE PACKED UINT8_T",
+    "h": "SHORT=SIGNED_SHORT INT16_T=SINT16_T INTEGER2 LOGICAL2",
+    "H": "UNSIGNED_SHORT UINT16_T",
+    "i": "INT=SIGNED_INT INT32_T=SINT32_T INTEGER=F_INT INTEGER4 LOGICAL=F_BOOL LOGICAL4 WCHAR",
+    "I": "UNSIGNED=UNSIGNED_INT UINT32_T",
+    "l": "LONG=SIGNED_LONG AINT",
+    "L": "UNSIGNED_LONG",
+    "q": "LONG_LONG=SIGNED_LONG_LONG INT64_T=SINT64_T INTEGER8 LOGICAL8 OFFSET COUNT",
+    "Q": "UNSIGNED_LONG_LONG UINT64_T",
+    "e": "FLOAT16_T",
+    "f": "FLOAT FLOAT32_T REAL=F_FLOAT REAL4",
+    "d": "DOUBLE FLOAT64_T DOUBLE_PRECISION=F_DOUBLE REAL8",
+    "g": "LONG_DOUBLE",
+    "F": "C_COMPLEX=C_FLOAT_COMPLEX CXX_FLOAT_COMPLEX COMPLEX=F_COMPLEX=F_FLOAT_COMPLEX COMPLEX8",
+    "D": "C_DOUBLE_COMPLEX CXX_DOUBLE_COMPLEX DOUBLE_COMPLEX=F_DOUBLE_COMPLEX COMPLEX16",
+    "G": "C_LONG_DOUBLE_COMPLEX CXX_LONG_DOUBLE_COMPLEX",
+    "h,i": "SHORT_INT",
+    "i,i": "TWOINT=INT_INT",
+    "l,i": "LONG_INT",
+    "f,i": "FLOAT_INT",
+    "d,i": "DOUBLE_INT",
+    "g,i": "LONG_DOUBLE_INT",
+}
+
+
+def _by_name() -> dict[str, Datatype]:
+    found: dict[str, Datatype] = {}
+    for code, line in _TABLE.items():
+        for names in (word.split("=") for word in line.split()):
+            found |= dict.fromkeys(names, Datatype(names[0], code))
+    return found
+
+
+BY_NAME = _by_name()
+BYTE = BY_NAME["BYTE"]
+BY_CODE = {
+    code: BY_NAME[line.split()[0].split("=")[0]] for code, line in _TABLE.items() if len(code) == 1
+} | {"c": BY_NAME["CHAR"], "S": BY_NAME["CHAR"], "U": BY_NAME["WCHAR"], "w": BY_NAME["WCHAR"]}
+BY_DTYPE: dict[Any, Datatype] = {np.dtype(code): BY_CODE[code] for code in "?bBhHiIqQlLefdgFDG"}
+BY_DTYPE |= {np.dtype("S1"): BY_CODE["S"], np.dtype("U1"): BY_CODE["U"]}
