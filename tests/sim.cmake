@@ -25,6 +25,8 @@ foreach(part RANGE 3)
     tess_add_test(sim.seeds_${part} sim COMMAND sim_main --seeds ${first} ${seeds_of_part})
 endforeach()
 
+# A lost chunk of a published array is to come from a client that has left for good.
+tess_add_test(sim.gone_client sim COMMAND sim_main --seed 21855)
 tess_add_test(sim.loops sim COMMAND sim_main --loops --seeds 1 100)
 tess_add_test(sim.mixed sim COMMAND sim_main --mixed --seeds 1 200)
 tess_add_test(sim.big sim COMMAND sim_main --big 200 100000)

@@ -65,15 +65,16 @@ register_functions(struct tsi_worker_options *options)
            (!options->allow_pickle || tess_function_register(&noted) == TESS_OK);
 }
 
-// The traceback has been printed, but that may have gone to a client and not to the log.
+// The traceback has been printed. If it went to a client, the log gets the exception too.
 static void
 log_load_failure(const char *module)
 {
-    PyObject *error = PySys_GetObject("last_value");
+    const bool is_in_log = PySys_GetObject("stderr") == PySys_GetObject("__stderr__");
+    PyObject *error = is_in_log ? NULL : PySys_GetObject("last_value");
     PyObject *reason = error != NULL ? PyObject_Repr(error) : NULL;
     const char *text = reason != NULL ? PyUnicode_AsUTF8AndSize(reason, NULL) : NULL;
-    tsi_log(TSI_LOG_ERROR, "cannot start", "--python-module: cannot load %s: %s", module,
-            text != NULL ? text : "for an unknown reason");
+    tsi_log(TSI_LOG_ERROR, "cannot start", "--python-module: cannot load %s%s%s", module,
+            text != NULL ? ": " : "", text != NULL ? text : "");
     Py_XDECREF(reason);
     PyErr_Clear();
 }

@@ -208,7 +208,8 @@ tsi_sched_op_is_served(const struct tsi_sched_op *op)
     return op->work == TSI_WORK_FOREIGN || op->is_saved;
 }
 
-// That client; the job's own unless the commons have it, and its server is still there.
+// That client; the job's own unless the commons have it, and its server is still there. If
+// nobody is left, it is the commons, which serve nothing.
 uint32_t tsi_sched_job_server(const struct tsi_sched *sched, const struct tsi_sched_job *job);
 
 // The kept operation whose first task is `base`; −1 if there is none.

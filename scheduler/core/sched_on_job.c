@@ -40,7 +40,10 @@ tsi_sched_job_server(const struct tsi_sched *sched, const struct tsi_sched_job *
 {
     const struct tsi_sched_client *server =
         job->client == TSI_SCHED_COMMONS ? tsi_sched_peer_client(sched, job->server) : NULL;
-    return server != NULL && !server->left ? job->server : job->client;
+    if (server != NULL && !server->left) {
+        return job->server;
+    }
+    return tsi_sched_peer_client(sched, job->client) != NULL ? job->client : TSI_SCHED_COMMONS;
 }
 
 // A job that has just failed for a changed chunk, of which its client has not heard; or NULL.

@@ -376,8 +376,9 @@ is_of_nobody(const struct tsi_sched *sched, const struct tsi_sched_job *job,
 {
     const struct tsi_sched_job *maker = tsi_sched_job_find(sched, tsi_key_job(end->input));
     const uint32_t client = maker != NULL ? maker->client : job->client;
-    return end->peer == client &&
-           (client == TSI_SCHED_COMMONS || tsi_sched_peer_client(sched, client) == NULL);
+    const bool is_gone =
+        client == TSI_SCHED_COMMONS || tsi_sched_peer_client(sched, client) == NULL;
+    return is_gone && (end->peer == client || end->peer == TSI_SCHED_COMMONS);
 }
 
 // That is counted against the task, but for an input that somebody has told to be lost.
