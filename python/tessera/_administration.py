@@ -158,7 +158,7 @@ class Administration:
             if deadline.left() == 0:
                 raise TimeoutError(f"Only {len(rows)}/{count} workers arrived after {timeout}")
             if self.cluster is not None:
-                self.cluster._expect_workers()
+                self.cluster._expect_workers(count)
             time.sleep(min(0.01 + (time.monotonic() - start) / 20, 0.5, deadline.left()))
         return list(rows)
 

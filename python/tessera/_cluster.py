@@ -94,8 +94,8 @@ class Cluster:
         with contextlib.closing(_core.Session(self.scheduler_file)) as session:
             return dict(json.loads(_core.cluster(session)))
 
-    def _expect_workers(self) -> None:
-        """Somebody waits for more workers. Raises if they will not come."""
+    def _expect_workers(self, count: int) -> None:
+        """Somebody waits for `count` workers. Raises if they will not come."""
 
     @property
     def worker_count(self) -> int:

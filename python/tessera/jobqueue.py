@@ -205,8 +205,8 @@ class SLURMCluster(Cluster):
         patience = wait_count * seconds_of(interval)
         self._ask_for("adapt", Adaptive(least, most, seconds_of(target_duration), patience))
 
-    def _expect_workers(self) -> None:
-        self._control.expect_workers()
+    def _expect_workers(self, count: int) -> None:
+        self._control.expect_workers(count)
 
     def wait_for_workers(self, n_workers: int, timeout: Any = None) -> None:
         """Wait until the cluster has at least `n_workers` workers."""
@@ -214,7 +214,7 @@ class SLURMCluster(Cluster):
         while (count := len(self._status()["workers"])) < n_workers:
             if time.monotonic() >= end:
                 raise TimeoutError(f"Only {count}/{n_workers} workers arrived after {timeout}")
-            self._expect_workers()
+            self._expect_workers(n_workers)
             time.sleep(0.1)
 
     @property

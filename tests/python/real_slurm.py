@@ -7,6 +7,7 @@ sh scripts/with-slurm.sh python tests/python/real_slurm.py
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 import time
 
@@ -44,6 +45,20 @@ def check_failures():
     print("failures: ok", flush=True)
 
 
+def check_killed_client():
+    code = """if True:
+        import os, time
+        from tessera.distributed import SLURMCluster
+        cluster = SLURMCluster(2, cores=8, processes=1, memory="1GB")
+        cluster.wait_for_workers(1)
+        assert len(cluster.job_ids) == 2
+        os.kill(os.getpid(), 9)
+    """
+    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == -9
+    until(lambda: not queued() and not list(pathlib.Path().glob(".tessera-*")))
+    print("killed client: ok", flush=True)
+
+
 def check_wall_time(room):
     options = {"log_directory": room / "it's 100% #1", "job_name": "a b", "walltime": "1:00"}
     cluster = SLURMCluster(cores=2, processes=2, memory="1GB", **options)
@@ -76,4 +91,5 @@ if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as directory:
         os.chdir(directory)
         check_failures()
+        check_killed_client()
         check_wall_time(pathlib.Path(directory))

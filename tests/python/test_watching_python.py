@@ -13,6 +13,7 @@ import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until
 from tessera import delayed
+from tessera._calls import serving
 from tessera.distributed import Client
 from tessera.tasks import send_task
 
@@ -153,6 +154,20 @@ def test_a_failed_task_shows_its_traceback_and_nothing_of_its_caller_s(cluster):
     failure = cluster.status()["failures"][0]
     assert failure["name"] == "divide"
     assert cluster.client._dispatcher.secret not in json.dumps(failure)
+
+
+def test_an_outcome_that_is_only_for_its_caller_is_not_listed(cluster):
+    def end_with(text):
+        raise serving.Failed(text)
+
+    runner = serving.Worker("own", cluster.file, {"end_with": serving.Offer(end_with)})
+    runner._add_thread()
+    for text in (b"shown \xff\fhidden", b"\fhidden"):
+        send_task("end_with", (text,)).get(PATIENCE, propagate=False)
+    runner._close()
+    failures = [row for row in cluster.status()["failures"] if row["name"] == "end_with"]
+    assert [(row["error"], row["traceback"]) for row in failures] == [("shown \ufffd", None)]
+    assert {span[6] for span in spans_of(cluster, "end_with")} == {"own"}
 
 
 def test_a_failed_job_shows_its_traceback(cluster):

@@ -74,7 +74,7 @@ class Control:
         self._failures, self._retry_at = 0, 0.0
         self._failure = self._last_end = self._notice = self._trouble = ""
         self._changed_at = self._polled_at = self._noticed_at = 0.0
-        self._expected_at = -math.inf
+        self._expected = 0, 0.0  # how many workers somebody waits for, and until when
         self._since: dict[str, float] = {}  # when the conditions that hold now began
         self._hopeless = ""  # why no further workers will come
         self._wake, self._is_closing = threading.Event(), False
@@ -85,8 +85,8 @@ class Control:
         self._wishes.append(target)
         self._wake.set()
 
-    def expect_workers(self) -> None:
-        self._expected_at = time.monotonic()
+    def expect_workers(self, count: int) -> None:
+        self._expected = count, time.monotonic() + 1
         if not self._wishes and (reason := self._hopeless):
             raise RuntimeError(reason)
 
@@ -121,13 +121,15 @@ class Control:
             self._failures, self._hopeless, self._last_end = 0, "", ""
             self._target = self._wishes.popleft()
         status = json.loads(_core.cluster(self._session))
-        is_needed = demand.has_work(status) or time.monotonic() < self._expected_at + 1
+        count, until = self._expected
+        is_expected = len(status["workers"]) < count and time.monotonic() < until
+        is_needed = is_expected or demand.has_work(status)
         self._follow_workers(status["workers"])
         self._follow_jobs()
         if is_needed and self._failures >= FAILURES_MAX and time.monotonic() >= self._retry_at:
             self._failures = FAILURES_MAX - 1
         self._scale(status)
-        self._explain(status)
+        self._explain(status, is_expected=is_expected)
 
     def _lasts(self, condition: str, holds: bool, seconds: float) -> bool:
         """Whether a condition has held at each turn for so long."""
@@ -277,7 +279,7 @@ class Control:
             self._notice, self._noticed_at = text, now
             log.warning("tessera: waiting for workers: %s", text)
 
-    def _explain(self, status: demand.Status) -> None:
+    def _explain(self, status: demand.Status, *, is_expected: bool) -> None:
         """Say what the work waits for, and fail it if that will not come."""
         coming = [job for job in self.jobs if not job.has_joined and not job.is_leaving]
         is_fixed = isinstance(self._target, int)
@@ -288,7 +290,6 @@ class Control:
         else:
             self._hopeless = ""
         is_starved = demand.has_work(status) and not status["workers"]
-        is_expected = time.monotonic() < self._expected_at + 1
         self._tell_wait(coming, is_waiting=(is_starved or is_expected) and not self._hopeless)
         is_unasked = self._lasts("unasked", is_starved and not self.jobs, HOPELESS_SECONDS)
         if is_starved and not self._wishes and (self._hopeless or is_unasked):
