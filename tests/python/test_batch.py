@@ -170,6 +170,9 @@ def test_amounts_become_whole_jobs(site):
         with Client(cluster) as client:
             future = client.compute(da.ones(4).sum())
             until(lambda: client.scheduler_info()["jobs"])
+            client.map(abs, range(1000))
+            cluster.adapt(maximum_cores=19)
+            until(lambda: len(cluster.job_ids) == 4)
         assert future.cancelled()
         with pytest.raises(ValueError, match="maximum"):
             cluster.adapt(minimum_jobs=2, maximum_cores=7)
@@ -186,7 +189,7 @@ def test_work_waits_for_queued_jobs_and_scaling_down_drains(site, caplog):
         (site / "hold").unlink()
         assert call.result(PATIENCE) in ("1", "2")
         assert total.result(PATIENCE) == 4
-        client.wait_for_workers(2, PATIENCE)
+        cluster.wait_for_workers(2, PATIENCE)
         kept = counted(site / "marks").persist()
         cluster.scale(1)
         until(lambda: len(cluster.job_ids) == 1)
@@ -221,17 +224,24 @@ def test_adapt_replaces_a_job_before_it_drains_and_ends_idle_ones(site):
         until(lambda: not cluster.job_ids)
 
 
-def test_a_job_drains_by_itself_and_lets_its_call_end(site):
+def test_a_job_drains_by_itself_when_its_time_is_ending(site):
+    (site / "1.time").write_text("27:01|2:59")
+    with cluster_of(1):
+        log = site / "slurm-1.out"
+        until(lambda: log.exists() and "their time is ending" in log.read_text())
+
+
+def test_a_job_that_drains_lets_its_call_end_and_is_not_replaced(site):
     def outlast(log):
-        while "their time is ending" not in log.read_text():
+        os.kill(int((log.parent / "1.job").read_text()), signal.SIGTERM)
+        while "draining" not in log.read_text():
             time.sleep(0.02)
         return os.environ["SLURM_JOB_ID"]
 
-    (site / "1.time").write_text("26:58|3:02")
     with cluster_of(1) as cluster, Client(cluster) as client:
-        call = client.submit(outlast, site / "slurm-1.out")
-        if (error := call.exception(PATIENCE)) is not None:  # a slow worker drains before the call
-            assert "adapt() replaces" in str(error)
+        client.wait_for_workers(1, PATIENCE)
+        until(lambda: "1 workers" in repr(cluster))
+        assert client.submit(outlast, site / "slurm-1.out").result(PATIENCE) == "1"
         until(lambda: not cluster.job_ids)
         with pytest.raises(TimeoutError, match=r"job 1 has ended.*adapt\(\) replaces"):
             da.ones(4).sum().compute()
