@@ -341,7 +341,9 @@ tsi_caller_submit(struct tsi_caller *caller, uint64_t id, const struct tsi_order
 {
     pthread_mutex_lock(&caller->channel.lock);
     tess_ticket *ticket = submit(caller, id, order, value);
-    const bool is_asked = (order->options.not_before_ms & TESS_CALL_CONFIRM) != 0;
+    const uint64_t asking =
+        TESS_CALL_CONFIRM | (caller->channel.alone_since_ns != 0 ? TESS_CALL_CONFIRM_IF_AWAY : 0);
+    const bool is_asked = (order->options.not_before_ms & asking) != 0;
     const bool confirms = order->verb == TSI_VERB_CALL && ticket->caller != NULL &&
                           (is_asked || caller->is_forked || caller->is_refused);
     tess_ticket *failed = confirms ? confirm(caller, ticket, order->name) : NULL;

@@ -42,6 +42,9 @@ enum { TSI_RUNNER_EXIT_ENDED = 124 };
 // The variable by which a worker tells its runners that it logs JSON.
 #define TSI_RUNNER_LOG_JSON "TESSERA_RUNNER_LOG_JSON"
 
+// The variable that a runner sets if its functions log their own exceptions.
+#define TSI_RUNNER_LOGS_ITSELF "TESSERA_RUNNER_LOGS_ITSELF"
+
 // The variable that is "1" in a worker with --allow-pickle and in its runners.
 #define TSI_RUNNER_ALLOW_PICKLE "TESSERA_ALLOW_PICKLE"
 

@@ -25,7 +25,8 @@ tsi_runner_log_failure(const char *name, const tess_request *request,
     const char *event = tsi_order_retries(options, status, request->retries)
                             ? "task will be retried"
                             : "task failed";
-    if (status == TESS_ECANCELLED || text[0] == '\f') {
+    if (status == TESS_ECANCELLED || text[0] == '\f' ||
+        (status == TESS_EINVAL && getenv(TSI_RUNNER_LOGS_ITSELF) != NULL)) {
         return;
     }
     do {

@@ -43,6 +43,7 @@ typedef struct tess_call_options {
 // ANY_OUTCOME: the task runs even if a task whose result it takes has failed. In place of that
 // result it gets a TESS_VALUE_TAGGED of "failure" and a list of the status's name and the message.
 // DETACHED: the result is kept as after tess_ticket_detach(), but the call does not wait.
+// CONFIRM_IF_AWAY: as CONFIRM, but only while the session knows that it has no scheduler.
 // HARD_LIMIT: a task that exceeds its time limit gets no further second to return by itself.
 #define TESS_CALL_AFTER_INPUTS (UINT64_C(1) << 63)
 #define TESS_CALL_FINAL_LIMIT (UINT64_C(1) << 62)
@@ -50,6 +51,7 @@ typedef struct tess_call_options {
 #define TESS_CALL_ANY_OUTCOME (UINT64_C(1) << 60)
 #define TESS_CALL_DETACHED (UINT64_C(1) << 59)
 #define TESS_CALL_HARD_LIMIT (UINT64_C(1) << 58)
+#define TESS_CALL_CONFIRM_IF_AWAY (UINT64_C(1) << 57)
 
 // Numbers travel: rows are appended, never moved.
 typedef enum tess_ticket_state {

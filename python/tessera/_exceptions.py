@@ -13,7 +13,7 @@ import sys
 from typing import Any
 
 MARK = "\fdetails:"
-REPR_MAX = 200
+ROOM_MIN = 50  # characters for one value
 
 # Attributes of built-in exceptions that are in neither `args` nor `__dict__`.
 FIELDS: tuple[tuple[type[BaseException], tuple[str, ...]], ...] = (
@@ -77,7 +77,10 @@ def _shortened(value: Any, room: int) -> Any:
         if len(json.dumps(_written(value))) <= room:
             return value
     text = value if isinstance(value, str) else repr(value)
-    return text[: min(max(room // 6, REPR_MAX), room)] + "..."
+    text = text[:room]
+    while len(json.dumps(text)) > room:
+        text = text[: len(text) * 3 // 4]
+    return text + "..."
 
 
 def describe(error: BaseException, size_max: int) -> bytes:
@@ -85,13 +88,13 @@ def describe(error: BaseException, size_max: int) -> bytes:
     with contextlib.suppress(Exception):  # the repr of an attribute may raise
         module, name, args, state = _parts(error)
         room = size_max
-        while room >= REPR_MAX // 4:
+        while room >= ROOM_MIN:
             some = tuple(_shortened(value, room) for value in args)
             fields = {key: _shortened(value, room) for key, value in state.items()}
             text = MARK + json.dumps(_written((module, name, some, fields)), separators=(",", ":"))
             if len(text) <= size_max:
                 return text.encode()
-            room //= 2
+            room = room * 3 // 4
     return b""
 
 

@@ -24,8 +24,8 @@ Options = tuple[int, int, int, int, int, int]
 
 # The flags of tess_call_options.not_before_ms.
 AFTER_INPUTS, FINAL_LIMIT, CONFIRM = 1 << 63, 1 << 62, 1 << 61
-ANY_OUTCOME, DETACHED, HARD_LIMIT = 1 << 60, 1 << 59, 1 << 58
-START_MS_MAX = HARD_LIMIT - 1
+ANY_OUTCOME, DETACHED, HARD_LIMIT, CONFIRM_IF_AWAY = 1 << 60, 1 << 59, 1 << 58, 1 << 57
+START_MS_MAX = CONFIRM_IF_AWAY - 1
 
 CANCEL_GRACE_MS = 1000  # for which the function of a cancelled future may go on
 

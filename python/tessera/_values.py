@@ -90,6 +90,15 @@ def _has_elements(value: Any) -> bool:
     return isinstance(value, complex if numpy is None else (complex, numpy.generic))
 
 
+def can_travel(value: Any) -> bool:
+    """Whether something that is no list, tuple or dict is a value."""
+    from tessera._tagged import tagged
+
+    kinds = (int, float, str, bytes, bytearray, memoryview, Kept, Promise, _tickets.Ticket)
+    is_array = _has_elements(value) or issubclass(type(value), _core.Array)
+    return value is None or isinstance(value, kinds) or is_array or tagged(value) is not None
+
+
 def parts_of(value: Any, home: _core.Session | None) -> Parts:
     if isinstance(value, dict):
         kind = KEYWORDS if isinstance(value, _tickets.Keywords) else MAP

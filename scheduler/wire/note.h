@@ -42,7 +42,7 @@ enum tsi_ask_state {
 };
 
 // The bits of tess_call_options.not_before_ms that are the time, and no flags.
-#define TSI_ORDER_TIME_MASK (TESS_CALL_HARD_LIMIT - 1)
+#define TSI_ORDER_TIME_MASK (TESS_CALL_CONFIRM_IF_AWAY - 1)
 
 struct tsi_note {
     uint8_t kind;

@@ -210,7 +210,8 @@ def join(is_allowed):
 @app.task(bind=True)
 def replaced(self, kind):
     others = {"one": add.s(1, 2), "chain": add.s(1, 2) | mul.s(3), "fail": fail.s()}
-    return self.replace(others.get(kind) or group(add.s(1, 1), add.s(2, 2)))
+    members = [add.s(1, 1), add.s(2, 2)] if kind == "group" else []
+    return self.replace(others.get(kind) or group(members))
 
 
 class Watched(Task):
@@ -254,3 +255,37 @@ class Doubler(Task):
 
 
 doubler = app.register_task(Doubler())
+
+
+class InContext(Task):
+    """As in the pattern for Flask, and it marks each call that it sends."""
+
+    def __call__(self, *args, **kwargs):
+        return self.run(*args, **kwargs)
+
+    def apply_async(self, args=None, kwargs=None, **options):
+        trace("sent", args[0])
+        return super().apply_async(args, kwargs, **options)
+
+
+@app.task(base=InContext, bind=True, autoretry_for=(KeyError,), default_retry_delay=0.1)
+def in_context(self, failures):
+    return {failures: "done"}[self.request.retries]
+
+
+@app.task(bind=True)
+def guard(self, goes_on):
+    has_more = bool(self.request.chain)
+    if not goes_on:
+        self.request.chain = None
+    return has_more
+
+
+@app.task
+def give_up():
+    raise Reject("never", requeue=False)
+
+
+@app.task
+def unsendable():
+    return object()

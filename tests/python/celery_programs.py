@@ -13,6 +13,7 @@ import re
 import sys
 import time
 import uuid
+from unittest import mock
 
 from celery_app import *  # noqa: F403
 from tessera.celery import chain, chord, group, signature
@@ -140,10 +141,25 @@ def handlers():
         yield ended(watched.delay(name, divisor)), lines(name, 9)
 
 
+def subclasses():
+    yield get(in_context.delay(2)), lines("sent", 3)
+    yield tried(get, unsendable.delay()), tried(get, give_up.delay())
+    with mock.patch.object(app, "send_task") as sent:
+        add.delay(1, 2)
+    yield sent.call_args[0][:2], get(add.delay(1, 2))
+
+
+def stopping_chains():
+    yield get((guard.s(True) | echo.s())()), get(guard.delay(True))
+    result = (guard.s(False) | note.s(name="too far"))()
+    yield get(result.parent), tried(result.get, timeout=0.3), os.path.exists("too far")
+    yield get((add.s(1, 1) | group([]) | echo.s())())
+
+
 def limits():
     yield get(soft.delay(True)), tried(get, soft.delay(False))
     yield tried(get, app.send_task("celery_app.hard"))
-    yield tried(get, hard.apply_async(link_error=log_error.s("killed"))), lines("killed")
+    yield tried(get, hard.apply_async(link_error=log_error.s("killed"))), lines("killed")[:1]
 
 
 def revoking():
@@ -227,7 +243,7 @@ def maps():
 
 
 def replacing():
-    yield [get(replaced.delay(kind)) for kind in ("one", "chain", "group")]
+    yield [get(replaced.delay(kind)) for kind in ("one", "chain", "group", "empty")]
     yield ended(replaced.delay("fail")), get((replaced.s("chain") | mul.s(2))())
     yield get(chord([replaced.s("one"), add.s(1, 1)], total.s())())
 
@@ -241,7 +257,7 @@ def eager():
     yield about.delay((1,)).get()["is_eager"], kinds.delay((1,)).get(), fail.delay().state
     yield chord([add.s(1, 1), add.s(2, 2)])(total.s()).get()
     app.conf.task_eager_propagates = True
-    yield tried(fail.delay)
+    yield tried(fail.delay), tried(echo.delay, object())
 
 
 def schedules():
@@ -272,6 +288,7 @@ def control():
 PROGRAMS = (
     *(first_steps, values, failures, requests, times, retries, states, handlers, revoking),
     *(signatures, links, chains, groups, chords, maps, replacing, schedules, control, limits),
+    *(subclasses, stopping_chains),
     eager,  # it changes the settings
 )
 

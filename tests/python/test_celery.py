@@ -134,6 +134,21 @@ def test_workflow_outlives_the_worker_that_ran_the_scheduler(site):
     assert site.python("print(add.delay(1, 1).get())").stdout == "2\n"
 
 
+def test_call_waits_while_there_is_no_scheduler(site):
+    worker = site.worker()
+    code = "from tasks import *; add.delay(1, 1).get(); print(flush=True); input(); "
+    code += "tick.delay('late'); os.kill(os.getpid(), 9)"
+    pipes = dict.fromkeys(("stdin", "stdout"), subprocess.PIPE)
+    with subprocess.Popen([sys.executable, "-c", code], **pipes, **site.how) as caller:
+        caller.stdout.readline()
+        worker.terminate()
+        worker.wait(PATIENCE)
+        site.tessera("--help")  # meanwhile the caller notices that the scheduler is gone
+        print(file=caller.stdin, flush=True)
+        site.worker()
+    until(lambda: site.count("late"))
+
+
 def test_beat_sends_what_is_due_and_remembers_it(site):
     stored = site.room / "celerybeat-schedule.json"
     long_ago = {"version": 1, "last_runs": {"hourly": "2020-01-01T00:00:00+00:00"}}

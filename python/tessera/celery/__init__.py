@@ -14,7 +14,17 @@ from tessera.celery import exceptions, result, schedules, signals, states
 from tessera.celery._app import Celery, current_app, current_task, shared_task
 from tessera.celery._ids import uuid
 from tessera.celery._task import Task
-from tessera.celery.canvas import Signature, chain, chord, chunks, group, signature, xmap, xstarmap
+from tessera.celery.canvas import (
+    Signature,
+    chain,
+    chord,
+    chunks,
+    group,
+    signature,
+    subtask,
+    xmap,
+    xstarmap,
+)
 
 __all__ = [
     "Celery",
@@ -33,6 +43,7 @@ __all__ = [
     "signals",
     "signature",
     "states",
+    "subtask",
     "uuid",
     "xmap",
     "xstarmap",

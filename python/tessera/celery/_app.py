@@ -104,8 +104,16 @@ class Celery:
             if not is_optional:
                 raise
         vars(self.conf)["_loaded"] = loaded
+        if "django.conf" in sys.modules:
+            imported("django.core.signals:setting_changed").connect(self._reload)
         _current.plans.clear()
         self.on_after_configure.send(self, source=self.conf)
+
+    def _reload(self, **unused: Any) -> None:
+        """A test has overridden a setting of Django."""
+        if self._source[0] is not None:
+            vars(self.conf)["_loaded"] = entries_of(imported(self._source[0]), self.namespace)
+            _current.plans.clear()
 
     def config_from_object(
         self, obj: Any, silent: bool = False, force: bool = False, namespace: str | None = None
@@ -172,6 +180,7 @@ class Celery:
         kind = type(task)
         task.name = task.name or self.gen_task_name(kind.__name__, kind.__module__)
         task._app, self._tasks[task.name] = self, task
+        task._add_autoretry()
         if self.finalized:
             self._annotate(task)
         return task
@@ -185,6 +194,7 @@ class Celery:
                 changes = (annotator() if isinstance(annotator, type) else annotator).annotate(task)
             for key, value in (changes or {}).items():
                 setattr(type(task), key, value)
+        task._add_autoretry()
         for key, value in FIXED_OPTIONS.items():
             if vars(type(task)).get(key, value) not in (value, None):
                 _current.say_once(f"the task option {key}={getattr(task, key)!r} has no effect")
@@ -240,7 +250,8 @@ class Celery:
 
     def send_task(self, name: str, args: Any = None, kwargs: Any = None, **options: Any) -> Any:
         """Call a task by its name, with the options of `apply_async`."""
-        return _send.send(self, name, None, args or (), kwargs or {}, options)
+        task = options.pop("task_type", None)
+        return _send.send(self, name, task, args or (), kwargs or {}, options)
 
     def signature(self, *args: Any, **kwargs: Any) -> canvas.Signature:
         return canvas.signature(*args, app=self, **kwargs)

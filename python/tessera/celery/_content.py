@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 from typing import Any
 
+from tessera import _values
 from tessera.celery.exceptions import ContentDisallowed, EncodeError
 
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
@@ -35,7 +36,13 @@ def as_json(value: Any) -> Any:
         return [item if type(item) in SCALARS else as_json(item) for item in value]
     if isinstance(value, dict):
         return {_key(key): as_json(item) for key, item in value.items()}
-    return as_json(value.__json__()) if hasattr(kind, "__json__") else value
+    if hasattr(kind, "__json__"):
+        return as_json(value.__json__())
+    if kind.__module__ == "django.utils.functional" and kind.__name__ == "__proxy__":
+        return str(value)  # a lazy translation
+    if not _values.can_travel(value):
+        raise EncodeError(f"an object of the type {kind.__name__} cannot be serialized")
+    return value
 
 
 def pickled(value: Any) -> bytes:

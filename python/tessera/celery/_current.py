@@ -12,6 +12,7 @@ from tessera import _session, _tickets
 
 logger = logging.getLogger("celery")
 
+is_runner = False
 apps: list[Any] = []  # the last one is current
 
 # What calls without options need, by their task. Any change of a setting empties it.

@@ -13,6 +13,8 @@ from tessera.celery.utils.log import task_logger
 def _name_task(record: logging.LogRecord) -> bool:
     request = _current.local.request
     record.task_name, record.task_id = (request.task, request.id) if request else ("???", "???")
+    if _current.is_runner:
+        record.processName = f"Runner-{record.process}"
     return True
 
 
@@ -20,8 +22,7 @@ def _add_handler(logger: logging.Logger, path: str | None, layout: str) -> None:
     handler = logging.FileHandler(path, encoding="utf-8") if path else logging.StreamHandler()
     handler.setFormatter(logging.Formatter(layout))
     handler.addFilter(_name_task)
-    if not path:  # the runner itself writes failures to standard error
-        handler.addFilter(lambda record: not hasattr(record, "is_failure"))
+
     logger.addHandler(handler)
 
 

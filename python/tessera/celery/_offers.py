@@ -60,6 +60,7 @@ class Offer:
     def __init__(self, task: Task, queue: str) -> None:
         self._task, self._queue, self._conf = task, queue, task.app.conf
         self.rate = 0.0 if self._conf.worker_disable_rate_limits else rate_of(task.rate_limit)
+        self._has_own_calls = type(task).apply_async is not Task.apply_async
         self._pickles = self._conf.result_serializer == "pickle"
         has_handlers = any(
             name in vars(task) or getattr(type(task), name) is not getattr(Task, name)
@@ -82,6 +83,10 @@ class Offer:
             elif self._is_plain and not signals.of_tasks:
                 return self._run_plainly(request)
             return self._run(request)
+        except Exception as error:
+            if not request._is_concluded and not isinstance(error, _Expired):
+                _trace.log_failure(request, error)
+            raise
         finally:
             local.served, local.request, local.may_join = None, None, True
 
@@ -89,11 +94,12 @@ class Offer:
         """The short way for a task that nothing watches."""
         local.request, request._is_entered = request, True
         try:
-            value = _trace.with_autoretry(self._task, request.args, request.kwargs)
+            value = self._task.run(*request.args, **request.kwargs)
         except Exception as error:
             return self._end(request, *_trace.concluded(self._task, request, error))
         if type(value) in SCALARS and request._retry is None and "children" not in vars(request):
             return value
+        request._encode = self._encode
         return self._end(request, *_trace.concluded(self._task, request, None, value))
 
     def _forward(self, request: Context, header: dict[str, Any]) -> Envelope:
@@ -138,6 +144,8 @@ class Offer:
             if isinstance(value, Failure) or (type(value) is Envelope and "failure" in value):
                 failure = value if isinstance(value, Failure) else Failure(*value["failure"])
                 self._fail_chord(request, failure, name)
+        if not pairs and (before := _first_failure(header.get("before"))) is not None:
+            raise _outcome.failed(*before).result
         if any("stops" in one for one in envelopes):
             return Envelope(NOT_RUN)
         return None
@@ -171,10 +179,16 @@ class Offer:
             request._report(states.STARTED, {"pid": os.getpid(), "hostname": request.hostname})
         seconds = header.get("soft_time_limit") or task.soft_time_limit
         limit = soft_limit(seconds) if seconds else contextlib.nullcontext()
+        request._encode = self._encode
         return self._end(request, *_trace.run(task, request, limit))
 
     def _ignores(self, request: Context) -> bool:
         return bool(request._header.get("ignore_result", self._task.ignore_result))
+
+    def _encode(self, request: Context, value: Any) -> Any:
+        if self._ignores(request) and not request._header.get("is_input"):
+            value = None
+        return _content.pickled(value) if self._pickles else _content.as_json(value)
 
     def _again(self, request: Context, retries: int, changes: dict[str, Any]) -> Envelope:
         """Send the task anew, with other arguments or options."""
@@ -186,19 +200,20 @@ class Offer:
         options = kept | {"queue": self._queue, "expires": request.expires} | changes
         args, kwargs = options.pop("args", request.args), options.pop("kwargs", request.kwargs)
         options |= {"alias": request.id, "retries": retries, "is_input": True}
-        options |= {"parent_id": request.parent_id, "add_to_parent": False}
-        return Envelope(forward=_send.send(task.app, task.name, task, args, kwargs, options).id)
+        options |= {"parent_id": request.parent_id, "add_to_parent": False, "task_id": request.id}
+        return Envelope(forward=task.apply_async(args, kwargs, **options).id)
 
     def _end(self, request: Context, state: str, value: Any) -> Any:
         """Return the result of a task that has run, or raise its failure."""
         if request._forward is not None:
             return Envelope(forward=request._forward.id)
-        if state == states.RETRY and request._retry[1]:
+        is_watched = self._has_own_calls or signals.before_task_publish.receivers
+        if state == states.RETRY and (request._retry[1] or is_watched):
             when = "countdown" if isinstance(value.when, (int, float)) else "eta"
             return self._again(request, request.retries + 1, request._retry[1] | {when: value.when})
         if state == states.REJECTED and value.requeue:
             return self._again(request, request.retries, {})
-        if state in (states.FAILURE, states.RETRY):
+        if state in (states.FAILURE, states.RETRY, states.REJECTED):
             raise value
         if state != states.SUCCESS:
             shown, meta = request._reported or (states.PENDING, None)
@@ -206,13 +221,13 @@ class Offer:
         envelope = Envelope()
         if self._ignores(request):
             envelope["state"] = states.PENDING
-            value = value if request._header.get("is_input") else None
+        if "next" in request._header and not request.chain:
+            envelope["stops"] = True
         if vars(request).get("children"):
             envelope["children"] = _content.as_json(request.children)
         if self._pickles:
-            return Envelope(envelope, pickled=_content.pickled(value))
-        value = _content.as_json(value)
-        return Envelope(envelope, value=value) if envelope else value
+            return Envelope(envelope, pickled=request._encoded)
+        return Envelope(envelope, value=request._encoded) if envelope else request._encoded
 
     def judge(self, error: BaseException) -> tuple[int, int, bytes]:
         """Return the verdict on an exception, the pause before a retry, and the message."""

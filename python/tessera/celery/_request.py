@@ -34,7 +34,7 @@ class Context:
     called_directly = True
     is_eager = False
     utc = True
-    chain = chord = origin = reply_to = logfile = loglevel = stamps = None
+    origin = reply_to = logfile = loglevel = stamps = None
 
     _task: Any = None
     _outer: Any = None  # the request of the task that has called this one directly
@@ -46,6 +46,9 @@ class Context:
     _forward: Any = None  # the result of a replacement
     _reported: Any = None  # by update_state()
     _result: Any = None
+    _encode: Any = None  # makes the result for the queue of a return value
+    _encoded: Any = None
+    _is_concluded = False
     _DELIVERY: ClassVar[dict[str, Any]] = {"exchange": "", "redelivered": False}
 
     callbacks, errbacks = _from_header("link"), _from_header("link_error")
@@ -88,6 +91,16 @@ class Context:
     def delivery_info(self) -> Any:
         told = {"routing_key": self._queue, "priority": self._header.get("priority")}
         return None if self.called_directly else self._DELIVERY | told
+
+    @functools.cached_property
+    def chain(self) -> Any:
+        """Only the name of the next task. If you empty this or set it to None, the chain stops."""
+        return [{"task": self._header["next"]}] if "next" in self._header else None
+
+    @functools.cached_property
+    def chord(self) -> Any:
+        """Only the name of the body."""
+        return {"task": self._header["body"]} if "body" in self._header else None
 
     @functools.cached_property
     def children(self) -> list[Any]:

@@ -42,6 +42,7 @@ class AsyncResult:
     name = args = kwargs = worker = retries = queue = None  # Celery's without result_extended
 
     _id: str | None = None
+    _is_confirmed = True
     _home: Any = None
     _handle: object = None
     _followed: int = 0  # the number of the task that has taken this one's place
@@ -54,8 +55,23 @@ class AsyncResult:
         self._id, self._number = str(id), _ids.number_of(str(id))
 
     @property
-    def id(self) -> str:
+    def _name(self) -> str:
         return self._id or _ids.text_of(self._number)
+
+    @property
+    def id(self) -> str:
+        """The id. Reading it waits until the scheduler has the call, so it can be handed out."""
+        if (
+            self._handle
+            and not self._is_confirmed
+            and _core.ticket_status(self._handle) != "TESS_ECLOSED"
+        ):
+            try:
+                _core.ticket_detach(self._handle)
+            except ConnectionError as error:
+                raise exceptions.OperationalError(str(error)) from error
+        self._is_confirmed = True
+        return self._name
 
     task_id = id
 
@@ -178,12 +194,10 @@ class AsyncResult:
 
     wait = get
 
-    def _parents(self) -> Iterator[AsyncResult]:
-        """Yield the tasks before this one in its chain, but not the members of groups."""
+    def _parents(self) -> Iterator[Any]:
         node = self.parent
         while node is not None:
-            if isinstance(node, AsyncResult):
-                yield node
+            yield node
             node = node.parent
 
     def maybe_throw(self, propagate: bool = True, callback: Any = None) -> Any:
@@ -306,16 +320,16 @@ class AsyncResult:
         return AsyncResult, (self.id, None, None, self.parent)
 
     def __eq__(self, other: object) -> bool:
-        return self.id == (other.id if isinstance(other, AsyncResult) else other)
+        return self._name == (other._name if isinstance(other, AsyncResult) else other)
 
     def __hash__(self) -> int:
-        return hash(self.id)
+        return hash(self._name)
 
     def __str__(self) -> str:
         return self.id
 
     def __repr__(self) -> str:
-        return f"<{type(self).__name__}: {self.id}>"
+        return f"<{type(self).__name__}: {self._name}>"
 
 
 class EagerResult(AsyncResult):

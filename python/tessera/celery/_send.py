@@ -23,7 +23,7 @@ from tessera.tasks._task import UINT32_MAX, milliseconds
 ERRBACK_TASK = "celery.errback"
 
 # The worker decides about retries, and any time limit is final.
-FLAGS = _tickets.FINAL_LIMIT | _tickets.HARD_LIMIT
+FLAGS = _tickets.FINAL_LIMIT | _tickets.HARD_LIMIT | _tickets.CONFIRM_IF_AWAY
 
 # Attributes of a task that are the defaults of its calls.
 OF_TASKS = (
@@ -34,6 +34,7 @@ OF_TASKS = (
 CARRIED = (
     *("time_limit", "soft_time_limit", "priority", "shadow", "retries", "parent_id", "root_id"),
     *("group_id", "group_index", "is_fed", "is_input", "headers", "ignore_result"),
+    *("next", "body"),
 )
 
 
@@ -54,7 +55,7 @@ def _tickets_of(feed: Any) -> Any:
 
 
 def _ids_of(feed: Any) -> Any:
-    return [_ids_of(one) for one in feed] if isinstance(feed, ResultSet) else feed.id
+    return [_ids_of(one) for one in feed] if isinstance(feed, ResultSet) else feed._name
 
 
 def _take_times(options: dict[str, Any], header: dict[str, Any]) -> None:
@@ -83,7 +84,7 @@ def _take_header(options: dict[str, Any]) -> dict[str, Any]:
         header["feed"] = _tickets_of(feed)
         if isinstance(feed, ResultSet):
             header["feed_ids"] = _ids_of(feed)
-            if feed.parent is not None and "link_error" in header:
+            if feed.parent is not None and ("link_error" in header or not feed.results):
                 header["before"] = _tickets_of(feed.parent)
     _take_times(options, header)
     if header.get("soft_time_limit", 0) > header.get("time_limit", math.inf):
@@ -109,7 +110,7 @@ def call(
 ) -> AsyncResult:
     """Submit to the queue, and return the result."""
     result = AsyncResult.__new__(AsyncResult)
-    result.app = app
+    result.app, result._is_confirmed = app, False
     result._number = number = number or _ids.new_number()
     try:
         result._home = home = _tickets.session()
@@ -135,7 +136,7 @@ def submit(
     result = call(app, _routes.function_name(name, queue), args, keywords, options, number)
     if "link_error" in header:
         watch = {"watched": result._ticket(), "link_error": header["link_error"]}
-        watch |= {"id": header.get("id", result.id), "task": name, "before": header.get("feed")}
+        watch |= {"id": header.get("id", result._name), "task": name, "before": header.get("feed")}
         function = _routes.function_name(ERRBACK_TASK, queue)
         call(app, function, (), {"": watch}, queue_options(app, watch, False))
     return result
@@ -208,7 +209,7 @@ def send(
 def plan_of(task: Any) -> tuple[Any, ...] | None:
     """Return what all calls of `task` without options have in common, unless those need a header.
 
-    That is the application, the name and the options for the queue.
+    That is the application, the name and the options for the queue, and the usual `send_task`.
     """
     app, conf = task.app, task.app.conf
     app.finalize()
@@ -220,4 +221,5 @@ def plan_of(task: Any) -> tuple[Any, ...] | None:
     if options != {"serializer": "json"} or task.ignore_result:
         return None
     app._announce()
-    return app, function, queue_options(app, {}, True)
+    is_usual = getattr(app.send_task, "__module__", None) == "tessera.celery._app"
+    return (app, function, queue_options(app, {}, True), app.send_task) if is_usual else None

@@ -14,6 +14,8 @@ from tessera.celery._offers import offers_of, queues_of
 
 VARIABLE = "TESSERA_CELERY_WORKER"  # the options of the command, as JSON
 
+LOGS_ITSELF = "TESSERA_RUNNER_LOGS_ITSELF"  # of engine/task/runner.h
+
 __all__: list[str] = []  # as a --python-module it offers no plain function
 
 
@@ -34,6 +36,7 @@ def offers() -> dict[str, Any]:
         signals.worker_process_init.send(None)
         return {name: one for app in apps for name, one in offers_of(app, queues_of(app)).items()}
     sys.path[:0] = options["path"]
+    _current.is_runner, os.environ[LOGS_ITSELF] = True, "1"
     app = find_app(options["app"])
     app._is_announced = True  # by the command
     load(app, options)

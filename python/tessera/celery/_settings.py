@@ -110,6 +110,8 @@ def entries_of(source: Any, namespace: str | None) -> dict[str, Any]:
         else:
             continue
         found[name] = source[key] if is_mapping else getattr(source, key)
+    if "TIME_ZONE" in keys and not is_mapping:  # of Django
+        found.setdefault("timezone", source.TIME_ZONE)
     return found
 
 

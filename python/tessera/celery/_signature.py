@@ -178,7 +178,8 @@ class Signature(dict[str, Any]):
 
         return chain(self, other) if isinstance(other, Signature) else NotImplemented
 
-    __ior__ = __or__
+    def __ior__(self, other: Any) -> Any:
+        return self | other
 
     def __invert__(self) -> Any:
         return self.apply_async().get()

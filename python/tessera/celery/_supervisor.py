@@ -127,7 +127,7 @@ class Supervisor:
         return True
 
     def _note_signal(self, number: int, frame: Any) -> None:
-        self._signals += 1
+        self._signals += 2 if number == signal.SIGQUIT else 1
 
     def run(self, beat: list[str] | None) -> int:
         """Serve until a signal comes. The first lets running tasks end, and a second one does not."""

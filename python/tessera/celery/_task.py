@@ -12,6 +12,7 @@ from tessera.celery import _current, _send, _trace, canvas, exceptions
 from tessera.celery._content import SCALARS, as_json
 from tessera.celery._current import local, plans
 from tessera.celery._request import Context
+from tessera.celery._settings import imported
 from tessera.celery.result import AsyncResult
 
 
@@ -105,8 +106,17 @@ class Task:
         raise exceptions.NotSupported(f"Task.{name}") if is_lacking else AttributeError(text)
 
     @functools.cached_property
+    def _body(self) -> Callable[..., Any]:
+        return self.run
+
+    def _add_autoretry(self) -> None:
+        """`run` itself retries, since a subclass may call it from its own `__call__`."""
+        if self.autoretry_for:
+            vars(self)["run"] = functools.partial(_trace.with_autoretry, self, self._body)
+
+    @functools.cached_property
     def _check_arguments(self) -> Callable[..., Any]:
-        return _checker(self.run, self.name.rpartition(".")[2])
+        return _checker(self._body, self.name.rpartition(".")[2])
 
     @property
     def _hides_errors(self) -> bool:
@@ -116,7 +126,7 @@ class Task:
         request = local.request
         if request is not None and request._task is self and not request._is_entered:
             request._is_entered = True
-            return _trace.with_autoretry(self, args, kwargs)
+            return self.run(*args, **kwargs)
         self.push_request(args=args, kwargs=kwargs, _is_entered=True)
         try:
             return self.run(*args, **kwargs)
@@ -129,8 +139,10 @@ class Task:
 
     def delay_on_commit(self, /, *args: Any, **kwargs: Any) -> None:
         """The same, once Django's current transaction is committed."""
-        transaction = __import__("django.db").db.transaction
-        transaction.on_commit(lambda: self.delay(*args, **kwargs))
+        imported("django.db.transaction:on_commit")(lambda: self.delay(*args, **kwargs))
+
+    def apply_async_on_commit(self, /, *args: Any, **options: Any) -> None:
+        imported("django.db.transaction:on_commit")(lambda: self.apply_async(*args, **options))
 
     def apply_async(
         self, args: Any = None, kwargs: Any = None, task_id: Any = None, **options: Any
@@ -141,14 +153,13 @@ class Task:
             self._check_arguments(*(None,) * ("is_fed" in options), *args, **kwargs)
         if not options and task_id is None and local.served is None and type(args) is tuple:
             plan = plans[self] if self in plans else plans.setdefault(self, _send.plan_of(self))
-            if plan is not None:
+            if plan is not None and plan[0].send_task == plan[3]:  # a test may have replaced it
                 if not SCALARS.issuperset(map(type, args)):
                     args = as_json(args)
                 return _send.call(plan[0], plan[1], args, kwargs and as_json(kwargs), plan[2])
         if not self.app.conf.task_always_eager:
-            return _send.send(
-                self.app, self.name, self, args, kwargs, options | {"task_id": task_id}
-            )
+            given = options | {"task_id": task_id, "task_type": self}
+            return self.app.send_task(self.name, args, kwargs, **given)  # type: ignore[no-any-return]
         if options.get("serializer", self.serializer) != "pickle":
             args, kwargs = as_json((args, kwargs))
         with _trace.without_joining():
@@ -197,6 +208,7 @@ class Task:
             queue = request._queue
             sig |= canvas.Signature("celery.accumulate", app=self.app, queue=queue)
         links = {"link": request.callbacks, "link_error": request.errbacks}
+        links |= {key: request._header.get(key) for key in ("next", "body")}
         request._forward = sig.apply_async(alias=request.id, is_input=True, **links)
         raise exceptions.Ignore("Replaced by new task")
 

@@ -18,7 +18,7 @@ from tessera.celery._current import local
 from tessera.celery._request import Context
 from tessera.celery._send import listed
 from tessera.celery.canvas import group, signature
-from tessera.celery.exceptions import Ignore, Reject, Retry
+from tessera.celery.exceptions import EncodeError, Ignore, Reject, Retry
 from tessera.celery.result import EagerResult
 
 logger = logging.getLogger("celery.app.trace")
@@ -51,10 +51,10 @@ def without_joining() -> Iterator[None]:
         local.may_join = before
 
 
-def with_autoretry(task: Any, args: Any, kwargs: Any) -> Any:
+def with_autoretry(task: Any, run: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
     """Call the body of a task, and retry it for the exceptions of `autoretry_for`."""
     try:
-        return task.run(*args, **kwargs)
+        return run(*args, **kwargs)
     except (Ignore, Retry, *task.dont_autoretry_for):
         raise
     except tuple(task.autoretry_for) as error:
@@ -70,7 +70,7 @@ def _takes_failure(errback: Any) -> bool:
     """Whether an error callback takes the request, the exception and the traceback."""
     if errback.subtask_type or errback.task not in errback.app.tasks:
         return False
-    function = errback.type.run
+    function = errback.type._body
     parameters = inspect.signature(function).parameters.values()
     count = sum(2 if one.kind is one.VAR_POSITIONAL else 1 for one in parameters)
     return count > 1 and not inspect.ismethod(function)
@@ -100,6 +100,11 @@ def call_errbacks(app: Any, request: Context, error: BaseException, trace: str |
             _guarded(_follow, request, errback, request.id)
 
 
+def log_failure(request: Context, error: BaseException) -> None:
+    told = request.shadow or request.task, request.id, error
+    logger.error("Task %s[%s] raised unexpected: %r", *told, exc_info=error)
+
+
 def _notify(task: Any, request: Context, state: str, value: Any, seconds: float) -> None:
     call, label = (request.id, request.args, request.kwargs), request.shadow or task.name
     info = None if state == states.SUCCESS else ExceptionInfo(value)
@@ -122,8 +127,7 @@ def _notify(task: Any, request: Context, state: str, value: Any, seconds: float)
         if isinstance(value, tuple(task.throws)):
             logger.info("Task %s[%s] raised expected: %r", label, request.id, value)
         else:
-            how: Any = {"exc_info": value, "extra": {"is_failure": True}}
-            logger.error("Task %s[%s] raised unexpected: %r", label, request.id, value, **how)
+            log_failure(request, value)
     if state in states.READY_STATES:
         _guarded(task.after_return, state, value, *call, info)
 
@@ -133,6 +137,11 @@ def concluded(
 ) -> tuple[str, Any]:
     """Tell all who listen how the function has ended. Return the state and the value or error."""
     state = states.SUCCESS
+    if error is None and request._retry is None and request._encode is not None:
+        try:
+            request._encoded = request._encode(request, value)
+        except EncodeError as refusal:
+            error = refusal
     if isinstance(error, Retry) and request._retry is None:
         request._retry = error, {}
     if request._retry is not None:  # it holds even if the task has caught the Retry
@@ -140,6 +149,7 @@ def concluded(
     elif error is not None:
         kinds = ((Ignore, states.IGNORED), (Reject, states.REJECTED), (Exception, states.FAILURE))
         state, value = next(name for kind, name in kinds if isinstance(error, kind)), error
+    request._is_concluded = True
     _notify(task, request, state, value, seconds)
     return state, value
 

@@ -31,7 +31,7 @@ __all__ = [
 subtask = signature
 
 # Options of a chain that concern its last task, and those that concern all. The rest go to the first.
-OF_LAST = ("task_id", "alias", "link", "is_input", "group_id", "group_index")
+OF_LAST = ("task_id", "alias", "link", "is_input", "group_id", "group_index", "next", "body")
 OF_ALL = ("link_error", "root_id", "parent_id", "add_to_parent", "throw")
 OF_START = ("countdown", "eta", "feed")
 IS_INPUT = {"is_input": True}  # another task takes the result, even if it is ignored
@@ -97,11 +97,14 @@ class chain(_Composite):
             first.set_immutable(immutable)
 
     def _steps(self, options: Mapping[str, Any]) -> Iterator[tuple[Signature, dict[str, Any]]]:
-        steps = [one for one in self.tasks if not isinstance(one, _Composite) or one.tasks]
+        steps = [one for one in self.tasks if not isinstance(one, chain) or one.tasks]
         steps = steps or self.tasks[-1:]
         for place, step in enumerate(steps):
             own = _only(options, OF_ALL) if place else _without(options, OF_LAST)
-            yield step, own | (_only(options, OF_LAST) if place == len(steps) - 1 else IS_INPUT)
+            if place == len(steps) - 1:
+                yield step, own | _only(options, OF_LAST)
+            else:
+                yield step, own | IS_INPUT | {"next": steps[place + 1].task}
 
     def _launch(self, args: Any, kwargs: Any, options: Mapping[str, Any]) -> Any:
         args, kwargs, options = self._split(args, kwargs, options)
@@ -150,6 +153,7 @@ class group(_Composite):
         args, kwargs, options = self._split(args, kwargs, options)
         name = options.pop("task_id", None) or _ids.uuid()
         options.pop("alias", None)
+        options["body"] = options.pop("next", None) or options.get("body")
         shared = options | {"group_id": name, "add_to_parent": False}
         members = enumerate(self._flat())
         results = [start(one, args, kwargs, shared | {"group_index": at}) for at, one in members]
@@ -226,7 +230,7 @@ class chord(Signature):
         args, kwargs, merged = self._merged(args, kwargs, options)
         if (body := kwargs["body"]) is None:
             raise TypeError("a chord needs a body: chord(header)(body)")
-        of_header = _without(merged, (*OF_LAST, "link_error")) | IS_INPUT
+        of_header = _without(merged, (*OF_LAST, "link_error")) | IS_INPUT | {"body": body.task}
         call = args, _without(kwargs, ("header", "body")), of_header
         return call, body, _without(merged, OF_START)
 

@@ -36,7 +36,7 @@ class Ignore(TaskPredicate):
 
 
 class Reject(TaskPredicate):
-    """The task ends without a result, or with `requeue` goes back into its queue."""
+    """The task fails without its error callbacks, or with `requeue` goes back into its queue."""
 
     def __init__(self, reason: Any = None, requeue: bool = False) -> None:
         super().__init__(reason, requeue)

@@ -86,4 +86,6 @@ beat_init = Signal("beat_init")
 
 
 def __getattr__(name: str) -> Any:
-    raise NotSupported(f"the signal {name}")
+    if name.startswith("_"):
+        raise AttributeError(name)
+    raise ImportError(str(NotSupported(f"the signal {name}")))
