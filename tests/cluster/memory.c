@@ -37,7 +37,8 @@ expect_sum(tess_session *session)
 static void
 limit_of_the_worker(void)
 {
-    static const char *const flags[] = {"--memory-limit", "150MB", NULL};
+    // A worker with a sanitizer begins with more memory, and half a chunk must still fit.
+    const char *const flags[] = {"--memory-limit", test_is_sanitized() ? "175MB" : "150MB", NULL};
     struct test_cluster cluster;
     test_cluster_start_with(&cluster, NULL, 1, flags);
     tess_session *session = test_session(&cluster);
