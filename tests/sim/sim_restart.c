@@ -384,6 +384,26 @@ sim_restart_send_held(struct sim_worker *worker, const struct tsi_holding *holdi
     sim_mail_send(world, mail);
 }
 
+// The scheduler frees the inputs of what a dead worker has offered, and will have to make them
+// again.
+static void
+excuse_inputs(struct sim_world *world, struct sim_job *job, const struct tsi_sched_event *event)
+{
+    const struct tsi_sched_job *known = tsi_sched_job_find(world->sched, job->journalled);
+    uint8_t *needs = sim_alloc(job->program->task_count);
+    for (size_t i = 0; i < event->holds.count; i++) {
+        memset(needs + event->holds.ranges[i].first, 1, event->holds.ranges[i].count);
+    }
+    mark_inputs(job, needs);
+    for (uint32_t task = 0; known != NULL && task < job->program->task_count; task++) {
+        if (needs[task] != 0 && job->adopted[task] != UINT64_MAX &&
+            !tsi_sched_task_is_there(&known->tasks[task])) {
+            job->adopted[task] = 0;
+        }
+    }
+    free(needs);
+}
+
 static void
 hold(struct sim_world *world, const struct tsi_sched_event *event, uint64_t token)
 {
@@ -402,7 +422,8 @@ hold(struct sim_world *world, const struct tsi_sched_event *event, uint64_t toke
     }
     sim_sched_feed(world, event);
     if (world->links.items[event->peer].dead) {
-        return; // it died after it had offered
+        excuse_inputs(world, job, event); // it died after it had offered
+        return;
     }
     job->adopted_at = world->step;
     for (size_t i = 0; i < event->holds.count; i++) {
