@@ -15,7 +15,9 @@ if [ $$ -ne 1 ]; then
     exec unshare --net --uts --pid --fork --kill-child --mount-proc sh "$0" "$@"
 fi
 room=$(mktemp -d)
-trap 'rm -rf "$room"' EXIT
+daemons=
+# The daemons write until they have ended, and a failed removal must not change the exit status.
+trap 'kill -KILL $daemons 2>/dev/null || :; wait; rm -rf "$room" || :' EXIT
 hostname localhost
 ip link set lo up
 # Slurm needs an address other than loopback. This link leads nowhere.
@@ -57,8 +59,11 @@ mungekey --create --keyfile "$room/munge.key"
 # Without --force, munged refuses a socket that other users cannot reach.
 munged --foreground --force --key-file "$room/munge.key" --socket "$room/munge.socket" \
     --pid-file "$room/munge.pid" --seed-file "$room/munge.seed" >"$room/munged.log" 2>&1 &
+daemons=$!
 await "test -S '$room/munge.socket'"
 slurmctld -D >"$room/slurmctld.log" 2>&1 &
+daemons="$daemons $!"
 slurmd -D >"$room/slurmd.log" 2>&1 &
+daemons="$daemons $!"
 await "sinfo -h -o %t 2>/dev/null | grep -qx idle"
 "$@"

@@ -202,6 +202,9 @@ def communicators():
     grid = comm.Create_cart(MPI.Compute_dims(size, 2), periods=[True, False])
     say("grid", grid.Get_topo(), grid.Shift(0, 1), grid.Shift(1, -1), grid.Get_cart_rank([-1, 0]))
     say("row", grid.Sub([False, True]).allgather(rank), grid.Dup().dims)
+    best = np.argmax(comm.allgather(rank))
+    say("NumPy's integers", comm.bcast(rank, best), MPI.Compute_dims(4, np.int64(2)))
+    say("fractional color", comm.Split(rank / 2, rank).size)
     say("dims", [MPI.Compute_dims(n, [0, 0, 0]) for n in (7, 24, 72)], MPI.Compute_dims(12, [0, 2]))
 
 

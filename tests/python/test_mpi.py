@@ -282,3 +282,8 @@ def test_missing_features_are_refused_by_name(site):
     assert "does not support mpi4py.futures.MPIPoolExecutor" in site.errors
     site.run(*python(""), code=1, PMIX_RANK="1")
     assert "PMIX_RANK is set, but the number of ranks is not" in site.errors
+
+
+def test_every_handler_of_atexit_may_communicate(site):
+    before = "import atexit; atexit.register(lambda: print(MPI.COMM_WORLD.allreduce(1)))\n"
+    assert site.run(*launcher(2), *python("", before)) == ["2", "2"]

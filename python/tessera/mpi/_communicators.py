@@ -6,7 +6,7 @@ from __future__ import annotations
 import collections
 import hashlib
 import math
-from collections.abc import Sequence
+from collections.abc import Sequence, Sized
 from typing import Any, NoReturn, Self, TypeVar
 
 import numpy as np
@@ -78,6 +78,7 @@ class Comm(Reductions, ObjectCollectives):
     Clone = Dup
 
     def Split(self, color: int = 0, key: int = 0) -> Intracomm:
+        color = int(color)
         if color < 0 and color != UNDEFINED:
             raise Error(ERR_ARG, f"invalid color {color}")
         table = np.empty((self.size, 2), np.int64)
@@ -234,7 +235,7 @@ class Cartcomm(Intracomm):
 
 def Compute_dims(nnodes: int, dims: int | Sequence[int]) -> list[int]:
     """Replaces the zeros of `dims` by lengths that are close to each other, the largest first."""
-    given = [0] * dims if isinstance(dims, int) else for_each(dims, len(dims))
+    given = for_each(dims, len(dims)) if isinstance(dims, Sized) else [0] * dims
     left, rest = divmod(nnodes, math.prod(length for length in given if length))
     if nnodes < 1 or min(given, default=0) < 0 or rest or (left > 1 and 0 not in given):
         raise Error(ERR_DIMS, f"{nnodes} ranks do not fit a grid of {given}")

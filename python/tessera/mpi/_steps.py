@@ -63,6 +63,7 @@ class Step:
 
     def broadcast(self, data: Any, root: int) -> Any:
         """Along a binomial tree. Returns the message; see receive() for None."""
+        root = int(root)
         place = (self.rank - root) % self.size
         if place > 0:
             transfer = self.receive(

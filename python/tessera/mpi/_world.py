@@ -14,6 +14,7 @@ import json
 import os
 import subprocess
 import sys
+from collections.abc import Callable
 from typing import Any, NoReturn
 
 from tessera import _core, _ranks, _tickets
@@ -23,6 +24,17 @@ from tessera.mpi._errors import Error
 
 # Variables of launchers that do not tell the number of ranks.
 _UNKNOWN_LAUNCHERS = ("PMIX_RANK", "PMI_ID", "PALS_RANKID")
+
+
+class _AfterHandlers:
+    """Calls a function after all handlers of atexit, which drops its arguments only then."""
+
+    def __init__(self, function: Callable[[], None]) -> None:
+        self._function = function
+        atexit.register(id, self)
+
+    def __del__(self) -> None:
+        self._function()
 
 
 class World:
@@ -70,7 +82,7 @@ class World:
         if self._trouble is not None:
             return
         os.register_at_fork(after_in_child=self._disown)
-        atexit.register(self._flush)
+        _AfterHandlers(self._flush)
         if self.size > 1 and not self._file:
             self._attach()
         try:
