@@ -3,6 +3,7 @@
 // A runner: the calling thread runs tasks, one at a time, and the channel's thread watches over it
 // (runner_watch.c).
 
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,10 +22,21 @@ tell(struct tsi_runner *runner, struct tsi_note note)
     }
 }
 
+// A worker's runner shows that it has a long task by a lock on the pipe that stops it.
+static void
+show_busy(const struct tsi_runner *runner, bool is_busy)
+{
+    if (tsi_runner_is_leader(runner)) {
+        struct flock lock = {.l_type = is_busy ? F_RDLCK : F_UNLCK};
+        (void)fcntl(runner->options->stop_fd, F_SETLK, &lock);
+    }
+}
+
 void
 tsi_runner_set_busy(struct tsi_runner *runner, bool is_busy)
 {
     if (runner->is_busy != is_busy) {
+        show_busy(runner, is_busy);
         runner->is_busy = is_busy;
         tell(runner, (struct tsi_note){.kind = TSI_NOTE_BUSY, .number = is_busy ? 1 : 0});
     }
@@ -122,6 +134,7 @@ join(void *context, bool is_first)
     (void)is_first;
     tsi_runner_return_waiting(runner);
     runner->is_busy = runner->current != NULL || runner->is_stopping;
+    show_busy(runner, runner->is_busy);
     tell(runner, (struct tsi_note){.kind = TSI_NOTE_BUSY, .number = runner->is_busy ? 1 : 0});
     for (size_t i = 0; i < runner->offer_count; i++) {
         const tess_offer *offer = &runner->offers[i];
@@ -237,7 +250,8 @@ run_first(struct tsi_runner *runner)
     }
     runner->current = NULL;
     tsi_free(job);
-    tsi_runner_set_busy(runner, runner->is_stopping);
+    tsi_runner_set_busy(runner, runner->is_stopping ||
+                                    (tsi_runner_overdue() > 0 && tsi_runner_is_leader(runner)));
     tsi_channel_wake(&runner->channel);
 }
 
@@ -308,8 +322,10 @@ tess_serve(const tess_offer *offers, size_t count, const tess_serve_options *opt
         .offers = offers, .offer_count = count, .options = options, .substitutes = &substitutes};
     if (options->may_exit) {
         tsi_runner_watch_memory();
+        tsi_runner_lead(&runner);
     }
     const tess_status status = tsi_runner_serve(&runner);
+    tsi_runner_resign(&runner);
     tsi_runner_await_substitutes(&runner);
     return status;
 }

@@ -36,6 +36,9 @@ void tsi_runner_substitute(void);
 // The exit status of a runner that has ended itself in order to stop its task.
 enum { TSI_RUNNER_EXIT_ENDED = 124 };
 
+// The descriptor of a worker's runner that becomes readable when it has to stop.
+enum { TSI_RUNNER_STOP_FD = 3 };
+
 // A runner gets this signal when its worker dies, and kills its process group.
 #define TSI_RUNNER_ORPHAN_SIGNAL (SIGRTMIN + 6)
 

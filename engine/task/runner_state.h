@@ -27,6 +27,7 @@ struct tsi_runner_job {
     tess_call_options options;
     atomic_bool is_cancelled;
     bool has_ended;
+    bool is_overdue; // it had to end, but that would have ended the leader's task
     size_t count;
     unsigned char arguments[];
 };
@@ -45,6 +46,7 @@ struct tsi_runner {
     uint64_t stop_look_ns;
     atomic_bool has_substitute;
     int substitute_fd;       // a byte written to it stops the substitute
+    int overdue_before;      // tsi_runner_overdue() when the substitute was started
     atomic_int *substitutes; // threads that run on behalf of the same tess_serve()
 };
 
@@ -65,6 +67,13 @@ uint64_t tsi_runner_turn(void *context, uint64_t now);
 void tsi_runner_doom(struct tsi_runner_job *job, uint64_t exit_ns);
 // From now on the process obeys TSI_RUNNER_MEMORY_SIGNAL.
 void tsi_runner_watch_memory(void);
+// The thread that a worker stops is the leader of its process, until it resigns. Others stand in
+// for its waiting task.
+void tsi_runner_lead(const struct tsi_runner *runner);
+void tsi_runner_resign(const struct tsi_runner *runner);
+bool tsi_runner_is_leader(const struct tsi_runner *runner);
+// How many tasks of the others have become overdue. If any, the leader takes no further task.
+int tsi_runner_overdue(void);
 
 // runner_substitute.c
 

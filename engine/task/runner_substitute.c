@@ -28,15 +28,21 @@ tsi_runner_enter_task(struct tsi_runner *runner)
 }
 
 // A byte is written because a forked child of the task may hold the pipe open.
-void
-tsi_runner_leave_task(struct tsi_runner *runner)
+static void
+dismiss(struct tsi_runner *runner)
 {
-    running = NULL;
     if (runner->has_substitute) {
         (void)!write(runner->substitute_fd, "", 1);
         close(runner->substitute_fd);
         runner->has_substitute = false;
     }
+}
+
+void
+tsi_runner_leave_task(struct tsi_runner *runner)
+{
+    running = NULL;
+    dismiss(runner);
 }
 
 bool
@@ -45,10 +51,12 @@ tsi_runner_is_in_task(void)
     return running != NULL;
 }
 
+// One whose task is overdue may never take another.
 bool
 tsi_runner_has_substitute(void)
 {
-    return running != NULL && running->has_substitute;
+    return running != NULL && running->has_substitute &&
+           running->overdue_before == tsi_runner_overdue();
 }
 
 static void *
@@ -74,9 +82,11 @@ tsi_runner_substitute(void)
     struct tsi_runner *runner = running;
     int stop[2];
     pthread_t thread;
-    if (runner == NULL || runner->has_substitute || pipe2(stop, O_CLOEXEC) != 0) {
+    if (runner == NULL || tsi_runner_has_substitute() || pipe2(stop, O_CLOEXEC) != 0) {
         return;
     }
+    dismiss(runner);
+    runner->overdue_before = tsi_runner_overdue();
     struct substitute *substitute = tsi_alloc(sizeof *substitute);
     if (substitute != NULL) {
         *substitute = (struct substitute){.runner = {.offers = runner->offers,

@@ -17,6 +17,8 @@
 
 static atomic_bool is_over_memory;
 static atomic_int held_mib;
+static _Atomic(const struct tsi_runner *) leader;
+static atomic_int overdue;
 
 static void
 note_memory(int number, siginfo_t *info, void *context)
@@ -41,6 +43,32 @@ tsi_runner_watch_memory(void)
                                      .sa_flags = SA_SIGINFO | SA_RESTART};
     sigaction(TSI_RUNNER_MEMORY_SIGNAL, &action, NULL);
     sigaction(TSI_RUNNER_ORPHAN_SIGNAL, &(struct sigaction){.sa_handler = die_with_group}, NULL);
+}
+
+void
+tsi_runner_lead(const struct tsi_runner *runner)
+{
+    if (runner->options->stop_fd == TSI_RUNNER_STOP_FD) {
+        leader = runner;
+    }
+}
+
+void
+tsi_runner_resign(const struct tsi_runner *runner)
+{
+    atomic_compare_exchange_strong(&leader, &runner, NULL);
+}
+
+bool
+tsi_runner_is_leader(const struct tsi_runner *runner)
+{
+    return leader == runner;
+}
+
+int
+tsi_runner_overdue(void)
+{
+    return overdue;
 }
 
 void
@@ -82,19 +110,27 @@ is_useless(const struct tsi_runner_job *job)
            strncmp(job->offer->name, TSI_RUNNER_PICKLED, strlen(TSI_RUNNER_PICKLED)) == 0;
 }
 
+// A substitute must not take along the task that it stands in for, so it leaves the exit to the
+// leader.
 static void
 exit_if_due(const struct tsi_runner *runner, uint64_t now)
 {
     const struct tsi_channel *channel = &runner->channel;
-    const struct tsi_runner_job *job = runner->current;
+    const struct tsi_runner *const first = leader;
+    struct tsi_runner_job *job = runner->current;
     const bool is_heard = channel->acked == channel->notes.count || channel->alone_since_ns != 0;
-    if (runner->is_stopping && is_useless(job)) {
-        tsi_process_kill_descendants(getpid());
-        _exit(EXIT_SUCCESS);
+    const bool is_spent = is_over_memory || (first == runner && overdue > 0);
+    const bool is_due = is_heard && (job != NULL ? now >= job->exit_ns : is_spent);
+    if (!is_due && !(runner->is_stopping && is_useless(job))) {
+        return;
     }
-    if (is_heard && (job != NULL ? now >= job->exit_ns : is_over_memory)) {
+    if (first == NULL || first == runner || is_over_memory) {
         tsi_process_kill_descendants(getpid());
-        _exit(TSI_RUNNER_EXIT_ENDED);
+        _exit(runner->is_stopping && is_useless(job) ? EXIT_SUCCESS : TSI_RUNNER_EXIT_ENDED);
+    }
+    if (job != NULL && !job->is_overdue) {
+        job->is_overdue = true;
+        overdue++;
     }
 }
 

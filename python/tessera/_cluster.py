@@ -16,6 +16,7 @@ from collections.abc import Generator
 from typing import Any, Self
 
 from tessera import _core, _pickling
+from tessera._administration import Workers
 from tessera._daemons import Room
 from tessera._keywords import warn
 
@@ -85,7 +86,7 @@ class Cluster:
         self._room.start(words, is_silent=is_silent)
         end = time.monotonic() + START_SECONDS
         while not os.path.exists(self.scheduler_file):
-            log = self.logs()
+            log = "".join(Cluster.get_logs(self).values())  # a subclass is not complete yet
             if time.monotonic() > end or "cannot start" in log or "--help" in log:
                 raise TimeoutError(f"the scheduler did not start:\n{log}")
             time.sleep(0.002)
@@ -112,6 +113,12 @@ class Cluster:
     def workers(self) -> dict[str, dict[str, Any]]:
         """The status of the workers that have joined, by their names."""
         return {worker["name"]: worker for worker in self._status()["workers"]}
+
+    @property
+    def scheduler_info(self) -> dict[str, Any]:
+        """What `Client.scheduler_info()` returns."""
+        status = self._status()
+        return status | {"workers": Workers(status["workers"])}
 
     @property
     def dashboard_link(self) -> str:

@@ -12,8 +12,11 @@ import json
 import sys
 from typing import Any
 
+import numpy as np
+
 MARK = "\fdetails:"
 ROOM_MIN = 50  # characters for one value
+ARRAY_SIZE_MAX = 5000  # more elements fit in no message
 
 # Attributes of built-in exceptions that are in neither `args` nor `__dict__`.
 FIELDS: tuple[tuple[type[BaseException], tuple[str, ...]], ...] = (
@@ -38,6 +41,10 @@ def _written(value: Any) -> Any:
         return ["exception", _written(_parts(value))]
     if type(value).__module__ == "numpy" and getattr(value, "shape", None) == ():
         return _written(value.item())
+    if type(value) is np.ndarray and value.dtype.kind in "biuf":
+        if value.size > ARRAY_SIZE_MAX:
+            return repr(value)
+        return ["array", value.dtype.str, _written(value.shape), _written(value.ravel().tolist())]
     from tessera._tagged import tagged
 
     pair = tagged(value)
@@ -53,6 +60,8 @@ def _read(value: Any) -> Any:
         return containers[tag](items)
     if tag == "bytes":
         return items[0].encode("latin-1")
+    if tag == "array":
+        return np.array(items[2], items[0]).reshape(items[1])
     if tag == "exception":
         return _made(*items[0]) or Exception(*items[0][2])
     from tessera._tagged import untagged

@@ -15,7 +15,7 @@ from tessera._tickets import Keywords
 from tessera.tasks import Retry, Task
 from tessera.tasks._task import REGISTERED, milliseconds
 
-STOP_FD = 3  # of worker/daemon/runners.h
+STOP_FD = 3  # of engine/task/runner.h
 
 
 class Offer:

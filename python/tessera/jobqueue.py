@@ -11,6 +11,7 @@ client = Client(cluster)
 
 from __future__ import annotations
 
+import contextlib
 import math
 import os
 import time
@@ -221,6 +222,25 @@ class SLURMCluster(Cluster):
     def job_ids(self) -> list[str]:
         """Slurm's numbers of the jobs that are queued or running."""
         return [job.id.number for job in self._control.jobs]
+
+    @property
+    def requested(self) -> set[str]:
+        """The names of the workers whose jobs are queued or running."""
+        jobs = (job for job in self._control.jobs if not job.is_leaving)
+        return {f"{job.name}-{number}" for job in jobs for number in range(self._job.processes)}
+
+    @property
+    def observed(self) -> set[str]:
+        """The names of the workers that have joined."""
+        return set(self.workers)
+
+    def get_logs(self) -> dict[str, str]:
+        """Return what the scheduler wrote, and the logs of the jobs that are running."""
+        logs = super().get_logs()
+        for job in list(self._control.jobs):
+            with contextlib.suppress(FileNotFoundError):  # it has not started
+                logs[job.name] = self._control.log_path(job).read_text(errors="replace")
+        return logs
 
     def __repr__(self) -> str:
         jobs = self._control.jobs

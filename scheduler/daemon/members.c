@@ -249,6 +249,9 @@ leave(struct tsi_loop *loop, struct tsi_member *member, bool clean, const char *
         event.worker_left.clean = clean;
         event.worker_left.text = text;
         event.worker_left.suspects = suspects;
+        if (suspects.count > 0) {
+            tsi_queue_excuse(loop->tasks.queue, tsi_clock_ns() + loop->tasks.offset_ns);
+        }
         tsi_journal_note_workers(loop);
     } else {
         event.client_left.clean = clean;

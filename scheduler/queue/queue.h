@@ -34,6 +34,10 @@ bool tsi_queue_receive(struct tsi_queue *queue, uint32_t peer, const unsigned ch
 // The tasks of a runner are given to others; unless it said goodbye, they are suspected.
 void tsi_queue_leave(struct tsi_queue *queue, uint32_t peer, bool is_clean, uint64_t now_ns);
 
+// A function on chunks has just ended a worker. Runners that died with that are no reason to
+// suspect their tasks.
+void tsi_queue_excuse(struct tsi_queue *queue, uint64_t now_ns);
+
 // Starts what may start. Returns when it has to run again though nothing comes.
 uint64_t tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns);
 

@@ -51,7 +51,7 @@ tsi_queue_name_rest(struct tsi_queue *queue, struct tsi_queue_name *name)
 {
     name->is_active = false;
     TAILQ_REMOVE(&queue->active, name, of_active);
-    if (name->open > 0 || name->runners.count > 0 || name->duration_ns > 0) {
+    if (name->open > 0 || name->runners.count > 0 || name->duration_ns > 0 || name->keeps_counts) {
         return;
     }
     if (name->verb == TSI_VERB_CALL) {

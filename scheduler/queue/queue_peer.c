@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "engine/base/clock.h"
 #include "scheduler/queue/queue_state.h"
 
 enum {
@@ -12,6 +13,9 @@ enum {
     // A runner that dies takes along the tasks that it had ready, so some losses are innocent.
     LOSSES_MAX = 5,
 };
+
+// The news of a worker's death and of that of its runners are at most this far apart.
+#define EXCUSE_NS (500 * TSI_MILLISECOND)
 
 struct tsi_queue_peer *
 tsi_queue_peer(struct tsi_queue *queue, uint32_t number)
@@ -124,17 +128,34 @@ take_tasks_back(struct tsi_queue *queue, struct tsi_queue_peer *runner, bool is_
         if (!tsi_queue_peer_relieve(queue, task)) {
             continue;
         }
-        if (is_clean || ++task->losses < LOSSES_MAX) {
+        if (!is_clean && queue->now_ns >= queue->excuses_until_ns) {
+            task->losses++;
+            task->lost_ns = queue->now_ns;
+        }
+        if (task->losses < LOSSES_MAX) {
             tsi_queue_task_requeue(queue, task);
             continue;
         }
         snprintf(text, sizeof text,
                  "%s: %d runners died with this task; their workers' logs say how",
-                 task->name->text, LOSSES_MAX);
+                 tsi_queue_label(queue, task), LOSSES_MAX);
         const struct tsi_note failure = tsi_note_failure(0, TESS_ELOST, text);
         tsi_queue_announce(queue, task,
                            (struct tsi_queue_try){.peer = runner->number, .failure = &failure});
         tsi_queue_task_end(queue, task, failure);
+    }
+}
+
+void
+tsi_queue_excuse(struct tsi_queue *queue, uint64_t now_ns)
+{
+    queue->excuses_until_ns = now_ns + EXCUSE_NS;
+    for (struct tsi_queue_task *task = TAILQ_FIRST(&queue->open); task != NULL;
+         task = TAILQ_NEXT(task, of_queue)) {
+        if (task->lost_ns != 0 && now_ns - task->lost_ns < EXCUSE_NS) {
+            task->losses--;
+            task->lost_ns = 0;
+        }
     }
 }
 
@@ -148,6 +169,7 @@ withdraw_offers(struct tsi_queue *queue, const struct tsi_queue_peer *runner)
             at++;
         }
         name->runners.items[at] = tsi_vec_pop(&name->runners);
+        name->keeps_counts = name->failed > 0;
         tsi_queue_name_wake(queue, name);
     }
 }

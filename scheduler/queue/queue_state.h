@@ -50,6 +50,7 @@ struct tsi_queue_task {
     uint32_t retries;
     uint32_t losses; // runners that died with it
     tess_call_options options;
+    uint64_t lost_ns;                     // when the last of those died, unless that was excused
     uint64_t due_ns;                      // when it may start; once it has ended, when it expires
     uint64_t cost_ns;                     // as its runner's load counts it
     struct tsi_queue_name *name;          // until it has ended
@@ -74,6 +75,7 @@ struct tsi_queue_name {
     uint8_t verb;
     bool is_pickled;   // its calls name their own function
     bool is_active;    // in the list of those to be looked at
+    bool keeps_counts; // it has failed on a runner
     bool is_exhausted; // no runner takes its next task in this pass
     TAILQ_ENTRY(tsi_queue_name) of_active;
     TAILQ_ENTRY(tsi_queue_name) of_functions;
@@ -111,6 +113,7 @@ struct tsi_queue {
     struct tsi_queue_config config;
     uint64_t now_ns;
     uint64_t next_order;
+    uint64_t excuses_until_ns; // runners that die before are not held against their tasks
     bool is_draining;
     struct tsi_map tasks;             // by id
     struct tsi_map names;             // by key

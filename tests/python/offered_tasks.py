@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the workers of test_tasks.py offer. Tasks leave their traces in files."""
 
+import contextlib
 import os
 import pathlib
 import signal
@@ -152,3 +153,15 @@ def run_program(path):
     child = subprocess.Popen(["sleep", "3600"], start_new_session=True)
     note(path, child.pid)
     child.wait()
+
+
+@task
+def give_up_on_subtask(path):
+    """Terminates a subtask that does not listen, and needs another subtask afterwards."""
+    note(path, os.getpid())
+    stubborn = run_program.delay(path + "-child")
+    while not os.path.exists(path + "-child"):
+        with contextlib.suppress(TimeoutError):
+            stubborn.get(0.05)
+    stubborn.revoke(terminate=True)
+    return add.delay(1, 2).get()

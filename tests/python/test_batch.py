@@ -190,6 +190,9 @@ def test_work_waits_for_queued_jobs_and_scaling_down_drains(site, caplog):
         assert call.result(PATIENCE) in ("1", "2")
         assert total.result(PATIENCE) == 4
         cluster.wait_for_workers(2, PATIENCE)
+        assert cluster.requested == cluster.observed == {"SLURMCluster-0-0", "SLURMCluster-1-0"}
+        assert len(cluster.scheduler_info["workers"]) == 2
+        assert "joined" in cluster.get_logs()["SLURMCluster-1"]
         kept = counted(site / "marks").persist()
         cluster.scale(1)
         until(lambda: len(cluster.job_ids) == 1)

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stopping tasks, tasks that wait for tasks, and what travels without pickle. There is one runner."""
 
+import contextlib
 import datetime
 import decimal
 import pathlib
+import time
 import uuid
 import zoneinfo
 from concurrent.futures import CancelledError
@@ -12,7 +14,7 @@ import offered_tasks as offered
 import pytest
 from daemons import PATIENCE, Daemons, until
 from tessera import _tickets, messages, tasks
-from tessera.distributed import Client
+from tessera.distributed import Client, get_client
 
 BERLIN = zoneinfo.ZoneInfo("Europe/Berlin")
 VALUES = [
@@ -97,3 +99,39 @@ def test_stopped_task_takes_its_programs_along(client, tmp_path, how):
         _tickets.Ticket.outcome(result, PATIENCE)
     until(lambda: has_ended(pid))
     assert offered.add.delay(1, 2).get(PATIENCE) == 3
+
+
+def test_terminated_subtask_spares_the_task_whose_runner_it_shares(client, tmp_path):
+    path = tmp_path / "runs"
+    assert offered.give_up_on_subtask.delay(str(path)).get(PATIENCE) == 3
+    assert len(path.read_text().split()) == 1
+    until(lambda: has_ended(int((tmp_path / "runs-child").read_text())))
+
+
+def test_failures_are_counted_after_the_runner_was_replaced(tmp_path):
+    with Daemons(tmp_path) as daemons:
+        daemons.scheduler()
+        daemons.worker("--python-module", offered.__file__)
+        with Client(daemons.file, timeout=PATIENCE) as own:
+            assert offered.add.delay(1, 2).get(PATIENCE) == 3
+            late = offered.run_program.apply_async((str(tmp_path / "pid"),), time_limit=0.1)
+            late.get(PATIENCE, propagate=False)
+            assert offered.add.delay(1, 2).get(PATIENCE) == 3
+            failed = {row["name"]: row["failed"] for row in own.scheduler_info()["functions"]}
+            assert failed[offered.run_program.name] == 1
+
+
+def test_cancelled_call_spares_the_call_that_submitted_it(tmp_path):
+    def parent(path):
+        with open(path, "a") as file:
+            file.write("x")
+        stubborn = get_client().submit(lambda: (open(f"{path}-child", "w").close(), time.sleep(99)))
+        while not pathlib.Path(f"{path}-child").exists():
+            with contextlib.suppress(TimeoutError):
+                stubborn.result(0.05)
+        stubborn.cancel()
+        return get_client().submit(abs, -3).result()
+
+    with Client(n_workers=1, threads_per_worker=1, allow_pickle=True) as own:
+        assert own.submit(parent, tmp_path / "runs").result(PATIENCE) == 3
+    assert (tmp_path / "runs").read_text() == "x"

@@ -100,6 +100,35 @@ def test_a_job_beside_a_crashing_one_finishes(shared, tmp_path, path):
     assert "3 workers were lost" in str(guilty.exception(PATIENCE))
 
 
+def test_a_call_outlives_any_number_of_crashes_beside_it(shared, tmp_path, path):
+    call = shared.submit(unruly.stalling_task, str(path))
+    for runs in range(1, 7):
+        until(lambda runs=runs: len(noted(path)) == runs)
+        assert shared.compute(mapped(unruly.crash, "fault", tmp_path / "crashes")).exception()
+    until(lambda: len(noted(path)) == 7)
+    path.unlink()
+    assert call.result(PATIENCE) == 1
+
+
+def test_a_restart_waits_for_a_running_call(shared, tmp_path, path):
+    call = shared.submit(unruly.stalling_task, str(path))
+    future = shared.compute(mapped(unruly.sleep, tmp_path / "sleeper"))
+    (pid,) = until(lambda: path.exists() and noted(tmp_path / "sleeper"))
+    shared.cancel(future)
+    with pytest.raises(TimeoutError):
+        call.result(5)  # a second longer than the worker's patience
+    assert not is_gone(pid)
+    path.unlink()
+    assert call.result(PATIENCE) == 1
+    until(lambda: is_gone(pid))
+
+
+def test_an_array_in_an_exception_stays_an_array(shared):
+    source = da.arange(4, dtype="i2").reshape(2, 2)
+    error = shared.compute(mapped(unruly.refuse_block, source=source)).exception(PATIENCE)
+    np.testing.assert_array_equal(error.band, np.int16([[0, 1], [2, 3]]), strict=True)
+
+
 def test_a_function_over_the_memory_limit_fails_and_the_worker_lives_on(shared, path):
     before = until(lambda: pids(shared))
     with pytest.raises(MemoryError, match=r"hoard.*held [\d.]+ MiB.*--memory-limit of 19"):

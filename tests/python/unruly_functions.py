@@ -69,6 +69,10 @@ def refuse(block):
     raise BandError(7, code=("a", 2.5))
 
 
+def refuse_block(block):
+    raise BandError(block, code=None)
+
+
 def read(block, path):
     return pathlib.Path(path).read_bytes()
 
@@ -83,3 +87,8 @@ def sleeping_task(path):
     note(path, subprocess.Popen(["sleep", str(LIFE)]).pid)
     note(path)
     time.sleep(LIFE)
+
+
+@task
+def stalling_task(path):
+    return stall(1, path)

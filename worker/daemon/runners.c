@@ -266,6 +266,14 @@ process_of(void *context, size_t runner)
     return runners->children[runner].process;
 }
 
+static bool
+are_busy(void *context)
+{
+    const struct tsi_runners *runners = context;
+    struct flock lock = {.l_type = F_WRLCK};
+    return fcntl(runners->stop[1], F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
 static void
 condemn(void *context, size_t runner, pid_t process, uint64_t bytes)
 {
@@ -280,6 +288,7 @@ tsi_runners_for_loop(struct tsi_runners *runners)
     return (struct tsi_worker_runners){.context = runners,
                                        .count = runners != NULL ? (size_t)runners->count : 0,
                                        .process = process_of,
+                                       .are_busy = are_busy,
                                        .end = condemn};
 }
 

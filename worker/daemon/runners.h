@@ -32,9 +32,6 @@ void tsi_runners_close(struct tsi_runners *runners, bool at_once);
 #define TSI_RUNNER_PLACE "TESSERA_RUNNER"
 #define TSI_RUNNER_SENTINEL "sentinel"
 
-// Its descriptor that ends when it shall.
-enum { TSI_RUNNER_STOP_FD = 3 };
-
 // How many tasks the modules in C have; fails if they cannot be offered.
 tess_status tsi_runner_process_count(const struct tsi_worker_options *options, size_t *count,
                                      struct tsi_error *error);

@@ -22,6 +22,7 @@ struct tsi_worker_runners {
     void *context;
     size_t count;
     pid_t (*process)(void *context, size_t runner); // 0 while it has none
+    bool (*are_busy)(void *context);                // one of them has had a task for a while
     // Has a runner fail its task and exit, since it holds `bytes`, which is too much.
     void (*end)(void *context, size_t runner, pid_t process, uint64_t bytes);
 };

@@ -95,13 +95,21 @@ tsi_warden_restart(struct tsi_worker_loop *loop, const char *reason, bool blames
     return true;
 }
 
+static bool
+has_something_to_lose(const struct tsi_worker_loop *loop)
+{
+    const struct tsi_worker_runners *runners = &loop->options->children;
+    return !tsi_worker_view_is_spare(loop->core) ||
+           (runners->count > 0 && runners->are_busy(runners->context));
+}
+
 static void
 end_function(struct tsi_worker_loop *loop, uint32_t run, bool is_urgent)
 {
     char place[128];
     char reason[256];
     const struct tsi_attempt_slot *slot = &tsi_pool_attempts(loop->pool)->slots[run];
-    if (!is_urgent && !tsi_worker_view_is_spare(loop->core)) {
+    if (!is_urgent && has_something_to_lose(loop)) {
         return;
     }
     tsi_chunk_op_place(&slot->program->ops[slot->op], place, sizeof place);

@@ -16,6 +16,7 @@ import json
 import logging
 import math
 import os
+import pathlib
 import threading
 import time
 from typing import Any
@@ -89,6 +90,9 @@ class Control:
         self._expected = count, time.monotonic() + 1
         if not self._wishes and (reason := self._hopeless):
             raise RuntimeError(reason)
+
+    def log_path(self, job: Job) -> pathlib.Path:
+        return pathlib.Path(script.log_path(self._settings, job.id.number, self._directory))
 
     def close(self) -> None:
         """Cancel the jobs, and end the scheduler."""
@@ -180,7 +184,7 @@ class Control:
         if job.has_joined:
             self._retire(job)
         elif not job.is_leaving:
-            path = script.log_path(self._settings, job.id.number, self._directory)
+            path = str(self.log_path(job))
             self._note_failure(
                 f"job {job.id.number} ended before its workers joined; {script.log_end(path)}"
             )

@@ -199,6 +199,7 @@ def start(name: str) -> serving.Worker:
     # The first of six arguments is a label. Calls in older journals have only the other five.
     offer = serving.Offer(lambda *arguments: _run(worker, *arguments[-5:]))
     worker: serving.Worker = serving.Worker(name, None, {NAME: offer, name_at(name): offer})
+    worker._is_runner = True
     worker._add_thread({name_at(name, runner_place()[0]): offer})
     threading.Thread(target=_cache.expire, daemon=True).start()
     return worker
