@@ -12,6 +12,7 @@
 
 #include "tests/support/cluster_run.h"
 #include "tests/support/held_task.h"
+#include "tests/support/sanitizer.h"
 
 enum { WORKERS = 3, FULL_BYTES = 6000 };
 
@@ -134,7 +135,8 @@ static void
 a_worker_is_replayed(void)
 {
     struct test_cluster cluster;
-    start_one_that_records(&cluster, "worker.rec", test_is_sanitized() ? "74MB" : "34MB");
+    const char *const sanitized_limit = TEST_WITH_TSAN ? "74MB" : "98MB";
+    start_one_that_records(&cluster, "worker.rec", test_is_sanitized() ? sanitized_limit : "34MB");
     tess_session *session = test_session(&cluster);
     tess_array *kept = persist_much(session);
     struct test_run run = test_run_start(&cluster);

@@ -50,7 +50,7 @@ worker_is_killed_in_gather(void)
 {
     enum { COUNT = 20000000, NEGATIONS = 10 };
     // A sanitizer's own memory leaves nothing to chunks of the less.
-    const char *const flags[] = {"--memory-limit", test_is_sanitized() ? "70MB" : "60MB", NULL};
+    const char *const flags[] = {"--memory-limit", test_is_sanitized() ? "100MB" : "60MB", NULL};
     struct test_cluster cluster;
     test_cluster_start_with(&cluster, NULL, 3, flags);
     tess_session *session = test_session(&cluster);
