@@ -52,7 +52,16 @@ launch_by()
 if has mpirun; then
     launch_by mpirun mpirun --allow-run-as-root --oversubscribe --bind-to none
 fi
-if has mpicc; then
+has_mpi_header()
+{
+    echo '#include <mpi.h>' >header.c
+    mpicc -E header.c >/dev/null 2>&1 || {
+        echo "mpi.h: not installed"
+        return 1
+    }
+}
+
+if has mpicc && has_mpi_header; then
     mpicc -Wall -Werror -I "$source/include" "$source/examples/mpi/lend.c" -L "$build/lib" -ltessera \
         -Wl,-rpath,"$build/lib" -o lend
     timeout 120 mpirun --allow-run-as-root --oversubscribe --bind-to none -n 4 \
