@@ -148,7 +148,9 @@ def play_round(cluster, first, count, victim):
 
 def soak(cluster, client, seconds, count):
     cluster.client = client
-    play_round(cluster, 0, count, None)
+    measure(cluster, client)
+    for _ in range(3):  # now that both workers are there, these open the connections for chunks
+        play_round(cluster, 0, count, None)
     before = measure(cluster, client)
     end, rounds = time.monotonic() + seconds, 0
     while (left := end - time.monotonic()) > 0:
