@@ -277,7 +277,7 @@ sched_case_leave(struct sched_case *c, uint32_t worker, bool clean, const char *
     c->had_losses = true;
     sched_case_feed(c, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_LEFT,
                                                 .peer = worker,
-                                                .worker_left = {clean, text}});
+                                                .worker_left = {.clean = clean, .text = text}});
 }
 
 void
