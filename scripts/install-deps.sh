@@ -3,7 +3,7 @@
 #
 # Installs the Debian 12 packages that the groups named on the command line need:
 #
-#   sh scripts/install-deps.sh [build] [python] [test] [check] [aarch64] [bench]        (build, when none is named)
+#   sh scripts/install-deps.sh [build] [python] [test] [check] [aarch64] [docs] [bench] (build, when none is named)
 #
 # Only packages that are missing are installed; when none is, nothing runs and no rights are
 # needed. Otherwise apt-get runs directly as root, and through sudo as anybody else.
@@ -37,12 +37,16 @@ packages_of()
         packages_of test
         echo gcc-aarch64-linux-gnu qemu-user
         ;;
+    docs)
+        packages_of python
+        echo doxygen
+        ;;
     bench)
         packages_of python
         echo openmpi-bin redis-server
         ;;
     *)
-        echo "install-deps.sh: no group is called $1; there are build, python, test, check, aarch64, bench" >&2
+        echo "install-deps.sh: no group is called $1; there are build, python, test, check, aarch64, docs, bench" >&2
         exit 2
         ;;
     esac
