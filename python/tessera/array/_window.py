@@ -33,7 +33,37 @@ NDIM_MAX = 16
 def sliding_window_view(
     x: Any, window_shape: Size, axis: Size | None = None, automatic_rechunk: bool = True
 ) -> Array:
-    """Every window along some axes, or all, each along new last axes."""
+    """Return every window of a given shape, along new trailing axes.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    window_shape : int or tuple of int
+        Length of the window along each of the axes.
+    axis : int or tuple of int, optional
+        Axes along which the window slides. The default is all axes.
+    automatic_rechunk : bool, default True
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        Each windowed axis is shorter by the window length minus 1, and has a new axis of that
+        length at the end.
+
+    Notes
+    -----
+    Unlike in NumPy, the result is not a view. Each window is written out, unless the optimizer can
+    reduce the windows directly. See also `moving_sum` and `moving_mean`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.sliding_window_view(da.arange(4, chunks=2), 3).compute()
+    array([[0, 1, 2],
+           [1, 2, 3]])
+    """
     made = asarray(x)[...]
     windows = shape_of(window_shape)
     named = range(made.ndim) if axis is None else shape_of(axis)
