@@ -24,6 +24,11 @@ PUBLIC = sorted(
 
 # The modules in which every public function, class and method must be documented.
 DOCUMENTED = [
+    "tessera.array.fft",
+    "tessera.array.image",
+    "tessera.array.ndimage",
+    "tessera.array.random",
+    "tessera.array.stats",
     "tessera.array.lib.stride_tricks",
 ]
 

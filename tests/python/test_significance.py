@@ -63,7 +63,7 @@ def test_tails_have_their_closed_forms(t):
 def test_samples_that_say_nothing_and_mistakes():
     for test in (stats.ttest_1samp([1], 0), stats.skewtest(COUNTS), stats.chisquare([1, np.nan])):
         assert np.isnan(test.pvalue.compute())
-    with pytest.raises(ValueError, match="is NaN"):
+    with pytest.raises(ValueError, match="contains NaN"):
         stats.skew([1, np.nan], nan_policy="raise")
     with pytest.raises(ValueError, match="lambda_ is one of"):
         stats.power_divergence(COUNTS, lambda_="none")

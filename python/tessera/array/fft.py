@@ -1,5 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Discrete Fourier transforms, as NumPy's, of any length and along chunked axes too."""
+"""Discrete Fourier transforms of chunked arrays.
+
+The functions have the names and conventions of `numpy.fft`, and accept any length. Dask requires
+each transformed axis to be in one chunk. Tessera does not: it rechunks the array as needed, which
+shuffles data, so the result may have other chunks than the input.
+
+float32 and complex64 keep their precision, and 16-bit floats are transformed as float32. All other
+dtypes are transformed as float64.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +19,11 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._keywords import warn_unknown
-from tessera.array._call import make, named, number_of
+from tessera.array._call import make
 from tessera.array._chunks import axes_in, normalize
 from tessera.array._convert import asarray, check_device
+from tessera.array._fft_axes import fft2, fftn, ifft2, ifftn, irfft2, irfftn, rfft2, rfftn
+from tessera.array._fft_axis import fft, hfft, ifft, ihfft, irfft, rfft
 from tessera.array._map_blocks import map_blocks
 from tessera.array._missing import attribute_error
 from tessera.array._rechunk import made_whole
@@ -26,109 +36,198 @@ if TYPE_CHECKING:
 
     Function = Callable[..., Array]
 
-OWN_LENGTH = -1
+__all__ = [
+    "fft",
+    "fft2",
+    "fft_wrap",
+    "fftfreq",
+    "fftn",
+    "fftshift",
+    "hfft",
+    "ifft",
+    "ifft2",
+    "ifftn",
+    "ifftshift",
+    "ihfft",
+    "irfft",
+    "irfft2",
+    "irfftn",
+    "rfft",
+    "rfft2",
+    "rfftfreq",
+    "rfftn",
+]
 
 
-def _norm(name: str, norm: str | None) -> int:
-    return number_of(f"{name}: norm", norm or "backward", ("backward", "ortho", "forward"))
+def fftfreq(
+    n: int,
+    d: float = 1.0,
+    chunks: Chunks = "auto",
+    *,
+    dtype: DTypeLike | None = None,
+    device: str | None = None,
+) -> Array:
+    """Return the frequency of each element of the result of `fft`.
+
+    Parameters
+    ----------
+    n : int
+        The number of samples.
+    d : float, default 1.0
+        The spacing of the samples.
+    chunks : int, tuple or str, default "auto"
+        The chunk sizes of the result.
+    dtype : dtype, optional
+        The dtype of the result. The default is float64.
+    device : str, optional
+        Accepted for the array API standard. Only the CPU is supported.
+
+    Returns
+    -------
+    Array
+        `n` frequencies in cycles per unit of `d`: zero, the positive ones, then the negative ones.
+
+    Notes
+    -----
+    Dask has no `dtype` or `device`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.fft.fftfreq(4, d=0.5).compute()
+    array([ 0. ,  0.5, -1. , -0.5])
+    """
+    chunking = normalize(chunks, (n,), 8)
+    check_device(device)
+    return asarray(make.fftfreq(n, d, chunking), dtype)
 
 
-def _along_axis(name: str, doc: str) -> Function:
-    routine: Function = getattr(make, name)
+def rfftfreq(
+    n: int,
+    d: float = 1.0,
+    chunks: Chunks = "auto",
+    *,
+    dtype: DTypeLike | None = None,
+    device: str | None = None,
+) -> Array:
+    """Return the frequency of each element of the result of `rfft`.
 
-    def transform(
-        a: Any, n: int | None = None, axis: int | None = -1, norm: str | None = None
-    ) -> Array:
-        if n == OWN_LENGTH:
-            raise ValueError(f"{name}: a transform of {n} elements")
-        length = OWN_LENGTH if n is None else n
-        return routine(asarray(a), length, -1 if axis is None else axis, _norm(name, norm))
+    Parameters
+    ----------
+    n : int
+        The number of samples.
+    d : float, default 1.0
+        The spacing of the samples.
+    chunks : int, tuple or str, default "auto"
+        The chunk sizes of the result.
+    dtype : dtype, optional
+        The dtype of the result. The default is float64.
+    device : str, optional
+        Accepted for the array API standard. Only the CPU is supported.
 
-    return named(transform, name, doc)
+    Returns
+    -------
+    Array
+        `n // 2 + 1` ascending frequencies in cycles per unit of `d`.
 
+    Notes
+    -----
+    Dask has no `dtype` or `device`.
 
-def _along_axes(name: str, doc: str) -> Function:
-    routine: Function = getattr(make, name[:-1] + "n")
-    usual = (-2, -1) if name.endswith("2") else None
-
-    def transform(
-        a: Any,
-        s: Sequence[int] | None = None,
-        axes: Sequence[int] | None = usual,
-        norm: str | None = None,
-    ) -> Array:
-        x = asarray(a)
-        chosen = tuple(range(-(x.ndim if s is None else len(s)), 0) if axes is None else axes)
-        lengths = [] if s is None else list(s)
-        if chosen and lengths[-1:] == [-1]:  # the size of the axis, of half a spectrum too
-            lengths[-1] = x.shape[chosen[-1]]
-        return routine(x, tuple(lengths), chosen, _norm(name, norm))
-
-    return named(transform, name, doc)
-
-
-def _frequencies(name: str, doc: str) -> Function:
-    def frequencies(
-        n: int,
-        d: float = 1.0,
-        chunks: Chunks = "auto",
-        *,
-        dtype: DTypeLike | None = None,
-        device: str | None = None,
-    ) -> Array:
-        cut = normalize(chunks, (n if name == "fftfreq" else n // 2 + 1,), 8)
-        check_device(device)
-        return asarray(getattr(make, name)(n, d, cut), dtype)
-
-    return named(frequencies, name, doc)
-
-
-fft = _along_axis("fft", "The transform of `n` elements along one axis.")
-ifft = _along_axis("ifft", "The inverse of fft().")
-rfft = _along_axis("rfft", "The first half of the transform of real numbers, which has all of it.")
-irfft = _along_axis("irfft", "The inverse of rfft(): `n` real numbers.")
-hfft = _along_axis("hfft", "The real transform of `a` and its mirror image.")
-ihfft = _along_axis("ihfft", "The inverse of hfft().")
-fftn = _along_axes("fftn", "The transform along several axes, or all.")
-ifftn = _along_axes("ifftn", "The inverse of fftn().")
-rfftn = _along_axes("rfftn", "fftn() of real numbers; the last axis keeps its first half.")
-irfftn = _along_axes("irfftn", "The inverse of rfftn(): real numbers.")
-fft2 = _along_axes("fft2", "fftn() along the last two axes.")
-ifft2 = _along_axes("ifft2", "The inverse of fft2().")
-rfft2 = _along_axes("rfft2", "rfftn() along the last two axes.")
-irfft2 = _along_axes("irfft2", "The inverse of rfft2().")
-fftfreq = _frequencies("fftfreq", "The frequency of each element of fft() of samples `d` apart.")
-rfftfreq = _frequencies("rfftfreq", "The frequency of each element of rfft().")
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.fft.rfftfreq(4, d=0.5).compute()
+    array([0. , 0.5, 1. ])
+    """
+    chunking = normalize(chunks, (n // 2 + 1,), 8)
+    check_device(device)
+    return asarray(make.rfftfreq(n, d, chunking), dtype)
 
 
 def fftshift(x: Any, axes: int | Sequence[int] | None = None) -> Array:
-    """`x` with frequency 0 in the middle of some axes, or all."""
+    """Move the zero frequency to the middle of a spectrum.
+
+    Parameters
+    ----------
+    x : array_like
+        The spectrum.
+    axes : int or sequence of int, optional
+        The axes to shift. The default is all axes.
+
+    Returns
+    -------
+    Array
+        `x` rolled by half its length along each of the axes.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.fft.fftshift(da.asarray([0, 1, 2, -2, -1])).compute()
+    array([-2, -1,  0,  1,  2])
+    """
     return make.fftshift(asarray(x), axes)
 
 
 def ifftshift(x: Any, axes: int | Sequence[int] | None = None) -> Array:
-    """The inverse of fftshift()."""
+    """Move the zero frequency back to the start of a spectrum.
+
+    Parameters
+    ----------
+    x : array_like
+        The spectrum.
+    axes : int or sequence of int, optional
+        The axes to shift. The default is all axes.
+
+    Returns
+    -------
+    Array
+        The inverse of `fftshift`. The two differ only for odd lengths.
+    """
     return make.ifftshift(asarray(x), axes)
 
 
 def fft_wrap(
     fft_func: Callable[..., Any], kind: str | None = None, dtype: Any = None, **unknown: Any
 ) -> Function:
-    """Another library's transform as a function on chunks, in which its axes are made whole. `kind`
-    is the name here of what it does, if it has another."""
+    """Turn a transform of another library into a function on chunked arrays.
+
+    Parameters
+    ----------
+    fft_func : callable
+        The transform, such as `scipy.fft.rfft`. It is called on each chunk.
+    kind : str, optional
+        The name of the equivalent function in this module. The default is `fft_func.__name__`.
+    dtype : dtype, optional
+        The dtype of the result. If you omit it, Tessera calls `fft_func` on a small array of ones.
+    **unknown
+        Dask's `allow_fftpack` is ignored. Any other keyword causes a warning.
+
+    Returns
+    -------
+    callable
+        A function with the parameters of the function that `kind` names.
+
+    Notes
+    -----
+    The function rechunks its input so that each transformed axis is in one chunk. Dask raises an
+    error instead.
+    """
     warn_unknown("fft_wrap", unknown, ("allow_fftpack",))
     name = kind or fft_func.__name__
     if re.fullmatch("i?(hfft|r?fft[2n]?)", name) is None:
-        raise ValueError(f"fft_wrap: {name!r} is no kind of transform, such as 'rfft' or 'ifftn'")
+        raise ValueError(
+            f"fft_wrap: {name!r} is not a known transform; pass a kind such as 'rfft' or 'ifftn'"
+        )
     own = globals()[name]
 
     def transform(*args: Any, **options: Any) -> Array:
         given = inspect.signature(own).bind(*args, **options)
         given.apply_defaults()
-        a, lengths, named, norm = given.args
+        a, lengths, chosen, norm = given.args
         x, shape = asarray(a), own(*given.args).shape
         count = 1 if name.endswith("t") else x.ndim if lengths is None else len(lengths)
-        axes = axes_in(range(-count, 0) if named is None else named, x.ndim, name)
+        axes = axes_in(range(-count, 0) if chosen is None else chosen, x.ndim, name)
         x = made_whole(x, axes)
         return map_blocks(
             fft_func,
@@ -140,8 +239,12 @@ def fft_wrap(
             **({"norm": norm} if norm else {}),
         )
 
-    return named(transform, name, own.__doc__)
+    transform.__name__ = transform.__qualname__ = name
+    transform.__doc__ = own.__doc__
+    return transform
 
 
-def __getattr__(name: str) -> Any:
-    raise attribute_error("tessera.array.fft", name, globals())
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> Any:
+        raise attribute_error("tessera.array.fft", name, globals())

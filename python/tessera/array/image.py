@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Stacks of pictures, as dask.array.image."""
+"""Reading stacks of image files, as in `dask.array.image`."""
 
 from __future__ import annotations
 
@@ -24,9 +24,30 @@ def imread(
     imread: Callable[[str], Any] | None = None,
     preprocess: Callable[[Any], Any] | None = None,
 ) -> Array:
-    """The files that match a pattern along a new first axis, by their names, each a chunk.
+    """Read the images that match a pattern as one lazy array.
 
-    `imread` is by default that of scikit-image. The first file is read now, for shape and dtype.
+    Parameters
+    ----------
+    filename : str
+        A glob pattern. The matching files are sorted by name.
+    imread : callable, optional
+        A function that takes a path and returns an array. The default is that of scikit-image.
+    preprocess : callable, optional
+        A function that is applied to each image after it is read.
+
+    Returns
+    -------
+    Array
+        The images along a new first axis, with one chunk per file.
+
+    Raises
+    ------
+    ValueError
+        If no file matches.
+
+    Notes
+    -----
+    The first file is read immediately to find the shape and dtype, which all images must share.
     """
     paths = sorted(glob.glob(filename))
     if not paths:

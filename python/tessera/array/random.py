@@ -1,8 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Random arrays.
+"""Lazy arrays of random numbers.
 
-An element depends on the seed, on which array of its generator it is in, and on its index: not on
-how the array is cut, nor on who computes it. So a slice has the numbers of the whole.
+Create a `Generator` with `default_rng` and call its methods, or call the functions of this module,
+which are the methods of one shared `RandomState`.
+
+Each element depends only on the seed, on how many arrays the generator has created before, and on
+the element's index. It does not depend on the chunking or on which worker computes it, so a slice
+that is computed alone has the same values as in the whole array. The values differ from those that
+NumPy and Dask produce for the same seed.
 """
 
 from __future__ import annotations
@@ -18,8 +23,12 @@ import numpy as np
 from tessera import _core
 from tessera.array._call import make
 from tessera.array._convert import asarray
-from tessera.array._elementwise import placed, where
-from tessera.array._laws import NUMBERS, Laws, floats
+from tessera.array._elementwise import placed
+from tessera.array._laws import floats
+from tessera.array._laws_continuous import ContinuousLaws
+from tessera.array._laws_discrete import DiscreteLaws
+from tessera.array._laws_gamma import GammaLaws
+from tessera.array._laws_integers import IntegerLaws
 from tessera.array._missing import attribute_error
 
 if TYPE_CHECKING:
@@ -33,14 +42,49 @@ if TYPE_CHECKING:
 DIGITS = {"bfloat16": 8, "float16": 11, "float32": 24}  # binary ones
 
 
-class Generator(Laws):
-    """A source of random arrays. The same seed gives the same arrays; without one it is chance."""
+class Generator(ContinuousLaws, DiscreteLaws, GammaLaws, IntegerLaws):
+    """A source of lazy random arrays.
+
+    Two generators with the same seed return the same sequence of arrays. Computing an array twice
+    gives the same values.
+
+    Parameters
+    ----------
+    seed : int, optional
+        The seed, of which the lowest 64 bits are used. It may also be anything that
+        `numpy.random.default_rng` accepts, from which Tessera then draws a seed. By default the
+        operating system provides one.
+    bit_generator : numpy.random.BitGenerator, optional
+        Dask's name for the first argument. It only provides the seed.
+
+    Notes
+    -----
+    The algorithm is always Philox4x32-10. Unlike in Dask, the values do not depend on the chunking.
+    This class also has the methods of `RandomState`, such as `randint` and `seed`.
+    """
 
     def __init__(self, seed: Any = None, *, bit_generator: Any = None) -> None:
         self.seed(seed if bit_generator is None else bit_generator)
 
     def seed(self, seed: Any = None) -> None:
-        """Begins anew, by an integer or whatever else NumPy's default_rng() takes."""
+        """Restart the generator from a seed. Existing arrays keep their values.
+
+        Parameters
+        ----------
+        seed : int, optional
+            The seed, of which the lowest 64 bits are used. It may also be anything that
+            `numpy.random.default_rng` accepts, from which Tessera then draws a seed. By default the
+            operating system provides one.
+
+        Examples
+        --------
+        >>> import tessera.array as da
+        >>> da.random.seed(1)
+        >>> x = da.random.random(5)
+        >>> da.random.seed(1)
+        >>> bool((da.random.random(5) == x).all())
+        True
+        """
         if not isinstance(seed, (int, np.integer)):
             seed = seed() if isinstance(seed, type) else seed  # a kind of bit generator
             drawn = os.urandom(8) if seed is None else np.random.default_rng(seed).bytes(8)
@@ -56,7 +100,36 @@ class Generator(Laws):
         *,
         out: Any = None,
     ) -> Array:
-        """Uniform variates from 0 to below 1."""
+        """Draw samples from a uniform distribution on the interval [0, 1).
+
+        Parameters
+        ----------
+        size : int or tuple of int, optional
+            The shape of the result. By default it has no axes.
+        dtype : dtype, default float
+            A real floating-point dtype for the result.
+        chunks : int, tuple or str, default "auto"
+            The chunk sizes of the result.
+        out : Array, optional
+            An array that is changed to refer to the result. Its shape is the default of `size`.
+
+        Returns
+        -------
+        Array
+            The samples.
+
+        Notes
+        -----
+        For a given seed, the values differ from NumPy's and Dask's, and do not depend on `chunks`.
+        The third positional argument is `chunks`; in Dask it is `out`.
+
+        Examples
+        --------
+        >>> import tessera.array as da
+        >>> rng = da.random.default_rng(0)
+        >>> rng.random((1000, 1000), chunks=500).numblocks
+        (2, 2)
+        """
         if out is not None:
             return placed("random", self.random(size or out.shape, dtype, chunks), out)
         kind = floats("random", dtype)
@@ -67,68 +140,25 @@ class Generator(Laws):
         return made
 
     def random_sample(self, size: Size | None = None, chunks: Chunks = "auto") -> Array:
-        """Uniform variates from 0 to below 1, in float64."""
+        """Draw samples from a uniform distribution on the interval [0, 1).
+
+        Parameters
+        ----------
+        size : int or tuple of int, optional
+            The shape of the result. By default it has no axes.
+        chunks : int, tuple or str, default "auto"
+            The chunk sizes of the result.
+
+        Returns
+        -------
+        Array
+            The samples, as float64.
+
+        Notes
+        -----
+        For a given seed, the values differ from NumPy's and Dask's, and do not depend on `chunks`.
+        """
         return self.uniform(0.0, 1.0, size, chunks)
-
-    def _below(self, count: int, size: Size | None, chunks: Chunks) -> Array:
-        """uint64 below any `count` that it can have, 2**64 included."""
-        if count == 2**64:
-            upper, lower = (self._below(2**32, size, chunks) for _ in range(2))
-            return asarray(upper * 2**32 + lower)
-        signed = self._make("integers", size, chunks, "int64", -(2**63), count - 2**63)
-        return asarray(signed.astype("uint64") + np.uint64(2**63))
-
-    def integers(
-        self,
-        low: Any,
-        high: Any = None,
-        size: Size | None = None,
-        dtype: DTypeLike = np.int64,
-        endpoint: bool = False,
-        chunks: Chunks = "auto",
-    ) -> Array:
-        """Integers from `low` (or 0) to below `high`, or to `high` with `endpoint`."""
-        low, high = (0, low) if high is None else (low, high)
-        kind = np.dtype(dtype)
-        if kind.kind not in "biu":
-            raise TypeError(f"integers: {kind} is no integer type")
-        least, most = (0, 1) if kind.kind == "b" else (np.iinfo(kind).min, np.iinfo(kind).max)
-        if not isinstance(low, NUMBERS) or not isinstance(high, NUMBERS):
-            ends = asarray(high, float) + int(endpoint)
-            fits = where(asarray(low) >= least, ends <= most + 1, False)
-            ends = where(fits, ends, np.nan)  # which fails the compute
-            return self._draw("integers", size, chunks, low, ends).astype(kind)
-        first, end = int(low), int(high) + int(endpoint)
-        if not least <= first < end <= most + 1:
-            raise ValueError(f"integers: from {first} to below {end} is no range of {kind}")
-        if end >= 2**63:
-            return asarray(self._below(end - first, size, chunks) + np.uint64(first % 2**64), kind)
-        name = "uint8" if kind.kind == "b" else kind.name
-        return asarray(
-            self._make("integers", size, chunks, name, first, end, itemsize=kind.itemsize), kind
-        )
-
-    def randint(
-        self,
-        low: Any,
-        high: Any = None,
-        size: Size | None = None,
-        chunks: Chunks = "auto",
-        dtype: DTypeLike = np.int64,
-    ) -> Array:
-        """Integers from `low` (or 0) to below `high`."""
-        return self.integers(low, high, size, dtype, chunks=chunks)
-
-    def random_integers(
-        self, low: Any, high: Any = None, size: Size | None = None, chunks: Chunks = "auto"
-    ) -> Array:
-        """Integers from `low` (or 1) to `high`."""
-        low, high = (1, low) if high is None else (low, high)
-        return self.integers(low, high, size, endpoint=True, chunks=chunks)
-
-    def tomaxint(self, size: Size | None = None, chunks: Chunks = "auto") -> Array:
-        """Integers from 0 to the largest int64."""
-        return self.integers(2**63, size=size, chunks=chunks)
 
     def choice(
         self,
@@ -140,36 +170,112 @@ class Generator(Laws):
         shuffle: bool = True,
         chunks: Chunks = "auto",
     ) -> Array:
-        """Elements of `a` along an axis, or integers below it, by the probabilities `p`.
+        """Draw a random sample from an array or from a range of integers.
 
-        Their order is always random. Those in an array of Tessera need not add up to 1.
+        Parameters
+        ----------
+        a : int or array_like
+            The population. An integer stands for `arange(a)`.
+        size : int or tuple of int, optional
+            The shape of the sample. By default one item is drawn.
+        replace : bool, default True
+            Whether an item can be drawn more than once.
+        p : array_like, optional
+            The probability of each item. The probabilities must add up to 1, unless they are a
+            Tessera array, which is taken as weights. By default all are equal.
+        axis : int, default 0
+            The axis of `a` to draw along.
+        shuffle : bool, default True
+            Accepted for compatibility. The order of the sample is always random.
+        chunks : int, tuple or str, default "auto"
+            The chunk sizes of the drawn indices.
+
+        Returns
+        -------
+        Array
+            The sample.
+
+        Notes
+        -----
+        For a given seed, the values differ from NumPy's and Dask's, and do not depend on `chunks`.
+        Unlike Dask, Tessera can draw several chunks without replacement.
+
+        In `RandomState` and the module's function, the positional argument after `p` is `chunks`.
+
+        Examples
+        --------
+        >>> import tessera.array as da
+        >>> rng = da.random.default_rng(0)
+        >>> sorted(rng.choice(4, size=4, replace=False, chunks=2).compute().tolist())
+        [0, 1, 2, 3]
         """
         if p is not None and not isinstance(p, _core.Array) and abs(np.sum(p) - 1) > 1e-6:
-            raise ValueError(f"choice: the probabilities add up to {np.sum(p)}")
+            raise ValueError(f"choice: the probabilities add up to {np.sum(p)}, not 1")
         weights = None if p is None else asarray(p)
         x = asarray(a)
         if x.ndim == 0 and x.dtype.kind not in "iu":
-            raise ValueError(f"choice: {a!r} is neither an integer nor has it an axis")
+            raise ValueError(f"choice: {a!r} is neither an integer nor an array with an axis")
         count = operator.index(a) if x.ndim == 0 else x.shape[axis]
         indices = self._make("choice", size, chunks, count, replace, weights)
         return indices if x.ndim == 0 else make.take(x, indices, axis)
 
     def permutation(self, x: Any, axis: int = 0, chunks: Chunks = "auto") -> Array:
-        """`x` in a random order along an axis; of an integer, those below it, cut by `chunks`."""
+        """Return an array, or a range of integers, in random order.
+
+        Parameters
+        ----------
+        x : int or array_like
+            The array to permute. An integer stands for `arange(x)`.
+        axis : int, default 0
+            The axis to permute.
+        chunks : int, tuple or str, default "auto"
+            The chunk sizes of the result if `x` is an integer. Otherwise it has no effect.
+
+        Returns
+        -------
+        Array
+            The permuted array.
+
+        Notes
+        -----
+        Permuting an array shuffles data between its chunks. Dask has no `axis` or `chunks`.
+
+        Examples
+        --------
+        >>> import tessera.array as da
+        >>> rng = da.random.default_rng(0)
+        >>> sorted(rng.permutation(5).compute().tolist())
+        [0, 1, 2, 3, 4]
+        """
         if isinstance(x, (int, np.integer)):
             return self.choice(x, int(x), replace=False, chunks=chunks)
         return make.seeded_shuffle((self._seed, next(self._streams)), asarray(x), axis)
 
     def shuffle(self, x: Array, axis: int = 0) -> None:
-        """Lets `x` stand for a permutation of itself."""
+        """Permute an array in place, lazily.
+
+        Parameters
+        ----------
+        x : Array
+            The array. Afterwards it refers to `permutation(x, axis)`; arrays that were derived from
+            it earlier do not change.
+        axis : int, default 0
+            The axis to permute.
+
+        Notes
+        -----
+        Dask does not have this function.
+        """
         if not isinstance(x, _core.Array):
             raise TypeError(
-                f"shuffle: {type(x).__name__} is no array of Tessera; take permutation()"
+                f"shuffle: {type(x).__name__} is not a Tessera array; use permutation() instead"
             )
         _core.replace(x, self.permutation(x, axis))
 
-    def __getattr__(self, name: str) -> Any:
-        raise attribute_error("a random generator", name, dir(type(self)))
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any:
+            raise attribute_error("a random generator", name, dir(type(self)))
 
 
 def _with_chunks_at(place: int, method: Callable[..., Array]) -> Any:
@@ -183,26 +289,193 @@ def _with_chunks_at(place: int, method: Callable[..., Array]) -> Any:
 
 
 class RandomState(Generator):
-    """A generator as Dask's older one, in which the chunks follow the size, or `p`."""
+    """A generator with the argument order of Dask's `RandomState`.
 
-    random = Generator.random_sample  # type: ignore[assignment]
-    choice = _with_chunks_at(4, Generator.choice)
-    standard_exponential = _with_chunks_at(1, Generator.standard_exponential)
-    standard_gamma = _with_chunks_at(2, Generator.standard_gamma)
-    standard_normal = _with_chunks_at(1, Generator.standard_normal)
+    It draws the same values as `Generator`. The difference is that `chunks` is the positional
+    argument after `size` in `random`, `standard_normal`, `standard_exponential` and
+    `standard_gamma`, and the one after `p` in `choice`.
+
+    Parameters
+    ----------
+    seed : int, optional
+        The seed, as for `Generator`.
+    bit_generator : numpy.random.BitGenerator, optional
+        An alternative source of the seed.
+    """
+
+    if TYPE_CHECKING:
+
+        def random(self, size: Size | None = None, chunks: Chunks = "auto") -> Array: ...  # type: ignore[override]
+
+        def choice(  # type: ignore[override]
+            self,
+            a: Any,
+            size: Size | None = None,
+            replace: bool = True,
+            p: Any = None,
+            chunks: Chunks = "auto",
+            *,
+            axis: int = 0,
+            shuffle: bool = True,
+        ) -> Array: ...
+
+        def standard_exponential(  # type: ignore[override]
+            self, size: Size | None = None, chunks: Chunks = "auto", *, dtype: DTypeLike = float
+        ) -> Array: ...
+
+        def standard_gamma(  # type: ignore[override]
+            self,
+            shape: Any,
+            size: Size | None = None,
+            chunks: Chunks = "auto",
+            *,
+            dtype: DTypeLike = float,
+        ) -> Array: ...
+
+        def standard_normal(  # type: ignore[override]
+            self, size: Size | None = None, chunks: Chunks = "auto", *, dtype: DTypeLike = float
+        ) -> Array: ...
+    else:
+        random = Generator.random_sample
+        choice = _with_chunks_at(4, Generator.choice)
+        standard_exponential = _with_chunks_at(1, Generator.standard_exponential)
+        standard_gamma = _with_chunks_at(2, Generator.standard_gamma)
+        standard_normal = _with_chunks_at(1, Generator.standard_normal)
 
 
 def default_rng(seed: Any = None) -> Generator:
-    """A generator of that seed; a generator itself."""
+    """Create a random generator.
+
+    Parameters
+    ----------
+    seed : int, optional
+        The seed, of which the lowest 64 bits are used. It may also be anything that
+        `numpy.random.default_rng` accepts, from which Tessera then draws a seed. By default the
+        operating system provides one.
+
+    Returns
+    -------
+    Generator
+        A new generator, or `seed` itself if that is a `Generator`.
+
+    Notes
+    -----
+    For a given seed, the values differ from NumPy's and Dask's, and do not depend on `chunks`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.random.default_rng(42).random(100, chunks=10)
+    >>> y = da.random.default_rng(42).random(100, chunks=25)
+    >>> bool((x == y).all())
+    True
+    """
     return seed if isinstance(seed, Generator) else Generator(seed)
 
 
 # The functions of the module are the methods of one generator.
 _default = RandomState()
-_methods = {name: getattr(_default, name) for name in dir(RandomState) if name[0] != "_"}
-globals().update(_methods)
-__all__ = ["Generator", "RandomState", "default_rng", *_methods]  # noqa: PLE0604
+beta = _default.beta
+binomial = _default.binomial
+chisquare = _default.chisquare
+choice = _default.choice
+dirichlet = _default.dirichlet
+exponential = _default.exponential
+f = _default.f
+gamma = _default.gamma
+geometric = _default.geometric
+gumbel = _default.gumbel
+hypergeometric = _default.hypergeometric
+integers = _default.integers
+laplace = _default.laplace
+logistic = _default.logistic
+lognormal = _default.lognormal
+logseries = _default.logseries
+multinomial = _default.multinomial
+multivariate_hypergeometric = _default.multivariate_hypergeometric
+multivariate_normal = _default.multivariate_normal
+negative_binomial = _default.negative_binomial
+noncentral_chisquare = _default.noncentral_chisquare
+noncentral_f = _default.noncentral_f
+normal = _default.normal
+pareto = _default.pareto
+permutation = _default.permutation
+poisson = _default.poisson
+power = _default.power
+randint = _default.randint
+random = _default.random
+random_integers = _default.random_integers
+random_sample = _default.random_sample
+rayleigh = _default.rayleigh
+seed = _default.seed
+shuffle = _default.shuffle
+standard_cauchy = _default.standard_cauchy
+standard_exponential = _default.standard_exponential
+standard_gamma = _default.standard_gamma
+standard_normal = _default.standard_normal
+standard_t = _default.standard_t
+tomaxint = _default.tomaxint
+triangular = _default.triangular
+uniform = _default.uniform
+vonmises = _default.vonmises
+wald = _default.wald
+weibull = _default.weibull
+zipf = _default.zipf
+
+__all__ = [
+    "Generator",
+    "RandomState",
+    "beta",
+    "binomial",
+    "chisquare",
+    "choice",
+    "default_rng",
+    "dirichlet",
+    "exponential",
+    "f",
+    "gamma",
+    "geometric",
+    "gumbel",
+    "hypergeometric",
+    "integers",
+    "laplace",
+    "logistic",
+    "lognormal",
+    "logseries",
+    "multinomial",
+    "multivariate_hypergeometric",
+    "multivariate_normal",
+    "negative_binomial",
+    "noncentral_chisquare",
+    "noncentral_f",
+    "normal",
+    "pareto",
+    "permutation",
+    "poisson",
+    "power",
+    "randint",
+    "random",
+    "random_integers",
+    "random_sample",
+    "rayleigh",
+    "seed",
+    "shuffle",
+    "standard_cauchy",
+    "standard_exponential",
+    "standard_gamma",
+    "standard_normal",
+    "standard_t",
+    "tomaxint",
+    "triangular",
+    "uniform",
+    "vonmises",
+    "wald",
+    "weibull",
+    "zipf",
+]
 
 
-def __getattr__(name: str) -> Any:
-    raise attribute_error("tessera.array.random", name, globals())
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> Any:
+        raise attribute_error("tessera.array.random", name, globals())

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The shape of a distribution and tests of significance, as dask.array.stats and scipy.stats.
+"""Moments and significance tests, with the names of `dask.array.stats` and `scipy.stats`.
 
-A test gives a delayed pair of its statistic and its p-value. Workers compute the first; the second is
-worked out from that in this process.
+A test returns a delayed pair of its statistic and its p-value. You can unpack the pair before you
+compute it. The statistic is computed like any array, and the p-value is derived from it. The
+t-tests and the tests of skewness and kurtosis are two-sided. SciPy is not needed.
 """
 
 from __future__ import annotations
@@ -14,14 +15,15 @@ import numpy as np
 
 from tessera._delayed import delayed
 from tessera.array import _tails
-from tessera.array._call import make, number_of
+from tessera.array._call import number_of
 from tessera.array._convert import asarray
-from tessera.array._elementwise import FUNCTIONS, where
+from tessera.array._elementwise import where
 from tessera.array._missing import attribute_error
-from tessera.array._reduce import Axis, axes_of, of_some
+from tessera.array._reduce import Axis, of_some
+from tessera.array._stats_moments import _folded, kurtosis, moment, skew
 
 if TYPE_CHECKING:
-    from tessera.array._array import Array
+    pass
 
 __all__ = [
     "chisquare",
@@ -49,58 +51,18 @@ POWERS = {
 
 
 class Significance(NamedTuple):
+    """The computed result of a test. All tests return this class, unlike in SciPy.
+
+    Attributes
+    ----------
+    statistic : float or ndarray
+        The test statistic.
+    pvalue : float or ndarray
+        The p-value.
+    """
+
     statistic: Any
     pvalue: Any
-
-
-def _folded(
-    what: str, a: Any, axis: Axis, nan_policy: str, keepdims: bool = False
-) -> tuple[Array, Any, Array | None]:
-    """The array, its axes, and the elements that count. The policy "raise" looks at them now."""
-    number_of(f"{what}: nan_policy", nan_policy, ("propagate", "omit", "raise"))
-    x = asarray(a)
-    known = FUNCTIONS["equal"](x, x)
-    if nan_policy == "raise" and not known.all():
-        raise ValueError(f"{what}: an element is NaN")
-    return x, (axes_of(axis, x.ndim, what), keepdims), known if nan_policy == "omit" else None
-
-
-def moment(
-    a: Any,
-    moment: int = 1,
-    axis: Axis = 0,
-    nan_policy: str = "propagate",
-    *,
-    keepdims: bool = False,
-) -> Array:
-    """The central moment of that order."""
-    return make.moment(*_folded("moment", a, axis, nan_policy, keepdims), moment, 0)
-
-
-def skew(
-    a: Any,
-    axis: Axis = 0,
-    bias: bool = True,
-    nan_policy: str = "propagate",
-    *,
-    keepdims: bool = False,
-) -> Array:
-    """The skewness; without `bias` corrected for the size of the sample."""
-    return make.skew(*_folded("skew", a, axis, nan_policy, keepdims), bias)
-
-
-def kurtosis(
-    a: Any,
-    axis: Axis = 0,
-    fisher: bool = True,
-    bias: bool = True,
-    nan_policy: str = "propagate",
-    *,
-    keepdims: bool = False,
-) -> Array:
-    """The kurtosis; that of a normal distribution is 0 with `fisher`, else 3."""
-    excess = make.kurtosis(*_folded("kurtosis", a, axis, nan_policy, keepdims), bias)
-    return excess if fisher else excess + 3
 
 
 def _summary(what: str, a: Any, axis: Axis, nan_policy: str = "propagate") -> tuple[Any, Any, Any]:
@@ -120,20 +82,95 @@ _judged = delayed(_judge, nout=2)
 
 
 def ttest_1samp(a: Any, popmean: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
-    """Student's test of whether the mean is `popmean`."""
+    """Test whether the mean of a population equals a given value (Student's t-test).
+
+    Parameters
+    ----------
+    a : array_like
+        The sample.
+    popmean : float or array_like
+        The mean under the null hypothesis.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+    nan_policy : {"propagate", "omit", "raise"}, default "propagate"
+        Whether NaN in the input gives NaN, is left out, or raises ValueError. "raise" computes the
+        input immediately to check it.
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    Dask supports only `nan_policy="propagate"`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> result = da.stats.ttest_1samp(da.arange(5.0), 2.0).compute()
+    >>> float(result.statistic), float(result.pvalue)
+    (0.0, 1.0)
+    """
     n, mean, squares = _summary("ttest_1samp", a, axis, nan_policy)
     return _judged(_tails.student, (mean - popmean) / np.sqrt(squares / (n - 1) / n), n - 1)
 
 
 def ttest_rel(a: Any, b: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
-    """Student's test of whether pairs differ."""
+    """Test whether two paired samples have the same mean (Student's t-test).
+
+    Parameters
+    ----------
+    a : array_like
+        The sample.
+    b : array_like
+        The second sample.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+    nan_policy : {"propagate", "omit", "raise"}, default "propagate"
+        Whether NaN in the input gives NaN, is left out, or raises ValueError. "raise" computes the
+        input immediately to check it.
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    Dask supports only `nan_policy="propagate"`.
+    """
     return ttest_1samp(asarray(a, float) - b, 0, axis, nan_policy)
 
 
 def ttest_ind(
     a: Any, b: Any, axis: Axis = 0, equal_var: bool = True, nan_policy: str = "propagate"
 ) -> Any:
-    """Student's test of whether two samples have one mean; Welch's without `equal_var`."""
+    """Test whether two independent samples have the same mean.
+
+    Parameters
+    ----------
+    a : array_like
+        The sample.
+    b : array_like
+        The second sample.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+    equal_var : bool, default True
+        Whether to assume equal variances (Student's t-test) or not (Welch's t-test).
+    nan_policy : {"propagate", "omit", "raise"}, default "propagate"
+        Whether NaN in the input gives NaN, is left out, or raises ValueError. "raise" computes the
+        input immediately to check it.
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    Dask has no `nan_policy`.
+    """
     m, mean_a, squares_a = _summary("ttest_ind", a, axis, nan_policy)
     n, mean_b, squares_b = _summary("ttest_ind", b, axis, nan_policy)
     if equal_var:
@@ -147,9 +184,29 @@ def ttest_ind(
 
 
 def f_oneway(*samples: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
-    """The analysis of variance: whether all samples have one mean."""
+    """Test whether several samples have the same mean (one-way analysis of variance).
+
+    Parameters
+    ----------
+    *samples : array_like
+        Two or more samples.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+    nan_policy : {"propagate", "omit", "raise"}, default "propagate"
+        Whether NaN in the input gives NaN, is left out, or raises ValueError. "raise" computes the
+        input immediately to check it.
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    Dask has no `axis` or `nan_policy`.
+    """
     if len(samples) < 2:
-        raise TypeError("f_oneway: of two samples at least")
+        raise TypeError("f_oneway: at least two samples are required")
     groups = [_summary("f_oneway", sample, axis, nan_policy) for sample in samples]
     total = sum(n for n, _, _ in groups)
     middle = sum(n * mean for n, mean, _ in groups) / total
@@ -161,7 +218,31 @@ def f_oneway(*samples: Any, axis: Axis = 0, nan_policy: str = "propagate") -> An
 def power_divergence(
     f_obs: Any, f_exp: Any = None, ddof: Any = 0, axis: Axis = 0, lambda_: Any = None
 ) -> Any:
-    """Cressie and Read's test of whether counts are as expected, by default all equal."""
+    """Test whether counts match the expected ones, with a Cressie-Read statistic.
+
+    Parameters
+    ----------
+    f_obs : array_like
+        The observed counts.
+    f_exp : array_like, optional
+        The expected counts. By default all categories are equally likely.
+    ddof : int or array_like, default 0
+        The p-value uses `k - 1 - ddof` degrees of freedom for k categories.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+    lambda_ : float or str, optional
+        The power of the statistic, or one of "pearson" (1, the default), "log-likelihood" (0),
+        "freeman-tukey" (-1/2), "mod-log-likelihood" (-1), "neyman" (-2) and "cressie-read" (2/3).
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    Unlike SciPy, Tessera does not check that the observed and expected counts have the same sum.
+    """
     if isinstance(lambda_, str):
         number_of("power_divergence: lambda_", lambda_, tuple(POWERS))
     power = 1 if lambda_ is None else POWERS.get(lambda_, lambda_)
@@ -179,7 +260,28 @@ def power_divergence(
 
 
 def chisquare(f_obs: Any, f_exp: Any = None, ddof: Any = 0, axis: Axis = 0) -> Any:
-    """Pearson's test of whether counts are as expected."""
+    """Test whether counts match the expected ones (Pearson's chi-square test).
+
+    Parameters
+    ----------
+    f_obs : array_like
+        The observed counts.
+    f_exp : array_like, optional
+        The expected counts. By default all categories are equally likely.
+    ddof : int or array_like, default 0
+        The p-value uses `k - 1 - ddof` degrees of freedom for k categories.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    Unlike SciPy, Tessera does not check that the observed and expected counts have the same sum.
+    """
     return power_divergence(f_obs, f_exp, ddof, axis)
 
 
@@ -206,20 +308,82 @@ def _kurtosis_score(a: Any, axis: Axis, nan_policy: str) -> Any:
 
 
 def skewtest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
-    """Whether the skewness is that of a normal distribution."""
+    """Test whether the skewness is that of a normal distribution.
+
+    Parameters
+    ----------
+    a : array_like
+        The sample.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+    nan_policy : {"propagate", "omit", "raise"}, default "propagate"
+        Whether NaN in the input gives NaN, is left out, or raises ValueError. "raise" computes the
+        input immediately to check it.
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    The result is NaN for fewer than 8 observations. Dask supports only `nan_policy="propagate"`.
+    """
     return _judged(_tails.normal, _skew_score(a, axis, nan_policy))
 
 
 def kurtosistest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
-    """Whether the kurtosis is that of a normal distribution."""
+    """Test whether the kurtosis is that of a normal distribution.
+
+    Parameters
+    ----------
+    a : array_like
+        The sample.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+    nan_policy : {"propagate", "omit", "raise"}, default "propagate"
+        Whether NaN in the input gives NaN, is left out, or raises ValueError. "raise" computes the
+        input immediately to check it.
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    The result is NaN for fewer than 5 observations. Dask supports only `nan_policy="propagate"`.
+    """
     return _judged(_tails.normal, _kurtosis_score(a, axis, nan_policy))
 
 
 def normaltest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
-    """Whether both are."""
+    """Test whether both skewness and kurtosis are those of a normal distribution.
+
+    Parameters
+    ----------
+    a : array_like
+        The sample.
+    axis : int, tuple of int or None, default 0
+        The axes of the observations. None means all axes.
+    nan_policy : {"propagate", "omit", "raise"}, default "propagate"
+        Whether NaN in the input gives NaN, is left out, or raises ValueError. "raise" computes the
+        input immediately to check it.
+
+    Returns
+    -------
+    Delayed
+        A delayed `Significance` with the fields `statistic` and `pvalue`.
+
+    Notes
+    -----
+    The result is NaN for fewer than 8 observations. Dask supports only `nan_policy="propagate"`.
+    """
     both = _skew_score(a, axis, nan_policy) ** 2 + _kurtosis_score(a, axis, nan_policy) ** 2
     return _judged(_tails.chi_square, both, 2)
 
 
-def __getattr__(name: str) -> Any:
-    raise attribute_error("tessera.array.stats", name, __all__)
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> Any:
+        raise attribute_error("tessera.array.stats", name, __all__)
