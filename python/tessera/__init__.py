@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Chunked lazy arrays, computed by the threads of this process or by a cluster.
+"""Chunked lazy arrays and tasks, computed by the threads of this process or by a cluster.
 
-import tessera.array as da
+The arrays are in `tessera.array`, and clusters in `tessera.distributed`. This module has the
+functions that Dask has at its top level, such as `compute` and `delayed`, and the `task` decorator
+of the task queue.
 
-x = da.random.normal(size=(10000, 10000), chunks=(1000, 1000))
-result = x.mean(axis=0).compute()  # a NumPy array
+Examples
+--------
+>>> import tessera.array as da
+>>> x = da.ones((1000, 1000), chunks=(100, 100))
+>>> float(x.sum().compute())
+1000000.0
 """
 
 from __future__ import annotations
@@ -18,6 +24,8 @@ from tessera import config as config
 from tessera._core import version as __version__
 
 if TYPE_CHECKING:
+    from tessera import base as base
+    from tessera import utils as utils
     from tessera._delayed import delayed as delayed
     from tessera.array import compute as compute
     from tessera.array import persist as persist
@@ -41,16 +49,27 @@ _HOMES = {
 }
 
 
-def __getattr__(name: str) -> Any:
-    if name in _HOMES:
-        return getattr(importlib.import_module(f"tessera.{_HOMES[name]}"), name)
-    if name in ("base", "utils"):
-        return importlib.import_module(f"tessera.{name}")
-    raise AttributeError(f"tessera has no {name}")
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> Any:
+        if name in _HOMES:
+            return getattr(importlib.import_module(f"tessera.{_HOMES[name]}"), name)
+        if name in ("base", "utils"):
+            return importlib.import_module(f"tessera.{name}")
+        raise AttributeError(f"module 'tessera' has no attribute {name!r}")
 
 
 def load_ipython_extension(shell: object) -> None:
-    """`%load_ext tessera` serves Dask's module names, as `python -m tessera` does."""
+    """Make `import dask` load Tessera in an IPython session.
+
+    IPython calls this function for `%load_ext tessera`, which has the same effect as running a
+    program with `python -m tessera`. Load the extension before you import Dask.
+
+    Parameters
+    ----------
+    shell : InteractiveShell
+        The IPython shell. It is not used.
+    """
     importlib.import_module("tessera._served").install()
 
 

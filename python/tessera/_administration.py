@@ -16,33 +16,37 @@ import shutil
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, ParamSpec, cast
 
 from tessera import _core, _tickets
 from tessera._calls import pickled, serving
 from tessera._calls.dispatch import Dispatcher
-from tessera._clients import get_client
 from tessera._durations import seconds_of
 from tessera._executors import Executor, Loop
-from tessera._keywords import warn_unknown
 
 SETTLE_SECONDS = 0.25
 
+P = ParamSpec("P")
 
-def awaitable(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Make a method return a coroutine if its client is asynchronous, or `asynchronous` is true."""
+
+def awaitable(method: Callable[P, Any]) -> Callable[P, Any]:
+    """Make a method return a coroutine if its client is asynchronous, or `asynchronous` is true.
+
+    The method declares that keyword, so that help() and editors show it, but never receives it.
+    """
+    call: Callable[..., Any] = method
 
     @functools.wraps(method)
     def either(self: Any, /, *args: Any, asynchronous: bool | None = None, **kwargs: Any) -> Any:
         if not (asynchronous or self.asynchronous):
-            return method(self, *args, **kwargs)
+            return call(self, *args, **kwargs)
         import asyncio
 
-        return asyncio.to_thread(method, self, *args, **kwargs)
+        return asyncio.to_thread(call, self, *args, **kwargs)
 
-    return either
+    return cast("Callable[P, Any]", either)
 
 
 class Workers(list[dict[str, Any]]):
@@ -118,24 +122,43 @@ class Administration:
 
     @property
     def asynchronous(self) -> bool:
-        """Whether methods that wait return awaitables here."""
+        """Whether methods that wait return awaitables in the current context."""
         return self._dispatcher.awaits()
 
     @property
     def status(self) -> str:
-        """Either "running" or "closed"."""
+        """The state of the client: "running" or "closed"."""
         return "closed" if self.session.closed else "running"
 
     @property
     def scheduler(self) -> Any:
-        """An object with the scheduler's `address`."""
+        """An object whose attribute `address` is the scheduler's address.
+
+        Unlike in Dask, it has no methods.
+        """
         return SimpleNamespace(address=self._dispatcher.status(float("inf"))["address"])
 
     def _is_at(self, address: str) -> bool:
         return address in (self._dispatcher.address, self.scheduler.address)
 
     def scheduler_info(self, n_workers: int = -1) -> dict[str, Any]:
-        """What `tessera status --json` prints, with at most `n_workers` workers if that is given."""
+        """Return the state of the scheduler and its workers.
+
+        Parameters
+        ----------
+        n_workers : int, default -1
+            The maximum number of workers to list. A negative number lists all.
+
+        Returns
+        -------
+        dict
+            The data that `tessera status --json` prints.
+
+        Notes
+        -----
+        The keys differ from Dask's. The entry "workers" is a list, but it also has `keys`, `values`
+        and `items`, and can be indexed by address like Dask's dict.
+        """
         # A compute returns a moment before the scheduler learns that its result has arrived.
         deadline = _tickets.Deadline(SETTLE_SECONDS)
         while True:
@@ -148,7 +171,7 @@ class Administration:
 
     @property
     def dashboard_link(self) -> str | None:
-        """Where a browser finds the scheduler's page."""
+        """The URL of the dashboard, or None if there is none."""
         link: str | None = self.scheduler_info()["page"]
         return link
 
@@ -163,8 +186,26 @@ class Administration:
         return list(rows)
 
     @awaitable
-    def wait_for_workers(self, n_workers: int, timeout: Any = None) -> None:
-        """Wait until the cluster has at least `n_workers` workers."""
+    def wait_for_workers(
+        self, n_workers: int, timeout: Any = None, *, asynchronous: bool | None = None
+    ) -> None:
+        """Wait until the cluster has a number of workers.
+
+        Parameters
+        ----------
+        n_workers : int
+            The minimum number of workers.
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Raises
+        ------
+        TimeoutError
+            If they do not join in time.
+        """
         if not isinstance(n_workers, int) or n_workers < 1:
             raise ValueError(f"`n_workers` must be a positive integer, not {n_workers!r}")
         self._await_workers(n_workers, timeout)
@@ -187,8 +228,23 @@ class Administration:
         return [known[name] for name in names]
 
     @awaitable
-    def nthreads(self, workers: Any = None) -> dict[str, int]:
-        """The number of threads of each worker, by its address."""
+    def nthreads(self, workers: Any = None, *, asynchronous: bool | None = None) -> dict[str, int]:
+        """Return the number of threads of each worker.
+
+        Parameters
+        ----------
+        workers : str, int or list, optional
+            The addresses or names of the workers to use, or their numbers in a local cluster. The
+            default is all workers.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        dict
+            The numbers, by the addresses of the workers.
+        """
         return {row["address"]: row["threads"] for row in self._workers(workers)}
 
     ncores = nthreads
@@ -198,7 +254,7 @@ class Administration:
         send, rows = self._dispatcher.pickled, self._workers(workers)
         if not self._dispatcher.may_pickle() or not all(row["allows_pickle"] for row in rows):
             raise PermissionError(
-                "run: it sends code, so the workers need --allow-pickle; if only some have it, "
+                "run: this sends code, so the workers need --allow-pickle; if only some have it, "
                 "select those with workers="
             )
         counts = [send(_runner_count, (), {}, name=pickled.name_at(row["name"], 0)) for row in rows]
@@ -220,17 +276,52 @@ class Administration:
         wait: bool = True,
         nanny: bool = False,
         on_error: str = "raise",
+        asynchronous: bool | None = None,
         **kwargs: Any,
     ) -> dict[str, Any] | None:
-        """Call a function in each runner of the workers at once, without waiting for their tasks.
+        """Call a function on the workers immediately, without waiting for their tasks.
 
-        Returns the result of each worker's first runner, by the worker's address. A parameter
-        `dask_worker` receives what get_worker() returns.
+        The function is pickled, so the workers must allow that.
+
+        Parameters
+        ----------
+        function : callable
+            The function. If it has a parameter `dask_worker`, that receives the result of
+            `get_worker`.
+        *args
+            Its positional arguments.
+        workers : str, int or list, optional
+            The addresses or names of the workers to use, or their numbers in a local cluster. The
+            default is all workers.
+        wait : bool, default True
+            Whether to wait for the results.
+        nanny : bool, default False
+            Not supported. True raises NotImplementedError.
+        on_error : {"raise", "return", "ignore"}, default "raise"
+            Whether an exception is raised, returned as the worker's result, or causes the worker to
+            be left out.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+        **kwargs
+            Its keyword arguments.
+
+        Returns
+        -------
+        dict or None
+            One result per worker, by address. None if `wait` is false.
+
+        Notes
+        -----
+        Unlike in Dask, a worker runs calls in several processes. The function is called in each of
+        them, and the result is that of the first.
         """
         if nanny:
             raise NotImplementedError("run: the option 'nanny' is not supported")
         if on_error not in ("raise", "return", "ignore"):
-            raise ValueError(f"run: on_error is 'raise', 'return' or 'ignore', not {on_error!r}")
+            raise ValueError(
+                f"run: on_error must be 'raise', 'return' or 'ignore', not {on_error!r}"
+            )
         started = self._run_everywhere((_run_function, function, args, kwargs), workers)
         results = {}
         for address, runs in started.items() if wait else ():
@@ -242,8 +333,30 @@ class Administration:
         return results if wait else None
 
     @awaitable
-    def upload_file(self, filename: str | os.PathLike[str], load: bool = True) -> None:
-        """Make a .py, .zip or .egg file importable here and in the runners that exist now."""
+    def upload_file(
+        self,
+        filename: str | os.PathLike[str],
+        load: bool = True,
+        *,
+        asynchronous: bool | None = None,
+    ) -> None:
+        """Make a Python file or archive importable on the workers and in this process.
+
+        Parameters
+        ----------
+        filename : str or path
+            A .py, .zip or .egg file.
+        load : bool, default True
+            Whether to import a .py file, or reload it if it was imported before.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Notes
+        -----
+        The workers must allow pickle. Unlike in Dask, workers that join later do not receive the
+        file. It is not visible to functions on chunks.
+        """
         path = pathlib.Path(filename).expanduser()
         call = (_install, path.name, path.read_bytes(), load)
         for runs in self._run_everywhere(call).values():
@@ -252,10 +365,35 @@ class Administration:
         _install(*call[1:])
 
     @awaitable
-    def restart(self, timeout: Any = None, wait_for_workers: bool = True) -> Any:
-        """Replace the workers of a LocalCluster, and cancel the futures of this client.
+    def restart(
+        self,
+        timeout: Any = None,
+        wait_for_workers: bool = True,
+        *,
+        asynchronous: bool | None = None,
+    ) -> Any:
+        """Replace the workers of a `LocalCluster`, and cancel the futures of this client.
 
-        Tasks that have a name go on, as they do whenever a worker is replaced.
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            How long to wait for the new workers. The default is the client's timeout, but at least
+            30 seconds.
+        wait_for_workers : bool, default True
+            Whether to wait until all new workers have joined.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        Client
+            This client.
+
+        Notes
+        -----
+        Unlike in Dask, other kinds of cluster raise NotImplementedError. Tasks that were called by
+        name are not cancelled; they run again on the new workers.
         """
         if not hasattr(self.cluster, "restart"):
             raise NotImplementedError("restart: only the workers of a LocalCluster can be replaced")
@@ -270,11 +408,27 @@ class Administration:
 
     @functools.cached_property
     def loop(self) -> Loop:
-        """The client's event loop, which starts when it is first used."""
+        """The client's event loop, which starts on its own thread when it is first used."""
         return Loop()
 
     def sync(self, func: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-        """Run a coroutine function, in which the client is asynchronous, and return its result."""
+        """Run a coroutine function on the client's event loop, and wait for its result.
+
+        Parameters
+        ----------
+        func : callable
+            The coroutine function. Inside it, the methods of the client return awaitables.
+        *args
+            Its positional arguments.
+        **kwargs
+            Its keyword arguments. `callback_timeout` limits the wait, and `asynchronous=True`
+            returns a coroutine instead of waiting.
+
+        Returns
+        -------
+        object
+            The result of the coroutine.
+        """
         import asyncio
 
         timeout = seconds_of(kwargs.pop("callback_timeout", None))
@@ -286,7 +440,18 @@ class Administration:
         return run() if is_awaited else self.loop.submit(run).result()
 
     def get_executor(self, **kwargs: Any) -> concurrent.futures.Executor:
-        """Return an executor of concurrent.futures. The keywords are options of submit()."""
+        """Return a `concurrent.futures.Executor` that submits its calls to this client.
+
+        Parameters
+        ----------
+        **kwargs
+            The options `pure`, `workers`, `allow_other_workers` and `retries` of `submit`.
+
+        Returns
+        -------
+        concurrent.futures.Executor
+            The executor. Shutting it down does not close the client.
+        """
         if unknown := kwargs.keys() - {"pure", "workers", "allow_other_workers", "retries"}:
             raise TypeError(f"get_executor: unsupported arguments {sorted(unknown)}")
         return Executor(self, kwargs)
@@ -299,43 +464,3 @@ class Administration:
         link = f', <a href="{page}" target="_blank">dashboard</a>' if page else ""
         table = _table(info["workers"], ("name", "address", "threads", "memory_limit_bytes"))
         return f"<h3>Client</h3><p>{html.escape(info['address'])}{link}</p>{table}"
-
-
-def _report(before: dict[str, Any], after: dict[str, Any]) -> str:
-    old = {job["id"] for job in before["finished"]}
-    counts = {row["name"]: row for row in before["functions"]}
-    functions = [
-        row
-        | {k: row[k] - counts.get(row["name"], {k: 0})[k] for k in ("done", "failed", "retried")}
-        for row in after["functions"]
-    ]
-    jobs = ("operation", "site", "status", "seconds", "tasks_done", "peak_bytes_measured")
-    sections = {
-        "Latest computes": _table([job for job in after["finished"] if job["id"] not in old], jobs),
-        "Calls": _table(
-            [row for row in functions if row["done"] or row["failed"]],
-            ("name", "done", "failed", "retried"),
-        ),
-        "Workers": _table(after["workers"], ("name", "threads", "tasks_done", "fetched_bytes")),
-    }
-    seconds, tasks = (after[name] - before[name] for name in ("seconds", "tasks_done"))
-    body = "".join(f"<h2>{title}</h2>{table}" for title, table in sections.items())
-    return (
-        '<!DOCTYPE html><meta charset="utf-8"><title>Performance report</title>'
-        f"<h1>Performance report</h1><p>{seconds:.3f} s, {tasks} tasks of arrays</p>{body}\n"
-    )
-
-
-@contextlib.contextmanager
-def performance_report(
-    filename: str | os.PathLike[str] = "dask-report.html", **options: Any
-) -> Iterator[None]:
-    """Write a page with the computes and the calls that the cluster ran in a with-statement."""
-    warn_unknown("performance_report", options, ("stacklevel", "mode"))
-    client = get_client()
-    before = Administration.scheduler_info(client)
-    try:
-        yield
-    finally:
-        page = _report(before, Administration.scheduler_info(client))
-        pathlib.Path(filename).expanduser().write_text(page, encoding="utf-8")

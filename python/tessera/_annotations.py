@@ -37,9 +37,30 @@ def annotated() -> dict[str, Any]:
 
 @contextlib.contextmanager
 def annotate(**annotations: Any) -> Iterator[None]:
-    """Set `retries` and `priority` of the calls that are delayed or submitted in a with-statement.
+    """Set options for the calls that are delayed or submitted in a `with` block.
 
-    Other annotations, and functions in place of numbers, have no effect and cause a warning.
+    Parameters
+    ----------
+    **annotations
+        `retries` is the number of times that a failed call is repeated. Calls with a higher
+        `priority` start first. Other annotations, and functions in place of numbers, have no effect
+        and cause a warning.
+
+    Yields
+    ------
+    None
+        The options apply until the block ends. Inner blocks override outer ones.
+
+    Notes
+    -----
+    The options apply to submitted calls and to delayed calls that run on workers. Unlike in Dask,
+    they do not apply to the tasks of arrays.
+
+    Examples
+    --------
+    >>> import tessera
+    >>> with tessera.annotate(priority=10):
+    ...     urgent = tessera.delayed(sum)([1, 2])
     """
     options = {k: v for k, v in annotations.items() if k in QUEUE_OPTIONS and not callable(v)}
     warn_unknown("annotate", [name for name in annotations if name not in options])

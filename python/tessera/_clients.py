@@ -27,14 +27,50 @@ os.register_at_fork(after_in_child=_opened.clear)
 
 
 def default_client(c: Client | None = None) -> Client:
-    """Return the open client that was made last, unless it has set_as_default=False."""
+    """Return the most recently opened client that is a default client.
+
+    Parameters
+    ----------
+    c : Client, optional
+        If given, this client is returned.
+
+    Returns
+    -------
+    Client
+        The client.
+
+    Raises
+    ------
+    ValueError
+        If no default client is open.
+    """
     if client := c or next(filter(None, (one() for one in reversed(defaults))), None):
         return client
     raise ValueError("No clients found: start one with Client()")
 
 
 def get_client(address: str | None = None, timeout: Any = None) -> Client:
-    """Return the current client. Inside a call, that is a client of the call's own cluster."""
+    """Return the current client, or a client for an address.
+
+    Inside a submitted or delayed call, the result is a client of the cluster that runs the call.
+
+    Parameters
+    ----------
+    address : str, optional
+        A scheduler's address or connection file. An open client of that scheduler is reused.
+    timeout : float, str or timedelta, optional
+        How long to wait for a new connection. The default is 10 seconds.
+
+    Returns
+    -------
+    Client
+        The client.
+
+    Raises
+    ------
+    ValueError
+        If there is no current client and no address.
+    """
     worker = serving.task.worker
     if address is None and (client := current.get() or (worker and worker._client())):
         return client
@@ -56,7 +92,20 @@ def get_client(address: str | None = None, timeout: Any = None) -> Client:
 
 @contextlib.contextmanager
 def worker_client(timeout: Any = None, separate_thread: bool = True) -> Iterator[Client]:
-    """Provide a client inside a call, which leaves its place to other calls meanwhile."""
+    """Provide a client inside a call, for a `with` block that submits further calls.
+
+    Parameters
+    ----------
+    timeout : float, str or timedelta, optional
+        How long to wait for a new connection. The default is 10 seconds.
+    separate_thread : bool, default True
+        Whether to `secede` during the block, so that the worker can start another call.
+
+    Yields
+    ------
+    Client
+        A client of the cluster that runs the call.
+    """
     get_worker()
     client = get_client(timeout=timeout)
     if separate_thread:

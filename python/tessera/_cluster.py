@@ -13,12 +13,15 @@ import socket
 import time
 import weakref
 from collections.abc import Generator
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 from tessera import _core, _pickling
 from tessera._administration import Workers
 from tessera._daemons import Room
 from tessera._keywords import warn
+
+if TYPE_CHECKING:
+    from tessera.distributed import Client
 
 START_SECONDS = 30.0
 
@@ -100,48 +103,77 @@ class Cluster:
 
     @property
     def worker_count(self) -> int:
-        """The number of workers that are children of this process."""
+        """The number of workers that are child processes of this process."""
         return max(0, len(self._room.daemons) - 1)
 
-    def get_client(self) -> Any:
-        """Return a new client of this cluster."""
-        return importlib.import_module(
-            "distributed" if _pickling.is_serving_dask else "tessera.distributed"
-        ).Client(self)
+    def get_client(self) -> Client:
+        """Connect a new client to this cluster.
+
+        Returns
+        -------
+        Client
+            The client, which becomes the default one.
+        """
+        home = "distributed" if _pickling.is_serving_dask else "tessera.distributed"
+        client: Client = importlib.import_module(home).Client(self)
+        return client
 
     @property
     def workers(self) -> dict[str, dict[str, Any]]:
-        """The status of the workers that have joined, by their names."""
+        """The status of each worker that has joined, by name."""
         return {worker["name"]: worker for worker in self._status()["workers"]}
 
     @property
     def scheduler_info(self) -> dict[str, Any]:
-        """What `Client.scheduler_info()` returns."""
+        """The state of the scheduler, as `Client.scheduler_info` returns it."""
         status = self._status()
         return status | {"workers": Workers(status["workers"])}
 
     @property
     def dashboard_link(self) -> str:
-        """Where a browser finds the scheduler's page; empty if there is none."""
+        """The URL of the dashboard, or an empty string if there is none."""
         return str(self._status()["page"] or "")
 
     def get_logs(self) -> dict[str, str]:
-        """Return what the scheduler and the workers wrote."""
+        """Return the logs of the scheduler and the workers.
+
+        Returns
+        -------
+        dict
+            The text of each log file, by the name of its program.
+        """
         paths = sorted(pathlib.Path(self._room.path).glob("*.log"))
         return {path.stem: path.read_text(errors="replace") for path in paths}
 
     @property
     def scheduler_address(self) -> str:
-        """Where programs reach the scheduler."""
+        """The address at which the scheduler listens."""
         with open(self.scheduler_file, encoding="utf-8") as file:
             return str(json.load(file)["address"])
 
     def logs(self) -> str:
-        """What the daemons wrote."""
+        """Return all logs as one text.
+
+        Returns
+        -------
+        str
+            The values of `get_logs`, joined.
+        """
         return "".join(self.get_logs().values())
 
     def close(self, timeout: float | None = None) -> Any:
-        """Ends the daemons. With `asynchronous=True`, the result can be awaited."""
+        """Stop the scheduler and the workers.
+
+        Parameters
+        ----------
+        timeout : float, optional
+            Accepted for compatibility with Dask. It has no effect.
+
+        Returns
+        -------
+        cluster or None
+            If the cluster is asynchronous, the cluster itself, so that you can await the call.
+        """
         self._finalizer()
         return self if self.asynchronous else None
 

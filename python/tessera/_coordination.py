@@ -1,158 +1,39 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Dask's Lock, Semaphore, Event, Variable and Queue, made of the messages of the scheduler.
+"""Dask's Lock, Semaphore, Event, Variable and Queue, built on the scheduler's messages.
 
-Objects with equal names are the same object, in any process of the cluster. Their values are plain
-data or futures. They use a connection of their own, so that functions on chunks may use them while
-the client's connection is busy with the compute.
+They use their own connection, so that functions on chunks can use them while the client's
+connection is busy with the computation.
 """
 
 from __future__ import annotations
 
-import concurrent.futures
 import contextlib
-import os
-import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, Self
 
-from tessera import _core, _tickets
 from tessera._administration import awaitable
-from tessera._clients import get_client
-from tessera._durations import seconds_of
 from tessera._futures import attached, reference_to
+from tessera._named import _Counted, _Shared
 from tessera._values import Promise
-
-_sessions: dict[str, _core.Session] = {}
-_lock = threading.Lock()
-os.register_at_fork(after_in_child=_sessions.clear)
-
-
-def close_sessions(address: str) -> None:
-    if (session := _sessions.pop(address, None)) is not None:
-        session.close()
-
-
-def _outside(function: Callable[..., Any], *args: Any) -> Any:
-    """The thread of a function on chunks may not use a session that other threads use."""
-    if not _core.is_called_back():
-        return function(*args)
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        return pool.submit(function, *args).result()
-
-
-def _session_at(address: str) -> _core.Session:
-    with _lock:
-        if address not in _sessions:
-            _sessions[address] = _core.Session(address)
-        return _sessions[address]
-
-
-class _Shared:
-    """Something that has a name on the scheduler."""
-
-    def __init__(self, name: Any = None, client: Any = None) -> None:
-        self.name = (
-            f"{type(self).__name__.lower()}-{os.urandom(16).hex()}" if name is None else name
-        )
-        self._address: str | None = None
-        self._awaits: Callable[[], bool] = bool
-        with contextlib.suppress(ValueError):  # there may be a client by the time it is used
-            self._connect(client)
-
-    def _connect(self, client: Any = None) -> str:
-        dispatcher = (client or _outside(get_client))._dispatcher
-        self._address, self._awaits = dispatcher.address, dispatcher.awaits
-        return str(dispatcher.address)
-
-    def __getstate__(self) -> dict[str, Any]:
-        return vars(self) | {"_awaits": bool}
-
-    def __dask_tokenize__(self) -> Any:
-        return type(self).__name__, self.name
-
-    def __await__(self) -> Any:
-        async def itself() -> Any:
-            return self
-
-        return itself().__await__()
-
-    @property
-    def asynchronous(self) -> bool:
-        return self._awaits()
-
-    def _call(self, function: Callable[[_core.Session, str], Any], part: str) -> Any:
-        own = os.environ.get("TESSERA_SCHEDULER") if "TESSERA_RUNNER" in os.environ else None
-        address = own or self._address or self._connect()
-        name = f"tessera.{type(self).__name__}.{part}:{self.name!r}"
-        if len(name.encode()) > 255:
-            from tessera._tokens import tokenize
-
-            name = f"tessera.{tokenize(name)}"
-        return _outside(lambda: function(_session_at(address), name))
-
-    def _post(self, part: str, value: Any, *, publishes: bool = False) -> None:
-        self._call(lambda home, name: _core.post(home, name, value, publishes), part)
-
-    def _open(self, how: str, part: str) -> _tickets.Ticket:
-        def ticket(home: _core.Session, name: str) -> _tickets.Ticket:
-            return _tickets.Ticket(home, _core.ticket_open(home, how, name))
-
-        return self._call(ticket, part)  # type: ignore[no-any-return]
-
-    def _take(self, how: str, part: str, timeout: Any = None) -> Any:
-        """Return the value, or None after the timeout."""
-        ticket = self._open(how, part)
-        try:
-            _tickets.wait_for_any([ticket], seconds_of(timeout))
-        finally:
-            _core.ticket_cancel(ticket.handle)  # after Ctrl-C it would swallow the next message
-        return None if ticket.cancel() else ticket.outcome()
-
-    def _is_first(self, value: Any = None) -> tuple[bool, Any]:
-        """Whether no other object of this name has asked before, and the `value` of one that has.
-
-        A lookup gets the first value that exists after it, which is its own only for the first.
-        """
-        ticket, own = self._open("lookup", "made"), os.urandom(16)
-        self._post("made", (own, value), publishes=True)
-        theirs, found = ticket.outcome()
-        if found != value:
-            self._post("made", (theirs, found), publishes=True)
-        return theirs == own, found
-
-
-class _Counted(_Shared):
-    """Has a count, which is a message that one process at a time takes and puts back."""
-
-    _is_made = False
-
-    def _make(self, size: int) -> None:
-        """Make sure that the count, and `size` places, exist."""
-        if not self._is_made:
-            is_first, found = self._is_first(size)
-            if found != size:
-                raise ValueError(f"{type(self).__name__} {self.name!r} has the size {found}")
-            if is_first:
-                self._post("count", 0)
-                self._post("places", size) if size else None
-            self._is_made = True
-
-    def _count(self, change: int = 0) -> int:
-        count: int = self._take("receive", "count") + change
-        self._post("count", count)
-        return count
-
-    def _take_place(self, timeout: Any) -> bool:
-        """A message stands for one or more free places."""
-        if (free := self._take("receive", "places", timeout)) is None:
-            return False
-        if free > 1:
-            self._post("places", free - 1)
-        return True
 
 
 class Semaphore(_Counted):
-    """Lets at most `max_leases` holders in at once. A holder that dies does not release it."""
+    """A semaphore that limits how many holders in a cluster can proceed at once.
+
+    You can use it in a `with` statement, and pass it to calls and to functions on chunks.
+
+    Parameters
+    ----------
+    max_leases : int, default 1
+        The maximum number of holders. It must be the same for all objects with this name.
+    name : str, optional
+        The name on the scheduler. Objects of this class with equal names share their state in all
+        processes of the cluster. The default is a new random name.
+
+    Notes
+    -----
+    Unlike in Dask, leases do not expire, so a holder that dies does not release the semaphore.
+    """
 
     def __init__(self, max_leases: int = 1, name: Any = None) -> None:
         super().__init__(name)
@@ -169,13 +50,44 @@ class Semaphore(_Counted):
         return is_held
 
     @awaitable
-    def acquire(self, timeout: Any = None) -> bool:
-        """Wait for a place, and return whether there was one in time."""
+    def acquire(self, timeout: Any = None, *, asynchronous: bool | None = None) -> bool:
+        """Wait for a free lease, and take it.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        bool
+            False if none became free in time.
+        """
         return self._acquire(timeout)
 
     @awaitable
-    def release(self) -> bool:
-        """Give a place back."""
+    def release(self, *, asynchronous: bool | None = None) -> bool:
+        """Return a lease. Any process may do that, not only the holder.
+
+        Parameters
+        ----------
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        bool
+            Always True.
+
+        Raises
+        ------
+        RuntimeError
+            If no lease is held.
+        """
         self._make(self.max_leases)
         if self._count(-1) < 0:
             self._count(1)
@@ -184,13 +96,25 @@ class Semaphore(_Counted):
         return True
 
     @awaitable
-    def get_value(self) -> int:
-        """The number of holders."""
+    def get_value(self, *, asynchronous: bool | None = None) -> int:
+        """Count the leases that are held.
+
+        Parameters
+        ----------
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        int
+            The number of holders.
+        """
         self._make(self.max_leases)
         return min(self._count(), self.max_leases)
 
     def close(self) -> None:
-        """Accepted for Dask's programs. The name stays on the scheduler."""
+        """Do nothing. Unlike in Dask, the name remains until the scheduler stops."""
 
     def __enter__(self) -> Self:
         self._acquire(None)
@@ -208,42 +132,140 @@ class Semaphore(_Counted):
 
 
 class Lock(Semaphore):
-    """A lock for all processes of a cluster. It can be pickled."""
+    """A lock that is shared by all processes of a cluster.
+
+    You can use it in a `with` statement, and pass it to calls and to functions on chunks.
+
+    Parameters
+    ----------
+    name : str, optional
+        The name on the scheduler. Objects of this class with equal names share their state in all
+        processes of the cluster. The default is a new random name.
+    client : Client, optional
+        The client whose cluster to use. The default is the current one.
+
+    Notes
+    -----
+    Unlike in Dask, a holder that dies does not release the lock.
+    """
 
     def __init__(self, name: Any = None, client: Any = None) -> None:
         _Shared.__init__(self, name, client)
         self.max_leases = 1
 
     @awaitable
-    def acquire(self, blocking: bool = True, timeout: Any = None) -> bool:
-        """Wait for the lock, and return whether it was free in time."""
+    def acquire(  # type: ignore[override]
+        self, blocking: bool = True, timeout: Any = None, *, asynchronous: bool | None = None
+    ) -> bool:
+        """Acquire the lock.
+
+        Parameters
+        ----------
+        blocking : bool, default True
+            Whether to wait if the lock is held. If false, you cannot give a timeout.
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        bool
+            Whether the lock was acquired.
+        """
         if not blocking and timeout is not None:
             raise ValueError("can't specify a timeout for a non-blocking call")
         return self._acquire(timeout if blocking else 0)
 
     @awaitable
-    def locked(self) -> bool:
+    def locked(self, *, asynchronous: bool | None = None) -> bool:
+        """Return whether the lock is held.
+
+        Parameters
+        ----------
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        bool
+            True if any process holds it.
+        """
         return bool(self.get_value())
 
 
 class Event(_Shared):
-    """A flag that any process of a cluster can wait for."""
+    """A flag that any process of a cluster can set, clear and wait for.
+
+    Parameters
+    ----------
+    name : str, optional
+        The name on the scheduler. Events with equal names are the same flag. The default is a new
+        random name.
+    client : Client, optional
+        The client whose cluster to use. The default is the current one.
+    """
 
     @awaitable
-    def set(self) -> None:
+    def set(self, *, asynchronous: bool | None = None) -> None:
+        """Set the flag, and wake all who wait for it.
+
+        Parameters
+        ----------
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+        """
         self._post("flag", True, publishes=True)
 
     @awaitable
-    def clear(self) -> None:
+    def clear(self, *, asynchronous: bool | None = None) -> None:
+        """Clear the flag.
+
+        Parameters
+        ----------
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+        """
         self._post("flag", None, publishes=True)
 
     @awaitable
-    def is_set(self) -> bool:
+    def is_set(self, *, asynchronous: bool | None = None) -> bool:
+        """Return whether the flag is set.
+
+        Parameters
+        ----------
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        bool
+            The current state.
+        """
         return bool(self._take("lookup", "flag", 0))
 
     @awaitable
-    def wait(self, timeout: Any = None) -> bool:
-        """Wait until the flag is set, and return whether that was in time."""
+    def wait(self, timeout: Any = None, *, asynchronous: bool | None = None) -> bool:
+        """Wait until the flag is set.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        bool
+            False if it was not set in time.
+        """
         return bool(self._take("lookup", "flag", timeout))
 
 
@@ -253,28 +275,82 @@ def _wrapped(value: Any) -> tuple[bool, Any]:
 
 def _unwrapped(message: tuple[bool, Any] | None, what: str) -> Any:
     if message is None:
-        raise TimeoutError(f"{what}: there was no value in time")
+        raise TimeoutError(f"{what}: no value arrived before the timeout")
     return attached(*message[1]) if message[0] else message[1]
 
 
 class Variable(_Shared):
-    """A value that any process of a cluster can set and get."""
+    """A value that any process of a cluster can set and get.
+
+    Parameters
+    ----------
+    name : str, optional
+        The name on the scheduler. Variables with equal names share their value. The default is a
+        new random name.
+    client : Client, optional
+        The client whose cluster to use. The default is the current one.
+    """
 
     @awaitable
-    def set(self, value: Any, timeout: Any = None) -> None:
+    def set(self, value: Any, timeout: Any = None, *, asynchronous: bool | None = None) -> None:
+        """Replace the value.
+
+        Parameters
+        ----------
+        value : object
+            A future, or plain data: None, numbers, strings, bytes, dates and times, NumPy arrays,
+            and lists, tuples, sets and dicts of these.
+        timeout : float, optional
+            Accepted for compatibility with Dask. It has no effect.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+        """
         self._post("value", _wrapped(value), publishes=True)
 
     @awaitable
-    def get(self, timeout: Any = None) -> Any:
-        """Return the value, as soon as there is one."""
+    def get(self, timeout: Any = None, *, asynchronous: bool | None = None) -> Any:
+        """Wait until the variable has a value, and return it.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        object
+            The value.
+
+        Raises
+        ------
+        TimeoutError
+            If it is not set in time.
+        """
         return _unwrapped(self._take("lookup", "value", timeout), "Variable.get")
 
     def delete(self) -> None:
+        """Remove the value, so that `get` waits for the next one."""
         self._post("value", None, publishes=True)
 
 
 class Queue(_Counted):
-    """A queue between the processes of a cluster, of at most `maxsize` items if that is given."""
+    """A first-in, first-out queue that is shared by all processes of a cluster.
+
+    Parameters
+    ----------
+    name : str, optional
+        The name on the scheduler. Objects of this class with equal names share their state in all
+        processes of the cluster. The default is a new random name.
+    client : Client, optional
+        The client whose cluster to use. The default is the current one.
+    maxsize : int, default 0
+        The maximum number of items, or 0 for no limit. The first queue that uses a name decides
+        this.
+    """
 
     def __init__(self, name: Any = None, client: Any = None, maxsize: int = 0) -> None:
         super().__init__(name, client)
@@ -287,10 +363,28 @@ class Queue(_Counted):
             self._make(self.maxsize)
 
     @awaitable
-    def put(self, value: Any, timeout: Any = None) -> None:
+    def put(self, value: Any, timeout: Any = None, *, asynchronous: bool | None = None) -> None:
+        """Append an item, after waiting for space if the queue is full.
+
+        Parameters
+        ----------
+        value : object
+            A future, or plain data: None, numbers, strings, bytes, dates and times, NumPy arrays,
+            and lists, tuples, sets and dicts of these.
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Raises
+        ------
+        TimeoutError
+            If the queue stays full.
+        """
         self._join()
         if self.maxsize and not self._take_place(timeout):
-            raise TimeoutError("Queue.put: the queue stayed full")
+            raise TimeoutError("Queue.put: the queue was still full at the timeout")
         try:
             self._post("items", _wrapped(value))
         except BaseException:
@@ -311,17 +405,54 @@ class Queue(_Counted):
                 yield self._get(0)
 
     @awaitable
-    def get(self, timeout: Any = None, batch: bool | int = False) -> Any:
-        """Return the next item. With `batch`, return a list of so many, or if True of all."""
+    def get(
+        self, timeout: Any = None, batch: bool | int = False, *, asynchronous: bool | None = None
+    ) -> Any:
+        """Remove and return the next item, after waiting for one if the queue is empty.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait for each item. By default there is no limit.
+        batch : bool or int, default False
+            A number of items to return as a list. True returns all items that are in the queue,
+            without waiting.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        object or list
+            The item, or a list if `batch` is given.
+
+        Raises
+        ------
+        TimeoutError
+            If no item arrives in time.
+        """
         self._join()
         if batch is True:
             return list(self._waiting())
         return [self._get(timeout) for _ in range(batch)] if batch else self._get(timeout)
 
     @awaitable
-    def qsize(self) -> int:
+    def qsize(self, *, asynchronous: bool | None = None) -> int:
+        """Count the items in the queue.
+
+        Parameters
+        ----------
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        int
+            The current number.
+        """
         self._join()
         return max(0, self._count())
 
     def close(self) -> None:
-        """Accepted for Dask's programs. The name stays on the scheduler."""
+        """Do nothing. Unlike in Dask, the queue remains until the scheduler stops."""

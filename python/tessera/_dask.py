@@ -83,7 +83,20 @@ class DaskCollection:
         return next(_callers(), ("", ""))[0].startswith("dask.")
 
     def visualize(self, *args: Any, **options: Any) -> Any:
-        """Draw the plan that would compute this, as tessera.visualize() does."""
+        """Draw the plan that would compute this value.
+
+        Parameters
+        ----------
+        *args
+            The file name and the format, as for `tessera.visualize`.
+        **options
+            Other arguments of `tessera.visualize`.
+
+        Returns
+        -------
+        Plan
+            An object that a notebook shows as the drawing.
+        """
         return importlib.import_module("tessera._visualize").visualize_one(self, *args, **options)
 
     def __dask_tokenize__(self: Any) -> str:

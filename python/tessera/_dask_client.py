@@ -91,7 +91,7 @@ class as_completed(_waiting.as_completed):
 def _wait(futures: list[Any], timeout: Any, return_when: str) -> _waiting.DoneAndNotDone:
     found = _waiting.wait_for(futures, timeout, return_when)
     if found.not_done and (return_when == "ALL_COMPLETED" or not found.done):
-        raise TimeoutError(f"wait: {len(found.not_done)} futures have not ended in time")
+        raise TimeoutError(f"wait: {len(found.not_done)} futures did not finish in time")
     if cancelled := [one.key for one in found.done if one.cancelled()]:
         raise distributed.CancelledError(cancelled)
     return found

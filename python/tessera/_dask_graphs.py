@@ -103,9 +103,21 @@ def delayed_of(graph: Any, keys: Any) -> Any:
 
 
 def get(dsk: Any, keys: Any, **options: Any) -> Any:
-    """Compute keys of a task graph of Dask, where delayed calls would run.
+    """Compute keys of a Dask task graph, by running its tasks as delayed calls.
 
-    Dask passes its own keywords of compute() on to a scheduler, which picks those that it knows.
+    Parameters
+    ----------
+    dsk : mapping
+        The task graph.
+    keys : key or list
+        A key, or nested lists of keys.
+    **options
+        Dask's keywords. Those that `tessera.compute` does not know are ignored.
+
+    Returns
+    -------
+    object
+        The results, nested like `keys`.
     """
     own = {name: value for name, value in options.items() if name in OPTIONS}
     return tessera.compute(delayed_of(dsk, keys), **own)[0]

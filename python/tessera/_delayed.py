@@ -10,7 +10,7 @@ import operator
 import types
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any, overload
 
 import numpy as np
 
@@ -64,7 +64,30 @@ def _identity(value: Any, held: list[Any]) -> Any:
 
 
 class Delayed(Deferred, DaskCollection):
-    """A value that is not computed yet. Its attributes, items, calls and operators are delayed too."""
+    """A value that has not been computed yet.
+
+    Use `delayed` to create one. Its attributes, items, calls and operators return delayed values
+    too. You cannot use it as a condition, or iterate over it unless `nout` was given.
+
+    Parameters
+    ----------
+    function : callable
+        The function that produces the value.
+    *args
+        Its positional arguments, which may contain other lazy values.
+    **keywords
+        Its keyword arguments.
+
+    Notes
+    -----
+    Dask's constructor takes a key and a task graph instead.
+
+    Examples
+    --------
+    >>> from tessera import delayed
+    >>> (delayed("a,b").split(",")[0] * 3).compute()
+    'aaa'
+    """
 
     __slots__ = ("_held", "_is_pure", "_length", "_name", "_queued", "_skips_optimizer")
     __array_ufunc__ = None
@@ -93,17 +116,51 @@ class Delayed(Deferred, DaskCollection):
 
     @property
     def key(self) -> Any:
-        """The name of the call. Pure calls with equal arguments have equal names."""
+        """The name of the call. Pure calls with equal arguments have the same name."""
         label = getattr(self._call[0], "__name__", "call")
         return f"{label}-{self._key}" if self._name is None else self._name
 
     def compute(self, **options: Any) -> Any:
-        """The value."""
+        """Run the calls that this value needs, and return the value.
+
+        Parameters
+        ----------
+        **options
+            Options of `tessera.compute`, such as `scheduler` and `num_workers`.
+
+        Returns
+        -------
+        object
+            The computed value.
+
+        Examples
+        --------
+        >>> from tessera import delayed
+        >>> delayed(max)(2, 5).compute()
+        5
+        """
         return tessera.compute(self, **options)[0]
 
-    def persist(self, **options: Any) -> Any:
-        """Start the call, and return a delayed value that holds its result."""
-        return tessera.persist(self, **options)[0]
+    def persist(self, **options: Any) -> Delayed:
+        """Start the call, and return a delayed value that holds its result.
+
+        Parameters
+        ----------
+        **options
+            Options of `tessera.compute`, such as `scheduler` and `num_workers`.
+
+        Returns
+        -------
+        Delayed
+            A value that later computations use without running the call again.
+
+        Notes
+        -----
+        If the call runs on workers, this method returns without waiting for it. If it runs in this
+        process, the method waits.
+        """
+        persisted: Delayed = tessera.persist(self, **options)[0]
+        return persisted
 
     @property
     def _tessera_function(self) -> Any:
@@ -128,21 +185,62 @@ class Delayed(Deferred, DaskCollection):
         if is_dasks and name == "dask":
             return self.__dask_graph__()  # type: ignore[no-any-return]
         if is_dasks or name.startswith("_"):
-            raise AttributeError(f"a delayed value has no {name}")
+            raise AttributeError(f"a delayed value has no attribute {name!r}")
         return Delayed(getattr, self, name)._shared()
 
     def __iter__(self) -> Iterator[Delayed]:
         if self._length is None:
             raise TypeError(
-                "the length of a delayed value is not known; delayed(f, nout=n) tells it"
+                "the length of a delayed value is not known; declare it with delayed(f, nout=n)"
             )
         return (Delayed(operator.getitem, self, i) for i in range(self._length))
 
     def __bool__(self) -> bool:
-        raise TypeError("the truth of a delayed value is not known before compute()")
+        raise TypeError("the truth value of a delayed value is not known before compute()")
 
     def __repr__(self) -> str:
         return f"Delayed({getattr(self._call[0], '__name__', 'call')})"
+
+    if TYPE_CHECKING:  # the operators are added below the class
+
+        def __add__(self, other: Any, /) -> Delayed: ...
+        def __sub__(self, other: Any, /) -> Delayed: ...
+        def __mul__(self, other: Any, /) -> Delayed: ...
+        def __truediv__(self, other: Any, /) -> Delayed: ...
+        def __floordiv__(self, other: Any, /) -> Delayed: ...
+        def __mod__(self, other: Any, /) -> Delayed: ...
+        def __pow__(self, other: Any, /) -> Delayed: ...
+        def __matmul__(self, other: Any, /) -> Delayed: ...
+        def __and__(self, other: Any, /) -> Delayed: ...
+        def __or__(self, other: Any, /) -> Delayed: ...
+        def __xor__(self, other: Any, /) -> Delayed: ...
+        def __lshift__(self, other: Any, /) -> Delayed: ...
+        def __rshift__(self, other: Any, /) -> Delayed: ...
+        def __radd__(self, other: Any, /) -> Delayed: ...
+        def __rsub__(self, other: Any, /) -> Delayed: ...
+        def __rmul__(self, other: Any, /) -> Delayed: ...
+        def __rtruediv__(self, other: Any, /) -> Delayed: ...
+        def __rfloordiv__(self, other: Any, /) -> Delayed: ...
+        def __rmod__(self, other: Any, /) -> Delayed: ...
+        def __rpow__(self, other: Any, /) -> Delayed: ...
+        def __rmatmul__(self, other: Any, /) -> Delayed: ...
+        def __rand__(self, other: Any, /) -> Delayed: ...
+        def __ror__(self, other: Any, /) -> Delayed: ...
+        def __rxor__(self, other: Any, /) -> Delayed: ...
+        def __rlshift__(self, other: Any, /) -> Delayed: ...
+        def __rrshift__(self, other: Any, /) -> Delayed: ...
+        def __lt__(self, other: Any, /) -> Delayed: ...
+        def __le__(self, other: Any, /) -> Delayed: ...
+        def __gt__(self, other: Any, /) -> Delayed: ...
+        def __ge__(self, other: Any, /) -> Delayed: ...
+        def __getitem__(self, other: Any, /) -> Delayed: ...
+        def __eq__(self, other: object, /) -> Delayed: ...  # type: ignore[override]
+        def __ne__(self, other: object, /) -> Delayed: ...  # type: ignore[override]
+        def __neg__(self) -> Delayed: ...
+        def __pos__(self) -> Delayed: ...
+        def __abs__(self) -> Delayed: ...
+        def __invert__(self) -> Delayed: ...
+        def __hash__(self) -> int: ...
 
 
 def has_retries(call: Deferred | None) -> bool:
@@ -166,6 +264,18 @@ for _name in (*BINARY, *SHIFTS):
     setattr(Delayed, f"__r{_name}__", _operator(_name, -1))
 
 
+@overload
+def delayed(
+    obj: object,
+    name: Any = None,
+    pure: bool | None = None,
+    nout: int | None = None,
+    traverse: bool = True,
+) -> Delayed: ...
+@overload
+def delayed(
+    *, name: Any = None, pure: bool | None = None, nout: int | None = None, traverse: bool = True
+) -> Callable[[Any], Delayed]: ...
 def delayed(
     obj: Any = NOTHING,
     name: Any = None,
@@ -174,11 +284,52 @@ def delayed(
     traverse: bool = True,
     **unknown: Any,
 ) -> Any:
-    """Wrap a function so that its calls are deferred, or wrap any other object as a delayed value.
+    """Wrap a function so that its calls are lazy, or wrap any other object as a lazy value.
 
-    Calls of a `pure` function with equal arguments run once in a compute. `nout` is the number of
-    results, if you want to unpack them. With `traverse=False`, a container is neither searched for
-    delayed values nor copied. A NumPy array that you wrap is never copied.
+    Calling the wrapped function returns a `Delayed` instead of running it. Arguments that are
+    delayed values, futures or arrays are computed first, and the function receives their results.
+
+    Parameters
+    ----------
+    obj : object, optional
+        The function or value. If you omit it, the result is a decorator with the other options.
+    name : str, optional
+        The `key` of the result. It does not name the calls of a wrapped function; pass
+        `dask_key_name` in a call for that.
+    pure : bool, optional
+        Whether calls with equal arguments run only once in a computation. The default is the
+        setting "delayed_pure", which is off.
+    nout : int, optional
+        The number of values that the function returns, so that you can unpack a call.
+    traverse : bool, default True
+        If false, a container is neither searched for delayed values nor copied.
+    **unknown
+        Other keywords have no effect and cause a warning.
+
+    Returns
+    -------
+    Delayed
+        The lazy function or value.
+
+    Notes
+    -----
+    The calls run on threads of this process, unless the current client sends pickled calls to its
+    workers; see `tessera.distributed.Client`. Unlike in Dask, a call in this process receives
+    copies of its arguments, except those that exceed 32 MiB or cannot be copied. A NumPy array that
+    you wrap with `delayed` is never copied.
+
+    Examples
+    --------
+    >>> from tessera import delayed
+    >>> @delayed
+    ... def square(n):
+    ...     return n * n
+    >>> total = delayed(sum)([square(n) for n in range(4)])
+    >>> total.compute()
+    14
+    >>> quotient, remainder = delayed(divmod, nout=2)(7, 2)
+    >>> remainder.compute()
+    1
     """
     warn_unknown("delayed", unknown)
     if obj is NOTHING:

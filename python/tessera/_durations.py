@@ -15,4 +15,4 @@ def seconds_of(timeout: Any) -> Any:
     try:
         return parse_timedelta(timeout)
     except (KeyError, ValueError):
-        raise ValueError(f'the timeout {timeout!r} is no duration such as "30s"') from None
+        raise ValueError(f'the timeout {timeout!r} is not a duration such as "30s"') from None

@@ -70,7 +70,7 @@ def _codes(x: Any, by: Any, expected: Any, isbin: Any, sort: bool) -> tuple[Any,
         sizes = zip(one.shape[::-1], x.shape[::-1], strict=False)
         if one.ndim > x.ndim or any(size not in (1, full) for size, full in sizes):
             raise ValueError(
-                f"groupby: `by` of {one.shape} does not fit the last axes of {x.shape}"
+                f"groupby: `by` of {one.shape} does not match the last axes of {x.shape}"
             )
         own, index = _factorized(one, labels, is_binned, sort)
         if codes is not None:
@@ -190,9 +190,9 @@ def groupby_reduce(
 ) -> tuple[Any, ...]:
     """Return the lazy result of `flox.groupby_reduce`, and the labels of its groups."""
     if method not in (None, "map-reduce", "blockwise", "cohorts"):
-        raise ValueError(f"groupby_reduce: there is no method {method!r}")
+        raise ValueError(f"groupby_reduce: unknown method {method!r}")
     if "SPARSE" in str(getattr(reindex, "array_type", "")):
-        raise NotImplementedError("groupby_reduce: Tessera has no sparse results")
+        raise NotImplementedError("groupby_reduce: Tessera does not support sparse results")
     x = da.asarray(array)
     codes, indexes = _codes(x, by, expected_groups, isbin, sort)
     axes = axes_of(tuple(range(-codes.ndim, 0)) if axis is None else axis, x.ndim, "groupby") or ()

@@ -29,12 +29,12 @@ class _Common(Promise):
 
     @functools.cached_property
     def key(self) -> Any:
-        """The `key` that it was submitted with; else a unique one."""
+        """The key that the call was submitted with, or else a generated one."""
         return f"{self._label}-{os.urandom(16).hex()}"
 
     @property
     def client(self) -> Any:
-        """The client that made the future, while it exists."""
+        """The client that created the future, or None if it no longer exists."""
         return self._dispatcher and self._dispatcher.client()
 
     def _is_awaited(self) -> bool:
@@ -58,14 +58,28 @@ class _Common(Promise):
         return self._later(self.result).__await__()  # type: ignore[no-any-return]
 
     def traceback(self: Any, timeout: Any = None) -> TracebackType | Any | None:
-        """The traceback of the failure, or None."""
+        """Wait for the call, and return the traceback of its exception.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+
+        Returns
+        -------
+        traceback or None
+            None if the call succeeded.
+        """
         if self._is_awaited():
             return self._later(self.traceback, timeout)
         return getattr(self.exception(timeout), "__traceback__", None)
 
     @property
     def type(self: Any) -> Any:
-        """The class of the result, once there is one. To tell it, the result is fetched."""
+        """The class of the result, or None if there is no result yet.
+
+        Unlike in Dask, reading this property fetches the result.
+        """
         return self._value().__class__ if self.status == "finished" else None
 
     def _as_argument(self) -> Any:
@@ -87,7 +101,23 @@ class _Common(Promise):
 
 
 class Future(_Common, _tickets.Ticket):
-    """What Client.submit() returns. As an argument of another call it stands for its result."""
+    """The result of a call that may not have finished yet.
+
+    `Client.submit`, `map` and `scatter` return futures. If you pass a future to another call, that
+    call receives its result. You can also await a future.
+
+    Parameters
+    ----------
+    home : Session
+        The client's connection. Programs do not create futures themselves.
+    handle : object, optional
+        The reference to the call.
+
+    Notes
+    -----
+    Unlike in Dask, you cannot create a future from a key, and dropping a future does not cancel its
+    call.
+    """
 
     _function: Any = None
     _named: tuple[Any, ...] | None = None  # the arguments of _tickets.call(), for retry()
@@ -112,6 +142,7 @@ class Future(_Common, _tickets.Ticket):
 
     @property
     def handle(self) -> object:  # type: ignore[override]
+        """The engine's reference to the task. Programs do not need it."""
         return self._ticket or self._run.handle
 
     def _as_argument(self) -> Any:
@@ -127,48 +158,124 @@ class Future(_Common, _tickets.Ticket):
         return self._run.value(timeout)
 
     def outcome(self, timeout: float | None = None) -> Any:
+        """Return the result like `result`, but block even if the client is asynchronous.
+
+        Parameters
+        ----------
+        timeout : float, optional
+            The maximum number of seconds to wait. By default there is no limit.
+
+        Returns
+        -------
+        object
+            The result.
+        """
         return self._value(timeout)
 
     def result(self, timeout: Any = None) -> Any:
-        """Wait for the end, and return the result or raise the failure."""
+        """Wait for the call, and return its result or raise its exception.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+
+        Returns
+        -------
+        object
+            The return value of the function. With an asynchronous client, an awaitable.
+
+        Raises
+        ------
+        TimeoutError
+            If the call does not end in time.
+        CancelledError
+            If the future was cancelled or released.
+        """
         if self._is_awaited():
             return self._later(self.result, timeout)
         return self._value(timeout and seconds_of(timeout))
 
     def exception(self, timeout: Any = None) -> Any:
-        """Wait for the end, and return the failure or None."""
+        """Wait for the call, and return its exception.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+
+        Returns
+        -------
+        BaseException or None
+            None if the call succeeded.
+        """
         if self._is_awaited():
             return self._later(self.exception, timeout)
         return self._run.error(seconds_of(timeout))
 
     @property
     def status(self) -> str:
-        """One of "pending", "finished", "error" and "cancelled"."""
+        """The state of the call: "pending", "finished", "error" or "cancelled"."""
         return self._run.status()
 
     def done(self) -> bool:
+        """Return whether the call has ended.
+
+        Returns
+        -------
+        bool
+            True if it has finished, failed or been cancelled.
+        """
         return self._run.status() != "pending"
 
     def cancelled(self) -> bool:
+        """Return whether the call was cancelled.
+
+        Returns
+        -------
+        bool
+            True if `status` is "cancelled".
+        """
         return self._run.status() == "cancelled"
 
     def cancel(self) -> bool:
-        """End the call and those that wait for it. Returns whether that was before its own end."""
+        """Cancel the call, and the calls that wait for its result.
+
+        Returns
+        -------
+        bool
+            Whether the future is now cancelled.
+
+        Notes
+        -----
+        Unlike in Dask, a call that is running on a worker is stopped: its process is ended after
+        one second. A call on a thread of this process runs to its end. Cancelling a finished future
+        has no effect.
+        """
         self._run.cancel()
         if self._run.wait(None) != "cancelled" and getattr(self._dispatcher, "is_dask", False):
             self.release()
         return self.cancelled()
 
     def release(self) -> None:
-        """Let go of the result. Calls that have taken this future still get it."""
+        """Drop this future's reference to the result, and mark it as cancelled.
+
+        Calls that have already been given the future still receive the result.
+        """
         self._run = Run.cancelled(self._run.book)
 
     def retry(self) -> None:
-        """Run the call again if it has failed, after those of its inputs that have failed."""
+        """Run the call again if it has failed, after any failed calls that it depends on."""
         self._run.repeat(("lost", "error"))
 
     def add_done_callback(self, fn: Callable[[Future], object]) -> None:
-        """Call `fn` with this future when it has ended, on a thread of the client."""
+        """Call a function on a thread of the client when the call has ended.
+
+        Parameters
+        ----------
+        fn : callable
+            The function, which receives this future.
+        """
         self._dispatcher.call_back(self._run, lambda: fn(self))
 
 
@@ -293,14 +400,41 @@ def find_futures(value: Any, kinds: tuple[type, ...] = FUTURES) -> Iterator[Any]
 
 
 def futures_of(o: Any, client: Any = None) -> list[Any]:
-    """Return the futures in containers and in persisted delayed values, each once."""
+    """Find the futures in containers and in persisted delayed values.
+
+    Parameters
+    ----------
+    o : object
+        The object to search.
+    client : Client, optional
+        Accepted for compatibility with Dask. It has no effect.
+
+    Returns
+    -------
+    list of Future
+        Each future once.
+
+    Notes
+    -----
+    Unlike in Dask, a persisted array contains no futures, because `persist` waits for it.
+    """
     return list(dict.fromkeys(find_futures(o)))
 
 
 def fire_and_forget(obj: Any) -> None:
-    """Let calls run although nobody keeps their futures. Every submitted call does that.
+    """Wait until the scheduler has received some calls.
 
-    This waits until the scheduler has them, so they also run if the program is killed.
+    The calls then run even if this program is killed.
+
+    Parameters
+    ----------
+    obj : Future or container of Future
+        The futures of the calls.
+
+    Notes
+    -----
+    Dask needs this function to run a call whose future is dropped. In Tessera, every submitted call
+    runs.
     """
     for future in futures_of(obj)[-1:]:
         if isinstance(future, Future) and future.handle is not None:

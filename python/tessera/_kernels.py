@@ -124,7 +124,7 @@ def _write(box: Box | _Relay, value: Any) -> None:
     if [size for size in chunk.shape if size != 1] != [size for size in shape if size != 1]:
         raise ValueError(
             f"a function made a chunk of shape {chunk.shape} where {shape} was declared; "
-            "chunks=, drop_axis= and new_axis= tell what it makes, with NaN for an unknown size"
+            "chunks=, drop_axis= and new_axis= describe its result, with NaN for an unknown size"
         )
     chunk = fitted(chunk, box[1])
     chunk = chunk if chunk.shape == shape else chunk.reshape(shape)

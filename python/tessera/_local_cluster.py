@@ -25,7 +25,7 @@ def _limit_flags(
 ) -> list[str]:
     """The flags of a worker that rule out --allow-pickle."""
     if isinstance(paths, str) or isinstance(urls, str):
-        raise TypeError("LocalCluster: allow_paths and allow_urls are lists")
+        raise TypeError("LocalCluster: allow_paths and allow_urls must be lists")
     flags = [f"--allow-path={absolute(path)}" for path in paths]
     return flags + [f"--allow-url={url}" for url in urls] + ["--insecure"] * insecure
 
@@ -42,15 +42,62 @@ def _usual_count(processors: int, threads_per_worker: int | None) -> int:
 
 
 class LocalCluster(Cluster):
-    """A scheduler and workers on this machine, which end with the cluster or with this process.
+    """A scheduler and workers on this machine.
 
-    Without numbers it is one worker with a thread for each processor. Workers offer the functions
-    of `modules` in C and of `python_modules`. They run pickled functions on chunks, unless
-    `allow_pickle` is False or they are started with `allow_paths`, `allow_urls` or `insecure`. With
-    `allow_pickle=True` they also run delayed and submitted calls.
+    They stop when you close the cluster or when this process ends.
 
-    Other arguments have the meaning that Dask gives them.
-    The daemons log to files, which logs() reads, unless `silence_logs` is False or a level.
+    Parameters
+    ----------
+    n_workers : int, optional
+        The number of worker processes. The default is one.
+    threads_per_worker : int, optional
+        The number of threads of each worker. By default the processors are divided among the
+        workers.
+    memory_limit : str, int, float or None, default "auto"
+        The memory of each worker, in bytes, as text such as "4GB", or as a fraction of the
+        machine's. "auto" gives each an equal share, which a function may exceed.
+    modules : list of str or path, optional
+        Shared libraries with C functions that the workers offer.
+    python_modules : list of str or path, optional
+        Python modules with tasks and functions that the workers offer by name.
+    allow_pickle : bool, optional
+        If true, the workers also run delayed and submitted calls. If false, they run no pickled
+        code. By default they run only pickled functions on chunks, and not even those if you pass
+        `allow_paths`, `allow_urls` or `insecure`.
+    allow_paths : list of str or path, optional
+        The directories that the workers may access, as with `--allow-path`.
+    allow_urls : list of str, optional
+        The URL prefixes that the workers may access, as with `--allow-url`.
+    insecure : bool, default False
+        Whether to turn off authentication and encryption.
+    name : str, optional
+        A label, which is only stored as the attribute `name`.
+    host : str, optional
+        The address at which the scheduler listens. Without `host`, `interface` and
+        `scheduler_port`, it listens on a private Unix socket.
+    interface : str, optional
+        The network interface to listen on, instead of `host`.
+    scheduler_port : int, default 0
+        The TCP port of the scheduler. With `host` or `interface`, 0 selects a free port.
+    dashboard_address : str, int or None, optional
+        The host and port of the dashboard. None turns it off.
+    local_directory : str or path, optional
+        The directory where the workers spill chunks that do not fit in memory.
+    silence_logs : bool, int or str, default True
+        If true, logs go to files that `get_logs` reads. False or a logging level prints them
+        instead.
+    processes : bool, default True
+        Accepted for compatibility with Dask. Workers are always processes, and False causes a
+        warning.
+    asynchronous : bool, default False
+        Whether `close` returns an awaitable.
+    **ignored
+        Other keywords have no effect and cause a warning.
+
+    Notes
+    -----
+    Dask starts several workers by default, and so does Tessera under `python -m tessera`. The first
+    positional argument is `n_workers`; in Dask it is `name`.
     """
 
     def __init__(
@@ -142,21 +189,44 @@ class LocalCluster(Cluster):
                 time.sleep(0.005)
 
     def restart(self) -> None:
-        """Replace all workers by new ones."""
+        """Replace all workers with new ones."""
         count = self.worker_count
         self.scale(0)
         self.scale(count)
         self._wait_for_workers()
 
     def adapt(self, minimum: int = 0, maximum: float = math.inf, **options: Any) -> None:
-        """Set the number of workers to one for each processor, within the given bounds."""
+        """Set the number of workers to the number of processors, within bounds.
+
+        Parameters
+        ----------
+        minimum : int, default 0
+            The smallest number of workers.
+        maximum : float, default math.inf
+            The largest number of workers.
+        **options
+            Other keywords have no effect and cause a warning.
+
+        Notes
+        -----
+        Unlike Dask's, a local cluster does not follow the load. This method scales it once, and
+        warns about that.
+        """
         count = int(max(minimum, min(maximum, len(os.sched_getaffinity(0)))))
         warn(f"LocalCluster.adapt: the cluster does not follow the load; it keeps {count} workers")
         warn_unknown("LocalCluster.adapt", options)
         self.scale(count)
 
     def scale(self, n: int) -> None:
-        """Starts or stops workers until there are `n`."""
+        """Start or stop workers until there are `n`.
+
+        It does not wait for new workers to join; use `Client.wait_for_workers` for that.
+
+        Parameters
+        ----------
+        n : int
+            The number of workers.
+        """
         self._room.check_owner("scale")
         if not self._finalizer.alive:
             raise RuntimeError("scale: the cluster is closed")

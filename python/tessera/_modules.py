@@ -51,8 +51,8 @@ def find(name: str) -> Callable[..., Any]:
     """Return the function that this worker offers under `name`."""
     if name not in OFFERED:
         raise LookupError(
-            f"this worker has no {name}: tessera-worker --python-module loads it, and with "
-            "--allow-pickle a worker takes any function"
+            f"this worker has no {name}: load it with tessera-worker --python-module, or "
+            "start the worker with --allow-pickle so that it accepts any function"
         )
     return OFFERED[name]
 

@@ -61,7 +61,7 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
         return Scheduling(_session.current())
     for name in options:
         if name not in OPTIONS + QUEUE_OPTIONS:
-            raise TypeError(f"compute: there is no argument {name!r}")
+            raise TypeError(f"compute: unknown argument {name!r}")
     warn_unknown("compute", [] if options.get("pool") is None else ["pool"])
     scheduler = options.get("scheduler") or config.scheduler()
     scheduler = scheduler.lower() if isinstance(scheduler, str) else scheduler

@@ -15,7 +15,18 @@ __all__ = ["Nanny", "Scheduler", "Security", "Worker"]
 
 
 class Security:
-    """Asks for encrypted connections with temporary keys, which every cluster on tcp has anyway."""
+    """A request for encrypted connections, for programs written for Dask.
+
+    It has no effect, because TCP connections are encrypted by default, with the keys in the
+    connection file.
+
+    Parameters
+    ----------
+    require_encryption : bool, optional
+        Ignored.
+    **certificates
+        Dask's TLS options. They raise NotImplementedError.
+    """
 
     def __init__(self, require_encryption: bool | None = None, **certificates: Any) -> None:
         if certificates:
@@ -25,6 +36,13 @@ class Security:
 
     @classmethod
     def temporary(cls) -> Security:
+        """Return a `Security` object. Unlike Dask's, it has no certificates.
+
+        Returns
+        -------
+        Security
+            A new object.
+        """
         return cls()
 
 
@@ -35,7 +53,7 @@ class _Server:
         raise NotImplementedError
 
     async def close(self) -> None:
-        """End the process."""
+        """Stop the process."""
         self._stop()
 
     async def __aenter__(self) -> Self:
@@ -49,7 +67,24 @@ class _Server:
 
 
 class Scheduler(_Server):
-    """A scheduler in a child process. `address` is its connection file, which has its keys."""
+    """A scheduler in a child process, for use with `async with`.
+
+    Its attribute `address` is the path of its connection file.
+
+    Parameters
+    ----------
+    port : int, default 0
+        The TCP port. With 0, the scheduler listens on a private Unix socket unless you pass `host`.
+    security : Security, optional
+        Accepted for compatibility with Dask. It has no effect.
+    **options
+        Other arguments of `LocalCluster`, such as `host` and `dashboard_address`.
+
+    Notes
+    -----
+    Unlike Dask's, this object is only a handle: it starts immediately, and has no access to the
+    scheduler's state.
+    """
 
     def __init__(self, *, port: int = 0, security: Security | None = None, **options: Any) -> None:
         self._cluster = LocalCluster(n_workers=0, scheduler_port=port, **options)
@@ -60,7 +95,30 @@ class Scheduler(_Server):
 
 
 class Worker(_Server):
-    """A worker in a child process. As in Dask, it runs pickled code, unless you forbid that."""
+    """A worker in a child process, for use with `async with`. `Nanny` is the same class.
+
+    Parameters
+    ----------
+    scheduler_ip : str
+        The scheduler's address or connection file.
+    nthreads : int, optional
+        The number of threads. The default is that of `tessera-worker`.
+    memory_limit : str, float or None, default "auto"
+        The memory limit, as for `--memory-limit`.
+    name : object, optional
+        The name of the worker.
+    security : Security, optional
+        Accepted for compatibility with Dask. It has no effect.
+    allow_pickle : bool, default True
+        Whether the worker runs pickled code.
+    **unknown
+        Other keywords have no effect and cause a warning.
+
+    Notes
+    -----
+    Unlike Dask's, this object is only a handle: it starts immediately, and has no access to the
+    worker's state.
+    """
 
     def __init__(
         self,

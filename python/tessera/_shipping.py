@@ -40,8 +40,8 @@ class _Outside:
 
     def _refuse(self, *unused: Any, **keywords: Any) -> NoReturn:
         raise RuntimeError(
-            "a function on chunks cannot use arrays of Tessera that were made outside; give them to "
-            "it as arguments"
+            "a function on chunks cannot use arrays of Tessera that were created outside it; pass "
+            "them as arguments"
         )
 
     __array__ = __array_function__ = __array_ufunc__ = __getitem__ = __getattr__ = _refuse

@@ -41,15 +41,15 @@ class Keywords(dict[str, Any]):
 
 
 class TaskError(RuntimeError):
-    """A task has failed, and not by an exception whose class this process has."""
+    """A task has failed, and its exception could not be recreated in this process."""
 
 
 class TimeLimitExceeded(TaskError):
-    """A task has run for longer than it may."""
+    """A task has exceeded its time limit."""
 
 
 class WorkerLostError(TaskError):
-    """Runners died with the task again and again, or the scheduler knows it no more."""
+    """The processes that ran a task died repeatedly, or the scheduler has lost the task."""
 
 
 ERRORS: dict[str, type[Exception]] = {
@@ -199,19 +199,36 @@ class Ticket:
         """Waits for the end; what the task has failed by."""
         if (status := self._status()) == "TESS_RUNNING":
             if not wait_for_any([self], timeout):
-                raise TimeoutError("the task has not ended in time")
+                raise TimeoutError("the task did not finish in time")
             status = self._status()
         if status == "TESS_OK":
             return None
         return exception_of(status, _core.ticket_outcome(self.handle, self.home))
 
     def outcome(self, timeout: float | None = None) -> Any:
-        """Waits for the end; returns the result or raises the failure."""
+        """Wait for the task, and return its result or raise its exception.
+
+        Parameters
+        ----------
+        timeout : float, optional
+            The maximum number of seconds to wait. By default there is no limit.
+
+        Returns
+        -------
+        object
+            The result.
+        """
         if (error := self._error(timeout)) is not None:
             raise error
         return _core.ticket_outcome(self.handle, self.home)
 
     def cancel(self) -> bool:
-        """Ends the task, and says whether that was before its own end."""
+        """Cancel the task, and wait until it has ended.
+
+        Returns
+        -------
+        bool
+            True if it was cancelled, and False if it had already finished or failed.
+        """
         _core.ticket_cancel(self.handle)
         return isinstance(self._error(None), CancelledError)

@@ -79,21 +79,58 @@ class _Normalizer:
         self._lazy: dict[str, list[Callable[[], object]]] = {}
 
     def register(self, kind: Any, func: Callable[[Any], Any] | None = None) -> Any:
-        """Add a rule for a class, a "package.Class" or a tuple of them. Also a decorator."""
+        """Add a rule that reduces instances of a class to plain data.
+
+        Parameters
+        ----------
+        kind : type, str or tuple
+            The class, its name as "package.Class", or a tuple of these.
+        func : callable, optional
+            The rule. If you omit it, the result is a decorator.
+
+        Returns
+        -------
+        callable
+            `func`, or the decorator.
+        """
         if func is None:
             return functools.partial(self.register, kind)
         self._rules |= dict.fromkeys(kind if isinstance(kind, tuple) else (kind,), func)
         return func
 
     def register_lazy(self, toplevel: str, func: Callable[[], object] | None = None) -> Any:
-        """Call `func` when the first object of the package `toplevel` is met. Also a decorator."""
+        """Call a function when the first object of a package is hashed.
+
+        Parameters
+        ----------
+        toplevel : str
+            The name of the package.
+        func : callable, optional
+            A function that registers rules. If you omit it, the result is a decorator.
+
+        Returns
+        -------
+        callable
+            `func`, or the decorator.
+        """
         if func is None:
             return functools.partial(self.register_lazy, toplevel)
         self._lazy.setdefault(toplevel, []).append(func)
         return func
 
     def dispatch(self, kind: type) -> Callable[[Any], Any]:
-        """Return the rule for a class."""
+        """Find the rule for a class.
+
+        Parameters
+        ----------
+        kind : type
+            The class.
+
+        Returns
+        -------
+        callable
+            The rule of the class or of its nearest base class, or the default rule.
+        """
         for base in kind.__mro__:
             package = str(base.__module__).partition(".")[0]
             for add_rules in self._lazy.pop(package, ()):
@@ -123,10 +160,34 @@ def _each(values: Iterable[Any]) -> tuple[Any, ...]:
 
 
 def tokenize(*args: Any, ensure_deterministic: bool | None = None, **kwargs: Any) -> str:
-    """Return 32 hexadecimal digits that are the same for equal arguments.
+    """Return a hash of the arguments that is the same for equal arguments.
 
-    An object that cannot be taken apart, such as an open socket, equals only itself. With
-    `ensure_deterministic` it raises TokenizationError instead.
+    Parameters
+    ----------
+    *args
+        The values to hash.
+    ensure_deterministic : bool, optional
+        What to do with an object that cannot be hashed by its content, such as an open socket. If
+        true, raise `TokenizationError`. If false, hash its identity. The default is the setting
+        "tokenize.ensure-deterministic", which is off.
+    **kwargs
+        More values, which are hashed with their names.
+
+    Returns
+    -------
+    str
+        32 hexadecimal digits.
+
+    Notes
+    -----
+    The tokens differ from Dask's. To support your own class, define `__dask_tokenize__` or use
+    `normalize_token.register`.
+
+    Examples
+    --------
+    >>> from tessera.base import tokenize
+    >>> tokenize([1, 2], a="x") == tokenize([1, 2], a="x")
+    True
     """
     if ensure_deterministic is None:
         ensure_deterministic = _is_strict.get() or config.get("tokenize.ensure-deterministic", None)

@@ -7,7 +7,7 @@ import functools
 import os
 import re
 from collections import Counter
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._collections import as_deferred
@@ -38,9 +38,16 @@ def _attributes(attributes: dict[str, Any] | None) -> str:
 
 
 class Plan:
-    """The arrays and delayed calls of some values, as a compute of them would run.
+    """The plan of a computation, as `visualize` returns it.
 
-    A notebook shows it as a drawing if Graphviz is installed. Its repr is the text of explain().
+    A notebook shows it as a drawing if Graphviz is installed. Its `repr` is the plan as text.
+
+    Parameters
+    ----------
+    values : object
+        The lazy objects to compute.
+    style : str, optional
+        Graphviz statements to put before the nodes.
     """
 
     def __init__(self, values: Any, style: str = "") -> None:
@@ -80,12 +87,29 @@ class Plan:
         return "".join(dict.fromkeys(lines))
 
     def to_dot(self) -> str:
-        """Return the drawing in the language of Graphviz."""
+        """Describe the drawing in the language of Graphviz.
+
+        Returns
+        -------
+        str
+            The source of a directed graph.
+        """
         body = self._explained(DOT).partition("\n")[2].removesuffix("}\n")
         return f"digraph plan {{\n{STYLE}{self._style}{body}{self._calls_as_dot()}}}\n"
 
     def render(self, format: str) -> bytes | None:
-        """Return the contents of an image file, or None if Graphviz is not installed."""
+        """Render the drawing as an image.
+
+        Parameters
+        ----------
+        format : str
+            An output format of Graphviz, such as "svg", or "dot" for the source.
+
+        Returns
+        -------
+        bytes or None
+            The contents of the file, or None if Graphviz is needed and not installed.
+        """
         import shutil
         import subprocess
 
@@ -121,7 +145,21 @@ class Graph(Plan):
         return (int(tasks[1]) if tasks else 0) + len(self._recipe.calls)
 
     def visualize(self, filename: Any = "dask-hlg.svg", format: str | None = None) -> Plan:
-        """Draw the plan to a file."""
+        """Draw the plan to a file.
+
+        Parameters
+        ----------
+        filename : str, path or None, default "dask-hlg.svg"
+            The file to write. The extension of the format is added if it is missing. With None, no
+            file is written.
+        format : {"png", "pdf", "dot", "svg", "jpeg", "jpg"}, optional
+            The file format. The default follows from the extension of `filename`, or else is PNG.
+
+        Returns
+        -------
+        Plan
+            This object.
+        """
         return _saved(self, filename, format)
 
     def __getitem__(self, key: Any) -> Any:
@@ -130,12 +168,19 @@ class Graph(Plan):
     def __bool__(self) -> bool:
         return True
 
-    def __getattr__(self, name: str) -> Any:
-        raise AttributeError(f"Tessera plans operations, not tasks, so its graphs have no {name}")
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any:
+            raise AttributeError(
+                f"Tessera plans operations, not tasks, so its graphs have no {name}"
+            )
 
 
 def graph_of(x: Any) -> Graph:
-    """The plan of the array, with its number of tasks and a drawing."""
+    """The plan of the array. `len` gives its number of tasks, and `visualize` draws it.
+
+    Unlike Dask's graph, it is not a mapping of tasks.
+    """
     if DaskCollection._is_asked_by_dask():  # which would take it for a graph of its own
         raise AttributeError("dask")
     return Graph(x)
@@ -143,7 +188,9 @@ def graph_of(x: Any) -> Graph:
 
 def _saved(plan: Plan, filename: Any, format: str | None) -> Plan:
     if format is not None and format not in FORMATS:
-        raise ValueError(f"visualize: the format is one of {', '.join(FORMATS)}, not {format!r}")
+        raise ValueError(
+            f"visualize: the format must be one of {', '.join(FORMATS)}, not {format!r}"
+        )
     if filename is None:
         return plan
     stem, ending = os.path.splitext(os.fspath(filename))
@@ -173,16 +220,55 @@ def visualize(
     edge_attr: dict[str, Any] | None = None,
     **options: Any,
 ) -> Plan:
-    """Draw the plan that would compute the arguments, with sizes and the predicted memory.
+    """Draw the plan that would compute the arguments, with sizes and predicted memory.
 
-    The drawing is written to `filename`, unless that is None, and shown as a notebook's result. The
-    format follows from the name's ending, and is PNG by default. Without Graphviz, the result shows
-    the text of explain(). The plan is always the optimized one.
+    Parameters
+    ----------
+    *args
+        Arrays, delayed values, xarray objects, or containers of these.
+    filename : str, path or None, default DEFAULT_NAME
+        The file to write. The extension of the format is added if it is missing. With None, no file
+        is written.
+    format : {"png", "pdf", "dot", "svg", "jpeg", "jpg"}, optional
+        The file format. The default follows from the extension of `filename`, or else is PNG.
+    traverse : bool, default True
+        Whether to look for lazy objects inside containers.
+    optimize_graph : bool, default False
+        Accepted for compatibility with Dask. The plan is always the optimized one.
+    engine : str, optional
+        Only "graphviz" is supported. Any other value causes a warning.
+    graph_attr : dict, optional
+        Graphviz attributes of the graph.
+    node_attr : dict, optional
+        Graphviz attributes of the nodes.
+    edge_attr : dict, optional
+        Graphviz attributes of the edges.
+    **options
+        Common graph attributes, such as `rankdir` and `dpi`. Dask's `collapse_outputs` and
+        `verbose` are ignored, and other keywords cause a warning.
+
+    Returns
+    -------
+    Plan
+        An object that a notebook shows as the drawing. Its `repr` is the plan as text.
+
+    Notes
+    -----
+    Dask draws one node per task, whereas Tessera draws one per array operation or delayed call.
+    Formats other than "dot" need Graphviz's program `dot`. Without it, you get a warning and no
+    file.
+
+    Examples
+    --------
+    >>> import tessera
+    >>> plan = tessera.visualize(tessera.delayed(sum)([1, 2]), filename=None)
+    >>> plan.to_dot().splitlines()[0]
+    'digraph plan {'
     """
     graph = {"rankdir": "BT"} | {key: options.pop(key) for key in GRAPH_OPTIONS if key in options}
     warn_unknown("visualize", [key for key in options if key not in HINTS])
     if engine not in (None, "graphviz"):
-        warn(f"visualize: engine={engine!r} is not supported, so Graphviz draws")
+        warn(f"visualize: engine={engine!r} is not supported, so Graphviz is used")
     parts = {"graph": graph | (graph_attr or {}), "node": node_attr, "edge": edge_attr}
     style = "".join(f"{kind} [{_attributes(given)}];\n" for kind, given in parts.items())
     values = args if traverse else [x for x in args if parts_of(x) is None]
@@ -196,5 +282,27 @@ def visualize_one(
     optimize_graph: bool = False,
     **options: Any,
 ) -> Plan:
-    """Draw the plan that would compute this, as tessera.visualize() does."""
+    """Draw the plan that would compute this array.
+
+    Parameters
+    ----------
+    filename : str, path or None, default DEFAULT_NAME
+        The file to write. The extension of the format is added if it is missing. With None, no file
+        is written.
+    format : {"png", "pdf", "dot", "svg", "jpeg", "jpg"}, optional
+        The file format. The default follows from the extension of `filename`, or else is PNG.
+    optimize_graph : bool, default False
+        Accepted for compatibility with Dask. The plan is always the optimized one.
+    **options
+        Other arguments of `tessera.visualize`.
+
+    Returns
+    -------
+    Plan
+        An object that a notebook shows as the drawing. Its `repr` is the plan as text.
+
+    Notes
+    -----
+    Dask draws one node per task, whereas Tessera draws one per operation.
+    """
     return visualize(self, filename=filename, format=format, **options)

@@ -41,10 +41,29 @@ def _ended(futures: list[Any]) -> list[Any]:
 
 
 class as_completed:
-    """Iterate over futures as they end. More may be added meanwhile, from any thread.
+    """Iterate over futures in the order in which they end.
 
-    With `with_results`, the items are pairs of a future and its result. A failure is then raised,
-    unless `raise_errors` is false: then its class, the exception and its traceback are the result.
+    You can add futures during the iteration, from any thread. `async for` works too.
+
+    Parameters
+    ----------
+    fs : iterable of Future, optional
+        The futures.
+    timeout : float, str or timedelta, optional
+        The time, counted from now, after which waiting raises TimeoutError.
+    with_results : bool, default False
+        Whether to yield pairs of a future and its result.
+    raise_errors : bool, default True
+        With `with_results`, whether the exception of a failed call is raised. If false, the result
+        is a tuple of the exception's class, the exception and its traceback.
+    futures : iterable of Future, optional
+        Dask's name for `fs`.
+    loop : object, optional
+        Accepted for compatibility with Dask. It has no effect.
+
+    Notes
+    -----
+    The second positional argument is `timeout`; in Dask it is `loop`.
     """
 
     _yields_cancellations = False
@@ -68,27 +87,52 @@ class as_completed:
             self.update(() if given is None else given)
 
     def update(self, futures: Iterable[Any]) -> None:
-        """Add several futures."""
+        """Add several futures.
+
+        Parameters
+        ----------
+        futures : iterable of Future
+            The futures.
+        """
         for future in futures:
             self.add(future)
 
     def add(self, future: Any) -> None:
-        """Add a future. One that is added twice comes twice."""
+        """Add a future. A future that is added twice is yielded twice.
+
+        Parameters
+        ----------
+        future : Future
+            The future.
+        """
         if not isinstance(future, FUTURES):
-            raise TypeError(f"as_completed: it takes futures, not a {type(future).__name__}")
+            raise TypeError(f"as_completed: expected a future, not a {type(future).__name__}")
         with self._lock:
             self._pending[future] += 1
 
     def count(self) -> int:
-        """The number of futures that are still to come."""
+        """Count the futures that have not been yielded yet.
+
+        Returns
+        -------
+        int
+            Their number, whether or not they have ended.
+        """
         with self._lock:
             return self._pending.total() + len(self._ready)
 
     def is_empty(self) -> bool:
+        """Return whether all futures have been yielded.
+
+        Returns
+        -------
+        bool
+            True if none is left.
+        """
         return not self._pending and not self._ready
 
     def clear(self) -> None:
-        """Forget all futures."""
+        """Remove all futures, without cancelling them."""
         with self._lock:
             self._pending.clear()
             self._ready.clear()
@@ -101,14 +145,20 @@ class as_completed:
             return [] if self._ready else list(self._pending)
 
     def has_ready(self) -> bool:
-        """Whether the next future has ended."""
+        """Return whether a future can be yielded without waiting.
+
+        Returns
+        -------
+        bool
+            True if a remaining future has ended.
+        """
         self._collect()
         return bool(self._ready)
 
     def _wait(self, *, is_brief: bool = False) -> None:
         while not self._ready and (pending := self._collect()):
             if self._deadline.left() == 0:
-                raise TimeoutError(f"{len(pending)} futures have not ended in time")
+                raise TimeoutError(f"{len(pending)} futures did not finish in time")
             if len(pending) > WATCHED_MAX:  # looking at all of them costs as much
                 time.sleep(min(2e-7 * len(pending), self._deadline.left()))
             _pause(pending, self._deadline.left())
@@ -140,7 +190,7 @@ class as_completed:
         raise StopIteration
 
     def close(self) -> None:
-        """End the iteration."""
+        """End the iteration, as `clear` does."""
         self.clear()
 
     def __aiter__(self) -> as_completed:
@@ -159,7 +209,18 @@ class as_completed:
         raise StopAsyncIteration
 
     def next_batch(self, block: bool = True) -> list[Any]:
-        """Return all futures that have ended. With `block` that is at least one."""
+        """Remove and return all futures that have ended.
+
+        Parameters
+        ----------
+        block : bool, default True
+            Whether to wait until there is at least one.
+
+        Returns
+        -------
+        list
+            The futures, or pairs with their results if `with_results` is true.
+        """
         batch = [next(self)] if block else []
         with self._lock:
             self._collect()
@@ -167,7 +228,13 @@ class as_completed:
         return batch + [self._item(future) for future in ready]
 
     def batches(self) -> Iterator[list[Any]]:
-        """Iterate over the results of next_batch()."""
+        """Iterate over batches of futures that have ended.
+
+        Yields
+        ------
+        list
+            The results of `next_batch`, until no future is left.
+        """
         while not self.is_empty():
             yield self.next_batch()
 
@@ -182,7 +249,9 @@ class DoneAndNotDone(NamedTuple):
 
 def wait_for(futures: list[Any], timeout: Any, return_when: str) -> DoneAndNotDone:
     if return_when not in ("ALL_COMPLETED", "FIRST_COMPLETED"):
-        raise ValueError(f"return_when is ALL_COMPLETED or FIRST_COMPLETED, not {return_when!r}")
+        raise ValueError(
+            f"return_when must be ALL_COMPLETED or FIRST_COMPLETED, not {return_when!r}"
+        )
     with contextlib.suppress(*([] if timeout is None else [TimeoutError])):
         for _ in as_completed(futures, timeout):
             if return_when == "FIRST_COMPLETED":
@@ -201,14 +270,49 @@ def soon_or_now(futures: list[Any], function: Any, *args: Any) -> Any:
 
 
 def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> Any:
-    """Waits for futures, one or several. A persisted array is there already."""
+    """Wait until all futures, or the first one, have ended.
+
+    Parameters
+    ----------
+    fs : object
+        A future, a persisted delayed value, or a container of these. Persisted arrays are already
+        complete.
+    timeout : float, str or timedelta, optional
+        The maximum time to wait. By default there is no limit.
+    return_when : {"ALL_COMPLETED", "FIRST_COMPLETED"}, default "ALL_COMPLETED"
+        What to wait for.
+
+    Returns
+    -------
+    tuple
+        A named tuple of two sets of futures, `done` and `not_done`.
+
+    Notes
+    -----
+    This function returns after the timeout, whereas Dask raises TimeoutError. It does not raise for
+    cancelled futures either.
+    """
     return soon_or_now(futures_of(fs), wait_for, timeout, return_when)
 
 
 def progress(*arrays: Any, notebook: Any = None, multi: bool = True, **options: Any) -> None:
-    """Show a bar until the futures in the arguments have ended.
+    """Print a progress bar until the futures in the arguments have ended.
 
-    It shows nothing for arrays, since persist() waits; tessera.diagnostics.ProgressBar shows that.
+    Parameters
+    ----------
+    *arrays
+        Futures, persisted delayed values, or containers of these.
+    notebook : bool, optional
+        Accepted for compatibility with Dask. The bar is always text.
+    multi : bool, default True
+        Accepted for compatibility with Dask. There is always one bar.
+    **options
+        Dask's `complete` and `interval` are ignored. Other keywords cause a warning.
+
+    Notes
+    -----
+    It shows nothing for arrays, because `persist` waits for them. Use
+    `tessera.diagnostics.ProgressBar` instead.
     """
     from tessera._keywords import warn_unknown
     from tessera.diagnostics import ProgressBar

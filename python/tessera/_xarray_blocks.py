@@ -245,7 +245,7 @@ def _output_chunks(template: Any, chunks: Chunks) -> Chunks:
         if len(sizes) != len(chunks.get(dim, (0,))):
             raise ValueError(
                 "map_blocks requires that one block of the result comes from one of the input, but "
-                f"the template has another number of chunks along {dim!r}"
+                f"the template has a different number of chunks along {dim!r}"
             )
     return found
 

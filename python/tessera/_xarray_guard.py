@@ -59,6 +59,6 @@ def check_target(name: str, arguments: dict[str, Any]) -> None:
     for key, variable in (item for node in nodes for item in node.variables.items()):
         if _reads(variable, target, opened, arguments.get("mode") != "a"):
             raise PermissionError(
-                f"{name}: the variable {key!r} is still to be read from {target}. Call load() "
+                f"{name}: the variable {key!r} has not yet been read from {target}. Call load() "
                 "first, or write to another path"
             )

@@ -278,7 +278,9 @@ def open_groups(
 ) -> dict[str, Any]:
     """Return the dataset of a group, and in a tree those below it, by their paths."""
     if mode != "r":
-        raise ValueError(f"open_dataset: Tessera's engine only reads, so the mode is not {mode!r}")
+        raise ValueError(
+            f"open_dataset: Tessera's engine only reads, so the mode cannot be {mode!r}"
+        )
     location = io.BytesIO(location) if isinstance(location, (bytes, memoryview)) else location
     source = text_of(location)
     source = source if source is None or is_url(source) else os.path.abspath(source)

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Deferred calls, under the name of dask.delayed. `tessera.delayed` itself is the function."""
+"""Delayed function calls, as in `dask.delayed`.
+
+This module exists so that `from tessera.delayed import Delayed` works. The attribute
+`tessera.delayed` is the function.
+"""
 
 from tessera._delayed import Delayed, delayed
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How far a compute has come."""
+"""A progress bar and a profile for computations."""
 
 from __future__ import annotations
 
@@ -12,10 +12,31 @@ WIDTH = 40
 
 
 class ProgressBar:
-    """Shows a bar for every compute in the with-statement, in a terminal and in a notebook:
+    """Show the progress of each computation in a `with` block.
 
-    with ProgressBar():
-        x.compute()
+    Parameters
+    ----------
+    minimum : float, default 0
+        The number of seconds that a computation must run before the bar appears.
+    width : int, default 40
+        The width of the bar in characters.
+    out : text file, optional
+        Where to write the bar. The default is standard output.
+
+    Notes
+    -----
+    Unlike Dask's, the bar also works on a cluster. It is updated about ten times per second, and
+    there is no `dt`.
+
+    Examples
+    --------
+    >>> import io
+    >>> import tessera.array as da
+    >>> from tessera.diagnostics import ProgressBar
+    >>> with ProgressBar(out=(log := io.StringIO())):
+    ...     total = da.ones(100, chunks=10).sum().compute()
+    >>> "100% Completed" in log.getvalue()
+    True
     """
 
     def __init__(self, minimum: float = 0, width: int = WIDTH, out: TextIO | None = None) -> None:
@@ -35,11 +56,11 @@ class ProgressBar:
         out.flush()
 
     def register(self) -> None:
-        """Shows a bar for every compute from now on."""
+        """Show the bar for every computation from now on."""
         _progress.listeners.append(self._show)
 
     def unregister(self) -> None:
-        """Ends what register() began."""
+        """Stop showing the bar after `register`."""
         _progress.listeners.remove(self._show)
 
     def __enter__(self) -> ProgressBar:
@@ -51,7 +72,21 @@ class ProgressBar:
 
 
 class ProfileRow(NamedTuple):
-    """One operation: seconds of all threads in its tasks, and waiting for what they need."""
+    """The time spent on one operation. Times are in seconds, summed over all threads.
+
+    Attributes
+    ----------
+    operation : str
+        The name of the operation.
+    site : str
+        The location in your program that created it.
+    tasks : int
+        The number of its tasks.
+    kernel : float
+        The time spent running its tasks.
+    memory, network, disk : float
+        The time spent waiting for each of these.
+    """
 
     operation: str
     site: str
@@ -63,6 +98,20 @@ class ProfileRow(NamedTuple):
 
 
 class Profile(NamedTuple):
+    """The result of `profile`.
+
+    Attributes
+    ----------
+    threads : int
+        The number of threads.
+    elapsed : float
+        The duration of the computation in seconds.
+    idle : float
+        The seconds in which threads had no task, summed over all threads.
+    rows : list of ProfileRow
+        One row per operation.
+    """
+
     threads: int
     elapsed: float
     idle: float
@@ -76,7 +125,17 @@ def _counted(numbers: str) -> list[Any]:
 
 
 def profile() -> Profile:
-    """Where the time of the last compute went."""
+    """Report where the time of the most recent computation went.
+
+    Returns
+    -------
+    Profile
+        The totals, and one row per operation.
+
+    Notes
+    -----
+    Dask does not have this function. You do not need to turn profiling on beforehand.
+    """
     import tessera.array  # noqa: F401
 
     head, *fields = _core.profile(_session.current()).split("\0")

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters, as users of dask.distributed know them.
+"""Clusters, clients and futures, with the interface of `dask.distributed`.
 
-    from tessera.distributed import Client
+While a `Client` is open, its cluster computes all arrays, including those that were created
+earlier. `Client()` starts a cluster on this machine, and `Client(address)` connects to a running
+one.
 
-    with Client("tcp://10.0.0.1:8786"):
-        x.sum().compute()  # by the workers there
-
-While a client is open, everything is computed there, arrays that were made before too.
+Actors, resources, plugins and published datasets are not supported. A few defaults differ from
+Dask's, as the docstrings note. Under `python -m tessera`, those follow Dask.
 """
 
 from __future__ import annotations
@@ -19,26 +19,27 @@ import os
 import sys
 import threading
 import weakref
-from collections.abc import Callable, Iterator, ValuesView
-from typing import Any, Self
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Self
 
-from tessera import _clients, _core, _dask_graphs, _pickling, _session, _submit, _tickets
-from tessera._administration import Administration, awaitable, performance_report
+from tessera import _clients, _core, _pickling, _session, _tickets
+from tessera._administration import awaitable
 from tessera._calls.dispatch import Dispatcher
 from tessera._calls.serving import get_worker, rejoin, secede
+from tessera._client_work import Work
 from tessera._clients import default_client, get_client, worker_client
 from tessera._cluster import Cluster
-from tessera._computes import futures_for
-from tessera._coordination import Event, Lock, Queue, Semaphore, Variable, close_sessions
+from tessera._coordination import Event, Lock, Queue, Semaphore, Variable
 from tessera._dask_graphs import get
 from tessera._durations import seconds_of as _seconds
-from tessera._futures import FUTURES, Future, find_futures, fire_and_forget, futures_of
+from tessera._futures import Future, fire_and_forget, futures_of
 from tessera._imports import DISTRIBUTED_PARTS
 from tessera._keywords import warn, warn_unknown
 from tessera._local_cluster import LocalCluster
+from tessera._named import close_sessions
+from tessera._report import performance_report
 from tessera._servers import Nanny, Scheduler, Security, Worker
 from tessera._waiting import as_completed, progress, wait
-from tessera.array import compute, persist
 from tessera.jobqueue import SLURMCluster
 
 __all__ = [
@@ -74,7 +75,8 @@ __all__ = [
 ]
 
 KilledWorker = _tickets.WorkerLostError
-CancelledError, TimeoutError = concurrent.futures.CancelledError, concurrent.futures.TimeoutError
+CancelledError = concurrent.futures.CancelledError
+TimeoutError = concurrent.futures.TimeoutError
 
 # The attributes of a client that a forked child replaces when it first uses one.
 CONNECTION = ("session", "_by_key", "_executor", "_dispatcher")
@@ -88,17 +90,50 @@ def _warn_of_unfinished(cluster: Cluster) -> None:
         with contextlib.closing(_core.Session(cluster.scheduler_file, timeout_ms=5000)) as session:
             functions = json.loads(_core.cluster(session))["functions"]
         if count := sum(one["waiting"] + one["running"] for one in functions):
-            warn(f"Client: its cluster ends with {count} unfinished tasks; wait for their results")
+            warn(
+                f"Client: closing its cluster with {count} unfinished tasks; wait for their results first"
+            )
 
 
-class Client(Administration):
-    """A connection to a scheduler, by which everything is computed while it is open.
+class Client(Work):
+    """A connection to a cluster, which computes arrays and runs functions.
 
-    `address` is tcp://host:port, ipc://path, a connection file or a cluster; without it the
-    client makes a LocalCluster of its own, to which further arguments go.
+    Parameters
+    ----------
+    address : str, path or cluster, optional
+        "tcp://host:port", "ipc://path", the path of a connection file, or a cluster object. If you
+        omit it, the client starts its own `LocalCluster`.
+    timeout : float, str or timedelta, default 10
+        How long to wait for the scheduler, in seconds or as text such as "30s".
+    set_as_default : bool, default True
+        Whether `compute` and `persist` use this client while it is open.
+    scheduler_file : str, optional
+        The path of a connection file, as an alternative to `address`.
+    name : str, optional
+        A label, which is only stored as the attribute `name`.
+    allow_pickle : bool, optional
+        If true, delayed and submitted calls are pickled and run on the workers. If false, nothing
+        is pickled. By default they run on the workers only if you connect to an address where a
+        worker has `--allow-pickle`, or to a cluster object that was created for pickled calls.
+    asynchronous : bool, default False
+        Whether methods that wait return awaitables.
+    **cluster
+        Arguments of the `LocalCluster` that the client starts, such as `n_workers`.
 
-    Delayed and submitted calls are pickled and run on the workers if `allow_pickle` is true, or if
-    the client has an address and a worker there allows it. With False, nothing is pickled.
+    Notes
+    -----
+    Unlike in Dask, a plain `Client()` runs delayed and submitted calls on threads of your process;
+    only arrays are computed on its workers. A client is closed when the last reference to it is
+    dropped. All arguments but `address` are keyword-only.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> from tessera.distributed import Client
+    >>> with Client(n_workers=1, threads_per_worker=2) as client:
+    ...     total = da.ones(1000, chunks=100).sum().compute()
+    >>> float(total)
+    1000.0
     """
 
     _is_dask = False  # where Dask's meaning differs from that of earlier releases
@@ -116,7 +151,7 @@ class Client(Administration):
         **cluster: Any,
     ) -> None:
         self.name, self._timeout = name, _seconds(timeout)
-        self.cluster: Cluster | None = None
+        self.cluster = None
         self._own = address is None and scheduler_file is None
         wants_threads = self._own and cluster.pop("processes", None) is False
         if self._own:
@@ -175,7 +210,23 @@ class Client(Administration):
 
     @classmethod
     def current(cls, allow_global: bool = True) -> Client:
-        """Return the client of as_current(), or else the default client."""
+        """Return the client that `as_current` selected, or else the default client.
+
+        Parameters
+        ----------
+        allow_global : bool, default True
+            Whether to fall back to the default client.
+
+        Returns
+        -------
+        Client
+            The client.
+
+        Raises
+        ------
+        ValueError
+            If there is no such client.
+        """
         if (client := _clients.current.get()) is not None:
             return client
         if not allow_global:
@@ -184,7 +235,13 @@ class Client(Administration):
 
     @contextlib.contextmanager
     def as_current(self) -> Iterator[None]:
-        """Compute with this client in a with-statement, on this thread."""
+        """Use this client for computations on this thread during a `with` block.
+
+        Yields
+        ------
+        None
+            The client is current until the block ends.
+        """
         token = _clients.current.set(self)
         try:
             with _session.using(self.session):
@@ -192,138 +249,38 @@ class Client(Administration):
         finally:
             _clients.current.reset(token)
 
-    def compute(self, collections: Any, sync: bool = False, **options: Any) -> Any:
-        """Starts to compute an array or a delayed value, or a list of them, and returns futures.
-
-        A list is one compute: shared input runs once. If it has arrays or runs in this process, a
-        failure is that of all its futures. With `sync` it waits, and returns the results.
-        """
-        if sync and self.asynchronous:
-            return self.gather(self.compute(collections, **options))
-        if sync:
-            with _session.using(self.session):
-                return compute(collections, **options)[0]
-        return futures_for(self._dispatcher, self._executor, collections, options)
-
-    def persist(self, collections: Any, **options: Any) -> Any:
-        """Computes arrays and delayed values, and keeps the results on the workers.
-
-        It waits for arrays and for calls in this process, but not for calls on the workers.
-        """
-        with _session.using(self.session):
-            return persist(collections, **{"scheduler": self.get} | options)[0]
-
-    def get(self, dsk: Any, keys: Any, sync: bool = True, **options: Any) -> Any:
-        """Compute keys of a task graph of Dask. `scheduler=client.get` makes Dask call this."""
-        if not sync or self.asynchronous:
-            futures = self.compute(_dask_graphs.delayed_of(dsk, keys))
-            return self.gather(futures) if sync else futures
-        return get(dsk, keys, **options | {"scheduler": self})
-
-    def submit(self, func: Callable[..., Any] | str, /, *args: Any, **kwargs: Any) -> Future:
-        """Calls a function, or a task by its name. Futures in the arguments become their results.
-
-        `retries` and `priority` are the task's. Each call runs, unless a future with its `key`
-        exists, or with `pure=True` one of an equal call: then that future is returned.
-        """
-        return _submit.Submission(self, "submit", func, kwargs).futures([args])[0]
-
-    def map(
-        self, func: Callable[..., Any] | str, /, *iterables: Any, **kwargs: Any
-    ) -> list[Future]:
-        """The same for each item of `iterables`, as the built-in map() takes them. `key` is a prefix
-        or a list of keys."""
-        submission = _submit.Submission(self, "map", func, kwargs)
-        submission.shares_rows = not any(isinstance(one, Iterator) for one in iterables)
-        return submission.futures(zip(*iterables, strict=False))
-
     @awaitable
-    def scatter(
-        self,
-        data: Any,
-        workers: Any = None,
-        broadcast: bool = False,
-        direct: bool | None = None,
-        hash: bool = True,
-        timeout: Any = None,
-    ) -> Any:
-        """Return a future that holds `data`, or futures for the items of a list, tuple, set or dict.
+    def shutdown(self, *, asynchronous: bool | None = None) -> None:
+        """Close the client, and its cluster object even if the client did not create it.
 
-        A large value is stored once, and workers fetch it when they need it. So `broadcast`,
-        `direct` and `hash` change no result, and have no effect.
+        Parameters
+        ----------
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Notes
+        -----
+        Unlike in Dask, a cluster that you connected to by address keeps running.
         """
-        if workers is not None:
-            raise NotImplementedError("scatter: the option 'workers' is not supported")
-
-        def future_of(value: Any, key: Any = None) -> Future:
-            future = Future(self.session, self._dispatcher.scattered(value))
-            future.key = f"{type(value).__name__}-{os.urandom(16).hex()}" if key is None else key
-            self._dispatcher.futures.add(future)
-            return future
-
-        data = list(data) if isinstance(data, (range, Iterator)) else data
-        if isinstance(data, dict):
-            return {key: future_of(value, key) for key, value in data.items()}
-        is_several = type(data) in (list, tuple, set, frozenset)
-        return type(data)(map(future_of, data)) if is_several else future_of(data)
-
-    @awaitable
-    def gather(self, futures: Any, errors: str = "raise", direct: bool | None = None) -> Any:
-        """The results of futures, in the form in which these are given.
-
-        With errors="skip", those that have failed are left out of a list, and are None elsewhere.
-        """
-        if errors not in ("raise", "skip"):
-            raise ValueError(f'gather: errors is "raise" or "skip", not {errors!r}')
-
-        def is_skipped(part: Any) -> bool:
-            if not isinstance(part, FUTURES):
-                return False
-            return part.cancelled() or part.exception() is not None
-
-        def results(part: Any) -> Any:
-            if isinstance(part, FUTURES):
-                return None if errors == "skip" and is_skipped(part) else part.result()
-            if isinstance(part, (list, tuple, set, frozenset)):
-                return type(part)(map(results, part))
-            if isinstance(part, dict):
-                return {key: results(one) for key, one in part.items()}
-            return results(list(part)) if isinstance(part, (Iterator, ValuesView)) else part
-
-        if errors == "skip" and isinstance(futures, (list, Iterator)):
-            futures = [one for one in futures if not is_skipped(one)]
-        return results(futures)
-
-    @awaitable
-    def cancel(self, futures: Any, force: bool = False) -> None:
-        """Ends tasks, one or several."""
-        found = list(find_futures(futures, (_tickets.Ticket, *FUTURES)))
-        for future in reversed(found):
-            if isinstance(future, Future):
-                future._run.cancel()
-        for future in found:
-            future.cancel()
-
-    @awaitable
-    def retry(self, futures: Any) -> None:
-        """Run failed calls again."""
-        for future in futures_of(futures):
-            future.retry()
-
-    def futures_of(self, futures: Any) -> list[Any]:
-        """Return the futures in containers and in persisted delayed values."""
-        return futures_of(futures)
-
-    @awaitable
-    def shutdown(self) -> None:
-        """Ends the connection, and the cluster if it was given one. Arrays stay usable."""
         self._close()
         if self.cluster is not None:
             self.cluster.close()
 
     @awaitable
-    def close(self, timeout: float | None = None) -> None:
-        """Ends the connection, and the cluster if this client made it. Arrays stay usable."""
+    def close(self, timeout: float | None = None, *, asynchronous: bool | None = None) -> None:
+        """Close the connection, and the cluster if this client started it.
+
+        Lazy arrays remain usable afterwards.
+
+        Parameters
+        ----------
+        timeout : float, optional
+            Accepted for compatibility with Dask. It has no effect.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+        """
         self._close()
 
     def _close(self) -> None:
@@ -377,15 +334,17 @@ class Client(Administration):
     def __reduce__(self) -> Any:
         raise TypeError("a Client cannot be pickled; inside a call, get_client() returns one")
 
-    def __getattr__(self, name: str) -> Any:
-        if name in CONNECTION and "_inherited" in vars(self):
-            with self._reconnecting:
-                if name not in vars(self):
-                    self._connect()
-            return vars(self)[name]
-        raise AttributeError(
-            f"a client of Tessera has no {name}; docs/futures.md lists what it has"
-        )
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any:
+            if name in CONNECTION and "_inherited" in vars(self):
+                with self._reconnecting:
+                    if name not in vars(self):
+                        self._connect()
+                return vars(self)[name]
+            raise AttributeError(
+                f"Tessera's Client has no attribute {name!r}; help(Client) lists what it supports"
+            )
 
     def __repr__(self) -> str:
         return f"Client({self.cluster or 'connected' if not self.session.closed else 'closed'})"

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters whose workers are jobs of a batch system, as users of dask-jobqueue know them.
+"""Clusters whose workers run in batch jobs, with the interface of dask-jobqueue.
 
-from tessera.distributed import Client
-from tessera.jobqueue import SLURMCluster
+Only Slurm is supported. In a job of another batch system, start your program with `tessera launch`.
+A typical program begins like this::
 
-cluster = SLURMCluster(cores=8, memory="24GB", walltime="01:00:00")
-cluster.adapt(maximum_jobs=20)
-client = Client(cluster)
+    cluster = SLURMCluster(cores=8, memory="24GB", walltime="01:00:00")
+    cluster.adapt(maximum_jobs=20)
+    client = Client(cluster)
 """
 
 from __future__ import annotations
@@ -79,11 +79,42 @@ def _count(method: str, name: str, value: float | None) -> float:
 
 
 class SLURMCluster(Cluster):
-    """A scheduler on this machine, and workers in jobs of Slurm, which scale() or adapt() submit.
+    """A scheduler on this machine, with workers in Slurm jobs.
 
-    Each job has `cores` and `memory`, which are divided among `processes` workers. The workers run
-    pickled code unless `allow_pickle` is False. They begin to drain `drain_time` before `walltime`
-    is over. Other arguments have the meaning that dask-jobqueue gives them; docs/batch.md lists them.
+    Call `scale` or `adapt` to submit jobs.
+
+    Parameters
+    ----------
+    n_workers : int, default 0
+        The number of workers to request immediately.
+    name : str, optional
+        The prefix of the workers' names. The default is "SLURMCluster".
+    config_name : str, optional
+        The section of the `jobqueue` settings that provides defaults. The default is "slurm".
+    silence_logs : bool, int or str, default True
+        If true, logs go to files that `get_logs` reads. False or a logging level prints them
+        instead.
+    asynchronous : bool, default False
+        Whether `close` returns an awaitable.
+    security : bool, optional
+        Accepted for compatibility. Connections are always encrypted, and TLS certificates are not
+        supported.
+    protocol : {"tcp", "tls"}, optional
+        Accepted for compatibility. Both values have the same effect.
+    loop : object, optional
+        It has no effect and causes a warning.
+    **job
+        The description of one job. `cores` and `memory` are required, and are divided among
+        `processes` workers. These also have their meaning from dask-jobqueue: `walltime`, `queue`,
+        `account`, `job_name`, `job_cpu`, `job_mem`, `job_extra_directives`, `job_directives_skip`,
+        `job_script_prologue`, `shebang`, `python`, `log_directory`, `local_directory`, `interface`,
+        `worker_extra_args`, `death_timeout`, `nanny`, `scheduler_options` and
+        `shared_temp_directory`. Any other keyword raises an error, except the two in the notes.
+
+    Notes
+    -----
+    Tessera adds two job options. `allow_pickle=False` keeps the workers from running pickled code.
+    `drain_time` is how long before the end of `walltime` the workers begin to hand over their work.
     """
 
     def __init__(
@@ -108,7 +139,9 @@ class SLURMCluster(Cluster):
         warn_unknown("SLURMCluster", [] if loop is None else ["loop"])
         self.name, self.asynchronous = name or type(self).__name__, asynchronous
         if not self.name.isprintable() or len(self.name.encode()) > NAME_BYTES_MAX:
-            raise ValueError(f"SLURMCluster: name is one line of {NAME_BYTES_MAX} bytes at most")
+            raise ValueError(
+                f"SLURMCluster: name must be one line of at most {NAME_BYTES_MAX} bytes"
+            )
         job = with_defaults(job, config_name or "slurm")
         options, shared = job.pop("scheduler_options", {}), job.pop("shared_temp_directory", None)
         self._job = settings = Settings.of(job)
@@ -131,7 +164,13 @@ class SLURMCluster(Cluster):
             raise
 
     def job_script(self) -> str:
-        """Return the script of a job. Those that are submitted differ in their workers' names."""
+        """Return the batch script of a job.
+
+        Returns
+        -------
+        str
+            The script. Those that are submitted differ from it only in the names of their workers.
+        """
         return script.script(self._job, self.scheduler_file, f"{self.name}-N")
 
     def _ask_for(self, method: str, target: int | Adaptive) -> None:
@@ -157,9 +196,21 @@ class SLURMCluster(Cluster):
         memory: str | int | None = None,
         cores: int | None = None,
     ) -> None:
-        """Submit or end jobs until they have at least `n` workers, and the memory and cores.
+        """Submit or end jobs to reach a fixed size, and turn `adapt` off.
 
-        It returns at once. Jobs that end drain first. This turns adapt() off.
+        The cluster gets the fewest jobs that satisfy all arguments. This method returns
+        immediately. Jobs hand over their work before they end.
+
+        Parameters
+        ----------
+        n : int, optional
+            The number of workers. If given, it overrides `jobs`.
+        jobs : int, default 0
+            The number of jobs.
+        memory : str or int, optional
+            The total memory.
+        cores : int, optional
+            The total number of cores.
         """
         jobs = jobs if n is None else 0
         counts = self._jobs("scale", workers=n, jobs=jobs, memory=memory, cores=cores)
@@ -181,10 +232,34 @@ class SLURMCluster(Cluster):
         target_duration: Any = "5s",
         **unknown: Any,
     ) -> None:
-        """Follow the load within the bounds, and replace jobs before their wall time ends.
+        """Submit and end jobs to follow the load, and replace jobs before their time limit.
 
-        `minimum` and `maximum` count workers. It asks for enough jobs to do the work at hand in
-        `target_duration`, and ends those that have been spare for `wait_count` times `interval`.
+        Parameters
+        ----------
+        minimum : int, default 0
+            The smallest number of workers.
+        maximum : float, default math.inf
+            The largest number of workers.
+        minimum_jobs : int, optional
+            The smallest number of jobs. It overrides `minimum`.
+        maximum_jobs : int, optional
+            The largest number of jobs. It overrides `maximum`.
+        minimum_cores : int, optional
+            The smallest total number of cores.
+        maximum_cores : int, optional
+            The largest total number of cores.
+        minimum_memory : str or int, optional
+            The smallest total memory.
+        maximum_memory : str or int, optional
+            The largest total memory.
+        interval : float, str or timedelta, default "1s"
+            A job is ended after it has not been needed for `wait_count` times this duration.
+        wait_count : int, default 3
+            See `interval`.
+        target_duration : float, str or timedelta, default "5s"
+            The cluster requests enough jobs to finish the pending work in this time.
+        **unknown
+            Other keywords have no effect and cause a warning.
         """
         warn_unknown("adapt", unknown)
         low = {"workers": minimum} if minimum_jobs is None else {"jobs": minimum_jobs}
@@ -210,7 +285,20 @@ class SLURMCluster(Cluster):
         self._control.expect_workers(count)
 
     def wait_for_workers(self, n_workers: int, timeout: Any = None) -> None:
-        """Wait until the cluster has at least `n_workers` workers."""
+        """Wait until the cluster has a number of workers.
+
+        Parameters
+        ----------
+        n_workers : int
+            The minimum number of workers.
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+
+        Raises
+        ------
+        TimeoutError
+            If they do not join in time.
+        """
         end = time.monotonic() + (math.inf if timeout is None else seconds_of(timeout))
         while (count := len(self._status()["workers"])) < n_workers:
             if time.monotonic() >= end:
@@ -220,7 +308,7 @@ class SLURMCluster(Cluster):
 
     @property
     def job_ids(self) -> list[str]:
-        """Slurm's numbers of the jobs that are queued or running."""
+        """The Slurm IDs of the jobs that are queued or running."""
         return [job.id.number for job in self._control.jobs]
 
     @property
@@ -235,7 +323,13 @@ class SLURMCluster(Cluster):
         return set(self.workers)
 
     def get_logs(self) -> dict[str, str]:
-        """Return what the scheduler wrote, and the logs of the jobs that are running."""
+        """Return the logs of the scheduler and of the running jobs.
+
+        Returns
+        -------
+        dict
+            The text of each log, by the name of its program or job.
+        """
         logs = super().get_logs()
         for job in list(self._control.jobs):
             with contextlib.suppress(FileNotFoundError):  # it has not started
@@ -247,11 +341,20 @@ class SLURMCluster(Cluster):
         return f"SLURMCluster({len(jobs)} jobs, {sum(len(job.workers) for job in jobs)} workers)"
 
 
+_REFUSED_DOC = """A class of dask-jobqueue that Tessera lacks. Calling it raises NotImplementedError.
+
+Parameters
+----------
+*args, **kwargs
+    Not used.
+"""
+
+
 def _refused(name: str, advice: str) -> type:
     def refuse(*args: Any, **kwargs: Any) -> None:
         raise NotImplementedError(f"{name} is not supported; {advice}")
 
-    return type(name, (), {"__init__": refuse, "__doc__": "Raises NotImplementedError."})
+    return type(name, (), {"__init__": refuse, "__doc__": _REFUSED_DOC})
 
 
 _ADVICE = "there is only SLURMCluster. In a job of another batch system, use `tessera launch`"

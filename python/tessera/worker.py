@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a program, such as one of mpi4py, can lend to a cluster: its process and its memory."""
+"""Lend the process or the memory of a program, such as an MPI rank, to a cluster.
+
+Dask has no equivalent of this module.
+"""
 
 from __future__ import annotations
 
@@ -33,14 +36,42 @@ def run(
     allow_urls: Iterable[str] = (),
     python_modules: Iterable[str | os.PathLike[str]] = (),
 ) -> None:
-    """Makes this process a worker of arrays. `until` is called about a hundred times a second; once
-    it is true, the worker hands its chunks to others and this returns. An exception ends it at once.
+    """Run a worker for arrays in this process, until a condition is true.
 
-    The rest are the flags of tessera-worker, in bytes and seconds. The memory limit is beside what
-    the program takes itself.
+    An exception from `until`, or Ctrl-C, stops the worker immediately.
+
+    Parameters
+    ----------
+    scheduler : str or path, optional
+        The scheduler's address or connection file. By default it is found as `tessera-worker` finds
+        it, for example through `TESSERA_SCHEDULER`.
+    until : callable, optional
+        A function that is called about 100 times per second. Once it returns true, the worker hands
+        its chunks to other workers and `run` returns. By default this never happens.
+    name : str, optional
+        The name of the worker.
+    host : str, optional
+        The address at which other workers reach this one.
+    nthreads : int, default 0
+        The number of threads. 0 selects the default of `tessera-worker`.
+    memory_limit : int, default 0
+        The worker's memory in bytes, in addition to what the program itself uses. 0 selects the
+        default.
+    spill_dir : str or path, optional
+        The directory for chunks that do not fit in memory.
+    spill_limit : int, optional
+        The maximum number of bytes to spill. 0 turns spilling off.
+    death_timeout : float, default 0
+        The seconds to wait for a scheduler that does not answer. 0 means no limit.
+    allow_paths : list of str or path, optional
+        The directories that the worker may access, as with `--allow-path`.
+    allow_urls : list of str, optional
+        The URL prefixes that the worker may access, as with `--allow-url`.
+    python_modules : list of str or path, optional
+        Python modules to load, whose functions the worker may apply to chunks.
     """
     if any(isinstance(given, str) for given in (allow_paths, allow_urls, python_modules)):
-        raise TypeError("run: allow_paths, allow_urls and python_modules are lists")
+        raise TypeError("run: allow_paths, allow_urls and python_modules must be lists")
     for module in python_modules:
         _modules.load(os.fspath(module))
     _core.worker_run(
@@ -59,8 +90,23 @@ def run(
 
 
 def shared_zeros(shape: int | tuple[int, ...], dtype: Any = float) -> Any:
-    """As numpy.zeros(), in memory that the workers of this host read without a copy when it is given
-    to from_array(). A forked child must not touch it."""
+    """Create a NumPy array of zeros in memory that local workers can read directly.
+
+    If you pass the array to `from_array`, workers on this host read it without a copy. A forked
+    child process must not access it.
+
+    Parameters
+    ----------
+    shape : int or tuple of int
+        The shape.
+    dtype : dtype, default float
+        The dtype.
+
+    Returns
+    -------
+    numpy.ndarray
+        A writable array of zeros.
+    """
     like = np.broadcast_to(np.zeros((), dtype), shape)
     owner, address = _core.shared_new(like.nbytes)
     face = {"version": 3, "shape": (like.nbytes,), "typestr": "|u1", "data": (address, False)}

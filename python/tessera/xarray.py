@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arrays of Tessera in xarray, which finds this by an entry point:
+"""The chunk manager through which xarray uses Tessera arrays.
 
-xarray.open_dataset(path, chunks={}, chunked_array_type="tessera")
+xarray finds it through an entry point, so you do not need to import this module. To select it, pass
+`chunked_array_type="tessera"` to functions such as `xarray.open_dataset` and `Dataset.chunk`.
 """
 
 from __future__ import annotations
@@ -87,7 +88,11 @@ def _compute(*args: Any, **options: Any) -> tuple[Any, ...]:
 
 
 class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
-    """What xarray asks of chunked arrays."""
+    """The implementation of xarray's `ChunkManagerEntrypoint` for Tessera arrays.
+
+    xarray calls its methods; programs do not need to. If the workers cannot run Python, data that
+    is not numeric stays in memory as NumPy arrays.
+    """
 
     def __init__(self) -> None:
         self.array_cls = da.Array
@@ -102,21 +107,85 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
 
     @property
     def array_api(self) -> Any:
+        """The module `tessera.array`."""
         return da
 
     def is_chunked_array(self, data: Any) -> bool:
+        """Return whether an object is a Tessera array.
+
+        Parameters
+        ----------
+        data : object
+            The object to test.
+
+        Returns
+        -------
+        bool
+            True also for a Pint quantity that wraps a Tessera array.
+        """
         return isinstance(_without_units(data), da.Array)
 
     def get_auto_chunk_size(self) -> int:
+        """Return the target size of automatic chunks.
+
+        Returns
+        -------
+        int
+            The setting "array.chunk-size", or its default, in bytes.
+        """
         return auto_bytes()
 
     def chunks(self, data: da.Array) -> tuple[tuple[int, ...], ...]:
+        """Return the chunk sizes of an array.
+
+        Parameters
+        ----------
+        data : Array
+            The array.
+
+        Returns
+        -------
+        tuple of tuple of int
+            The sizes along each axis.
+        """
         return data.chunks
 
     def from_array(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
+        """Wrap the data of a variable in a lazy array.
+
+        Parameters
+        ----------
+        data : array_like
+            A NumPy array, or a lazily indexed array of an xarray backend.
+        chunks : int, tuple, dict or str
+            The chunk sizes.
+        **kwargs
+            Options of `tessera.array.from_array`, such as `name` and `lock`.
+
+        Returns
+        -------
+        Array or array_like
+            The lazy array, or the data in memory if Tessera cannot hold its dtype.
+        """
         return with_name(self._chunked(data, chunks, **kwargs), kwargs.get("name"))
 
     def rechunk(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
+        """Return an array with new chunk sizes.
+
+        Parameters
+        ----------
+        data : Array
+            The array.
+        chunks : int, tuple, dict or str
+            The chunk sizes.
+        **kwargs
+            Options of `Array.rechunk`.
+
+        Returns
+        -------
+        Array
+            The rechunked array.
+        """
         made = super().rechunk(data, chunks, **kwargs)
         return with_name(made, given_name(data)) if made.chunks == data.chunks else made
 
@@ -141,6 +210,22 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         return da.from_array(with_true_dtype(data), chunks, **kwargs)
 
     def map_blocks(self, func: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+        """Apply a function to each chunk.
+
+        Parameters
+        ----------
+        func : callable
+            The function.
+        *args
+            Its arguments. Arrays are passed chunk by chunk.
+        **kwargs
+            Options of `tessera.array.map_blocks`, and keywords for `func`.
+
+        Returns
+        -------
+        Array or numpy.ndarray
+            The result. It is computed immediately if the workers cannot hold its dtype.
+        """
         name = getattr(func, "__name__", "")
         if name.startswith("_strftime_through_"):
             kwargs["dtype"] = object
@@ -166,6 +251,30 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         dtype: Any = None,
         keepdims: bool = False,
     ) -> da.Array:
+        """Reduce an array with functions on chunks.
+
+        Parameters
+        ----------
+        arr : Array
+            The input.
+        func : callable
+            The function that reduces each chunk.
+        combine_func : callable, optional
+            The function that combines intermediate results.
+        aggregate_func : callable, optional
+            The function that produces the final result. The default is `func`.
+        axis : int or tuple of int, optional
+            The axes to reduce. The default is all axes.
+        dtype : dtype, optional
+            The dtype of the result.
+        keepdims : bool, default False
+            Whether to keep the reduced axes with length 1.
+
+        Returns
+        -------
+        Array
+            The reduced array.
+        """
         last = aggregate_func or func
         return da.reduction(arr, func, last, axis, keepdims, dtype, combine=combine_func)
 
@@ -179,7 +288,49 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         dtype: Any = None,
         **kwargs: Any,
     ) -> da.Array:
+        """Compute a cumulative reduction along an axis.
+
+        Parameters
+        ----------
+        func : callable
+            The cumulative function for one chunk, such as `numpy.cumsum`.
+        binop : callable
+            The function that combines the total of earlier chunks with a chunk.
+        ident : scalar
+            The identity of `binop`.
+        arr : Array
+            The input.
+        axis : int, optional
+            The axis to work along.
+        dtype : dtype, optional
+            The dtype of the result.
+        **kwargs
+            Options of `tessera.array.cumreduction`.
+
+        Returns
+        -------
+        Array
+            The cumulative result.
+        """
         return da.cumreduction(func, binop, ident, arr, axis, dtype, **kwargs)
 
     def shuffle(self, x: da.Array, indexer: list[list[int]], axis: int, chunks: Any) -> Any:
+        """Reorder an axis so that each group of indices is in one chunk.
+
+        Parameters
+        ----------
+        x : Array
+            The input.
+        indexer : list of list of int
+            The groups of indices, in their new order.
+        axis : int
+            The axis to work along.
+        chunks : str or None
+            Passed to `tessera.array.shuffle`. None means "auto".
+
+        Returns
+        -------
+        Array
+            The reordered array.
+        """
         return da.shuffle(x, indexer, axis, chunks or "auto")

@@ -75,7 +75,7 @@ def check_wall_time(room):
         assert (room / "calls").read_text() == len(jobs) * "x", "calls ran again"
         assert len(set(jobs)) == 2
         log = (options["log_directory"] / f"a b-{first}.err").read_text()
-        assert "their time is ending" in log
+        assert "wall time is nearly over" in log
         assert "TIME LIMIT" not in log
         cluster.scale(jobs=2)
         client.wait_for_workers(4)

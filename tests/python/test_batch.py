@@ -184,7 +184,7 @@ def test_work_waits_for_queued_jobs_and_scaling_down_drains(site, caplog):
         call = client.submit(lambda: os.environ["SLURM_JOB_ID"])
         total = client.compute(da.ones(4).sum())
         until(lambda: "2 queued (Resources), 0 starting" in caplog.text)
-        with pytest.raises(TimeoutError, match="not ended in time"):
+        with pytest.raises(TimeoutError, match="did not finish in time"):
             call.result(1.3)
         (site / "hold").unlink()
         assert call.result(PATIENCE) in ("1", "2")
@@ -231,7 +231,7 @@ def test_a_job_drains_by_itself_when_its_time_is_ending(site):
     (site / "1.time").write_text("27:01|2:59")
     with cluster_of(1):
         log = site / "slurm-1.out"
-        until(lambda: log.exists() and "their time is ending" in log.read_text())
+        until(lambda: log.exists() and "wall time is nearly over" in log.read_text())
 
 
 def test_a_job_that_drains_lets_its_call_end_and_is_not_replaced(site):

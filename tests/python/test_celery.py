@@ -100,7 +100,7 @@ def test_example_runs_and_its_broker_is_not_contacted(site):
             broker.accept()
     assert done.stdout == "8 3\n"
     assert done.stderr == (
-        "tessera.celery: the Tessera scheduler of this machine serves instead of pyamqp:// and rpc://\n"
+        "tessera.celery: the Tessera scheduler of this machine is used instead of pyamqp:// and rpc://\n"
     )
     name = site.tessera("call", "tasks.add", "--args", "[2, 5]").stdout.strip()
     assert site.tessera("result", name).stdout == "7\n"

@@ -60,7 +60,7 @@ def test_options_without_effect_are_named(cluster):
     for option in ({"processes": False}, {"worker_class": object}):
         with pytest.warns(UserWarning, match=next(iter(option))), LocalCluster(0, **option):
             pass
-    with pytest.raises(ValueError, match="no duration"):
+    with pytest.raises(ValueError, match="not a duration"):
         Client(cluster, timeout="soon")
 
 

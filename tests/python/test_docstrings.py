@@ -26,10 +26,30 @@ PUBLIC = sorted(
 DOCUMENTED = [
     "tessera.array.fft",
     "tessera.array.image",
+    "tessera.array.lib.stride_tricks",
     "tessera.array.ndimage",
     "tessera.array.random",
     "tessera.array.stats",
-    "tessera.array.lib.stride_tricks",
+    "tessera.celery",
+    "tessera.celery.app",
+    "tessera.celery.app.task",
+    "tessera.celery.canvas",
+    "tessera.celery.exceptions",
+    "tessera.celery.result",
+    "tessera.celery.schedules",
+    "tessera.celery.signals",
+    "tessera.celery.utils",
+    "tessera.celery.utils.log",
+    "tessera.config",
+    "tessera.delayed",
+    "tessera.diagnostics",
+    "tessera.distributed",
+    "tessera.jobqueue",
+    "tessera.messages",
+    "tessera.mpi.MPI",
+    "tessera.tasks",
+    "tessera.utils",
+    "tessera.worker",
 ]
 
 # Classes whose instances users receive but never create, so their parameters are not documented.
@@ -39,6 +59,16 @@ NOT_CREATED = {
 
 # Public classes that no public module exports, by the module whose functions return them.
 RETURNED = {
+    "tessera.base": ["tessera._visualize.Plan"],
+    "tessera.celery": ["tessera.celery._control.Control", "tessera.celery._control.Inspect"],
+    "tessera.mpi.MPI": [
+        f"tessera.mpi.MPI.{name}"
+        for names in (
+            "Cartcomm Comm Compute_dims Datatype Group Intracomm",
+            "Op Pickle Prequest Request Status",
+        )
+        for name in names.split()
+    ],
     "tessera.array": [],
 }
 
@@ -59,7 +89,8 @@ def public_objects(path):
             is_property = isinstance(raw, property) or inspect.isgetsetdescriptor(raw)
             if member[0] != "_" and (is_property or inspect.isroutine(raw)):
                 own = raw if is_property else getattr(value, member)
-                yield f"{path}.{name}.{member}", own, inspect.isfunction(raw)
+                if own is not None:  # an attribute whose default is a setting, such as a task's
+                    yield f"{path}.{name}.{member}", own, inspect.isfunction(raw)
 
 
 def sections_of(docstring):

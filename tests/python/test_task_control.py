@@ -47,7 +47,7 @@ def test_types_of_the_standard_library_travel(client):
     assert repr(offered.echo.delay(*VALUES).get(PATIENCE)[0]) == repr(tuple(VALUES))
     messages.send(VALUES, "types")
     assert repr(messages.receive("types", PATIENCE)) == repr(VALUES)
-    with pytest.raises(TypeError, match="a Day cannot travel"):
+    with pytest.raises(TypeError, match="a Day cannot be sent"):
         offered.echo.delay(type("Day", (datetime.date,), {})(2020, 1, 2))
 
 

@@ -83,10 +83,10 @@ def test_what_cannot_travel_is_refused_at_once(cluster):
         echo.delay(endless)
     with pytest.raises(RuntimeError, match="32 MiB"):
         echo.delay(bytes(33 << 20))
-    with pytest.raises(TypeError, match="a range cannot travel"):
+    with pytest.raises(TypeError, match="a range cannot be sent"):
         get(offered.untravelling.delay())
     for options in ({"rate_limit": "3/week"}, {"time_limit": -1}, {"max_retries": -1}):
-        with pytest.raises(ValueError, match=r"is no|cannot"):
+        with pytest.raises(ValueError, match=r"is not a rate|must be (from 0 s|at least 0)"):
             task(**options)(len)
 
 

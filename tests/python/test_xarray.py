@@ -111,7 +111,7 @@ def test_a_store_is_appended_to_and_rewritten_from_itself(tmp_path):
     ds.chunk(4, chunked_array_type="tessera").to_zarr(path, append_dim="x", align_chunks=True)
     stored = xr.open_zarr(path, chunked_array_type="tessera")
     stored.isel(x=slice(None, None, -1)).chunk(3).to_zarr(path, mode="r+")
-    with pytest.raises(PermissionError, match="still to be read"):
+    with pytest.raises(PermissionError, match="not yet been read"):
         stored.to_zarr(path, mode="w")
     np.testing.assert_array_equal(xr.open_zarr(path, chunks=None).t, np.tile(ds.t, 2)[::-1])
 
@@ -163,7 +163,7 @@ def test_a_store_is_not_emptied_while_it_is_a_source(tmp_path):
     direct = xr.Dataset({"t": ("x", da.from_zarr(path, "t"))})
     for ds in (direct, xr.open_dataset(path, engine="tessera")):
         for obj, target in [(ds, path), (ds, f"file://{path}"), (xr.DataTree(ds), path)]:
-            with pytest.raises(PermissionError, match="still to be read"):
+            with pytest.raises(PermissionError, match="not yet been read"):
                 obj.to_zarr(target, mode="w")
     (direct + 1).persist().to_zarr(path, mode="w")
     xr.testing.assert_equal(xr.open_zarr(path, chunks=None), want + 1)

@@ -131,7 +131,7 @@ def test_text_is_not_read_from_a_file_that_has_changed(tmp_path, kind):
     saved(path := tmp_path / "a", kind)
     ds = xr.open_dataset(path, engine="tessera")[["code"]]
     assert "reader: netCDF4" in ds.code.chunk(chunked_array_type="tessera").data.explain()
-    with pytest.raises(PermissionError, match="still to be read"):
+    with pytest.raises(PermissionError, match="not yet been read"):
         ds.to_netcdf(path)
     path.write_bytes(b"")
     with pytest.raises(ValueError, match="has changed"):
@@ -308,7 +308,7 @@ def test_no_store_is_emptied_under_its_dataset(server, tmp_path, monkeypatch, ki
     }[kind]
     ds.to_zarr(server.root / "own" if kind == "s3" else store)
     opened = xr.open_dataset(store, engine="tessera", chunks=chunks, chunked_array_type="tessera")
-    with pytest.raises(PermissionError, match="still to be read"):
+    with pytest.raises(PermissionError, match="not yet been read"):
         opened.to_zarr(store, mode="w")
     opened.to_zarr(tmp_path / "other", mode="w")
     assert_identical(opened.load(), ds)

@@ -110,7 +110,7 @@ class Control:
                 if repr(error) != self._trouble:
                     self._trouble = repr(error)
                     log.exception(
-                        "tessera: SLURMCluster cannot look after its jobs, and tries again"
+                        "tessera: SLURMCluster could not manage its jobs, and will try again"
                     )
             self._wake.wait(TURN_SECONDS)
             self._wake.clear()
@@ -146,7 +146,9 @@ class Control:
         """The job ends by itself. As in dask-jobqueue, only adapt() replaces it."""
         if not job.is_leaving:
             job.is_leaving = True
-            self._last_end = f"job {job.id.number} has ended, by its wall time or otherwise"
+            self._last_end = (
+                f"job {job.id.number} has ended, at its wall time or for another reason"
+            )
             if isinstance(self._target, int):
                 self._target = max(0, self._target - 1)
 

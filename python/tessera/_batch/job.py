@@ -80,7 +80,10 @@ def _supervise(
     is_draining = has_seen_file = False
     while not _wait(workers, LOOK_SECONDS):
         if not is_draining and (signals or time.monotonic() >= drain_at):
-            _tell("the workers drain, " + ("as asked" if signals else "since their time is ending"))
+            _tell(
+                "the workers drain, "
+                + ("as asked" if signals else "because the job's wall time is nearly over")
+            )
             _send(workers, signal.SIGTERM)
             is_draining = True
         if not _is_gone(file):
@@ -91,7 +94,9 @@ def _supervise(
                 _send(workers, number)
                 _wait(workers, STOP_SECONDS)
     if not has_seen_file and _is_gone(file):
-        _tell(f"there is no {file} here; shared_temp_directory must be visible on all nodes")
+        _tell(
+            f"{file} does not exist on this node; shared_temp_directory must be visible on all nodes"
+        )
 
 
 def main() -> int:

@@ -54,7 +54,7 @@ def header(job: Settings) -> str:
     usual = [f"#SBATCH {line}" for line in lines]
     kept = [line for line in usual if not any(part in line for part in job.job_directives_skip)]
     if any("\n" in line for line in job.job_extra_directives):
-        raise ValueError("SLURMCluster: each of job_extra_directives is one line")
+        raise ValueError("SLURMCluster: each of job_extra_directives must be one line")
     return "\n".join(kept + [f"#SBATCH {line}" for line in job.job_extra_directives])
 
 

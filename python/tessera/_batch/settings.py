@@ -140,7 +140,7 @@ class Settings:
             )
         for name in LISTS:
             if isinstance(getattr(self, name), str):
-                raise TypeError(f"SLURMCluster: {name} is a list of strings")
+                raise TypeError(f"SLURMCluster: {name} must be a list of strings")
         self.cores, self.memory = operator.index(self.cores), parse_bytes(self.memory)
         self.processes = operator.index(self.processes) or _usual_processes(self.cores)
         if not 1 <= self.processes <= self.cores or self.memory < self.processes * 2**20:

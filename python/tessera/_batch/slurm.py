@@ -36,7 +36,7 @@ def seconds_of(text: str) -> float:
     if text.upper() in ("UNLIMITED", "INFINITE"):
         return float("inf")
     if (found := re.fullmatch(r"(?:(\d+)-)?(\d+(?::\d+){0,2})", text)) is None:
-        raise ValueError(f'{text!r} is no time of Slurm such as "01:30:00"')
+        raise ValueError(f'{text!r} is not a Slurm time such as "01:30:00"')
     parts = list(map(int, found[2].split(":")))
     units = (3600, 60, 1) if found[1] or len(parts) == 3 else (60, 1)
     return 86400 * int(found[1] or 0) + sum(a * b for a, b in zip(parts, units, strict=False))
@@ -76,7 +76,7 @@ def submit(path: str, environment: Mapping[str, str], directory: str) -> JobId:
         r"^(?:Submitted batch job )?(\d+)(?:(?:;| on cluster )(\S+))?\s*$", said, re.M
     )
     if found is None:
-        raise CommandError(f"sbatch has printed no job number: {said.strip()}")
+        raise CommandError(f"sbatch did not print a job number: {said.strip()}")
     return JobId(found[1], found[2] or "")
 
 

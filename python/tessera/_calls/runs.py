@@ -216,7 +216,7 @@ class Run:
         while (status := self.status()) == "pending":
             ticket = _tickets.Ticket(self.book.home, self.handle)
             if ticket.handle and not _tickets.wait_for_any([ticket], deadline.left()):
-                raise TimeoutError("the task has not ended in time")
+                raise TimeoutError("the task did not finish in time")
         return status
 
     def _exception(self) -> BaseException:

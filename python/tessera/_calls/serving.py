@@ -166,20 +166,44 @@ task = _Task()
 
 
 def get_worker() -> Worker:
-    """Return the worker that runs the current call."""
+    """Return the worker that runs the current call.
+
+    Returns
+    -------
+    Worker
+        An object with the attributes `name`, `id`, `address` and `local_directory`. Calls may store
+        their own attributes on it.
+
+    Raises
+    ------
+    ValueError
+        Outside a call, and in a function on chunks.
+
+    Notes
+    -----
+    The object belongs to one process of the worker, and has none of the other members of Dask's
+    `Worker`.
+    """
     if task.worker is None:
         raise ValueError("No worker found: get_worker() works only inside a submitted call")
     return task.worker
 
 
 def secede() -> None:
-    """Let another thread take calls in place of this one, until rejoin() or the end of the call."""
+    """Let the worker start another call while the current one waits.
+
+    This lasts until `rejoin` or the end of the call.
+
+    Notes
+    -----
+    Unlike in Dask, a call that waits for a future secedes automatically.
+    """
     if task.substitute is None:
         task.substitute = get_worker()._add_thread()
 
 
 def rejoin() -> None:
-    """Undo secede()."""
+    """Undo `secede`. Unlike in Dask, this does not wait for a free thread."""
     if task.substitute is not None:
         task.substitute.stop()
         task.substitute = None

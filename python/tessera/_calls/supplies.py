@@ -44,7 +44,9 @@ def _shared_keys(keepers: Sequence[Any], how: Scheduling, results: Results) -> s
     shared = {key: origins.get(key) for key, count in runs.items() if count > 1}
     shared |= {key: one for key, one in origins.items() if has_retries(one)}
     if any(one is None for one in shared.values()):
-        warn("compute: each task runs a delayed call again, since its reader was persisted before")
+        warn(
+            "compute: each task runs a delayed call again, because its reader was persisted earlier"
+        )
     # The arrays that shared calls take are computed for them, and again as inputs of the tasks.
     again = _arrays_of(list(shared.values()))
     inner = _plan.keepers_of(again, how) if again else []

@@ -71,7 +71,7 @@ def wraps(*places: str, everywhere: bool = False) -> Callable[[Function], Functi
             except (ImportError, AttributeError):
                 library = module.partition(".")[0]
                 version = getattr(sys.modules[library], "__version__", "")
-                warn(f"Tessera does not fit {library} {version}, which has no {place}")
+                warn(f"Tessera is not compatible with {library} {version}, which has no {place}")
                 continue
             if everywhere and getattr(usual, "__closure__", ()) is None:
                 _wrap_in_place(usual, wrapper)

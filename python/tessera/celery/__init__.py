@@ -1,13 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Celery's interface to the task queue. docs/celery.md lists the differences.
+"""The task queue, with the interface of Celery.
 
-from tessera.celery import Celery  # tasks.py, served by: tessera -A tasks worker
+To run a Celery program, import from `tessera.celery` instead of `celery`, and start workers with
+`tessera -A tasks worker`. Tessera's scheduler is both the broker and the result backend.
 
-app = Celery("tasks")
+A task always runs again if its process dies, as with Celery's `acks_late`, so its effects should be
+safe to repeat. Features that Tessera lacks raise `exceptions.NotSupported`.
 
-@app.task
-def add(x, y):
-    return x + y
+Examples
+--------
+>>> from tessera.celery import Celery
+>>> app = Celery("demo", task_always_eager=True)
+>>> @app.task
+... def add(x, y):
+...     return x + y
+>>> add.delay(4, 4).get(timeout=10)
+8
 """
 
 from tessera.celery import exceptions, result, schedules, signals, states

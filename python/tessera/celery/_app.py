@@ -3,19 +3,25 @@
 
 from __future__ import annotations
 
-import datetime
 import functools
 import importlib
 import importlib.util
 import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self, TypeVar, cast, overload
 
-from tessera.celery import _current, _send, canvas, exceptions, result, signals
+from tessera.celery import _current, _send, _task, canvas, exceptions, result, signals
+from tessera.celery._configured import Configured
 from tessera.celery._proxy import Proxy
-from tessera.celery._settings import Settings, entries_of, imported
+from tessera.celery._registry import SHARED, Registry
+from tessera.celery._settings import Settings, imported
 from tessera.celery._task import Task
+
+if TYPE_CHECKING:
+    from tessera.celery._control import Control
+
+Base = TypeVar("Base", bound=Task)
 
 SCRIPT_MODULE = "__tessera_main__"  # the name of the main program when a runner loads it
 
@@ -25,35 +31,57 @@ REFUSED_OPTIONS = ("pydantic", "Request", "Strategy")
 FIXED_OPTIONS = {"acks_late": True, "reject_on_worker_lost": True, "compression": None}
 
 
-class Registry(dict[str, Task]):
-    """The tasks of an application by name."""
+class Celery(Configured):
+    """An application, which holds settings and a registry of tasks.
 
-    NotRegistered = exceptions.NotRegistered
+    Parameters
+    ----------
+    main : str, optional
+        The name that replaces "__main__" in the names of tasks.
+    broker : str, optional
+        The URL of a broker. It is never contacted. A Redis URL makes 0 the highest priority, as it
+        is with Redis.
+    backend : str, optional
+        The URL of a result backend. It is never contacted, and results are stored even without it.
+    include : list of str, optional
+        Modules that the workers import.
+    config_source : object, optional
+        A source of settings, as for `config_from_object`.
+    namespace : str, optional
+        The prefix of the names of the settings in that source, such as "CELERY".
+    task_cls : type or str, optional
+        The base class of the application's tasks.
+    set_as_current : bool, default True
+        Whether this becomes the current application.
+    strict_typing : bool, default True
+        Whether arguments are checked against a task's signature before a call is sent.
+    **settings
+        Settings, such as `task_always_eager=True`. Celery's arguments `loader`, `amqp`, `events`,
+        `log`, `control`, `tasks` and `fixups` raise `NotSupported`.
 
-    def __missing__(self, name: str) -> Task:
-        raise exceptions.NotRegistered(name)
+    Attributes
+    ----------
+    conf : mapping
+        The settings, as keys and as attributes. A warning names any that have no effect.
 
+    Notes
+    -----
+    Calls go to the scheduler of an open `Client`, or else to that of `TESSERA_SCHEDULER`, or else
+    to the one on this machine.
 
-def _map(task: Any, it: Any) -> list[Any]:
-    return [canvas.signature(task)(item) for item in it]
+    Examples
+    --------
+    >>> from tessera.celery import Celery
+    >>> app = Celery("demo", task_always_eager=True)
+    >>> @app.task
+    ... def add(x, y):
+    ...     return x + y
+    >>> app.conf.task_default_queue
+    'celery'
+    """
 
-
-def _starmap(task: Any, it: Any) -> list[Any]:
-    return [canvas.signature(task)(*row) for row in it]
-
-
-# Functions and options that every application makes a task of.
-SHARED: list[tuple[Callable[..., Any], dict[str, Any]]] = [
-    (_map, {"name": "celery.map"}),
-    (_starmap, {"name": "celery.starmap"}),
-    (lambda values: values, {"name": "celery.accumulate"}),
-]
-
-
-class Celery:
-    """An application. `broker` and `backend` are never contacted: Tessera's scheduler is both."""
-
-    GroupResult, ResultSet = result.GroupResult, result.ResultSet
+    GroupResult = result.GroupResult
+    ResultSet = result.ResultSet
 
     def __init__(
         self,
@@ -85,75 +113,70 @@ class Celery:
         _current.apps.insert(len(_current.apps) if set_as_current else 0, self)
 
     def set_current(self) -> None:
-        """Make this the application of `shared_task` and of signatures by name."""
+        """Make this the application that shared tasks and signatures by name use."""
         _current.apps.remove(self)
         _current.apps.append(self)
 
     set_default = set_current
 
-    def _configure(self) -> None:
-        if self.configured:
-            return
-        self.configured = True
-        self.on_configure.send(self)
-        source, is_optional = self._source
-        try:
-            loaded = {} if source is None else entries_of(imported(source), self.namespace)
-        except ImportError:
-            self.configured, loaded = is_optional, {}
-            if not is_optional:
-                raise
-        vars(self.conf)["_loaded"] = loaded
-        if "django.conf" in sys.modules:
-            imported("django.core.signals:setting_changed").connect(self._reload)
-        _current.plans.clear()
-        self.on_after_configure.send(self, source=self.conf)
-
-    def _reload(self, **unused: Any) -> None:
-        """A test has overridden a setting of Django."""
-        if self._source[0] is not None:
-            vars(self.conf)["_loaded"] = entries_of(imported(self._source[0]), self.namespace)
-            _current.plans.clear()
-
-    def config_from_object(
-        self, obj: Any, silent: bool = False, force: bool = False, namespace: str | None = None
-    ) -> None:
-        """Take settings from a module, a class or a mapping, or from the name of one."""
-        was_configured, self.configured = self.configured, False
-        self._source, self.namespace = (obj, silent), namespace or self.namespace
-        if force or was_configured:
-            self._configure()
-
-    def config_from_envvar(
-        self, variable_name: str, silent: bool = False, force: bool = False
-    ) -> None:
-        if os.environ.get(variable_name):
-            self.config_from_object(os.environ[variable_name], silent, force)
-        elif not silent:
-            raise exceptions.ImproperlyConfigured(f"the variable {variable_name} is not set")
-
-    def _announce(self) -> None:
-        """Say once what takes the place of the broker, and which settings have no effect."""
-        if self._is_announced:
-            return
-        self._is_announced = True
-        urls = (self.conf.broker_url, self.conf.result_backend)
-        if schemes := list(
-            dict.fromkeys(f"{str(url).partition(':')[0]}://" for url in urls if url)
-        ):
-            place = f"at {named}" if (named := _current.scheduler()) else "of this machine"
-            _current.say_once(
-                f"the Tessera scheduler {place} serves instead of {' and '.join(schemes)}"
-            )
-        if names := self.conf.unsupported():
-            _current.say_once(f"these settings have no effect: {', '.join(names)}")
-
     def gen_task_name(self, name: str, module: str) -> str:
+        """Return the default name of a task. A subclass may override this.
+
+        Parameters
+        ----------
+        name : str
+            The name of the function.
+        module : str
+            The name of its module.
+
+        Returns
+        -------
+        str
+            "module.name", with `main` in place of the main module.
+        """
         is_main = module in ("__main__", SCRIPT_MODULE)
         return f"{(self.main or '__main__') if is_main else module}.{name}"
 
+    @overload
+    def task(self, function: Callable[..., Any], /, **options: Any) -> _task.Task: ...
+    @overload
+    def task(
+        self, /, *, base: type[Base], **options: Any
+    ) -> Callable[[Callable[..., Any]], Base]: ...
+    @overload
+    def task(self, /, **options: Any) -> Callable[[Callable[..., Any]], _task.Task]: ...
     def task(self, function: Any = None, /, **options: Any) -> Any:
-        """Make a function a task, as `@app.task` or `@app.task(bind=True, ...)`."""
+        """Turn a function into a task. Use it as `@app.task` or `@app.task(bind=True)`.
+
+        Parameters
+        ----------
+        function : callable, optional
+            The function. If you omit it, the result is a decorator.
+        **options
+            `name` is the name of the task, and `base` its base class. With `bind=True`, the
+            function receives the task as its first argument. Other options become attributes; see
+            `Task`.
+
+        Returns
+        -------
+        Task
+            The task, or the decorator. If the name is taken, the existing task is returned.
+
+        Notes
+        -----
+        The options `pydantic`, `Request` and `Strategy` raise `NotSupported`. You cannot turn off
+        `acks_late` or `reject_on_worker_lost`.
+
+        Examples
+        --------
+        >>> from tessera.celery import Celery
+        >>> app = Celery("demo", task_always_eager=True)
+        >>> @app.task
+        ... def add(x, y):
+        ...     return x + y
+        >>> add.name
+        'demo.add'
+        """
         if function is None:
             return functools.partial(self.task, **options)
         name = options.pop("name", None) or self.gen_task_name(
@@ -175,7 +198,18 @@ class Celery:
         return self.register_task(task)
 
     def register_task(self, task: Any) -> Any:
-        """Add an instance or a subclass of Task."""
+        """Add a task that is defined as a class.
+
+        Parameters
+        ----------
+        task : Task or type
+            A subclass of `Task`, or an instance of one.
+
+        Returns
+        -------
+        Task
+            The registered instance.
+        """
         task = task() if isinstance(task, type) else task
         kind = type(task)
         task.name = task.name or self.gen_task_name(kind.__name__, kind.__module__)
@@ -200,7 +234,10 @@ class Celery:
                 _current.say_once(f"the task option {key}={getattr(task, key)!r} has no effect")
 
     def finalize(self) -> None:
-        """Add the shared tasks, and apply the annotations."""
+        """Load the settings, add the shared tasks, and apply `task_annotations`.
+
+        This happens automatically when the application is first used.
+        """
         if not self.finalized:
             self._configure()
             for function, options in SHARED:
@@ -212,13 +249,25 @@ class Celery:
 
     @property
     def tasks(self) -> Registry:
+        """The registered tasks, as a dict by name. A missing name raises `NotRegistered`."""
         self.finalize()
         return self._tasks
 
     def autodiscover_tasks(
         self, packages: Any = None, related_name: str | None = "tasks", force: bool = False
     ) -> None:
-        """Have workers import the module `related_name` of each package, or of Django's apps."""
+        """Make the workers import the task module of each of several packages.
+
+        Parameters
+        ----------
+        packages : list of str or callable, optional
+            The packages, or a function that returns them. The default is the installed apps of
+            Django.
+        related_name : str or None, default "tasks"
+            The name of the module in each package. With None, only the package is imported.
+        force : bool, default False
+            Whether to import the modules now, instead of when a worker starts.
+        """
 
         def discover() -> None:
             names = packages() if callable(packages) else packages
@@ -248,15 +297,67 @@ class Celery:
             importlib.import_module(name)
         self.finalize()
 
-    def send_task(self, name: str, args: Any = None, kwargs: Any = None, **options: Any) -> Any:
-        """Call a task by its name, with the options of `apply_async`."""
+    def send_task(
+        self, name: str, args: Any = None, kwargs: Any = None, **options: Any
+    ) -> result.AsyncResult:
+        """Call a task by its name, without importing it.
+
+        Parameters
+        ----------
+        name : str
+            The name of the task.
+        args : tuple or list, optional
+            The positional arguments of the task.
+        kwargs : dict, optional
+            The keyword arguments of the task.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        AsyncResult
+            The pending result.
+
+        Notes
+        -----
+        If no worker has the task, the call stays in the queue. Celery fails it with
+        `NotRegistered`.
+        """
         task = options.pop("task_type", None)
         return _send.send(self, name, task, args or (), kwargs or {}, options)
 
     def signature(self, *args: Any, **kwargs: Any) -> canvas.Signature:
+        """Create a signature that belongs to this application.
+
+        Parameters
+        ----------
+        *args
+            A task or its name, and further arguments of `Signature`.
+        **kwargs
+            Keyword arguments of `Signature`.
+
+        Returns
+        -------
+        Signature
+            The signature.
+        """
         return canvas.signature(*args, app=self, **kwargs)
 
     def AsyncResult(self, id: Any, parent: Any = None) -> result.AsyncResult:
+        """Return the result object for a task ID.
+
+        Parameters
+        ----------
+        id : str
+            The ID of the task.
+        parent : AsyncResult, optional
+            The result of the task before it in a chain.
+
+        Returns
+        -------
+        AsyncResult
+            The result object.
+        """
         return result.AsyncResult(id, app=self, parent=parent)
 
     def add_periodic_task(
@@ -268,7 +369,28 @@ class Celery:
         name: Any = None,
         **options: Any,
     ) -> str:
-        """Add an entry to `beat_schedule`, and return its name."""
+        """Add an entry to the setting `beat_schedule`.
+
+        Parameters
+        ----------
+        schedule : float, timedelta or schedule
+            The interval in seconds, or a schedule such as a `crontab`.
+        sig : Signature or Task
+            The call to send.
+        args : tuple or list, optional
+            The positional arguments of the task.
+        kwargs : dict, optional
+            The keyword arguments of the task.
+        name : str, optional
+            The name of the entry. The default is the `repr` of the call.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        str
+            The name of the entry.
+        """
         call = (sig if isinstance(sig, canvas.Signature) else self.signature(sig.name)).clone(
             args, kwargs
         )
@@ -277,32 +399,34 @@ class Celery:
         return name or repr(call)
 
     @property
-    def timezone(self) -> Any:
-        zone = self.conf.timezone
-        if zone in (None, "UTC"):
-            is_utc = zone or self.conf.enable_utc
-            return datetime.UTC if is_utc else datetime.datetime.now().astimezone().tzinfo
-        return imported("zoneinfo:ZoneInfo")(zone) if isinstance(zone, str) else zone
-
-    def now(self) -> datetime.datetime:
-        return datetime.datetime.now(self.timezone)
-
-    @property
     def current_task(self) -> Any:
+        """The innermost task that this thread is running, or None."""
         return getattr(_current.local.request, "_task", None)
 
     @property
     def current_worker_task(self) -> Any:
+        """The task that a worker started on this thread, or None.
+
+        Unlike `current_task`, it does not change when that task calls another one directly.
+        """
         return getattr(_current.local.served, "_task", None)
 
     @functools.cached_property
-    def control(self) -> Any:
+    def control(self) -> Control:
+        """An object with the methods `revoke`, `terminate`, `purge`, `ping` and `inspect`."""
         from tessera.celery._control import Control
 
         return Control(self)
 
     def start(self, argv: Any = None) -> None:
-        """Run a command, such as ["worker", "-l", "INFO"], for this application."""
+        """Run a command for this application, and then exit the process.
+
+        Parameters
+        ----------
+        argv : list of str, optional
+            The command, such as `["worker", "-l", "INFO"]`. The default is this program's command
+            line.
+        """
         from tessera.celery._command import main
 
         sys.exit(main(list(sys.argv[1:] if argv is None else argv), self))
@@ -310,7 +434,7 @@ class Celery:
     worker_main = start
 
     def close(self) -> None:
-        """Do nothing: the connection to the scheduler belongs to the process."""
+        """Do nothing. The connection to the scheduler belongs to the process."""
 
     def __enter__(self) -> Self:
         return self
@@ -318,10 +442,21 @@ class Celery:
     def __exit__(self, *unused: object) -> None:
         self.close()
 
-    def __getattr__(self, name: str) -> Any:
-        if name in ("amqp", "backend", "connection", "events", "pool", "steps", "Worker", "Beat"):
-            raise exceptions.NotSupported(f"Celery.{name}")
-        raise AttributeError(f"'Celery' object has no attribute {name!r}")
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any:
+            if name in (
+                "amqp",
+                "backend",
+                "connection",
+                "events",
+                "pool",
+                "steps",
+                "Worker",
+                "Beat",
+            ):
+                raise exceptions.NotSupported(f"Celery.{name}")
+            raise AttributeError(f"'Celery' object has no attribute {name!r}")
 
     def __repr__(self) -> str:
         return f"<Celery {self.main or '__main__'}>"
@@ -331,8 +466,36 @@ def _uses_django() -> bool:
     return "DJANGO_SETTINGS_MODULE" in os.environ and importlib.util.find_spec("django") is not None
 
 
+@overload
+def shared_task(function: Callable[..., Any], /, **options: Any) -> Task: ...
+@overload
+def shared_task(*, base: type[Base], **options: Any) -> Callable[[Callable[..., Any]], Base]: ...
+@overload
+def shared_task(**options: Any) -> Callable[[Callable[..., Any]], Task]: ...
 def shared_task(function: Any = None, /, **options: Any) -> Any:
-    """Make a function a task of every application. The result stands for that of the current one."""
+    """Turn a function into a task of every application, including later ones.
+
+    Parameters
+    ----------
+    function : callable, optional
+        The function. If you omit it, the result is a decorator.
+    **options
+        Options of `Celery.task`.
+
+    Returns
+    -------
+    Task
+        A proxy for the task of the current application, or the decorator.
+
+    Examples
+    --------
+    >>> from tessera.celery import shared_task
+    >>> @shared_task
+    ... def double(x):
+    ...     return 2 * x
+    >>> double.apply((21,)).get()
+    42
+    """
     if function is None:
         return functools.partial(shared_task, **options)
     SHARED.append((function, options))
@@ -348,5 +511,5 @@ def shared_task(function: Any = None, /, **options: Any) -> Any:
     return Proxy(find)
 
 
-current_app: Any = Proxy(_current.app)
+current_app = cast("Celery", Proxy(_current.app))
 current_task: Any = Proxy(lambda: getattr(_current.local.request, "_task", None))

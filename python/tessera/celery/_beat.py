@@ -48,7 +48,7 @@ class Beat:
         except FileNotFoundError:
             times = {}
         except (ValueError, KeyError, TypeError, AttributeError) as error:
-            logger.warning("beat: %s is damaged and starts anew: %r", self._path, error)
+            logger.warning("beat: %s is damaged and will be replaced: %r", self._path, error)
             times = {}
         for entry in self.entries:
             entry.last_run_at = times.get(entry.name, entry.last_run_at)

@@ -79,7 +79,7 @@ def _parser() -> argparse.ArgumentParser:
     _add_worker(commands)
     _add_daemon(commands, "beat", "send periodic tasks")
     commands.add_parser("status", help="list the workers")
-    purge = commands.add_parser("purge", help="drop the tasks that wait")
+    purge = commands.add_parser("purge", help="drop the tasks that are waiting")
     purge.add_argument("-f", "--force", action="store_true")
     purge.add_argument("-Q", "--queues", type=_names)
     inspect = commands.add_parser(
@@ -129,7 +129,7 @@ def _worker(app: Any, given: Any) -> int:
     count = given.concurrency or app.conf.worker_concurrency or len(os.sched_getaffinity(0))
     queues = [one for one in given.queues or queues_of(app) if one not in given.exclude_queues]
     if count < 1 or not queues:
-        raise exceptions.ImproperlyConfigured("a worker needs a process and a queue")
+        raise exceptions.ImproperlyConfigured("a worker needs at least one process and one queue")
     offers_of(app, queues)  # to find bad rate limits here, and not in each runner
     options |= {"app": given.app, "name": name, "queues": queues, "path": sys.path[:1]}
     options |= {
@@ -167,7 +167,7 @@ def _inspect(app: Any, given: Any) -> int:
 
 def _purge(app: Any, given: Any) -> int:
     queues = given.queues or queues_of(app)
-    question = f"Drop all tasks that wait in {', '.join(queues)}? [y/N] "
+    question = f"Drop all tasks that are waiting in {', '.join(queues)}? [y/N] "
     if not given.force and input(question).lower() not in ("y", "yes"):
         return 1
     print(f"Purged {app.control.purge(queues)} messages from {len(queues)} queues.")

@@ -40,5 +40,11 @@ def number_of(text: str) -> int:
 
 
 def uuid() -> str:
-    """Return a new task id."""
+    """Generate a new task ID.
+
+    Returns
+    -------
+    str
+        A random ID in the format of a UUID.
+    """
     return text_of(new_number())

@@ -7,7 +7,7 @@ import collections
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tessera import _core, _tickets
 from tessera.celery import _content, _current, _ids, _outcome, exceptions, states
@@ -33,7 +33,23 @@ def check_join(disable_sync_subtasks: bool) -> None:
 
 
 class AsyncResult:
-    """The result of the task with this id. An id that the scheduler does not know is PENDING."""
+    """The result of a task, which may not have finished yet.
+
+    Parameters
+    ----------
+    id : str
+        The ID of the task. If the scheduler does not know it, the state is "PENDING".
+    backend : object, optional
+        Accepted for compatibility with Celery. It has no effect.
+    app : Celery, optional
+        The application. The default is the current one.
+    parent : AsyncResult, optional
+        The result of the task before this one in a chain.
+
+    Notes
+    -----
+    Celery's `backend`, `date_done`, `graph` and `then` raise `NotSupported`.
+    """
 
     TimeoutError = exceptions.TimeoutError
 
@@ -60,7 +76,11 @@ class AsyncResult:
 
     @property
     def id(self) -> str:
-        """The id. Reading it waits until the scheduler has the call, so it can be handed out."""
+        """The ID of the task.
+
+        Reading it waits until the scheduler has the call, so you can safely pass it to other
+        processes.
+        """
         if (
             self._handle
             and not self._is_confirmed
@@ -172,7 +192,50 @@ class AsyncResult:
         on_interval: Callable[[], Any] | None = None,
         disable_sync_subtasks: bool = True,
     ) -> Any:
-        """Wait for the result. A failure is raised, or without `propagate` returned."""
+        """Wait for the task, and return its result.
+
+        Parameters
+        ----------
+        timeout : float, optional
+            The maximum number of seconds to wait. None or 0 means no limit.
+        propagate : bool, default True
+            Whether to raise the exception of a failed task instead of returning it.
+        interval : float, default 0.5
+            The seconds between calls of `on_interval`. It does not delay the result.
+        no_ack : bool, default True
+            Accepted for compatibility with Celery. It has no effect.
+        follow_parents : bool, default True
+            Whether to raise the exception of the first task in the chain that failed.
+        callback : callable, optional
+            A function to call with the task's ID and its result.
+        on_message : callable, optional
+            A function to call with a dict that describes each new state that is seen.
+        on_interval : callable, optional
+            A function to call repeatedly while waiting.
+        disable_sync_subtasks : bool, default True
+            Whether waiting inside a task raises RuntimeError, because it could deadlock.
+
+        Returns
+        -------
+        object
+            The return value, or the exception if `propagate` is false. None if the task ignores its
+            result.
+
+        Raises
+        ------
+        TimeoutError
+            If the task does not end in time.
+
+        Examples
+        --------
+        >>> from tessera.celery import Celery
+        >>> app = Celery("demo", task_always_eager=True)
+        >>> @app.task
+        ... def add(x, y):
+        ...     return x + y
+        >>> add.delay(1, "one").get(propagate=False)
+        TypeError("unsupported operand type(s) for +: 'int' and 'str'")
+        """
         if self.ignored:
             return None
         if not local.may_join:
@@ -201,7 +264,20 @@ class AsyncResult:
             node = node.parent
 
     def maybe_throw(self, propagate: bool = True, callback: Any = None) -> Any:
-        """Raise the failure if there is one. Otherwise return the result so far."""
+        """Raise the task's exception if it has failed, without waiting.
+
+        Parameters
+        ----------
+        propagate : bool, default True
+            Whether to raise the exception of a failed task instead of returning it.
+        callback : callable, optional
+            A function to call with the task's ID and its result.
+
+        Returns
+        -------
+        object
+            The current value of `result`.
+        """
         meta = self._meta()
         if propagate and meta.state in states.PROPAGATE_STATES:
             is_error = isinstance(meta.result, BaseException)
@@ -214,7 +290,11 @@ class AsyncResult:
 
     @property
     def state(self) -> str:
-        """PENDING, STARTED, RETRY, SUCCESS, FAILURE, REVOKED, or what the task has reported."""
+        """The current state.
+
+        It is "PENDING", "STARTED", "RETRY", "SUCCESS", "FAILURE", "REVOKED", or a state that the
+        task has reported.
+        """
         return self._meta().state
 
     @property
@@ -222,31 +302,69 @@ class AsyncResult:
         """The return value, the exception, or the `meta` that the task has reported."""
         return self._meta().result
 
-    status, info = state, result
+    status = state
+    info = result
 
     @property
     def traceback(self) -> str | None:
+        """The traceback of a failure as text, or None."""
         return self._meta().traceback
 
     @property
-    def children(self) -> list[Any] | None:
-        """The results of the tasks that this one has called, once it has ended."""
+    def children(self) -> Any:
+        """The results of the tasks that this one called, or None until it has ended.
+
+        Unlike in Celery, the next task of a chain is not among them.
+        """
         from tessera.celery.result import result_from_tuple
 
         meta = self._settle()
         return meta and [result_from_tuple(one, self.app) for one in meta.children]
 
     def ready(self) -> bool:
+        """Return whether the task has ended.
+
+        Returns
+        -------
+        bool
+            True if it has succeeded, failed or been revoked.
+        """
         return self.state in states.READY_STATES
 
     def successful(self) -> bool:
+        """Return whether the task has succeeded.
+
+        Returns
+        -------
+        bool
+            True if the state is "SUCCESS".
+        """
         return self.state == states.SUCCESS
 
     def failed(self) -> bool:
+        """Return whether the task has failed.
+
+        Returns
+        -------
+        bool
+            True if the state is "FAILURE".
+        """
         return self.state == states.FAILURE
 
     def iterdeps(self, intermediate: bool = False) -> Iterator[tuple[Any, Any]]:
-        """Yield this result and its descendants, each after its parent."""
+        """Iterate over this result and its descendants, breadth first.
+
+        Parameters
+        ----------
+        intermediate : bool, default False
+            Whether to go on after a result that is not ready, instead of raising
+            `IncompleteStream`.
+
+        Yields
+        ------
+        tuple
+            A result's parent, which is None for this one, and the result.
+        """
         pairs: collections.deque[tuple[Any, Any]] = collections.deque([(None, self)])
         while pairs:
             yield (pair := pairs.popleft())
@@ -256,14 +374,49 @@ class AsyncResult:
                 raise exceptions.IncompleteStream
 
     def collect(self, intermediate: bool = False, **kwargs: Any) -> Iterator[tuple[Any, Any]]:
-        """Yield this result and its descendants with their values."""
+        """Iterate over this result and its descendants, with their values.
+
+        Parameters
+        ----------
+        intermediate : bool, default False
+            Whether to go on after a result that is not ready, instead of raising
+            `IncompleteStream`.
+        **kwargs
+            Arguments of `get`.
+
+        Yields
+        ------
+        tuple
+            A result object and its value.
+        """
         return ((node, node.get(**kwargs)) for _, node in self.iterdeps(intermediate))
 
     def get_leaf(self) -> Any:
+        """Return the value of the last descendant of this result.
+
+        Returns
+        -------
+        object
+            The last value that `collect` yields.
+        """
         return list(self.collect())[-1][1]
 
     def revoke(self, terminate: bool = False, signal: Any = None, **unused: Any) -> None:
-        """Keep the task from starting. With `terminate`, kill it if it has started."""
+        """Keep the task from starting.
+
+        Parameters
+        ----------
+        terminate : bool, default False
+            Whether to kill a task that has already started.
+        signal : str or int, optional
+            Only SIGTERM and SIGKILL are accepted, and both have the same effect.
+        **unused
+            Other options have no effect and are logged.
+
+        Notes
+        -----
+        Unlike in Celery, this has no effect on a task that has not been sent yet.
+        """
         if str(getattr(signal, "name", signal)).removeprefix("SIG").upper() not in KILLING:
             raise exceptions.NotSupported(f"revoke with the signal {signal}")
         for option in unused:
@@ -283,7 +436,7 @@ class AsyncResult:
             _core.ticket_report(handle, [state, _content.as_json(meta)])
 
     def forget(self) -> None:
-        """Let the scheduler drop this result and those before it in its chain."""
+        """Let the scheduler drop this result and the earlier results of its chain."""
         node: Any = self
         while isinstance(node, AsyncResult):
             node._settle()
@@ -301,20 +454,40 @@ class AsyncResult:
         deadline = _tickets.Deadline(VACATE_SECONDS)
         while self._attach(self._number):
             if self._settle() is None or deadline.left() == 0:
-                raise ValueError(f"the task id {self.id!r} is that of a task that is still in use")
+                raise ValueError(f"the task id {self.id!r} belongs to a task that is still in use")
             self.forget()
 
     def as_tuple(self) -> Any:
+        """Describe this result as plain data that `result_from_tuple` accepts.
+
+        Returns
+        -------
+        tuple
+            The ID and the parents, in nested tuples.
+        """
         return (self.id, self.parent and self.parent.as_tuple()), None
 
     def as_list(self) -> list[str]:
+        """List the IDs of this task and of the tasks before it.
+
+        Returns
+        -------
+        list of str
+            The IDs, starting with this one.
+        """
         return [self.id, *(self.parent.as_list() if self.parent else ())]
 
     __json__ = as_tuple
 
-    def __getattr__(self, name: str) -> Any:
-        is_lacking = name in ("backend", "date_done", "graph", "then")
-        raise exceptions.NotSupported(f"AsyncResult.{name}") if is_lacking else AttributeError(name)
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any:
+            is_lacking = name in ("backend", "date_done", "graph", "then")
+            raise (
+                exceptions.NotSupported(f"AsyncResult.{name}")
+                if is_lacking
+                else AttributeError(name)
+            )
 
     def __reduce__(self) -> tuple[Any, ...]:
         return AsyncResult, (self.id, None, None, self.parent)
@@ -333,7 +506,19 @@ class AsyncResult:
 
 
 class EagerResult(AsyncResult):
-    """The result of a task that has run in this process."""
+    """The result of a task that has run in this process.
+
+    Parameters
+    ----------
+    id : str
+        The ID of the call.
+    ret_value : object
+        The return value or the exception.
+    state : str
+        The final state.
+    traceback : str, optional
+        The traceback of a failure.
+    """
 
     def __init__(self, id: Any, ret_value: Any, state: str, traceback: str | None = None) -> None:
         super().__init__(id)
@@ -343,13 +528,31 @@ class EagerResult(AsyncResult):
         return self._meta()
 
     def ready(self) -> bool:
+        """Return whether the task has ended.
+
+        Returns
+        -------
+        bool
+            Always True.
+        """
         return True
 
     def revoke(self, terminate: bool = False, signal: Any = None, **unused: Any) -> None:
+        """Change the state to "REVOKED".
+
+        Parameters
+        ----------
+        terminate : bool, default False
+            Ignored, because the task has ended.
+        signal : str or int, optional
+            Ignored.
+        **unused
+            Ignored.
+        """
         self._final = self._meta()._replace(state=states.REVOKED)
 
     def forget(self) -> None:
-        """Do nothing, since no scheduler has the result."""
+        """Do nothing, because no scheduler has the result."""
 
     def __reduce__(self) -> tuple[Any, ...]:
         return EagerResult, (self.id, self.result, self.state, self.traceback)

@@ -158,8 +158,11 @@ class Settings(MutableMapping[str, Any]):
             pass
         raise AttributeError(f"there is no setting {name!r}")
 
-    __setattr__ = __setitem__
-    __delattr__ = __delitem__
+    def __setattr__(self, name: str, value: Any) -> None:
+        self[name] = value
+
+    def __delattr__(self, name: str) -> None:
+        del self[name]
 
     def unsupported(self) -> list[str]:
         """Return the names of Celery's settings that were given and have no effect."""

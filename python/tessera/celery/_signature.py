@@ -13,18 +13,48 @@ from tessera.celery.exceptions import NotSupported
 from tessera.celery.result import AsyncResult
 
 
-def _field(key: str) -> Any:
-    return property(lambda self: self[key], lambda self, value: self.__setitem__(key, value))
+def _field(key: str, doc: str) -> Any:
+    return property(
+        lambda self: self[key], lambda self, value: self.__setitem__(key, value), doc=doc
+    )
 
 
 class Signature(dict[str, Any]):
-    """A call that is made later. It is a dict, so it can be an argument of a task."""
+    """A call of a task that has not been sent yet.
+
+    A signature is a dict, so it can be an argument of another task. `a | b` creates a chain, and
+    calling a signature runs its task in this process.
+
+    Parameters
+    ----------
+    task : Task, str or dict, optional
+        The task or its name, or a dict to copy.
+    args : tuple or list, optional
+        The positional arguments of the task.
+    kwargs : dict, optional
+        The keyword arguments of the task.
+    options : dict, optional
+        Options of `Task.apply_async`.
+    type : Task, optional
+        Accepted for compatibility with Celery. It has no effect.
+    subtask_type : str, optional
+        The kind of workflow. Subclasses set it.
+    immutable : bool, default False
+        Whether to ignore further arguments, such as the result of the task before it.
+    app : Celery, optional
+        The application. The default is the current one.
+    **more_options
+        More options of `Task.apply_async`.
+    """
 
     TYPES: ClassVar[dict[str, type[Signature]]] = {}
 
-    task = name = _field("task")
-    args, kwargs, options = _field("args"), _field("kwargs"), _field("options")
-    subtask_type, immutable = _field("subtask_type"), _field("immutable")
+    task = name = _field("task", "The name of the task.")
+    args = _field("args", "The positional arguments.")
+    kwargs = _field("kwargs", "The keyword arguments.")
+    options = _field("options", "The options of `apply_async`.")
+    subtask_type = _field("subtask_type", "The kind of workflow, or None for a single task.")
+    immutable = _field("immutable", "Whether further arguments are ignored.")
 
     _app: Any = None
     _type: Any = None
@@ -57,6 +87,20 @@ class Signature(dict[str, Any]):
 
     @classmethod
     def from_dict(cls, parts: Mapping[str, Any], app: Any = None) -> Signature:
+        """Restore a signature or a workflow from its dict.
+
+        Parameters
+        ----------
+        parts : mapping
+            The items of the signature.
+        app : Celery, optional
+            The application. The default is the current one.
+
+        Returns
+        -------
+        Signature
+            An instance of the class that "subtask_type" names.
+        """
         made = dict.__new__(cls.TYPES.get(parts.get("subtask_type") or "", Signature))
         Signature.__init__(made, parts["task"], app=app)
         made.update(parts, args=tuple(parts.get("args") or ()))
@@ -71,15 +115,17 @@ class Signature(dict[str, Any]):
 
     @property
     def app(self) -> Any:
+        """The application that the signature belongs to."""
         return self._app or (self._type.app if self._type is not None else _current.app())
 
     @property
     def type(self) -> Any:
-        """The task. It raises NotRegistered if the application has none of this name."""
+        """The task. Reading it raises `NotRegistered` if the application has no such task."""
         return self._type if self._type is not None else self.app.tasks[self.task]
 
     @property
     def id(self) -> Any:
+        """The task ID, or None if it has not been chosen yet."""
         return self.options.get("task_id")
 
     def _merged(self, args: Any, kwargs: Any, options: Mapping[str, Any]) -> tuple[Any, Any, Any]:
@@ -92,7 +138,22 @@ class Signature(dict[str, Any]):
         return (*(args or ()), *self.args), self.kwargs | dict(kwargs or {}), merged
 
     def clone(self, args: Any = None, kwargs: Any = None, **options: Any) -> Self:
-        """Return a copy with more arguments, which come before those that it has."""
+        """Return a copy with more arguments or options.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            Positional arguments to put before those of the signature.
+        kwargs : dict, optional
+            Keyword arguments to add to those of the signature.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        Signature
+            The copy. If the signature is immutable, only the options are added.
+        """
         made = dict.__new__(self.__class__)
         made.update(self)
         made._app, made._type = self._app, self._type
@@ -103,19 +164,54 @@ class Signature(dict[str, Any]):
     partial = clone
 
     def replace(self, args: Any = None, kwargs: Any = None, options: Any = None) -> Self:
-        """Return a copy that has these parts instead of its own."""
+        """Return a copy in which some parts are replaced.
+
+        Parameters
+        ----------
+        args : tuple, optional
+            The new positional arguments.
+        kwargs : dict, optional
+            The new keyword arguments.
+        options : dict, optional
+            The new options.
+
+        Returns
+        -------
+        Signature
+            The copy.
+        """
         made, given = self.clone(), {"args": args, "kwargs": kwargs, "options": options}
         made.update({key: part for key, part in given.items() if part is not None})
         return made
 
     def set(self, immutable: bool | None = None, **options: Any) -> Self:
-        """Set options of `apply_async` on this signature, and return it."""
+        """Set options on this signature.
+
+        Parameters
+        ----------
+        immutable : bool, optional
+            Whether to ignore further arguments, such as the result of the task before it.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        Signature
+            This signature.
+        """
         if immutable is not None:
             self.set_immutable(immutable)
         self.options.update(options)
         return self
 
     def set_immutable(self, immutable: bool) -> None:
+        """Set whether the signature ignores further arguments.
+
+        Parameters
+        ----------
+        immutable : bool
+            Whether to ignore further arguments, such as the result of the task before it.
+        """
         self.immutable = immutable
 
     def _append(self, key: str, callback: Any) -> Any:
@@ -124,19 +220,64 @@ class Signature(dict[str, Any]):
         return callback
 
     def link(self, callback: Any) -> Any:
-        """Have `callback` called with the result."""
+        """Add a task to call with the result when this one succeeds.
+
+        Parameters
+        ----------
+        callback : Signature
+            The task to call.
+
+        Returns
+        -------
+        Signature
+            `callback`.
+        """
         return self._append("link", callback)
 
     def link_error(self, errback: Any) -> Any:
-        """Have `errback` called if the task fails."""
+        """Add a task to call if this one fails.
+
+        Parameters
+        ----------
+        errback : Signature
+            The task to call.
+
+        Returns
+        -------
+        Signature
+            `errback`.
+        """
         return self._append("link_error", errback)
 
     def on_error(self, errback: Any) -> Self:
+        """Add a task to call if this one fails, and return this signature.
+
+        Parameters
+        ----------
+        errback : Signature
+            The task to call.
+
+        Returns
+        -------
+        Signature
+            This signature.
+        """
         self.link_error(errback)
         return self
 
     def freeze(self, _id: str | None = None) -> Any:
-        """Choose the id now, and return the result that the task will have."""
+        """Choose the task ID now, before the call is sent.
+
+        Parameters
+        ----------
+        _id : str, optional
+            The ID to use if there is none yet. The default is a new one.
+
+        Returns
+        -------
+        AsyncResult
+            The result that the call will have.
+        """
         return AsyncResult(self.options.setdefault("task_id", _id or _ids.uuid()), app=self.app)
 
     def _launch(self, args: Any, kwargs: Any, options: Mapping[str, Any]) -> Any:
@@ -152,17 +293,61 @@ class Signature(dict[str, Any]):
         return result
 
     def apply(self, args: Any = None, kwargs: Any = None, **options: Any) -> Any:
-        """Run it in this process, and return its result object."""
+        """Run the call in this process.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            Positional arguments to put before those of the signature.
+        kwargs : dict, optional
+            Keyword arguments to add to those of the signature.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        EagerResult
+            The finished result.
+        """
         args, kwargs, merged = self._merged(args, kwargs, options)
         return self.type.apply(args, kwargs, **merged)
 
     def apply_async(self, args: Any = None, kwargs: Any = None, **options: Any) -> Any:
-        """Send it to the workers. `args` come before its own."""
+        """Send the call or the workflow to the workers.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            Positional arguments to put before those of the signature.
+        kwargs : dict, optional
+            Keyword arguments to add to those of the signature.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        AsyncResult or GroupResult
+            The pending result.
+        """
         if self.subtask_type and self.app.conf.task_always_eager:
             return self.apply(args, kwargs, **options)
         return self._launch(args, kwargs, options)
 
     def delay(self, /, *args: Any, **kwargs: Any) -> Any:
+        """Send the call or the workflow to the workers, without options.
+
+        Parameters
+        ----------
+        *args
+            Positional arguments to put before those of the signature.
+        **kwargs
+            Keyword arguments to add to those of the signature.
+
+        Returns
+        -------
+        AsyncResult or GroupResult
+            The pending result.
+        """
         return self.apply_async(args, kwargs)
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
@@ -171,6 +356,15 @@ class Signature(dict[str, Any]):
         return self.type(*args, **kwargs)
 
     def stamp(self, *args: Any, **kwargs: Any) -> None:
+        """Raise `NotSupported`, because Tessera does not support stamping.
+
+        Parameters
+        ----------
+        *args
+            Not used.
+        **kwargs
+            Not used.
+        """
         raise NotSupported("stamping")
 
     def __or__(self, other: Any) -> Any:
@@ -193,7 +387,28 @@ class Signature(dict[str, Any]):
 
 
 def signature(varies: Any, *args: Any, **kwargs: Any) -> Signature:
-    """Return the signature of a task or its name, or one that has travelled as a dict."""
+    """Create a signature from a task, a name, a dict or another signature.
+
+    Parameters
+    ----------
+    varies : Task, str, dict or Signature
+        The task or its name. A dict is converted back to a signature, and a signature is copied.
+    *args
+        Further arguments of `Signature`.
+    **kwargs
+        Keyword arguments of `Signature`.
+
+    Returns
+    -------
+    Signature
+        The signature.
+
+    Examples
+    --------
+    >>> from tessera.celery import signature
+    >>> signature("tasks.add", args=(2, 2), countdown=10)
+    tasks.add(2, 2)
+    """
     if isinstance(varies, Signature):
         return varies.clone()
     if isinstance(varies, dict):
@@ -202,6 +417,21 @@ def signature(varies: Any, *args: Any, **kwargs: Any) -> Signature:
 
 
 def maybe_signature(value: Any, app: Any = None, clone: bool = False) -> Any:
-    """Return a dict as a signature. None and signatures are returned as they are."""
+    """Convert a dict to a signature, and leave None and signatures as they are.
+
+    Parameters
+    ----------
+    value : dict, Signature or None
+        The value to convert.
+    app : Celery, optional
+        The application. The default is the current one.
+    clone : bool, default False
+        Whether to copy a value that is a signature already.
+
+    Returns
+    -------
+    Signature or None
+        The signature.
+    """
     is_kept = value is None or (isinstance(value, Signature) and not clone)
     return value if is_kept else signature(value, app=app)

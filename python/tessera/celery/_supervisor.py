@@ -86,7 +86,9 @@ class Keeper:
         else:
             self._failures += self.process is not None and self.process.returncode > 0
             if self._failures == FAILURES_MAX:
-                raise exceptions.OperationalError("the scheduler cannot start; it has said why")
+                raise exceptions.OperationalError(
+                    "the scheduler cannot start; see its output above"
+                )
             flags = [f"--journal={self._room}", f"--result-lease={self._lease:.3f}s"]
             self.process = _start([path_of("tessera-scheduler"), *flags, "--log-level=warning"])
         self._probed = time.monotonic()

@@ -5,14 +5,16 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Callable, Iterable
-from typing import Any
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
 
 from tessera.celery import _current, _send, _trace, canvas, exceptions
 from tessera.celery._content import SCALARS, as_json
 from tessera.celery._current import local, plans
+from tessera.celery._handlers import Handlers
 from tessera.celery._request import Context
 from tessera.celery._settings import imported
+from tessera.celery._task_signatures import Signatures
 from tessera.celery.result import AsyncResult
 
 
@@ -41,8 +43,42 @@ def _checker(function: Callable[..., Any], name: str) -> Callable[..., Any]:
     return check  # type: ignore[no-any-return]
 
 
-class Task:
-    """A function that workers run. Calling it runs it here, and `delay` sends it to a worker."""
+class Task(Handlers, Signatures):
+    """A function that workers run. `Celery.task` creates one.
+
+    Calling a task runs it in this process, and `delay` sends the call to a worker. You can set the
+    attributes as options of `Celery.task` or in a subclass.
+
+    Attributes
+    ----------
+    name : str
+        The name by which the task is called.
+    max_retries : int or None
+        The maximum number of retries: 3 by default, and None for no limit.
+    default_retry_delay : float
+        The seconds before a retry, 180 by default.
+    autoretry_for, dont_autoretry_for : tuple of type
+        The exceptions that cause a retry, and those that do not.
+    retry_backoff, retry_backoff_max, retry_jitter
+        Whether the delay of automatic retries grows, its limit in seconds, and whether it is
+        randomized.
+    time_limit, soft_time_limit : float
+        The seconds after which the task is killed, or receives `SoftTimeLimitExceeded`.
+    rate_limit : str
+        A rate such as "10/s". It applies to the whole cluster, not to each worker as in Celery.
+    ignore_result : bool
+        Whether the result is discarded.
+    store_errors_even_if_ignored : bool
+        Whether a failure is stored although `ignore_result` is true.
+    track_started : bool
+        Whether a running task has the state "STARTED".
+    queue, priority, expires, serializer
+        Defaults for these options of `apply_async`.
+
+    Notes
+    -----
+    A task runs again if its process dies. After five such deaths it fails with `WorkerLostError`.
+    """
 
     MaxRetriesExceededError = exceptions.MaxRetriesExceededError
     OperationalError = exceptions.OperationalError
@@ -73,37 +109,65 @@ class Task:
     track_started: Any = _Setting("task_track_started")
 
     _app: Any = None
+    __name__: str  # of the function, if the task was made of one
+    __wrapped__: Callable[..., Any]
 
     def run(self, *args: Any, **kwargs: Any) -> Any:
-        """The body of the task."""
+        """Run the body of the task. A subclass defines this method.
+
+        Parameters
+        ----------
+        *args
+            The positional arguments of the task.
+        **kwargs
+            The keyword arguments of the task.
+
+        Returns
+        -------
+        object
+            The result of the task.
+        """
         raise NotImplementedError("a task must define the method run")
 
     @property
     def app(self) -> Any:
+        """The application that the task belongs to."""
         return self._app or _current.app()
 
     @property
     def request(self) -> Context:
-        """The call of this task that the calling thread runs."""
+        """The `Context` of the call of this task that the current thread is running."""
         request = local.request
         while request is not None and request._task is not self:
             request = request._outer
         return Context() if request is None else request
 
     def push_request(self, *args: Any, **kwargs: Any) -> None:
+        """Set `request` for this thread until `pop_request`, for example in a test.
+
+        Parameters
+        ----------
+        *args
+            A mapping of attributes of the request.
+        **kwargs
+            More attributes, such as `id` and `retries`.
+        """
         local.request = Context(*args, _task=self, _outer=local.request, **kwargs)
 
     def pop_request(self) -> None:
+        """Restore the request that was current before `push_request`."""
         local.request = local.request._outer
 
     def __setattr__(self, name: str, value: Any) -> None:
         super().__setattr__(name, value)
         plans.pop(self, None)
 
-    def __getattr__(self, name: str) -> Any:
-        is_lacking = name in ("add_to_chord", "backend", "send_event")
-        text = f"{self.__class__.__name__!r} object has no attribute {name!r}"
-        raise exceptions.NotSupported(f"Task.{name}") if is_lacking else AttributeError(text)
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any:
+            is_lacking = name in ("add_to_chord", "backend", "send_event")
+            text = f"{self.__class__.__name__!r} object has no attribute {name!r}"
+            raise exceptions.NotSupported(f"Task.{name}") if is_lacking else AttributeError(text)
 
     @functools.cached_property
     def _body(self) -> Callable[..., Any]:
@@ -134,20 +198,102 @@ class Task:
             self.pop_request()
 
     def delay(self, /, *args: Any, **kwargs: Any) -> AsyncResult:
-        """Have a worker call the task with these arguments."""
+        """Send a call to the workers.
+
+        Parameters
+        ----------
+        *args
+            The positional arguments of the task.
+        **kwargs
+            The keyword arguments of the task.
+
+        Returns
+        -------
+        AsyncResult
+            The pending result.
+
+        Notes
+        -----
+        Unlike in Celery, this method may return just before the scheduler has the call. Reading the
+        `id` of the result waits for that, and so does the exit of the program.
+
+        Examples
+        --------
+        >>> from tessera.celery import Celery
+        >>> app = Celery("demo", task_always_eager=True)
+        >>> @app.task
+        ... def add(x, y):
+        ...     return x + y
+        >>> add.delay(1, y=2).get()
+        3
+        """
         return self.apply_async(args, kwargs)
 
     def delay_on_commit(self, /, *args: Any, **kwargs: Any) -> None:
-        """The same, once Django's current transaction is committed."""
+        """Send a call when Django's current transaction is committed.
+
+        Parameters
+        ----------
+        *args
+            The positional arguments of the task.
+        **kwargs
+            The keyword arguments of the task.
+        """
         imported("django.db.transaction:on_commit")(lambda: self.delay(*args, **kwargs))
 
     def apply_async_on_commit(self, /, *args: Any, **options: Any) -> None:
+        """Call `apply_async` when Django's current transaction is committed.
+
+        Parameters
+        ----------
+        *args
+            Positional arguments of `apply_async`.
+        **options
+            Options of `Task.apply_async`.
+        """
         imported("django.db.transaction:on_commit")(lambda: self.apply_async(*args, **options))
 
     def apply_async(
         self, args: Any = None, kwargs: Any = None, task_id: Any = None, **options: Any
     ) -> AsyncResult:
-        """The same as `delay`, with options such as countdown, eta, expires, queue and link."""
+        """Send a call to the workers, with options.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            The positional arguments of the task.
+        kwargs : dict, optional
+            The keyword arguments of the task.
+        task_id : str, optional
+            The ID for the call. It must not belong to an unfinished task.
+        **options
+            `countdown` (seconds) or `eta` (a datetime, by default in UTC) delays the start, and
+            after `expires` the call no longer starts. `queue`, `routing_key` and `priority` select
+            the queue and the order. `link` and `link_error` are signatures to call on success and
+            on failure. `time_limit`, `soft_time_limit`, `ignore_result`, `headers`, `shadow` and
+            `serializer` ("json" or "pickle") are supported too. Any other option is logged as
+            having no effect.
+
+        Returns
+        -------
+        AsyncResult
+            The pending result.
+
+        Notes
+        -----
+        The arguments may have up to 32 MiB. Unlike in Celery, they can include sets and NumPy
+        arrays with the "json" serializer.
+
+        Examples
+        --------
+        >>> from tessera.celery import Celery
+        >>> app = Celery("demo", task_always_eager=True)
+        >>> @app.task
+        ... def add(x, y):
+        ...     return x + y
+        >>> add.apply_async((1, 2), priority=5).get()
+        3
+        """
         args, kwargs = args or (), kwargs or {}
         if self.typing:
             self._check_arguments(*(None,) * ("is_fed" in options), *args, **kwargs)
@@ -166,7 +312,32 @@ class Task:
             return self.apply(args, kwargs, task_id=task_id, **options)
 
     def apply(self, args: Any = None, kwargs: Any = None, **options: Any) -> AsyncResult:
-        """Run the task in this process, with its retries and callbacks but without any delay."""
+        """Run a call in this process, with its retries and callbacks but without any delay.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            The positional arguments of the task.
+        kwargs : dict, optional
+            The keyword arguments of the task.
+        **options
+            Options of `apply_async`. With `throw=True`, an exception is raised instead of stored.
+
+        Returns
+        -------
+        EagerResult
+            The finished result.
+
+        Examples
+        --------
+        >>> from tessera.celery import Celery
+        >>> app = Celery("demo", task_always_eager=True)
+        >>> @app.task
+        ... def add(x, y):
+        ...     return x + y
+        >>> add.apply((1, 2)).state
+        'SUCCESS'
+        """
         return _trace.eagerly(self, args or (), kwargs or {}, options)
 
     def retry(
@@ -180,7 +351,48 @@ class Task:
         max_retries: int | None = None,
         **options: Any,
     ) -> exceptions.Retry:
-        """Run the task again after this call. If it has no retries left, raise `exc`."""
+        """Ask for the running task to be called again.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            New positional arguments. The default is the current ones.
+        kwargs : dict, optional
+            New keyword arguments. The default is the current ones.
+        exc : Exception, optional
+            The reason. It is raised if no retries are left, or if the task was called directly.
+        throw : bool, default True
+            Whether to raise the `Retry` exception instead of returning it.
+        eta : datetime, optional
+            The time of the next attempt.
+        countdown : float, optional
+            The seconds until the next attempt. The default is `default_retry_delay`.
+        max_retries : int, optional
+            A limit to use instead of the task's `max_retries`.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        Retry
+            The exception, if `throw` is false.
+
+        Raises
+        ------
+        MaxRetriesExceededError
+            If no retries are left and `exc` is not given.
+
+        Examples
+        --------
+        >>> from tessera.celery import Celery
+        >>> @Celery("demo").task(bind=True)
+        ... def flaky(self):
+        ...     if self.request.retries < 2:
+        ...         raise self.retry(countdown=1)
+        ...     return self.request.retries
+        >>> flaky.apply().get()
+        2
+        """
         request = self.request
         if request.called_directly:
             raise exc or exceptions.Retry("Task can be retried")
@@ -200,7 +412,19 @@ class Task:
         return retry
 
     def replace(self, sig: Any) -> Any:
-        """End this task, and let `sig` take its place: its id, its callbacks and its successors."""
+        """End the running task, and let another call take over its ID and its successors.
+
+        Parameters
+        ----------
+        sig : Signature
+            The replacement, which may be a workflow.
+
+        Returns
+        -------
+        object
+            In an eager or direct call, the result of `sig`. On a worker, this method raises
+            `Ignore` instead of returning.
+        """
         request, sig = self.request, canvas.signature(sig)
         if request.is_eager or request.called_directly:
             return sig.apply().get(disable_sync_subtasks=False)
@@ -213,7 +437,22 @@ class Task:
         raise exceptions.Ignore("Replaced by new task")
 
     def update_state(self, task_id: Any = None, state: Any = None, meta: Any = None) -> None:
-        """Report the state of an unfinished task, by default of the one that is running."""
+        """Report the progress of an unfinished task.
+
+        Parameters
+        ----------
+        task_id : str, optional
+            The ID of the task. The default is the running one.
+        state : str, optional
+            The state to report, such as "PROGRESS".
+        meta : object, optional
+            Data that callers see as `info` of the result.
+
+        Notes
+        -----
+        Unlike in Celery, this has no effect on a task that has ended, and the state is lost if the
+        scheduler restarts.
+        """
         request = self.request
         if isinstance(meta, BaseException):
             kind = meta.__class__
@@ -228,46 +467,19 @@ class Task:
             request._report(state, meta)
 
     def AsyncResult(self, task_id: Any) -> AsyncResult:
+        """Return the result object for a task ID.
+
+        Parameters
+        ----------
+        task_id : str
+            The ID of the call.
+
+        Returns
+        -------
+        AsyncResult
+            The result object.
+        """
         return AsyncResult(task_id, app=self.app)
-
-    def signature(self, args: Any = None, *more: Any, **options: Any) -> canvas.Signature:
-        return canvas.Signature(self, args, *more, **options)
-
-    subtask = signature
-
-    def s(self, /, *args: Any, **kwargs: Any) -> canvas.Signature:
-        """Return a signature with these arguments."""
-        return canvas.Signature(self, args, kwargs)
-
-    def si(self, /, *args: Any, **kwargs: Any) -> canvas.Signature:
-        """Return a signature that takes no further arguments."""
-        return canvas.Signature(self, args, kwargs, immutable=True)
-
-    def chunks(self, it: Iterable[Any], n: int) -> canvas.chunks:
-        return canvas.chunks(self.s(), it, n)
-
-    def map(self, it: Iterable[Any]) -> canvas.xmap:
-        return canvas.xmap(self.s(), it)
-
-    def starmap(self, it: Iterable[Any]) -> canvas.xstarmap:
-        return canvas.xstarmap(self.s(), it)
-
-    def before_start(self, task_id: str, args: Any, kwargs: Any) -> None:
-        """Called by the worker before the task."""
-
-    def on_success(self, retval: Any, task_id: str, args: Any, kwargs: Any) -> None:
-        """Called by the worker when the task has returned."""
-
-    def on_retry(self, exc: Any, task_id: str, args: Any, kwargs: Any, einfo: Any) -> None:
-        """Called by the worker when the task is to be retried."""
-
-    def on_failure(self, exc: Any, task_id: str, args: Any, kwargs: Any, einfo: Any) -> None:
-        """Called by the worker when the task has raised an exception."""
-
-    def after_return(
-        self, status: str, retval: Any, task_id: str, args: Any, kwargs: Any, einfo: Any
-    ) -> None:
-        """Called by the worker after `on_success` or `on_failure`."""
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _registered, (self.name,)

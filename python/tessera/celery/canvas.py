@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Workflows: chains, groups and chords.
+"""Workflows of tasks: chains, groups and chords, as in `celery.canvas`.
 
-All tasks of a workflow are submitted at once, each with the results that it waits for. The
-scheduler then runs it to its end, whatever becomes of the caller or of a worker.
+Unlike in Celery, the caller submits all tasks of a workflow at once, each with the results that it
+waits for. The scheduler then runs the workflow to its end, even if the caller or a worker dies.
 """
 
 from __future__ import annotations
@@ -69,10 +69,12 @@ class _Composite(Signature):
 
     @property
     def tasks(self) -> list[Signature]:
+        """The signatures that this workflow consists of."""
         return self.kwargs["tasks"]  # type: ignore[no-any-return]
 
     @property
     def app(self) -> Any:
+        """The application, by default that of the first task."""
         return self._app or (self.tasks[0].app if self.tasks else _current.app())
 
     def _split(self, args: Any, kwargs: Any, options: Mapping[str, Any]) -> tuple[Any, Any, Any]:
@@ -84,7 +86,33 @@ class _Composite(Signature):
 
 
 class chain(_Composite):
-    """Tasks one after another. Each result is the first argument of the next task."""
+    """Tasks that run in sequence. Each result is the first argument of the next task.
+
+    `a | b` is short for `chain(a, b)`. Call the chain to send it.
+
+    Parameters
+    ----------
+    *tasks : Signature
+        The signatures, or one iterable of them.
+    app : Celery, optional
+        The application. The default is the current one.
+    **options
+        Options of `Task.apply_async`.
+
+    Notes
+    -----
+    On a task that follows another, `expires` must be a datetime.
+
+    Examples
+    --------
+    >>> from tessera.celery import Celery
+    >>> app = Celery("demo", task_always_eager=True)
+    >>> @app.task
+    ... def add(x, y):
+    ...     return x + y
+    >>> (add.s(1, 2) | add.s(10))().get()
+    13
+    """
 
     def __init__(self, *tasks: Any, app: Any = None, **options: Any) -> None:
         super().__init__(*tasks, app=app, **options)
@@ -93,6 +121,13 @@ class chain(_Composite):
         self.kwargs["tasks"] = [_unrolled(one) if place else one for place, one in flat]
 
     def set_immutable(self, immutable: bool) -> None:
+        """Set whether the first task ignores further arguments.
+
+        Parameters
+        ----------
+        immutable : bool
+            Whether to ignore further arguments, such as the result of the task before it.
+        """
         for first in self.tasks[:1]:
             first.set_immutable(immutable)
 
@@ -115,6 +150,22 @@ class chain(_Composite):
         return result
 
     def apply(self, args: Any = None, kwargs: Any = None, **options: Any) -> Any:
+        """Run the tasks one after another in this process.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            Positional arguments to put before those of the signature.
+        kwargs : dict, optional
+            Keyword arguments to add to those of the signature.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        EagerResult
+            The result of the last task.
+        """
         args, kwargs, options = self._split(args, kwargs, options)
         result = None
         for step, own in self._steps(options):
@@ -127,6 +178,18 @@ class chain(_Composite):
         return result
 
     def freeze(self, _id: str | None = None) -> Any:
+        """Choose the IDs of all tasks now. `_id` is for the last one.
+
+        Parameters
+        ----------
+        _id : str, optional
+            The ID to use if there is none yet. The default is a new one.
+
+        Returns
+        -------
+        AsyncResult
+            The result that the last task will have.
+        """
         result = None
         for step in self.tasks:
             last_id = _id or self.id if step is self.tasks[-1] else None
@@ -139,7 +202,30 @@ class chain(_Composite):
 
 
 class group(_Composite):
-    """Tasks side by side. The result is the list of theirs; groups in a group are flattened."""
+    """Tasks that run in parallel. The result is the list of their results.
+
+    Call the group to send it. A group inside a group is flattened.
+
+    Parameters
+    ----------
+    *tasks : Signature
+        The signatures, or one iterable of them.
+    app : Celery, optional
+        The application. The default is that of the first task.
+    **options
+        Options of `Task.apply_async`.
+
+    Examples
+    --------
+    >>> from tessera.celery import Celery
+    >>> app = Celery("demo", task_always_eager=True)
+    >>> @app.task
+    ... def add(x, y):
+    ...     return x + y
+    >>> from tessera.celery import group
+    >>> group(add.s(n, n) for n in range(3))().get()
+    [0, 2, 4]
+    """
 
     def _flat(self) -> Iterator[Signature]:
         for member in self.tasks:
@@ -166,23 +252,84 @@ class group(_Composite):
         return result
 
     def apply(self, args: Any = None, kwargs: Any = None, **options: Any) -> Any:
+        """Run the tasks one after another in this process.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            Positional arguments to put before those of the signature.
+        kwargs : dict, optional
+            Keyword arguments to add to those of the signature.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        GroupResult
+            The finished results.
+        """
         return self._each(lambda one, a, k, how: one.apply(a, k, **how), args, kwargs, options)
 
     def freeze(self, _id: str | None = None) -> Any:
+        """Choose the IDs of the group and of its tasks now. `_id` is for the group.
+
+        Parameters
+        ----------
+        _id : str, optional
+            The ID to use if there is none yet. The default is a new one.
+
+        Returns
+        -------
+        GroupResult
+            The results that the tasks will have.
+        """
         self.kwargs["tasks"] = [one.clone() for one in self._flat()]
         name = self.options.setdefault("task_id", _id or _ids.uuid())
         return GroupResult(name, [one.freeze() for one in self.tasks], app=self.app)
 
     def set_immutable(self, immutable: bool) -> None:
+        """Set whether each task ignores further arguments.
+
+        Parameters
+        ----------
+        immutable : bool
+            Whether to ignore further arguments, such as the result of the task before it.
+        """
         for member in self.tasks:
             member.set_immutable(immutable)
 
     def link(self, callback: Any) -> Any:
-        """Have `callback` called, without arguments, after each task."""
+        """Add a task to call after each task of the group, without its result.
+
+        Parameters
+        ----------
+        callback : Signature
+            The task to call.
+
+        Returns
+        -------
+        Signature
+            An immutable copy of `callback`.
+        """
         return super().link(callback.clone().set(immutable=True))
 
     def skew(self, start: float = 1.0, stop: float | None = None, step: float = 1.0) -> Self:
-        """Give the tasks growing countdowns."""
+        """Give the tasks increasing countdowns.
+
+        Parameters
+        ----------
+        start : float, default 1.0
+            The countdown of the first task in seconds.
+        stop : float, optional
+            The largest countdown.
+        step : float, default 1.0
+            The increase from one task to the next.
+
+        Returns
+        -------
+        group
+            This group.
+        """
         for place, member in enumerate(self.tasks):
             member.set(countdown=min(start + place * step, stop or float("inf")))
         return self
@@ -198,7 +345,35 @@ class group(_Composite):
 
 
 class chord(Signature):
-    """A group, and a task that gets its results: chord(header, body)() or chord(header)(body)."""
+    """A group of tasks, followed by a task that receives the list of their results.
+
+    Send it with `chord(header, body)()` or `chord(header)(body)`.
+
+    Parameters
+    ----------
+    header : group or iterable of Signature
+        The tasks that run in parallel.
+    body : Signature, optional
+        The task that receives their results.
+    app : Celery, optional
+        The application. The default is the current one.
+    **options
+        Options of `Task.apply_async`.
+
+    Examples
+    --------
+    >>> from tessera.celery import Celery
+    >>> app = Celery("demo", task_always_eager=True)
+    >>> @app.task
+    ... def add(x, y):
+    ...     return x + y
+    >>> from tessera.celery import chord
+    >>> @app.task
+    ... def total(numbers):
+    ...     return sum(numbers)
+    >>> chord(add.s(n, n) for n in range(3))(total.s()).get()
+    6
+    """
 
     def __init__(self, header: Any, body: Any = None, app: Any = None, **options: Any) -> None:
         parts = {"header": header if isinstance(header, group) else group(header, app=app)}
@@ -212,17 +387,27 @@ class chord(Signature):
 
     @property
     def tasks(self) -> Any:
+        """The header, as a group."""
         return self.kwargs["header"]
 
     @property
     def body(self) -> Any:
+        """The signature that receives the results of the header, or None."""
         return self.kwargs["body"]
 
     @property
     def app(self) -> Any:
+        """The application, by default that of the body."""
         return self._app or (self.tasks if self.body is None else self.body).app
 
     def set_immutable(self, immutable: bool) -> None:
+        """Set whether the tasks of the header ignore further arguments.
+
+        Parameters
+        ----------
+        immutable : bool
+            Whether to ignore further arguments, such as the result of the task before it.
+        """
         self.tasks.set_immutable(immutable)
 
     def _split(self, args: Any, kwargs: Any, options: Mapping[str, Any]) -> tuple[Any, ...]:
@@ -239,11 +424,39 @@ class chord(Signature):
         return body._launch((), {}, of_body | {"feed": self.tasks._launch(*call)})
 
     def apply(self, args: Any = None, kwargs: Any = None, **options: Any) -> Any:
+        """Run the header and then the body in this process.
+
+        Parameters
+        ----------
+        args : tuple or list, optional
+            Positional arguments to put before those of the signature.
+        kwargs : dict, optional
+            Keyword arguments to add to those of the signature.
+        **options
+            Options of `Task.apply_async`.
+
+        Returns
+        -------
+        EagerResult
+            The result of the body.
+        """
         (args, kwargs, of_header), body, of_body = self._split(args, kwargs, options)
         header = self.tasks.apply(args, kwargs, **of_header)
         return body.apply((header.get(disable_sync_subtasks=False),), **of_body)
 
     def freeze(self, _id: str | None = None) -> Any:
+        """Choose the IDs of all tasks now. `_id` is for the body.
+
+        Parameters
+        ----------
+        _id : str, optional
+            The ID to use if there is none yet. The default is a new one.
+
+        Returns
+        -------
+        AsyncResult
+            The result that the body will have.
+        """
         header, result = self.tasks.freeze(), self.body.freeze(_id or self.id)
         result.parent = result.parent or header
         return result
@@ -256,7 +469,17 @@ class chord(Signature):
 
 
 class xmap(Signature):
-    """One task that calls another for each item, in turn."""
+    """One task that calls another for each item in turn, and returns the list of results.
+
+    Parameters
+    ----------
+    task : Signature
+        The task to call.
+    it : iterable
+        The argument of each call.
+    **options
+        Options of `Task.apply_async`.
+    """
 
     _builtin = "celery.map"
 
@@ -268,22 +491,53 @@ class xmap(Signature):
 
 
 class xstarmap(xmap):
-    """The same for items that are lists of arguments."""
+    """One task that calls another for each tuple of arguments in turn.
+
+    Parameters
+    ----------
+    task : Signature
+        The task to call.
+    it : iterable of tuple
+        The arguments of each call.
+    **options
+        Options of `Task.apply_async`.
+    """
 
     _builtin = "celery.starmap"
 
 
 class chunks(group):
-    """A group of tasks, each of which calls `task` for `n` lists of arguments."""
+    """A group that splits many calls of a task into batches.
+
+    The result has one list of results per batch.
+
+    Parameters
+    ----------
+    task : Signature
+        The task to call.
+    it : iterable of tuple
+        The arguments of each call.
+    n : int
+        The number of calls per batch.
+    **options
+        Options of `Task.apply_async`.
+    """
 
     def __init__(self, task: Any, it: Iterable[Any], n: int, **options: Any) -> None:
         if n < 1:
-            raise ValueError(f"chunks: a part cannot have {n} items")
+            raise ValueError(f"chunks: n must be at least 1, not {n}")
         rows = list(it)
         parts = [xstarmap(task, rows[start : start + n]) for start in range(0, len(rows), n)]
         super().__init__(parts, **options)
 
     def group(self) -> Any:
+        """Return the batches as a group.
+
+        Returns
+        -------
+        group
+            A copy of this object, which is a group already.
+        """
         return self.clone()
 
 

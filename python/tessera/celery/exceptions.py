@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exceptions with the names and base classes that Celery gives them."""
+"""Exceptions with the names that they have in `celery.exceptions`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 
 
 class CeleryError(Exception):
-    """The base of most exceptions in this module."""
+    """The base class of most exceptions in this module."""
 
 
 class ImproperlyConfigured(CeleryError):
@@ -16,11 +16,21 @@ class ImproperlyConfigured(CeleryError):
 
 
 class TaskPredicate(CeleryError):
-    """The base of exceptions by which a task tells the worker how it ends."""
+    """The base class of the exceptions that tell the worker how a task ends."""
 
 
 class Retry(TaskPredicate):
-    """The task runs again. `when` is a number of seconds or a datetime."""
+    """Raised by `Task.retry` to make the task run again.
+
+    Parameters
+    ----------
+    message : str, optional
+        A description to show instead of the default one.
+    exc : Exception, optional
+        The reason for the retry.
+    when : float or datetime, optional
+        The seconds until the next attempt, or its time.
+    """
 
     def __init__(self, message: Any = None, exc: Any = None, when: Any = None) -> None:
         super().__init__(message)
@@ -32,11 +42,19 @@ class Retry(TaskPredicate):
 
 
 class Ignore(TaskPredicate):
-    """The task ends without a result. It keeps the state that it has reported."""
+    """Raise this to end a task without a result. It keeps the state that it has reported."""
 
 
 class Reject(TaskPredicate):
-    """The task fails without its error callbacks, or with `requeue` goes back into its queue."""
+    """Raise this to fail a task without calling its error callbacks, or to requeue it.
+
+    Parameters
+    ----------
+    reason : object, optional
+        The reason.
+    requeue : bool, default False
+        Whether the task goes back into its queue instead of failing.
+    """
 
     def __init__(self, reason: Any = None, requeue: bool = False) -> None:
         super().__init__(reason, requeue)
@@ -44,11 +62,11 @@ class Reject(TaskPredicate):
 
 
 class TaskError(CeleryError):
-    """The base of errors that concern one task."""
+    """The base class of errors that concern one task."""
 
 
 class NotRegistered(KeyError, TaskError):
-    """The application has no task of this name."""
+    """The application has no task with this name."""
 
 
 class QueueNotFound(KeyError, TaskError):
@@ -60,7 +78,17 @@ class TimeoutError(TaskError, builtins.TimeoutError):
 
 
 class MaxRetriesExceededError(TaskError):
-    """The task asked for a retry and has none left."""
+    """The task asked for a retry, but has none left.
+
+    Parameters
+    ----------
+    *args
+        The message.
+    task_args : tuple, optional
+        The positional arguments of the call.
+    task_kwargs : dict, optional
+        The keyword arguments of the call.
+    """
 
     def __init__(self, *args: Any, task_args: Any = (), task_kwargs: Any = None) -> None:
         super().__init__(*args)
@@ -76,7 +104,7 @@ class ChordError(TaskError):
 
 
 class IncompleteStream(TaskError):
-    """`collect` met a result that is not ready."""
+    """`collect` or `iterdeps` found a result that is not ready."""
 
 
 class SoftTimeLimitExceeded(Exception):
@@ -88,15 +116,15 @@ class TimeLimitExceeded(Exception):
 
 
 class WorkerLostError(Exception):
-    """Five processes died with the task, or the scheduler has lost it."""
+    """Five processes died while running the task, or the scheduler has lost it."""
 
 
 class OperationalError(ConnectionError):
-    """No scheduler answers."""
+    """The scheduler cannot be reached."""
 
 
 class EncodeError(TypeError):
-    """An argument cannot be sent."""
+    """An argument cannot be serialized."""
 
 
 class ContentDisallowed(Exception):
@@ -104,7 +132,7 @@ class ContentDisallowed(Exception):
 
 
 class NotSupported(NotImplementedError, AttributeError):
-    """A feature of Celery that Tessera does not have."""
+    """The program uses a feature of Celery that Tessera does not have."""
 
     def __str__(self) -> str:
         return f"tessera.celery does not support {self.args[0]}"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The results of tasks and of groups."""
+"""The results of tasks and of groups, as in `celery.result`."""
 
 from __future__ import annotations
 
@@ -23,7 +23,14 @@ __all__ = [
 
 @contextlib.contextmanager
 def allow_join_result() -> Iterator[None]:
-    """Let a task wait for other tasks within a with-statement."""
+    """Let a task wait for other tasks during a `with` block.
+
+    Yields
+    ------
+    None
+        Inside the block, `get` does not raise RuntimeError. Waiting can deadlock if all workers do
+        it.
+    """
     before, _current.local.may_join = _current.local.may_join, True
     try:
         yield
@@ -32,7 +39,20 @@ def allow_join_result() -> Iterator[None]:
 
 
 def result_from_tuple(parts: Any, app: Any = None) -> Any:
-    """Return the result whose `as_tuple()` is `parts`."""
+    """Restore a result object from the value of its `as_tuple`.
+
+    Parameters
+    ----------
+    parts : tuple
+        The value. A result object is returned unchanged.
+    app : Celery, optional
+        The application. The default is the current one.
+
+    Returns
+    -------
+    AsyncResult or GroupResult
+        The result object.
+    """
     if isinstance(parts, (AsyncResult, ResultSet)):
         return parts
     (name, before), members = parts

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""When periodic tasks are due: at intervals, or at times of a calendar."""
+"""Schedules for periodic tasks, as in `celery.schedules`."""
 
 from __future__ import annotations
 
@@ -17,21 +17,47 @@ DAYS_SEARCHED = 41 * 366  # February 29 has been each day of the week by then
 
 
 class schedstate(NamedTuple):
+    """The result of `is_due`.
+
+    Attributes
+    ----------
+    is_due : bool
+        Whether the task should run now.
+    next : float
+        The seconds until the schedule should be checked again.
+    """
+
     is_due: bool
     next: float  # seconds until it has to be asked again
 
 
 class BaseSchedule:
-    """A subclass defines `is_due`, or `_next_after`."""
+    """The base class of schedules. A subclass defines `is_due`.
+
+    Parameters
+    ----------
+    nowfun : callable, optional
+        A function that returns the current time. The default is the application's `now`.
+    app : Celery, optional
+        The application. The default is the current one.
+    """
 
     def __init__(self, nowfun: Any = None, app: Any = None) -> None:
         self.nowfun, self._app = nowfun, app
 
     @property
     def app(self) -> Any:
+        """The application that the schedule belongs to."""
         return self._app or _current.app()
 
     def now(self) -> datetime.datetime:
+        """Return the current time.
+
+        Returns
+        -------
+        datetime
+            The result of `nowfun`, or the time in the application's time zone.
+        """
         return (self.nowfun or self.app.now)()  # type: ignore[no-any-return]
 
     def _next_after(self, moment: datetime.datetime) -> float:
@@ -39,10 +65,33 @@ class BaseSchedule:
         raise NotImplementedError
 
     def remaining_estimate(self, last_run_at: datetime.datetime) -> datetime.timedelta:
+        """Return the time until the next run.
+
+        Parameters
+        ----------
+        last_run_at : datetime
+            When the task last ran.
+
+        Returns
+        -------
+        timedelta
+            The time, which is negative if the run is overdue.
+        """
         return datetime.timedelta(seconds=self._next_after(last_run_at) - self.now().timestamp())
 
     def is_due(self, last_run_at: datetime.datetime) -> schedstate:
-        """Whether a task that last ran at this time is due, and the seconds to its next run."""
+        """Check whether a task should run now.
+
+        Parameters
+        ----------
+        last_run_at : datetime
+            When the task last ran.
+
+        Returns
+        -------
+        schedstate
+            Whether it is due, and the seconds until its next run.
+        """
         left = self.remaining_estimate(last_run_at).total_seconds()
         if left > 0:
             return schedstate(False, left)
@@ -50,7 +99,20 @@ class BaseSchedule:
 
 
 class schedule(BaseSchedule):
-    """A run every `run_every` seconds. With `relative`, on the full day, hour, minute or second."""
+    """A schedule with a fixed interval.
+
+    Parameters
+    ----------
+    run_every : float or timedelta, default None
+        The interval, in seconds if it is a number. It is required and must be positive.
+    relative : bool, default False
+        Whether to round each run down to the full day, hour, minute or second, whichever is the
+        largest unit within the interval.
+    nowfun : callable, optional
+        A function that returns the current time. The default is the application's `now`.
+    app : Celery, optional
+        The application. The default is the current one.
+    """
 
     def __init__(
         self, run_every: Any = None, relative: bool = False, nowfun: Any = None, app: Any = None
@@ -97,14 +159,39 @@ def _field(spec: Any, first: int, count: int, names: tuple[str, ...] = ()) -> se
     elif isinstance(spec, (int, Iterable)):
         numbers = {spec} if isinstance(spec, int) else set(spec)
     else:
-        raise TypeError(f"crontab: a field is an int, a str or an iterable, not {spec!r}")
+        raise TypeError(f"crontab: a field must be an int, a str or an iterable, not {spec!r}")
     if not numbers or not numbers <= set(range(first, first + count)):
         raise ValueError(f"crontab: {spec!r} is not within {first} to {first + count - 1}")
     return numbers
 
 
 class crontab(BaseSchedule):
-    """Runs at the minutes that match all five fields, in the application's time zone."""
+    """A schedule for the minutes that match all five fields.
+
+    Each field is a number, an iterable of numbers, or text in the syntax of cron, such as `"*/15"`,
+    `"1,15"` or `"mon-fri"`. Times are in the application's time zone.
+
+    Parameters
+    ----------
+    minute : int, str or iterable, default "*"
+        The minutes, from 0 to 59.
+    hour : int, str or iterable, default "*"
+        The hours, from 0 to 23.
+    day_of_week : int, str or iterable, default "*"
+        The days of the week, from 0 (Sunday) to 6, or their names.
+    day_of_month : int, str or iterable, default "*"
+        The days of the month, from 1 to 31.
+    month_of_year : int, str or iterable, default "*"
+        The months, from 1 to 12, or their names.
+    **options
+        `nowfun` and `app`, as for `schedule`.
+
+    Examples
+    --------
+    >>> from tessera.celery.schedules import crontab
+    >>> sorted(crontab(minute="*/15", day_of_week="mon-fri").minute)
+    [0, 15, 30, 45]
+    """
 
     def __init__(
         self,
@@ -126,7 +213,18 @@ class crontab(BaseSchedule):
 
     @classmethod
     def from_string(cls, crontab: str) -> crontab:
-        """Read the five fields of a line of cron."""
+        """Create a schedule from the five fields of a cron line.
+
+        Parameters
+        ----------
+        crontab : str
+            The minute, hour, day of the month, month and day of the week, separated by spaces.
+
+        Returns
+        -------
+        crontab
+            The schedule.
+        """
         minute, hour, day, month, weekday = crontab.split()
         return cls(minute, hour, weekday, day, month)
 
@@ -162,11 +260,36 @@ class crontab(BaseSchedule):
 
 
 def solar(*args: Any, **kwargs: Any) -> None:
+    """Raise `NotSupported`, because Tessera has no solar schedules.
+
+    Parameters
+    ----------
+    *args
+        Not used.
+    **kwargs
+        Not used.
+    """
     raise NotSupported("solar schedules")
 
 
 def maybe_schedule(given: Any, relative: bool = False, app: Any = None) -> Any:
-    """Return a number of seconds or a timedelta as a schedule."""
+    """Convert an interval to a schedule.
+
+    Parameters
+    ----------
+    given : float, timedelta or BaseSchedule
+        An interval, in seconds if it is a number, or a schedule.
+    relative : bool, default False
+        Whether to round each run down to the full day, hour, minute or second, whichever is the
+        largest unit within the interval.
+    app : Celery, optional
+        The application. The default is the current one.
+
+    Returns
+    -------
+    BaseSchedule
+        A new `schedule`, or `given` if that is a schedule already.
+    """
     if isinstance(given, (int, float, datetime.timedelta)):
         return schedule(given, relative, app=app)
     given._app = app or given._app

@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Signals: functions that are called at points in the life of tasks and workers."""
+"""Signals that call your functions at points in the life of tasks and workers.
+
+The signals have the names that they have in `celery.signals`. Importing one that Tessera does not
+send raises ImportError. Unlike in Celery, the signals around a task are sent before its result is
+stored, and each process of a worker sends `celeryd_init` and `worker_init`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tessera.celery import _current
 from tessera.celery.exceptions import NotSupported
@@ -15,7 +20,15 @@ of_tasks: set[Signal] = set()  # the signals around a task that have had a recei
 
 
 class Signal:
-    """A list of receivers. They are kept until they are disconnected, whatever `weak` says."""
+    """A list of functions that are called when an event occurs.
+
+    Parameters
+    ----------
+    name : str, optional
+        The name of the signal.
+    providing_args : set of str, optional
+        Accepted for compatibility with Celery. It has no effect.
+    """
 
     def __init__(self, name: str | None = None, providing_args: Any = None) -> None:
         self.name = name
@@ -28,7 +41,26 @@ class Signal:
         weak: bool = True,
         dispatch_uid: Any = None,
     ) -> Any:
-        """Call `receiver` for this signal, or only if it comes from `sender`. Also a decorator."""
+        """Add a receiver. You can also use this method as a decorator.
+
+        Parameters
+        ----------
+        receiver : callable, optional
+            The function. It is called with `signal`, `sender` and the signal's own keywords, so it
+            should accept `**kwargs`.
+        sender : object, optional
+            If given, the receiver is called only for this sender.
+        weak : bool, default True
+            Accepted for compatibility with Celery. A receiver always stays connected until you
+            disconnect it.
+        dispatch_uid : hashable, optional
+            A key that identifies the receiver, so that it is not connected twice.
+
+        Returns
+        -------
+        callable
+            `receiver`, or a decorator if that is omitted.
+        """
         if receiver is None:
             return lambda function: self.connect(function, sender, weak, dispatch_uid)
         self.receivers.setdefault((dispatch_uid or receiver, id(sender)), (receiver, sender))
@@ -44,13 +76,52 @@ class Signal:
         weak: Any = None,
         dispatch_uid: Any = None,
     ) -> bool:
+        """Remove a receiver.
+
+        Parameters
+        ----------
+        receiver : callable, optional
+            The function.
+        sender : object, optional
+            The sender that it was connected for.
+        weak : bool, optional
+            Accepted for compatibility with Celery. A receiver always stays connected until you
+            disconnect it.
+        dispatch_uid : hashable, optional
+            The key that it was connected with.
+
+        Returns
+        -------
+        bool
+            Whether it was connected.
+        """
         return self.receivers.pop((dispatch_uid or receiver, id(sender)), None) is not None
 
     def has_listeners(self) -> bool:
+        """Return whether any receiver is connected.
+
+        Returns
+        -------
+        bool
+            True if there is at least one, for any sender.
+        """
         return bool(self.receivers)
 
     def send(self, sender: Any, **named: Any) -> list[tuple[Receiver, Any]]:
-        """Call the receivers. An exception of one is logged and takes the place of its answer."""
+        """Call the receivers.
+
+        Parameters
+        ----------
+        sender : object
+            The sender, such as a task.
+        **named
+            Keywords for the receivers.
+
+        Returns
+        -------
+        list of tuple
+            Each receiver with its return value. An exception is logged, and replaces that value.
+        """
         answers: list[tuple[Receiver, Any]] = []
         for receiver, wanted in list(self.receivers.values()):
             if wanted is None or wanted == sender:
@@ -85,7 +156,9 @@ worker_shutdown = Signal("worker_shutdown")
 beat_init = Signal("beat_init")
 
 
-def __getattr__(name: str) -> Any:
-    if name.startswith("_"):
-        raise AttributeError(name)
-    raise ImportError(str(NotSupported(f"the signal {name}")))
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        raise ImportError(str(NotSupported(f"the signal {name}")))

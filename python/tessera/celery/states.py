@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The states of a task."""
+"""The names of the states of a task, and sets of them, as in `celery.states`."""
 
 PENDING = "PENDING"
 RECEIVED = "RECEIVED"

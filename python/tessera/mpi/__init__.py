@@ -1,5 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""mpi4py's interface without an MPI library: `from tessera.mpi import MPI`. See docs/mpi.md."""
+"""Message passing with the interface of mpi4py, without an MPI library.
+
+Replace `from mpi4py import MPI` with `from tessera.mpi import MPI`. Start the program with `tessera
+launch -n 4 --all-ranks -- python program.py`, `mpirun` or `srun`. Without a launcher it has one
+rank.
+
+`rc` corresponds to `mpi4py.rc`. Set `rc.initialize = False` before you import `MPI` if you want to
+call `MPI.Init` yourself.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +17,7 @@ __all__ = ["rc"]
 
 
 class _Settings:
-    """As mpi4py.rc; it counts if it is set before MPI is imported."""
+    """The options of `mpi4py.rc`. They must be set before `MPI` is imported."""
 
     initialize = True
     finalize: bool | None = None

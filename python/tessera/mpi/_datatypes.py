@@ -11,6 +11,18 @@ from tessera.mpi._errors import Constant
 
 
 class Datatype(Constant):
+    """The type of the elements of a buffer, such as `MPI.DOUBLE`.
+
+    Only the predefined datatypes are supported, so programs do not create instances.
+
+    Parameters
+    ----------
+    name : str
+        The name of the constant in `MPI`.
+    dtype : dtype
+        The equivalent NumPy dtype.
+    """
+
     def __init__(self, name: str, dtype: Any) -> None:
         super().__init__(name)
         self._dtype: np.dtype[Any] = np.dtype(dtype, align=True)
@@ -26,22 +38,69 @@ class Datatype(Constant):
         self.is_predefined = self.is_named = True
 
     def Get_size(self) -> int:
+        """Return the size of one element without padding.
+
+        Returns
+        -------
+        int
+            The size in bytes.
+        """
         return self.size
 
     def Get_extent(self) -> tuple[int, int]:
+        """Return the lower bound and the extent of one element.
+
+        Returns
+        -------
+        tuple of int
+            0, and the size in bytes including padding.
+        """
         return self.lb, self.extent
 
     def Get_name(self) -> str:
+        """Return the name of the datatype.
+
+        Returns
+        -------
+        str
+            A name such as "MPI_DOUBLE".
+        """
         return self.name
 
     def Commit(self) -> Datatype:
+        """Do nothing, because predefined datatypes are ready to use.
+
+        Returns
+        -------
+        Datatype
+            This datatype.
+        """
         return self
 
     def tocode(self) -> str:
+        """Return the character code of the datatype.
+
+        Returns
+        -------
+        str
+            A code such as "d".
+        """
         return self.typechar
 
     @classmethod
     def fromcode(cls, code: str) -> Datatype:
+        """Find the datatype for a character code.
+
+        Parameters
+        ----------
+        code : str
+            A NumPy type code, such as "d" or "f8".
+
+        Returns
+        -------
+        Datatype
+            The predefined datatype.
+        """
         found = BY_CODE.get(code) or BY_DTYPE.get(_dtype_or_none(code))
         if found is None:
             raise ValueError(f"cannot map {code!r} to an MPI datatype")

@@ -19,11 +19,36 @@ _FEATURES = {
 
 
 def error_string(errorcode: int) -> str:
+    """Return the name of an error code.
+
+    Parameters
+    ----------
+    errorcode : int
+        The error code.
+
+    Returns
+    -------
+    str
+        A name such as "MPI_ERR_RANK".
+    """
     return f"MPI_{_NAMES.get(errorcode, 'ERR_UNKNOWN')}"
 
 
 class Error(RuntimeError):
-    """An operation of MPI has failed."""
+    """An MPI operation has failed.
+
+    Parameters
+    ----------
+    ierr : int, default SUCCESS
+        The error code, such as `ERR_RANK`.
+    text : str, optional
+        A description of the error.
+
+    Notes
+    -----
+    If another rank dies, the operations that need it raise this exception with the class
+    `ERR_PROC_FAILED`. The remaining ranks can continue to communicate.
+    """
 
     def __init__(self, ierr: int = _constants.SUCCESS, text: str = "") -> None:
         super().__init__(ierr, text)
@@ -37,11 +62,25 @@ class Error(RuntimeError):
         return self.error_code
 
     def Get_error_code(self) -> int:
+        """Return the error code, which is also the error class.
+
+        Returns
+        -------
+        int
+            One of the `ERR_` constants.
+        """
         return self.error_code
 
     Get_error_class = Get_error_code
 
     def Get_error_string(self) -> str:
+        """Return the message.
+
+        Returns
+        -------
+        str
+            The name of the error code, followed by the description.
+        """
         return self.error_string
 
 

@@ -16,6 +16,22 @@ from tessera.mpi._errors import Constant, Error
 
 
 class Op(Constant):
+    """A reduction operation, such as `MPI.SUM`.
+
+    Use `Op.Create` to define your own. Calling an operation applies it to two Python objects.
+
+    Parameters
+    ----------
+    name : str
+        The name of the constant in `MPI`.
+    on_objects : callable
+        The function that combines two objects.
+    on_arrays : callable
+        The function that combines two buffers.
+    kinds : str
+        The kinds of NumPy dtypes that the operation accepts.
+    """
+
     def __init__(
         self, name: str, on_objects: Callable[[Any, Any], Any], on_arrays: Any, kinds: str
     ) -> None:
@@ -30,20 +46,51 @@ class Op(Constant):
 
     @classmethod
     def Create(cls, function: Callable[[Any, Any, Any], Any], commute: bool = False) -> Op:
-        """`function(a, b, datatype)` sets the buffer b to "a op b", or returns that for objects."""
+        """Define a reduction operation.
+
+        Parameters
+        ----------
+        function : callable
+            For buffers, `function(a, b, datatype)` must store the combination of `a` and `b` in
+            `b`. For objects, `datatype` is None and the function must return the result.
+        commute : bool, default False
+            Whether the operation is commutative. The ranks are combined in order in either case.
+
+        Returns
+        -------
+        Op
+            The operation.
+        """
         op = cls("Op", lambda x, y: function(x, y, None), function, "biufcV")
         op.is_commutative, op.is_predefined = bool(commute), False
         return op
 
     def Free(self) -> None:
+        """Free an operation that was made by `Create`, so that it no longer accepts buffers."""
         if self.is_predefined:
             raise Error(ERR_OP, f"cannot free {self!r}")
         self._name, self._kinds = "OP_NULL", ""
 
     def Is_commutative(self) -> bool:
+        """Return whether the operation is commutative.
+
+        Returns
+        -------
+        bool
+            True for all predefined operations.
+        """
         return self.is_commutative
 
     def Reduce_local(self, inbuf: Any, inoutbuf: Any) -> None:
+        """Combine two buffers of this process element by element.
+
+        Parameters
+        ----------
+        inbuf : buffer
+            The left operand.
+        inoutbuf : buffer
+            The right operand, which is replaced by the result.
+        """
         (left, datatype), (right, _) = typed(inbuf), typed(inoutbuf)
         self._check(datatype)
         self._fold([left, right], right, datatype)
@@ -84,7 +131,7 @@ def _locating(name: str, is_better: Callable[[Any, Any], Any]) -> Op:
 
 
 SUM = Op("SUM", operator.add, np.add, "iufc")
-PREDEFINED = (
+_OPERATIONS = (
     SUM,
     Op("PROD", operator.mul, np.multiply, "iufc"),
     Op("MAX", max, np.maximum, "iuf"),
@@ -100,3 +147,4 @@ PREDEFINED = (
     Op("REPLACE", lambda x, y: y, None, ""),
     Op("NO_OP", lambda x, y: x, None, ""),
 )
+PREDEFINED = {op._name: op for op in _OPERATIONS}

@@ -14,7 +14,19 @@ from tessera.mpi._world import WORLD
 
 
 class Pickle(Handle):
-    """`MPI.pickle.__init__(dill.dumps, dill.loads)` chooses another serializer."""
+    """The serializer that the lower-case methods use, available as `MPI.pickle`.
+
+    To use another one, call for example `MPI.pickle.__init__(dill.dumps, dill.loads)`.
+
+    Parameters
+    ----------
+    dumps : callable, optional
+        The function that serializes. The default is `pickle.dumps`.
+    loads : callable, optional
+        The function that deserializes. The default is `pickle.loads`.
+    protocol : int, optional
+        The protocol to pass to `dumps`. For `pickle.dumps`, the default is the highest.
+    """
 
     def __init__(
         self,
@@ -27,10 +39,34 @@ class Pickle(Handle):
         self.PROTOCOL = _pickle.HIGHEST_PROTOCOL if protocol is None and not dumps else protocol
 
     def dumps(self, obj: Any) -> bytes:
+        """Serialize an object.
+
+        Parameters
+        ----------
+        obj : object
+            The object.
+
+        Returns
+        -------
+        bytes
+            The serialized data.
+        """
         check_allowed()
         return self._dumps(obj) if self.PROTOCOL is None else self._dumps(obj, self.PROTOCOL)
 
     def loads(self, data: Any) -> Any:
+        """Deserialize an object.
+
+        Parameters
+        ----------
+        data : bytes-like
+            The serialized data.
+
+        Returns
+        -------
+        object
+            The object.
+        """
         check_allowed()
         return _pickle.loads(data) if self._loads is None else self._loads(bytes(data))
 

@@ -82,10 +82,46 @@ class Reductions(Collectives):
         return _operands(None, recvbuf if is_in_place(sendbuf) else sendbuf, op)
 
     def Ireduce(self, sendbuf: Any, recvbuf: Any, op: Op = SUM, root: int = 0) -> Request:
+        """Start `Reduce` without waiting for it.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank. The root may pass `IN_PLACE`.
+        recvbuf : buffer
+            Receives the result on the root. Other ranks may pass None.
+        op : Op, default SUM
+            The operation that combines the elements.
+        root : int, default 0
+            The rank that receives the result. It must be the same on all ranks.
+
+        Returns
+        -------
+        Request
+            The pending operation. Do not use its buffers until it has completed.
+        """
         own, out, datatype = self._rooted(sendbuf, recvbuf, op, root)
         return _to_root(Step(self, root), own, out, op, datatype, root)
 
     def Reduce(self, sendbuf: Any, recvbuf: Any, op: Op = SUM, root: int = 0) -> None:
+        """Combine the buffers of all ranks element by element on the root.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank. The root may pass `IN_PLACE`.
+        recvbuf : buffer
+            Receives the result on the root. Other ranks may pass None.
+        op : Op, default SUM
+            The operation that combines the elements.
+        root : int, default 0
+            The rank that receives the result. It must be the same on all ranks.
+
+        Notes
+        -----
+        The ranks are always combined from left to right, so sums of floats are reproducible, but
+        may differ from an MPI library's in the last bits.
+        """
         own, out, datatype = self._rooted(sendbuf, recvbuf, op, root)
         step = Step(self, root)
         if not _is_shared(step, own, op):
@@ -98,12 +134,53 @@ class Reductions(Collectives):
         step.wait()
 
     def Iallreduce(self, sendbuf: Any, recvbuf: Any, op: Op = SUM) -> Request:
+        """Start `Allreduce` without waiting for it.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the result.
+        op : Op, default SUM
+            The operation that combines the elements.
+
+        Returns
+        -------
+        Request
+            The pending operation. Do not use its buffers until it has completed.
+        """
         own, out, datatype = _operands(sendbuf, recvbuf, op)
         step = Step(self)
         step.send(own, step.others())
         return _combine(step, range(step.size), own, out, op, datatype)
 
     def Allreduce(self, sendbuf: Any, recvbuf: Any, op: Op = SUM) -> None:
+        """Combine the buffers of all ranks element by element on every rank.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the result.
+        op : Op, default SUM
+            The operation that combines the elements.
+
+        Notes
+        -----
+        The ranks are always combined from left to right, so sums of floats are reproducible, but
+        may differ from an MPI library's in the last bits.
+
+        Examples
+        --------
+        >>> from tessera.mpi import MPI
+        >>> import numpy as np
+        >>> total = np.empty(3)
+        >>> MPI.COMM_WORLD.Allreduce(np.ones(3), total, op=MPI.SUM)
+        >>> total  # with one rank
+        array([1., 1., 1.])
+        """
         own, out, datatype = _operands(sendbuf, recvbuf, op)
         step = Step(self)
         if _is_shared(step, own, op):
@@ -124,12 +201,55 @@ class Reductions(Collectives):
         return _combine(step, range(step.rank + includes_own), own, out, op, datatype)
 
     def Iscan(self, sendbuf: Any, recvbuf: Any, op: Op = SUM) -> Request:
+        """Start `Scan` without waiting for it.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the result.
+        op : Op, default SUM
+            The operation that combines the elements.
+
+        Returns
+        -------
+        Request
+            The pending operation. Do not use its buffers until it has completed.
+        """
         return self._scan(sendbuf, recvbuf, op, True)
 
     def Iexscan(self, sendbuf: Any, recvbuf: Any, op: Op = SUM) -> Request:
+        """Start `Exscan` without waiting for it.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the result. On rank 0 it is left unchanged.
+        op : Op, default SUM
+            The operation that combines the elements.
+
+        Returns
+        -------
+        Request
+            The pending operation. Do not use its buffers until it has completed.
+        """
         return self._scan(sendbuf, recvbuf, op, False)
 
     def Scan(self, sendbuf: Any, recvbuf: Any, op: Op = SUM) -> None:
+        """Combine the buffers of the ranks up to and including this one.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the result.
+        op : Op, default SUM
+            The operation that combines the elements.
+        """
         own, out, datatype = _operands(sendbuf, recvbuf, op)
         step = Step(self)
         ranks = range(max(0, step.rank - 1), step.rank + 1)
@@ -138,6 +258,17 @@ class Reductions(Collectives):
         step.wait()
 
     def Exscan(self, sendbuf: Any, recvbuf: Any, op: Op = SUM) -> None:
+        """Combine the buffers of the ranks before this one.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the result. On rank 0 it is left unchanged.
+        op : Op, default SUM
+            The operation that combines the elements.
+        """
         own, out, datatype = _operands(sendbuf, recvbuf, op)
         step, total = Step(self), own.copy()
         if step.rank > 0:
@@ -162,6 +293,25 @@ class Reductions(Collectives):
     def Ireduce_scatter(
         self, sendbuf: Any, recvbuf: Any, recvcounts: Any = None, op: Op = SUM
     ) -> Request:
+        """Start `Reduce_scatter` without waiting for it.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the part of this rank.
+        recvcounts : sequence of int, optional
+            The length of the part of each rank. By default the ranks exchange the lengths of their
+            `recvbuf` first, which blocks.
+        op : Op, default SUM
+            The operation that combines the elements.
+
+        Returns
+        -------
+        Request
+            The pending operation. Do not use its buffers until it has completed.
+        """
         if recvcounts is None:
             recvcounts = np.empty(self.size, np.int64)
             self.Allgather(np.array([typed(recvbuf)[0].size], np.int64), recvcounts)
@@ -170,10 +320,51 @@ class Reductions(Collectives):
     def Reduce_scatter(
         self, sendbuf: Any, recvbuf: Any, recvcounts: Any = None, op: Op = SUM
     ) -> None:
+        """Combine the buffers of all ranks, and give each rank a part of the result.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the part of this rank.
+        recvcounts : sequence of int, optional
+            The length of the part of each rank. By default the ranks exchange the lengths of their
+            `recvbuf` first, which blocks.
+        op : Op, default SUM
+            The operation that combines the elements.
+        """
         self.Ireduce_scatter(sendbuf, recvbuf, recvcounts, op)._wait_or_cancel()
 
     def Ireduce_scatter_block(self, sendbuf: Any, recvbuf: Any, op: Op = SUM) -> Request:
+        """Start `Reduce_scatter_block` without waiting for it.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the part of this rank.
+        op : Op, default SUM
+            The operation that combines the elements.
+
+        Returns
+        -------
+        Request
+            The pending operation. Do not use its buffers until it has completed.
+        """
         return self._reduce_scatter(sendbuf, recvbuf, None, op)
 
     def Reduce_scatter_block(self, sendbuf: Any, recvbuf: Any, op: Op = SUM) -> None:
+        """Combine the buffers of all ranks, and give each an equal part.
+
+        Parameters
+        ----------
+        sendbuf : buffer
+            The operand of this rank, or `IN_PLACE` if it is in `recvbuf`.
+        recvbuf : buffer
+            Receives the part of this rank.
+        op : Op, default SUM
+            The operation that combines the elements.
+        """
         self._reduce_scatter(sendbuf, recvbuf, None, op)._wait_or_cancel()

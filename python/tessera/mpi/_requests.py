@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Status and Request, and the rules by which a wait gives up."""
+"""Requests, and the rules by which a wait gives up."""
 
 from __future__ import annotations
 
@@ -10,43 +10,13 @@ from typing import Any
 from tessera import _ranks
 from tessera._ranks import CANCELLED, DIED, DONE, ENDED, PENDING, Transfer
 from tessera.mpi import _constants
-from tessera.mpi._constants import ANY_SOURCE, ANY_TAG, ERR_PROC_FAILED, UNDEFINED
-from tessera.mpi._datatypes import BYTE, Datatype
-from tessera.mpi._errors import Error, Handle
+from tessera.mpi._constants import ANY_SOURCE, ERR_PROC_FAILED, UNDEFINED
+from tessera.mpi._errors import Error
+from tessera.mpi._request_lists import RequestLists
+from tessera.mpi._status import Status
 from tessera.mpi._world import WORLD
 
 _SLICES_UNTIL_STALLED = 5
-
-
-class Status(Handle):
-    def __init__(self, status: Status | None = None) -> None:
-        self.source, self.tag, self.count, self.error = ANY_SOURCE, ANY_TAG, 0, 0
-        self.cancelled = False
-        if status is not None:
-            vars(self).update(vars(status))
-
-    def Get_source(self) -> int:
-        return self.source
-
-    def Get_tag(self) -> int:
-        return self.tag
-
-    def Get_error(self) -> int:
-        return self.error
-
-    def Get_count(self, datatype: Datatype = BYTE) -> int:
-        return UNDEFINED if self.count % datatype.extent else self.count // datatype.extent
-
-    Get_elements = Get_count
-
-    def Is_cancelled(self) -> bool:
-        return self.cancelled
-
-    def _fill(self, transfer: Transfer, places: dict[int, int]) -> None:
-        self.cancelled = transfer.state == CANCELLED
-        self.source = ANY_SOURCE if self.cancelled else places.get(transfer.peer, transfer.peer)
-        self.tag = ANY_TAG if self.cancelled else transfer.tag
-        self.count = transfer.bytes
 
 
 def _loss(rank: int, state: int) -> Error:
@@ -74,8 +44,27 @@ def _is_only_thread() -> bool:
     return all(t is current or t.daemon or not t.is_alive() for t in threading.enumerate())
 
 
-class Request(Handle):
-    """Some transfers, and a function that makes the result once they are done."""
+class Request(RequestLists):
+    """An operation that may not have completed yet.
+
+    Nonblocking methods such as `Comm.Isend` return one. `Request()` is a null request; programs do
+    not pass arguments.
+
+    Parameters
+    ----------
+    transfers : sequence, optional
+        The transfers of the operation.
+    places : dict, optional
+        The rank in the communicator for each rank in `COMM_WORLD`.
+    finish : callable, optional
+        A function that produces the result after the transfers.
+    is_collective : bool, default False
+        Whether the operation is a collective.
+
+    Notes
+    -----
+    Transfers make progress while the program computes. Ctrl-C interrupts a wait.
+    """
 
     _error: Error | None = None
 
@@ -159,20 +148,80 @@ class Request(Handle):
         return self._complete(status)
 
     def wait(self, status: Status | None = None) -> Any:
+        """Wait for the operation, and return its object.
+
+        Parameters
+        ----------
+        status : Status, optional
+            An object to fill in with the source, tag and size of the message.
+
+        Returns
+        -------
+        object
+            The received object for `irecv`, and otherwise None.
+        """
         _block([self])
         return self._complete(status)
 
     def test(self, status: Status | None = None) -> tuple[bool, Any]:
+        """Complete the operation if that is possible without waiting.
+
+        Parameters
+        ----------
+        status : Status, optional
+            An object to fill in with the source, tag and size of the message.
+
+        Returns
+        -------
+        tuple
+            Whether it has completed, and the received object or None.
+        """
         return (True, self._complete(status)) if _poll([self]) else (False, None)
 
     def Wait(self, status: Status | None = None) -> bool:
+        """Wait for the operation.
+
+        Parameters
+        ----------
+        status : Status, optional
+            An object to fill in with the source, tag and size of the message.
+
+        Returns
+        -------
+        bool
+            Always True.
+        """
         self.wait(status)
         return True
 
     def Test(self, status: Status | None = None) -> bool:
+        """Complete the operation if that is possible without waiting.
+
+        Parameters
+        ----------
+        status : Status, optional
+            An object to fill in with the source, tag and size of the message.
+
+        Returns
+        -------
+        bool
+            Whether it has completed.
+        """
         return self.test(status)[0]
 
     def Get_status(self, status: Status | None = None) -> bool:
+        """Check whether the operation is over, and leave the request active.
+
+        Parameters
+        ----------
+        status : Status, optional
+            An object to fill in with the source, tag and size of the message.
+
+        Returns
+        -------
+        bool
+            Whether it is over.
+        """
         is_over = bool(_poll([self]))
         if is_over and self._is_collective and self._error is None and self._finish is not None:
             finish, self._finish = self._finish, None
@@ -182,21 +231,38 @@ class Request(Handle):
         return is_over
 
     def Cancel(self) -> None:
-        """Cancels a receive that has not matched. As in Open MPI, sends go on."""
+        """Cancel a receive that no message has matched. A send continues regardless."""
         if self._is_collective or not self:
             raise Error(_constants.ERR_REQUEST, "only a send or a receive can be cancelled")
         for transfer in self._transfers:
             transfer.cancel()
 
     def Free(self) -> None:
+        """Drop the request without waiting for the operation."""
         self._is_active, self._transfers, self._finish = False, (), None
 
-    get_status, cancel, free = Get_status, Cancel, Free
+    get_status = Get_status
+    cancel = Cancel
+    free = Free
 
     @classmethod
     def waitall(
         cls, requests: Sequence[Request], statuses: list[Status] | None = None
     ) -> list[Any]:
+        """Wait for all requests, and return their objects.
+
+        Parameters
+        ----------
+        requests : sequence of Request
+            The requests.
+        statuses : list of Status, optional
+            Objects to fill in for the completed requests. The list is extended if it is too short.
+
+        Returns
+        -------
+        list
+            The result of `wait` for each request.
+        """
         for request in requests:
             if (over := _block([request], requests))._error is not None:
                 over._complete(None)
@@ -206,6 +272,20 @@ class Request(Handle):
     def testall(
         cls, requests: Sequence[Request], statuses: list[Status] | None = None
     ) -> tuple[bool, list[Any] | None]:
+        """Complete all requests if that is possible without waiting.
+
+        Parameters
+        ----------
+        requests : sequence of Request
+            The requests.
+        statuses : list of Status, optional
+            Objects to fill in for the completed requests. The list is extended if it is too short.
+
+        Returns
+        -------
+        tuple
+            True and the list of their objects, or `(False, None)`.
+        """
         over = _poll(requests)
         for index in over:
             if requests[index]._error is not None:
@@ -218,6 +298,21 @@ class Request(Handle):
     def testsome(
         cls, requests: Sequence[Request], statuses: list[Status] | None = None
     ) -> tuple[list[int] | None, list[Any] | None]:
+        """Complete those requests that are over, without waiting.
+
+        Parameters
+        ----------
+        requests : sequence of Request
+            The requests.
+        statuses : list of Status, optional
+            Objects to fill in for the completed requests. The list is extended if it is too short.
+
+        Returns
+        -------
+        tuple
+            The list of their indices and the list of their objects, or `(None, None)` if no request
+            is active.
+        """
         if not any(request._is_active for request in requests):
             return None, None
         over = [index for index in _poll(requests) if requests[index]._is_active]
@@ -227,6 +322,21 @@ class Request(Handle):
     def testany(
         cls, requests: Sequence[Request], status: Status | None = None
     ) -> tuple[int, bool, Any]:
+        """Complete one request if any is over, without waiting.
+
+        Parameters
+        ----------
+        requests : sequence of Request
+            The requests.
+        status : Status, optional
+            An object to fill in with the source, tag and size of the message.
+
+        Returns
+        -------
+        tuple
+            Its index, True and its object. If there is none: `UNDEFINED`, whether no request is
+            active, and None.
+        """
         for index in _poll(requests):
             if requests[index]._is_active:
                 return index, True, requests[index]._complete(status)
@@ -236,42 +346,54 @@ class Request(Handle):
     def waitsome(
         cls, requests: Sequence[Request], statuses: list[Status] | None = None
     ) -> tuple[list[int] | None, list[Any] | None]:
+        """Wait until at least one request is over, and complete all that are.
+
+        Parameters
+        ----------
+        requests : sequence of Request
+            The requests.
+        statuses : list of Status, optional
+            Objects to fill in for the completed requests. The list is extended if it is too short.
+
+        Returns
+        -------
+        tuple
+            The list of their indices and the list of their objects, or `(None, None)` if no request
+            is active.
+        """
         _block([request for request in requests if request._is_active] or [REQUEST_NULL])
         return cls.testsome(requests, statuses)
 
     @classmethod
     def waitany(cls, requests: Sequence[Request], status: Status | None = None) -> tuple[int, Any]:
+        """Wait for one of the requests, and complete it.
+
+        Parameters
+        ----------
+        requests : sequence of Request
+            The requests.
+        status : Status, optional
+            An object to fill in with the source, tag and size of the message.
+
+        Returns
+        -------
+        tuple
+            Its index and its object, or `(UNDEFINED, None)` if no request is active.
+        """
         _block([request for request in requests if request._is_active] or [REQUEST_NULL])
         return cls.testany(requests, status)[::2]
 
-    @classmethod
-    def Waitall(cls, requests: Sequence[Request], statuses: list[Status] | None = None) -> bool:
-        cls.waitall(requests, statuses)
-        return True
-
-    @classmethod
-    def Testall(cls, requests: Sequence[Request], statuses: list[Status] | None = None) -> bool:
-        return cls.testall(requests, statuses)[0]
-
-    @classmethod
-    def Waitsome(cls, requests: Sequence[Request], statuses: list[Status] | None = None) -> Any:
-        return cls.waitsome(requests, statuses)[0]
-
-    @classmethod
-    def Testsome(cls, requests: Sequence[Request], statuses: list[Status] | None = None) -> Any:
-        return cls.testsome(requests, statuses)[0]
-
-    @classmethod
-    def Waitany(cls, requests: Sequence[Request], status: Status | None = None) -> int:
-        return cls.waitany(requests, status)[0]
-
-    @classmethod
-    def Testany(cls, requests: Sequence[Request], status: Status | None = None) -> tuple[int, bool]:
-        return cls.testany(requests, status)[:2]
-
 
 class Prequest(Request):
-    """A send or receive that can be started again and again."""
+    """A persistent send or receive, which you can start repeatedly.
+
+    `Comm.Send_init` and `Comm.Recv_init` return one; programs do not call this class.
+
+    Parameters
+    ----------
+    start : callable
+        The function that starts the operation.
+    """
 
     def __init__(self, start: Callable[[], Request]) -> None:
         super().__init__()
@@ -281,16 +403,25 @@ class Prequest(Request):
         return self._start is not None
 
     def Start(self) -> None:
+        """Start the operation. The previous one must have completed."""
         if self._start is None or self._is_active:
             raise Error(_constants.ERR_REQUEST, "the request is active or has been freed")
         vars(self).update(vars(self._start()))
 
     @classmethod
     def Startall(cls, requests: Sequence[Prequest]) -> None:
+        """Start several persistent requests.
+
+        Parameters
+        ----------
+        requests : sequence of Request
+            The requests.
+        """
         for request in requests:
             request.Start()
 
     def Free(self) -> None:
+        """Free the request, so that it can no longer be started."""
         super().Free()
         self._start = None
 

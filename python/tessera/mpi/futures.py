@@ -1,13 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""mpi4py.futures is refused by name."""
+"""A placeholder for `mpi4py.futures`, which Tessera does not support.
 
-from typing import Any
+Importing a name from this module raises ImportError. Use `submit` and `map` of
+`tessera.distributed.Client` instead.
+"""
+
+from typing import TYPE_CHECKING, Any
 
 from tessera.mpi._errors import unsupported
 
+if not TYPE_CHECKING:
 
-def __getattr__(name: str) -> Any:
-    if name.startswith("__"):
-        raise AttributeError(name)
-    error = unsupported(f"mpi4py.futures.{name}")
-    raise ImportError(f"{error}; tessera.distributed.Client has submit() and map()")
+    def __getattr__(name: str) -> Any:
+        if name.startswith("__"):
+            raise AttributeError(name)
+        error = unsupported(f"mpi4py.futures.{name}")
+        raise ImportError(f"{error}; tessera.distributed.Client has submit() and map()")

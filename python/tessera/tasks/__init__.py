@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The task queue, as users of Celery know it.
+"""A small interface to the task queue, with names from Celery.
 
-from tessera import task  # tasks.py, loaded by: tessera-worker --python-module tasks.py
+Decorate a function with `task` in a module that the workers load, for example with
+`tessera-worker --python-module tasks.py`. Any program that imports the module can then call
+`add.delay(4, 4).get()` to run it on a worker. Arguments and results must be plain data or arrays;
+nothing is pickled.
 
-@task
-def add(x, y):
-    return x + y
-
-add.delay(4, 4).get(timeout=10)  # elsewhere
+To run an existing Celery program, use `tessera.celery` instead. This module differs from Celery in
+several ways: it has no application object, an `eta` without a time zone is local time, groups nest,
+and calling a signature sends it.
 """
 
 from tessera._tickets import TaskError, TimeLimitExceeded, WorkerLostError

@@ -22,7 +22,7 @@ REGISTERED: dict[str, Task] = {}
 
 def milliseconds(seconds: float) -> int:
     if not 0 <= 1000 * seconds <= UINT32_MAX:
-        raise ValueError(f"{seconds} is no number of seconds from 0 to 49 days")
+        raise ValueError(f"a duration must be from 0 seconds to 49 days, not {seconds} seconds")
     return math.ceil(1000 * seconds)
 
 
@@ -42,10 +42,10 @@ def options_of(
     """Celery's options as the library takes them."""
     if unknown:
         known = ", ".join(name for name in options_of.__kwdefaults__ or () if name != "_flags")
-        raise TypeError(f"a call has no option {', '.join(unknown)}; there are {known}")
+        raise TypeError(f"unknown option {', '.join(unknown)}; the options of a call are {known}")
     retries = UINT32_MAX if max_retries is None else min(max_retries, UINT32_MAX)
     if retries < 0:
-        raise ValueError(f"there cannot be {retries} retries")
+        raise ValueError(f"max_retries must be at least 0, not {retries}")
     most = milliseconds(retry_backoff_max if retry_backoff else default_retry_delay)
     first = min(milliseconds(retry_backoff or default_retry_delay), most)
     if eta or not countdown:
@@ -61,14 +61,31 @@ def rate_of(limit: str | float | None) -> float:
     count, _, unit = str(limit or 0).partition("/")
     rate = float(count) / {"": 1, "s": 1, "m": 60, "h": 3600}.get(unit, math.nan)
     if not (rate == 0 or rate >= 1e-9):
-        raise ValueError(f'{limit!r} is no rate such as "10/s", "100/m" or "5/h"')
+        raise ValueError(f'{limit!r} is not a rate such as "10/s", "100/m" or "5/h"')
     return rate
 
 
 def send_task(
     name: str, args: Sequence[Any] = (), kwargs: Mapping[str, Any] | None = None, **options: Any
 ) -> AsyncResult:
-    """Calls a function by its name alone, which may be one in C."""
+    """Call a task by its name, without importing it.
+
+    Parameters
+    ----------
+    name : str
+        The name of the task, or of a C function that the workers offer.
+    args : sequence, optional
+        The positional arguments. A result object among them is replaced by its value.
+    kwargs : mapping, optional
+        The keyword arguments.
+    **options
+        Options of the call, as for `Task.apply_async`.
+
+    Returns
+    -------
+    AsyncResult
+        The pending result.
+    """
     home = _tickets.session()
     return AsyncResult.of(home, _tickets.call(home, name, args, kwargs, options_of(**options)))
 
@@ -76,13 +93,38 @@ def send_task(
 def signature(
     name: str, args: Sequence[Any] = (), kwargs: Mapping[str, Any] | None = None, **options: Any
 ) -> Signature:
-    """The same for later, as a part of a chain, group or chord."""
+    """Describe a call by name, for use in a chain, group or chord.
+
+    Parameters
+    ----------
+    name : str
+        The name of the task, or of a C function that the workers offer.
+    args : sequence, optional
+        The positional arguments. A result object among them is replaced by its value.
+    kwargs : mapping, optional
+        The keyword arguments.
+    **options
+        Options of `Task.apply_async`, and `immutable=True` to accept no further arguments.
+
+    Returns
+    -------
+    Signature
+        The signature.
+    """
     immutable = options.pop("immutable", False)
     return Signature(functools.partial(send_task, name), args, kwargs or {}, immutable, options)
 
 
 class Retry(Exception):
-    """Raised by a task that wants to run again."""
+    """The exception by which a task asks to be run again. `Task.retry` raises it.
+
+    Parameters
+    ----------
+    exc : BaseException, optional
+        The exception with which the task fails if it has no retries left.
+    countdown : float, optional
+        The seconds to wait before the next attempt. The default follows the task's options.
+    """
 
     def __init__(self, exc: BaseException | None = None, countdown: float | None = None) -> None:
         super().__init__("the task asked for a retry, and has none left")
@@ -91,13 +133,45 @@ class Retry(Exception):
 
 
 class Request(NamedTuple):
+    """Information about the running call of a task.
+
+    Attributes
+    ----------
+    id : str or None
+        The ID, which is the same in every attempt. None if the function was called directly.
+    retries : int
+        The number of earlier attempts.
+    is_cancelled : bool
+        Whether the call was revoked or has exceeded its time limit.
+    """
+
     id: str | None  # the same whenever this task runs; None if the function was called directly
     retries: int
     is_cancelled: bool  # or over its time limit
 
 
 class Task:
-    """A function that workers offer. Calling it runs it here; delay() has a worker run it."""
+    """A function that workers offer by name.
+
+    Calling it runs the function in this process. `delay` sends the call to a worker. A call runs
+    again if its worker dies, so its effects should be safe to repeat.
+
+    Parameters
+    ----------
+    function : callable
+        The function.
+    name : str, optional
+        The name of the task, of at most 255 bytes. The default is "module.function".
+    bind : bool, default False
+        Whether the function receives the task as its first argument.
+    autoretry_for : iterable of type, optional
+        The exceptions that cause a retry.
+    rate_limit : str or float, optional
+        The maximum rate of calls in the whole cluster, such as "10/s", "100/m" or "5/h".
+    **options
+        Defaults for the options of `apply_async`. `max_retries` is 3 with `bind` or
+        `autoretry_for`, and 0 otherwise.
+    """
 
     def __init__(
         self,
@@ -112,7 +186,7 @@ class Task:
         functools.update_wrapper(self, function)
         self.name = name or f"{_modules.known_as(function.__module__)}.{function.__name__}"
         if len(self.name.encode()) > NAME_BYTES_MAX:
-            raise ValueError(f"the name of a task has {NAME_BYTES_MAX} bytes at most")
+            raise ValueError(f"the name of a task may have at most {NAME_BYTES_MAX} bytes")
         self.run: Callable[..., Any] = functools.partial(function, self) if bind else function
         self.autoretry_for = tuple(autoretry_for)
         self.rate = rate_of(rate_limit)
@@ -135,39 +209,143 @@ class Task:
         return self.run(*args, **kwargs)
 
     def delay(self, /, *args: Any, **kwargs: Any) -> AsyncResult:
+        """Send a call to the workers.
+
+        Parameters
+        ----------
+        *args
+            The positional arguments.
+        **kwargs
+            The keyword arguments.
+
+        Returns
+        -------
+        AsyncResult
+            The pending result.
+        """
         home = _tickets.session()
         return AsyncResult.of(home, _tickets.call(home, self.name, args, kwargs, self._usual))
 
     def apply_async(
         self, args: Sequence[Any] = (), kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> AsyncResult:
-        """The same with options: countdown, eta, priority, time_limit, and those of retries."""
+        """Send a call to the workers, with options.
+
+        Parameters
+        ----------
+        args : sequence, optional
+            The positional arguments. A result object among them is replaced by its value.
+        kwargs : mapping, optional
+            The keyword arguments.
+        **options
+            `countdown` (seconds) or `eta` (a datetime) delays the start. Calls with a higher
+            `priority` start first. `time_limit` is in seconds. `max_retries` limits the retries,
+            and None means no limit. A retry waits `default_retry_delay` seconds (1), or with
+            `retry_backoff` a growing time of up to `retry_backoff_max` seconds (600).
+
+        Returns
+        -------
+        AsyncResult
+            The pending result.
+
+        Notes
+        -----
+        Unlike in Celery, an `eta` without a time zone is local time, and any other option raises
+        TypeError.
+        """
         return send_task(self.name, args, kwargs, **self._options_with(options))
 
     def s(self, /, *args: Any, **kwargs: Any) -> Signature:
+        """Describe a call for use in a chain, group or chord.
+
+        Parameters
+        ----------
+        *args
+            The positional arguments.
+        **kwargs
+            The keyword arguments.
+
+        Returns
+        -------
+        Signature
+            A signature that accepts further arguments before these.
+
+        Examples
+        --------
+        >>> from tessera import task
+        >>> @task
+        ... def add(x, y):
+        ...     return x + y
+        >>> add.s(1, 2).args
+        (1, 2)
+        """
         return Signature(self.apply_async, args, kwargs)
 
     def si(self, /, *args: Any, **kwargs: Any) -> Signature:
+        """Describe a call that ignores the result of the task before it.
+
+        Parameters
+        ----------
+        *args
+            The positional arguments.
+        **kwargs
+            The keyword arguments.
+
+        Returns
+        -------
+        Signature
+            An immutable signature.
+        """
         return Signature(self.apply_async, args, kwargs, immutable=True)
 
     def map(self, items: Iterable[Any]) -> group:
-        """A task for each item."""
+        """Describe one call per item.
+
+        Parameters
+        ----------
+        items : iterable
+            The argument of each call.
+
+        Returns
+        -------
+        group
+            The calls. Unlike in Celery, they are separate tasks that run in parallel.
+        """
         return group(self.s(item) for item in items)
 
     def starmap(self, rows: Iterable[Sequence[Any]]) -> group:
-        """A task for each row of arguments."""
+        """Describe one call per sequence of arguments.
+
+        Parameters
+        ----------
+        rows : iterable of sequence
+            The positional arguments of each call.
+
+        Returns
+        -------
+        group
+            The calls. Unlike in Celery, they are separate tasks that run in parallel.
+        """
         return group(self.s(*row) for row in rows)
 
     @property
     def request(self) -> Request:
-        """Of the task that this thread runs, as it is just now."""
+        """The `id`, `retries` and `is_cancelled` of the call that this thread is running."""
         told = _core.request()
         return Request(None, 0, False) if told is None else Request(f"{told[0]:016x}", *told[1:])
 
     def retry(
         self, *, exc: BaseException | None = None, countdown: float | None = None
     ) -> NoReturn:
-        """Ends this try. If it was the last, the task fails by `exc`."""
+        """End this attempt by raising `Retry`, so that the task runs again.
+
+        Parameters
+        ----------
+        exc : BaseException, optional
+            The exception with which the task fails if it has no retries left.
+        countdown : float, optional
+            The seconds to wait before the next attempt. The default follows the task's options.
+        """
         raise Retry(exc, countdown)
 
     def __repr__(self) -> str:
@@ -179,5 +357,31 @@ def task(function: Callable[..., Any], /, **options: Any) -> Task: ...
 @overload
 def task(**options: Any) -> Callable[[Callable[..., Any]], Task]: ...
 def task(function: Callable[..., Any] | None = None, /, **options: Any) -> Any:
-    """Makes a function a Task, as `@task` or `@task(max_retries=5, …)`."""
+    """Turn a function into a `Task`. Use it as `@task` or `@task(max_retries=5)`.
+
+    Parameters
+    ----------
+    function : callable, optional
+        The function. If you omit it, the result is a decorator.
+    **options
+        Arguments of `Task`, such as `name`, `bind` and `max_retries`.
+
+    Returns
+    -------
+    Task
+        The task, or the decorator.
+
+    Notes
+    -----
+    Unlike in Celery, the task belongs to no application. Workers offer it if they load its module.
+
+    Examples
+    --------
+    >>> from tessera import task
+    >>> @task
+    ... def add(x, y):
+    ...     return x + y
+    >>> add(1, 2)  # runs here; add.delay(1, 2) would run on a worker
+    3
+    """
     return functools.partial(Task, **options) if function is None else Task(function, **options)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The names that programs import from `celery.app`."""
+"""`Celery` and `shared_task`, for programs that import them from `celery.app`."""
 
 from tessera.celery._app import Celery, shared_task
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The names that programs import from `celery.app.task`."""
+"""`Task` and `Context`, for programs that import them from `celery.app.task`."""
 
 from tessera.celery._request import Context
 from tessera.celery._task import Task

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Helpers that programs import from `celery.utils`."""
+"""`uuid`, for programs that import it from `celery.utils`."""
 
 from tessera.celery._ids import uuid
 
