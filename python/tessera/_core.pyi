@@ -37,13 +37,17 @@ class Session:
 class Array:
     _is_fortran: bool
     @property
-    def ndim(self) -> int: ...
+    def ndim(self) -> int:
+        """The number of axes."""
     @property
-    def shape(self) -> _Shape: ...
+    def shape(self) -> _Shape:
+        """The sizes of the axes."""
     @property
-    def chunks(self) -> tuple[tuple[int, ...], ...]: ...
+    def chunks(self) -> tuple[tuple[int, ...], ...]:
+        """The sizes of the chunks on each axis."""
     @property
-    def numblocks(self) -> _Shape: ...
+    def numblocks(self) -> _Shape:
+        """The number of chunks on each axis."""
     @property
     def dtype_name(self) -> Any: ...  # a str, or an encoded dtype itself
     @property

@@ -22,7 +22,7 @@ NAMES = (*STATISTICS, "quantile")
 SELECTING = ("min", "max", "first", "last")
 AVERAGING = ("mean", "var", "std", "median")
 COUNTING = ("all", "any", "argmax", "argmin", "count")
-SCANS = {
+SCANS: dict[str, Any] = {
     "cumsum": da.cumsum,
     "nancumsum": da.nancumsum,
     "cumprod": da.cumprod,

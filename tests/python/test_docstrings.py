@@ -9,9 +9,8 @@ import pathlib
 import re
 
 import pytest
+import tessera.array
 from public_names import is_ours, members_of, names_in
-
-import tessera
 
 PACKAGE = pathlib.Path(tessera.__file__).parent
 PUBLIC = sorted(
@@ -50,11 +49,18 @@ DOCUMENTED = [
     "tessera.tasks",
     "tessera.utils",
     "tessera.worker",
+    "tessera.array",
+    "tessera.array.core",
+    "tessera.array.lib.stride_tricks",
+    "tessera.array.ma",
+    "tessera.array.overlap",
 ]
 
 # Classes whose instances users receive but never create, so their parameters are not documented.
 NOT_CREATED = {
+    "Blocks",
     "Entry",
+    "Points",
 }
 
 # Public classes that no public module exports, by the module whose functions return them.
@@ -69,7 +75,13 @@ RETURNED = {
         )
         for name in names.split()
     ],
-    "tessera.array": [],
+    "tessera.array": [
+        *(f"tessera.array._unique.Unique{name}" for name in ("All", "Counts", "Inverse")),
+        *(f"tessera.array._namespace.{name}" for name in ("FloatInfo", "Info")),
+        "tessera.array._blocks.Blocks",
+        "tessera.array._entry.Entry",
+        "tessera.array._index.Points",
+    ],
 }
 
 
@@ -146,6 +158,13 @@ def test_a_wrong_docstring_is_noticed(docstring, count):
 
     add.__doc__ = docstring
     assert len(list(complaints(add))) == count
+
+
+def test_methods_of_arrays_do_not_mention_the_parameter_that_is_the_array():
+    for name, member in vars(tessera.array.Array).items():
+        if name[0] != "_" and inspect.isfunction(member):
+            first = member.__code__.co_varnames[0]
+            assert not re.search(rf"`{first}[`.]|^ *{first} :", member.__doc__, re.M), name
 
 
 @pytest.fixture(scope="module")

@@ -1,14 +1,40 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Chunked lazy arrays, under the names of dask.array and of the Python array API.
+"""Chunked lazy arrays, with the interface of `dask.array` and the Python array API standard.
 
-Functions build expressions; nothing is computed before somebody asks: compute(), float(), print of an
-element. Then one task a chunk runs, on the threads of this process or on a cluster.
+The functions of this module build expressions. The elements are computed when you call `compute` or
+`persist`, write an array to a store, or convert it to a NumPy array or a number. Tasks then process
+the chunks on the threads of this process, or on a cluster if a `Client` is open. A few functions,
+such as `unique`, compute when you call them, and their documentation says so.
+
+The submodules are `fft`, `image`, `linalg`, `ma`, `ndimage`, `overlap`, `random` and `stats`.
+
+Notes
+-----
+These differences from Dask apply to many functions:
+
+- Automatic chunks have about 16 MiB instead of 128 MiB. The setting `array.chunk-size` changes
+  that.
+- If the operands of an element-wise function have different chunks, the result has those of one
+  operand. Dask splits at the chunk boundaries of all.
+- The result is a lazy array even if all arguments are NumPy arrays.
+- A NumPy array that you pass as an operand is copied at the call. `from_array` and `asarray` share
+  its memory instead.
+- Hints about Dask's task graph, such as `split_every` and `name`, are mostly ignored.
+- Chunks are dense NumPy arrays in main memory, with at most 16 axes.
+
+Examples
+--------
+>>> import tessera.array as da
+>>> x = da.arange(1_000_000, chunks=100_000).reshape(1000, 1000)
+>>> anomaly = x - x.mean(axis=0)
+>>> anomaly[:3, 0].compute()
+array([-499500., -498500., -497500.])
 """
 
 from __future__ import annotations
 
 import importlib
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy import e as e
@@ -18,8 +44,8 @@ from numpy import nan as nan
 from numpy import newaxis as newaxis
 from numpy import pi as pi
 
-from tessera import _core, _imports, _tokens, _visualize
-from tessera.array import _adapt, _array, _dtypes, _elementwise, _methods, _missing, _reduce
+from tessera import _imports
+from tessera.array import _adapt, _dtypes, _elementwise, _missing, _reduce
 from tessera.array import core as core
 from tessera.array import fft as fft
 from tessera.array import lib as lib
@@ -27,6 +53,7 @@ from tessera.array import linalg as linalg
 from tessera.array import ndimage as ndimage
 from tessera.array import overlap as overlap
 from tessera.array import random as random
+from tessera.array._aliases import *
 from tessera.array._array import *
 from tessera.array._blockwise import *
 from tessera.array._composed import *
@@ -36,6 +63,8 @@ from tessera.array._create import *
 from tessera.array._derived import FUNCTIONS as _DERIVED
 from tessera.array._einsum import *
 from tessera.array._elementwise import *
+from tessera.array._exported import *
+from tessera.array._extremes import *
 from tessera.array._filter import *
 from tessera.array._gufunc import *
 from tessera.array._hdf5 import *
@@ -44,12 +73,14 @@ from tessera.array._join import *
 from tessera.array._linalg import *
 from tessera.array._map_blocks import *
 from tessera.array._namespace import *
+from tessera.array._nan_reductions import *
 from tessera.array._open import *
 from tessera.array._pad import *
 from tessera.array._protocol import API_VERSION as __array_api_version__
 from tessera.array._quantile import *
 from tessera.array._rechunk import *
 from tessera.array._reduction import *
+from tessera.array._reductions import *
 from tessera.array._routines import *
 from tessera.array._scan import *
 from tessera.array._select import *
@@ -59,36 +90,49 @@ from tessera.array._statistics import *
 from tessera.array._store import from_delayed as from_delayed
 from tessera.array._store import store as store
 from tessera.array._take import *
+from tessera.array._ufuncs_arithmetic import *
+from tessera.array._ufuncs_logic import *
+from tessera.array._ufuncs_math import *
 from tessera.array._unique import *
 from tessera.array._window import *
 from tessera.array._zarr import *
 from tessera.array.overlap import *
 
-for _name in (*_core.DTYPES, "float16"):
-    globals()[_name] = np.dtype(_name)
+bool = np.dtype(np.bool_)
+int8 = np.dtype(np.int8)
+int16 = np.dtype(np.int16)
+int32 = np.dtype(np.int32)
+int64 = np.dtype(np.int64)
+uint8 = np.dtype(np.uint8)
+uint16 = np.dtype(np.uint16)
+uint32 = np.dtype(np.uint32)
+uint64 = np.dtype(np.uint64)
+float16 = np.dtype(np.float16)
+float32 = np.dtype(np.float32)
+float64 = np.dtype(np.float64)
+complex64 = np.dtype(np.complex64)
+complex128 = np.dtype(np.complex128)
 
-asanyarray = asarray
-atop = blockwise
-amax, amin = _reduce.FUNCTIONS_OF_TABLE["max"], _reduce.FUNCTIONS_OF_TABLE["min"]
-
-# The rest is what the C library's tables have. What is written by hand goes before them.
+# A new row of the C library's tables works at once, although it lacks types and documentation.
 for _name, _function in (_elementwise.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE | _DERIVED).items():
     globals().setdefault(_name, _function)
-round = around
-_methods.MEMBERS.update(name=property(lambda x: _tokens.given_name(x) or _tokens.array_name(x)))
-_methods.MEMBERS.update(__dask_tokenize__=_tokens.array_name)
-_methods.MEMBERS.update(visualize=_visualize.visualize_one, dask=property(_visualize.graph_of))
-_array.add_methods(globals())
 _adapt.adapt(globals(), (*_elementwise.FUNCTIONS, *_reduce.FUNCTIONS_OF_TABLE))
 lib.stride_tricks.sliding_window_view = sliding_window_view
 _imports.when_imported("xarray", lambda: importlib.import_module("tessera._patches.xarray"))
 _imports.when_imported("xarray", lambda: importlib.import_module("tessera._patches.xarray_objects"))
 _imports.when_imported("flox", lambda: importlib.import_module("tessera._patches.flox"))
 
+if TYPE_CHECKING:  # without __getattr__, type checkers report misspelt names
+    from tessera.array import image as image
+    from tessera.array import ma as ma
+    from tessera.array import stats as stats
 
-def __getattr__(name: str) -> Any:
-    if name in ("image", "ma", "stats"):  # which few programs need
-        return importlib.import_module(f"{__name__}.{name}")
-    if name == "bfloat16":
-        return _dtypes.dtype_of(name)
-    raise _missing.attribute_error("tessera.array", name, globals())
+    bfloat16: np.dtype[Any]
+else:
+
+    def __getattr__(name):
+        if name in ("image", "ma", "stats"):  # which few programs need
+            return importlib.import_module(f"{__name__}.{name}")
+        if name == "bfloat16":
+            return _dtypes.dtype_of(name)
+        raise _missing.attribute_error("tessera.array", name, globals())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The array that users hold, with the attributes and operators of NumPy's and Dask's."""
+"""The class Array, with the attributes, methods and operators of NumPy's and Dask's arrays."""
 
 from __future__ import annotations
 
@@ -10,32 +10,45 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core, _pickling
+from tessera import _core, _tokens, _visualize
 from tessera._collections import ARRAYS
 from tessera._dask import attribute_of_array
-from tessera._plan import elements, explained
-from tessera._scheduling import scheduling_of
 from tessera._session import current
-from tessera.array import _compute, _convert, _display, _index, _linalg, _protocol, _reduce, _shape
-from tessera.array._adapt import object_rules
+from tessera.array import (
+    _composed,
+    _display,
+    _extremes,
+    _index,
+    _join,
+    _linalg,
+    _methods,
+    _protocol,
+    _rechunk,
+    _reduce,
+    _reductions,
+    _routines,
+    _scan,
+    _select,
+    _shape,
+    _sort,
+    _statistics,
+    _store,
+    _take,
+    _zarr,
+)
 from tessera.array._blocks import Blocks
 from tessera.array._create import zeros_like
+from tessera.array._declare import method
 from tessera.array._dtypes import dtype_of
 from tessera.array._elementwise import FUNCTIONS
-from tessera.array._encoded import can_be_stored, cast
-from tessera.array._layout import ordered
-from tessera.array._marshal import reinterpreted
-from tessera.array._methods import MEMBERS
 from tessera.array._missing import attribute_error
-from tessera.array._npy import save_npy
 from tessera.array._operators import add_operators
 
 if TYPE_CHECKING:
     from types import ModuleType
 
-    from numpy.typing import DTypeLike
+    from numpy.typing import DTypeLike, NDArray
 
-    from tessera.array._chunks import Chunks, Size
 
 __all__ = ["Array"]
 
@@ -48,9 +61,35 @@ class _ArrayType(type):
 
 
 class Array(_core.Array, metaclass=_ArrayType):
-    """An expression: it has a shape, a dtype and chunks, and is computed when somebody asks.
+    """A lazy n-dimensional array that is divided into chunks.
 
-    Functions of the module that take an array first are methods too.
+    An array has a shape, a dtype and chunk sizes, and describes how to compute its elements.
+    Operators, indexing, methods and NumPy's functions return new lazy arrays. The elements are
+    computed by `compute`, `persist` or a write to a store, or when you convert the array with
+    `numpy.asarray`, `float` or `bool`.
+
+    Create arrays with functions such as `from_array`, `from_zarr` and `ones`. You cannot call the
+    class itself.
+
+    Notes
+    -----
+    There are no views. An assignment such as `x[0] = 1` is lazy and changes only `x`, not arrays
+    that were derived from it earlier.
+
+    Unlike in Dask, an array is not built from a graph of tasks; `explain` and `visualize` show its
+    plan. `shape` never contains NaN, because an unknown length is computed when you ask for it.
+    Indexing follows NumPy, also with several lists. An array has at most 16 axes.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(12, chunks=4).reshape(3, 4)
+    >>> y = (2 * x + 1)[1:, ::2]
+    >>> y.shape
+    (2, 2)
+    >>> y.compute()
+    array([[ 9, 13],
+           [17, 21]])
     """
 
     __slots__ = ("__weakref__", "_assigned_meta", "_given_name")
@@ -59,7 +98,7 @@ class Array(_core.Array, metaclass=_ArrayType):
 
     @property
     def dtype(self) -> np.dtype[Any]:
-        """The type of the elements."""
+        """The NumPy dtype of the elements."""
         return dtype_of(self.dtype_name)
 
     @property
@@ -83,54 +122,103 @@ class Array(_core.Array, metaclass=_ArrayType):
 
     @property
     def itemsize(self) -> int:
-        """The bytes of one element."""
+        """The size of one element in bytes."""
         return self.dtype.itemsize
 
     @property
     def nbytes(self) -> int:
-        """The bytes of all elements."""
+        """The size of all elements in bytes, if they were computed."""
         return self.size * self.itemsize
 
     @property
     def chunksize(self) -> tuple[int, ...]:
-        """The size of the largest chunk on each axis."""
+        """The length of the largest chunk along each axis.
+
+        Examples
+        --------
+        >>> import tessera.array as da
+        >>> da.ones((5, 3), chunks=(2, -1)).chunksize
+        (2, 3)
+        """
         return tuple(max(sizes, default=0) for sizes in self.chunks)
 
     @property
     def npartitions(self) -> int:
-        """The number of chunks."""
+        """The total number of chunks."""
         return math.prod(self.numblocks)
 
     @property
     def blocks(self) -> Blocks:
-        """Parts of the array by the numbers of its chunks."""
+        """An indexer that selects chunks by their numbers. `partitions` is another name for it.
+
+        Examples
+        --------
+        >>> import tessera.array as da
+        >>> x = da.arange(6, chunks=2)
+        >>> x.blocks[1].compute()
+        array([2, 3])
+        >>> x.blocks[[2, 0]].compute()
+        array([4, 5, 0, 1])
+        """
         return Blocks(self)
 
     partitions = blocks
 
     @property
+    def vindex(self) -> _index.Points:
+        """An indexer that selects or assigns individual points.
+
+        It works like NumPy's indexing with integer arrays, except that the axes of the points
+        always come first in the result.
+
+        Examples
+        --------
+        >>> import tessera.array as da
+        >>> da.arange(9).reshape(3, 3).vindex[[0, 2], [1, 2]].compute()
+        array([1, 8])
+        """
+        return _index.Points(self)
+
+    @property
+    def name(self) -> str:
+        """A string that identifies the expression of the array.
+
+        Unlike in Dask, most functions ignore their parameter `name`, so this is usually a hash.
+        """
+        return _tokens.given_name(self) or _tokens.array_name(self)
+
+    dask = property(_visualize.graph_of)
+
+    @property
     def device(self) -> str:
-        """Where the elements are when they are computed."""
+        """The device that holds the computed elements, which is always "cpu"."""
         return "cpu"
 
     @property
     def T(self) -> Array:
-        """The array with its axes reversed."""
+        """The array with its axes in reverse order.
+
+        Examples
+        --------
+        >>> import tessera.array as da
+        >>> da.ones((2, 3)).T.shape
+        (3, 2)
+        """
         return _shape.transpose(self)
 
     @property
     def mT(self) -> Array:
-        """The array with its last two axes exchanged."""
+        """The array with its last two axes swapped."""
         return _shape.matrix_transpose(self)
 
     @property
     def real(self) -> Array:
-        """The real part: of real numbers, the array itself."""
+        """The real part of the elements. For a real dtype, this is the array itself."""
         return FUNCTIONS["real"](self) if self.dtype.kind == "c" else self
 
     @property
     def imag(self) -> Array:
-        """The imaginary part: of real numbers, zeros."""
+        """The imaginary part of the elements. For a real dtype, this is an array of zeros."""
         return FUNCTIONS["imag"](self) if self._encoded is None else zeros_like(self)
 
     def __array_namespace__(self, *, api_version: str | None = None) -> ModuleType:
@@ -144,7 +232,7 @@ class Array(_core.Array, metaclass=_ArrayType):
     ) -> Any:
         return _protocol.apply_function(function, types, args, options)
 
-    def __array__(self, dtype: DTypeLike | None = None, copy: bool | None = None) -> Any:
+    def __array__(self, dtype: DTypeLike | None = None, copy: bool | None = None) -> NDArray[Any]:
         if copy is False:
             raise ValueError("the elements are computed, so they are new memory always")
         return np.asarray(self.compute(), dtype)
@@ -180,10 +268,15 @@ class Array(_core.Array, metaclass=_ArrayType):
     def __format__(self, form: str) -> str:
         return format(self.compute() if form and self.ndim == 0 else str(self), form)
 
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("__dask_"):
-            return attribute_of_array(self, name)
-        raise attribute_error("an array", name, dir(type(self)))
+    def __dask_tokenize__(self) -> str:
+        return _tokens.array_name(self)
+
+    if not TYPE_CHECKING:  # so that type checkers report misspelt attributes
+
+        def __getattr__(self, name):
+            if name.startswith("__dask_"):
+                return attribute_of_array(self, name)
+            raise attribute_error("an array", name, dir(type(self)))
 
     def __repr__(self) -> str:
         return _display.text(self)
@@ -223,58 +316,6 @@ class Array(_core.Array, metaclass=_ArrayType):
             raise TypeError(f"an array of {self.dtype} is no index")
         return int(self)
 
-    def item(self) -> Any:
-        """The one element, as a value of Python's."""
-        if self.size != 1:
-            raise TypeError(f"item() needs an array of one element, not of {self.shape}")
-        return np.asarray(self.compute()).item()
-
-    def astype(
-        self,
-        dtype: DTypeLike,
-        copy: bool = True,
-        *,
-        casting: Any = "unsafe",
-        order: str = "K",
-        subok: bool = True,
-    ) -> Array:
-        """The elements in another dtype; without `copy` the array itself if it has that."""
-        if casting != "unsafe" and not np.can_cast(self.dtype, dtype, casting):
-            raise TypeError(
-                f"astype: {self.dtype} to {np.dtype(dtype)} breaks the rule {casting!r}"
-            )
-        if _pickling.is_serving_dask and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
-            np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
-            return self.real.astype(dtype, order=order)
-        if not can_be_stored(dtype):
-            return object_rules().cast(self, dtype).copy(order)  # type: ignore[no-any-return]
-        is_same = not copy and self.dtype == dtype
-        made = self if is_same else cast(self, dtype)
-        return ordered("astype", made, order, self)
-
-    def transpose(self, *axes: Any) -> Array:
-        """The array with its axes in another order, by default reversed."""
-        order = axes[0] if len(axes) == 1 and not isinstance(axes[0], int) else axes
-        return _shape.transpose(self, order or None)
-
-    def view(self, dtype: DTypeLike | None = None, order: str = "C") -> Array:
-        """The same bytes as another dtype; the last axis (with "F" the first) makes up for its size."""
-        if order not in ("C", "F"):
-            raise ValueError(f"view: the order is 'C' or 'F', not {order!r}")
-        kind = np.dtype(self.dtype if dtype is None else dtype)
-        if kind != self.dtype:
-            _convert.refuse_swapped(self)
-        return reinterpreted(self, kind) if order == "C" else reinterpreted(self.T, kind).T
-
-    def to_svg(self, size: int = 500) -> str:
-        """A drawing of the cut, of `size` pixels."""
-        return _display.svg(self, size)
-
-    def to_device(self, device: str, /, *, stream: None = None) -> Array:
-        """The array itself: there is one device."""
-        _convert.check_device(device)
-        return self
-
     def __dlpack__(
         self,
         *,
@@ -289,65 +330,111 @@ class Array(_core.Array, metaclass=_ArrayType):
     def __dlpack_device__(self) -> tuple[int, int]:
         return (1, 0)  # the processor's memory
 
-    def copy(self, order: str = "C") -> Array:
-        """Another handle of the same expression: to assign to one leaves the other as it is."""
-        return ordered("copy", _core.alias(self), order, self)
+    all = method(_reductions.all)
+    any = method(_reductions.any)
+    argmax = method(_extremes.argmax)
+    argmin = method(_extremes.argmin)
+    argpartition = method(_sort.argpartition)
+    argsort = method(_sort.argsort)
+    argtopk = method(_sort.argtopk)
+    astype = method(_methods.astype)
+    choose = method(_composed.choose)
+    clip = method(_routines.clip)
+    compress = method(_methods.compress)
+    compute = method(_methods.compute)
+    compute_chunk_sizes = method(_select.compute_chunk_sizes)
+    conj = method(_methods.conj)
+    conjugate = method(_methods.conj, "conjugate")
+    copy = method(_methods.copy)
+    cumprod = method(_scan.cumprod)
+    cumsum = method(_scan.cumsum)
+    diagonal = method(_join.diagonal)
+    dot = method(_linalg.dot)
+    explain = method(_methods.explain)
+    flatten = method(_shape.ravel, "flatten")
+    item = method(_methods.item)
+    map_blocks = method(_methods.map_blocks)
+    map_overlap = method(_methods.map_overlap)
+    max = method(_extremes.max)
+    mean = method(_reductions.mean)
+    min = method(_extremes.min)
+    moment = method(_statistics.moment)
+    nonzero = method(_select.nonzero)
+    persist = method(_methods.persist)
+    prod = method(_reductions.prod)
+    put = method(_take.put)
+    ravel = method(_shape.ravel)
+    rechunk = method(_rechunk.rechunk)
+    repeat = method(_join.repeat)
+    reshape = method(_methods.reshape)
+    round = method(_composed.around, "round")
+    searchsorted = method(_sort.searchsorted)
+    shuffle = method(_take.shuffle)
+    squeeze = method(_shape.squeeze)
+    std = method(_reductions.std)
+    store = method(_store.store)
+    sum = method(_reductions.sum)
+    swapaxes = method(_shape.swapaxes)
+    take = method(_methods.take)
+    to_delayed = method(_store.to_delayed)
+    to_device = method(_methods.to_device)
+    to_hdf5 = method(_methods.to_hdf5)
+    to_npy = method(_methods.to_npy)
+    to_svg = method(_methods.to_svg)
+    to_zarr = method(_zarr.to_zarr)
+    topk = method(_sort.topk)
+    trace = method(_linalg.trace)
+    transpose = method(_methods.transpose)
+    var = method(_reductions.var)
+    view = method(_methods.view)
+    visualize = method(_visualize.visualize_one, "visualize")
 
-    def compute(self, **options: Any) -> Any:
-        """The elements: a NumPy array, or a scalar where there are no axes."""
-        if self._is_fortran:
-            return _compute.compute(self, **options)[0]
-        return elements((self,), scheduling_of(options))[0]
+    if TYPE_CHECKING:  # add_operators() creates these
 
-    def persist(self, **options: Any) -> Array:
-        """Computes the array and keeps its chunks where they were made, for what uses it later."""
-        return _compute.persist(self, **options)[0]  # type: ignore[no-any-return]
-
-    def explain(self, optimize_graph: bool = True) -> str:
-        """How the array would be computed: operations, chunks, tasks, bytes and memory."""
-        return explained(self, optimize_graph)
-
-    def to_npy(self, path: str | os.PathLike[str], quick: bool = False) -> None:
-        """Computes the array into an NPY file, in parts.
-
-        The file is on the disk afterwards. `quick` leaves that to the system, as `np.save` does.
-        """
-        save_npy(self, path, quick)
-
-    if TYPE_CHECKING:
-        # By the loops below.
-        def rechunk(self, chunks: Chunks = ..., **options: Any) -> Array: ...
-        def broadcast_to(self, shape: Size) -> Array: ...
         def __add__(self, other: Any) -> Array: ...
+        def __radd__(self, other: Any) -> Array: ...
         def __sub__(self, other: Any) -> Array: ...
+        def __rsub__(self, other: Any) -> Array: ...
         def __mul__(self, other: Any) -> Array: ...
+        def __rmul__(self, other: Any) -> Array: ...
         def __truediv__(self, other: Any) -> Array: ...
+        def __rtruediv__(self, other: Any) -> Array: ...
         def __floordiv__(self, other: Any) -> Array: ...
         def __rfloordiv__(self, other: Any) -> Array: ...
         def __mod__(self, other: Any) -> Array: ...
         def __rmod__(self, other: Any) -> Array: ...
+        def __pow__(self, other: Any) -> Array: ...
+        def __rpow__(self, other: Any) -> Array: ...
+        def __and__(self, other: Any) -> Array: ...
+        def __rand__(self, other: Any) -> Array: ...
+        def __or__(self, other: Any) -> Array: ...
+        def __ror__(self, other: Any) -> Array: ...
+        def __xor__(self, other: Any) -> Array: ...
+        def __rxor__(self, other: Any) -> Array: ...
+        def __lshift__(self, other: Any) -> Array: ...
+        def __rlshift__(self, other: Any) -> Array: ...
+        def __rshift__(self, other: Any) -> Array: ...
+        def __rrshift__(self, other: Any) -> Array: ...
         def __matmul__(self, other: Any) -> Array: ...
-        def __neg__(self) -> Array: ...
-        def __gt__(self, other: Any) -> Array: ...
-        def __ge__(self, other: Any) -> Array: ...
+        def __rmatmul__(self, other: Any) -> Array: ...
+        def __eq__(self, other: Any) -> Array: ...  # type: ignore[override]
+        def __ne__(self, other: Any) -> Array: ...  # type: ignore[override]
         def __lt__(self, other: Any) -> Array: ...
         def __le__(self, other: Any) -> Array: ...
+        def __gt__(self, other: Any) -> Array: ...
+        def __ge__(self, other: Any) -> Array: ...
+        def __neg__(self) -> Array: ...
+        def __pos__(self) -> Array: ...
+        def __abs__(self) -> Array: ...
+        def __invert__(self) -> Array: ...
 
 
+# The methods that masked arrays and arrays of objects pass on to the function of the same name.
 METHODS = (
     *(name for name in _core.REDUCTIONS if hasattr(np.ndarray, name)),
     *("clip", "conj", "conjugate", "dot", "repeat", "round", "squeeze", "swapaxes"),
     *("rechunk", "ravel", "flatten", "reshape", "cumsum", "cumprod"),
 )
-
-
-def add_methods(functions: dict[str, Any]) -> None:
-    """Gives Array the functions of the module that are methods too."""
-    for name in METHODS:
-        if name in functions and name not in vars(Array):
-            setattr(Array, name, functions[name])
-    for name, member in MEMBERS.items():
-        setattr(Array, name, member)
 
 
 add_operators(Array, FUNCTIONS | {"matmul": _linalg.matmul})

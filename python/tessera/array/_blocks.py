@@ -31,19 +31,23 @@ def _take(x: Array, axis: int, part: Any) -> Array:
 
 
 class Blocks:
-    """The chunks of an array: `x.blocks[i, j]` is one, and slices and lists name several."""
+    """The chunks of an array, as `Array.blocks` returns them.
+
+    Index it with integers, slices or lists of chunk numbers to get an array of those chunks. The
+    result always has as many axes as the array.
+    """
 
     def __init__(self, x: Array) -> None:
         self._x = x
 
     @property
     def shape(self) -> tuple[int, ...]:
-        """The number of chunks on each axis."""
+        """The number of chunks along each axis."""
         return self._x.numblocks
 
     @property
     def size(self) -> int:
-        """The number of chunks."""
+        """The total number of chunks."""
         return self._x.npartitions
 
     def __getitem__(self, key: Any) -> Array:
@@ -59,5 +63,11 @@ class Blocks:
         return x
 
     def ravel(self) -> list[Array]:
-        """All chunks, in order."""
+        """Return all chunks in C order.
+
+        Returns
+        -------
+        list of Array
+            One array for each chunk.
+        """
         return [self[place] for place in np.ndindex(self.shape)]

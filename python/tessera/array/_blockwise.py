@@ -108,7 +108,25 @@ def _labelled(name: str, args: Sequence[Any]) -> dict[int, Labelled]:
 
 
 def unify_chunks(*args: Any, warn: bool = True, **unknown: Any) -> tuple[Cuts, list[Any]]:
-    """Cuts arrays alike; each is followed by the labels of its axes. Returns the cuts and them."""
+    """Rechunk arrays so that axes with the same label have the same chunks.
+
+    Parameters
+    ----------
+    *args
+        Each array followed by the labels of its axes, as in `x, "ij", y, "jk"`. A value that is
+        followed by None is returned unchanged.
+    warn : bool, default True
+        Accepted for compatibility with Dask, and ignored.
+    **unknown
+        Any other keyword causes a warning.
+
+    Returns
+    -------
+    chunks : dict
+        The chunk lengths for each label. They have the chunk boundaries of all arrays.
+    arrays : list
+        The rechunked arrays, in order.
+    """
     warn_unknown("unify_chunks", unknown)
     given = _labelled("unify_chunks", args)
     cuts, inputs = aligned(list(given.values()))
@@ -217,10 +235,64 @@ def blockwise(
     meta: Any = None,
     **kwargs: Any,
 ) -> Array:
-    """`func` of the chunks that have the same place on axes of the same label.
+    """Apply a function to chunks that are matched by the labels of their axes.
 
-    Each argument is followed by its labels, or by None. Along an axis that `out_ind` has not, the
-    function gets a list of all chunks, or with `concatenate` one array of them.
+    This generalizes `map_blocks` to operations such as outer products and contractions.
+
+    Parameters
+    ----------
+    func : callable
+        Called once for each chunk of the result, with NumPy arrays in place of the lazy ones.
+    out_ind : str or sequence
+        The labels of the axes of the result, such as "ik".
+    *args
+        Each argument of `func` followed by the labels of its axes, as in `x, "ij", y, "jk"`. An
+        argument that is followed by None is passed unchanged.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    token : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    dtype : dtype, optional
+        Dtype of the result. If you omit both `dtype` and `meta`, Tessera infers it by calling
+        `func` on arrays of ones.
+    adjust_chunks : dict, optional
+        For each label whose chunk lengths `func` changes: one new length, a tuple of all lengths,
+        or a function of the old length. NaN stands for an unknown length.
+    new_axes : dict, optional
+        For each label that no input has: the length of that axis, or a tuple of its chunk lengths.
+    align_arrays : bool, default True
+        Rechunk the inputs first, as `unify_chunks` does.
+    concatenate : bool, optional
+        How `func` receives an axis whose label is not in `out_ind`: as one array if true, and
+        otherwise as a list of its chunks.
+    meta : array_like, optional
+        An example of what `func` returns, which supplies the dtype. If it is a masked array, so is
+        the result.
+    **kwargs
+        Passed to `func`.
+
+    Returns
+    -------
+    Array
+        The array whose chunks are the results of `func`.
+
+    Notes
+    -----
+    `func` receives copies of the chunks, so it may change them. If it returns values that the
+    declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
+    Dask does not check the dtype.
+
+    Unlike in Dask, one input cannot have the same label twice; use `diagonal` first. `atop` is an
+    older name for this function.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> x, y = da.asarray([1, 2], chunks=1), da.asarray([1, 10, 100], chunks=2)
+    >>> da.blockwise(np.multiply.outer, "ij", x, "i", y, "j", dtype=int).compute()
+    array([[  1,  10, 100],
+           [  2,  20, 200]])
     """
     given = _labelled("blockwise", args)
     inputs = aligned(list(given.values()))[1] if align_arrays else list(given.values())

@@ -15,9 +15,12 @@ import numpy as np
 
 from tessera import _core, config
 
-AxisChunks = SupportsIndex | str | None | Sequence[SupportsIndex]
-Chunks = AxisChunks | Sequence[AxisChunks] | Mapping[int, AxisChunks]
-Size = SupportsIndex | Sequence[SupportsIndex]
+# Entries are Any, since mypy infers `object` for a list or a dict such as {0: "auto", 1: -1}.
+Chunks = (
+    SupportsIndex | float | str | Sequence[Any] | Mapping[Any, Any] | np.ndarray[Any, Any] | None
+)
+Size = SupportsIndex | float | Sequence[SupportsIndex | float] | np.ndarray[Any, Any]
+Axes = SupportsIndex | Sequence[SupportsIndex]
 Cut = tuple[int | bytes, ...]
 Sizes = tuple[tuple[int, ...], ...]  # of all chunks on each axis
 
@@ -170,8 +173,34 @@ def normalize_chunks(
     dtype: Any = None,
     previous_chunks: Any = None,
 ) -> Sizes:
-    """The sizes of all chunks that `chunks` stands for. Those of "auto" have `limit` bytes at most,
-    by default 16 MiB, and are made of `previous_chunks`."""
+    """Expand a chunk specification into the lengths of all chunks.
+
+    Parameters
+    ----------
+    chunks : int, tuple, dict or str
+        Chunk sizes in any form that `rechunk` accepts. None, and an axis that a dict omits, mean
+        the whole axis.
+    shape : tuple of int, optional
+        Shape of the array. You can omit it if `chunks` lists all lengths.
+    limit : int or str, optional
+        Target size of automatic chunks in bytes. The default is the setting `array.chunk-size`, or
+        else 16 MiB.
+    dtype : dtype, optional
+        Dtype of the array. Automatic chunks require it.
+    previous_chunks : tuple, optional
+        Existing chunks, which automatic chunks are aligned with.
+
+    Returns
+    -------
+    tuple of tuple of int
+        For each axis, the lengths of its chunks.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.core.normalize_chunks((2, -1), shape=(5, 3))
+    ((2, 2, 1), (3,))
+    """
     shape = sizes_of([sum(sizes) for sizes in chunks] if shape is None else shape)
     parts = _by_axes(chunks, shape)
     if any(isinstance(part, str) for part in parts):

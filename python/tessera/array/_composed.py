@@ -13,7 +13,6 @@ from tessera.array._call import make
 from tessera.array._convert import asarray
 from tessera.array._elementwise import FUNCTIONS, Function, placed, ufunc
 from tessera.array._large import INT64
-from tessera.array._methods import method
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
@@ -81,27 +80,113 @@ FUNCTIONS |= {"degrees": FUNCTIONS["rad2deg"], "radians": FUNCTIONS["deg2rad"]}
 
 
 def angle(z: Any, /, deg: bool = False) -> Array:
-    """The angle of complex numbers, in radians or degrees."""
+    """Return the angle of complex numbers in the complex plane.
+
+    Parameters
+    ----------
+    z : array_like
+        Input array.
+    deg : bool, default False
+        Return degrees instead of radians.
+
+    Returns
+    -------
+    Array
+        Angles from -pi to pi, measured from the positive real axis.
+    """
     made = FUNCTIONS["angle"](z)
     return make.rad2deg(made) if deg else made
 
 
 def around(a: Any, decimals: int = 0, out: Any = None) -> Array:
-    """`a` rounded to a number of decimals, halves to the even digit."""
+    """Round each element to a given number of decimals, and ties to the even digit.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    decimals : int, default 0
+        Number of digits after the decimal point. A negative number rounds to tens, hundreds and so
+        on.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+
+    Returns
+    -------
+    Array
+        The rounded array.
+
+    Notes
+    -----
+    The functions `round` and `around` are the same. Dask does not have the parameter `out`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.asarray([0.25, 1.234, 15.0]).round(1).compute()
+    array([ 0.2,  1.2, 15. ])
+    """
     return placed("around", make.around(asarray(a), decimals), out)
 
 
 def nan_to_num(
     x: Any, copy: bool = True, nan: Any = 0.0, posinf: Any = None, neginf: Any = None
 ) -> Array:
-    """`x` with numbers where it is NaN or infinite: by default 0 and the largest ones."""
+    """Replace NaN and infinities by finite numbers.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    copy : bool, default True
+        If false and `x` is a Tessera array, change it in place.
+    nan : scalar, default 0.0
+        The replacement for NaN.
+    posinf, neginf : scalar, optional
+        The replacements for the infinities. The defaults are the largest and the most negative
+        finite numbers of the dtype.
+
+    Returns
+    -------
+    Array
+        The array with the replacements.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.nan_to_num(da.asarray([1, da.nan, da.inf]), posinf=99).compute()
+    array([ 1.,  0., 99.])
+    """
     values = (None if value is None else _weak(value) for value in (nan, posinf, neginf))
     in_place = not copy and isinstance(x, _core.Array)
     return placed("nan_to_num", make.nan_to_num(asarray(x), *values), x if in_place else None)
 
 
 def isclose(a: Any, b: Any, rtol: Any = 1e-5, atol: Any = 1e-8, equal_nan: bool = False) -> Array:
-    """Whether elements are equal within atol + rtol·|b|."""
+    """Return True where two arrays are equal within a tolerance.
+
+    Parameters
+    ----------
+    a, b : array_like
+        The arrays to compare, which are broadcast. Dask's names `arr1` and `arr2` are accepted too.
+    rtol : float or array_like, default 1e-05
+        Tolerance relative to the magnitude of `b`.
+    atol : float or array_like, default 1e-08
+        Absolute tolerance.
+    equal_nan : bool, default False
+        Treat two NaN as equal.
+
+    Returns
+    -------
+    Array
+        A boolean array that is true where `abs(a - b) <= atol + rtol * abs(b)`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.isclose(da.asarray([1.0, 1.1]), 1 + 1e-9).compute()
+    array([ True, False])
+    """
     x, y = _weak(a), _weak(b)
     if np.isscalar(rtol) and np.isscalar(atol):
         return make.isclose(x, y, rtol, atol, equal_nan)
@@ -111,12 +196,57 @@ def isclose(a: Any, b: Any, rtol: Any = 1e-5, atol: Any = 1e-8, equal_nan: bool 
 
 
 def allclose(a: Any, b: Any, rtol: Any = 1e-5, atol: Any = 1e-8, equal_nan: bool = False) -> Array:
-    """Whether all elements are equal within atol + rtol·|b|."""
+    """Return whether two arrays are equal everywhere within a tolerance.
+
+    Parameters
+    ----------
+    a, b : array_like
+        The arrays to compare, which are broadcast. Dask's names `arr1` and `arr2` are accepted too.
+    rtol : float or array_like, default 1e-05
+        Tolerance relative to the magnitude of `b`.
+    atol : float or array_like, default 1e-08
+        Absolute tolerance.
+    equal_nan : bool, default False
+        Treat two NaN as equal.
+
+    Returns
+    -------
+    Array
+        A lazy boolean without axes, which is true if `isclose` is true for all elements.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> bool(da.allclose(da.ones(3) / 10 * 3, 0.3))
+    True
+    """
     return asarray(isclose(a, b, rtol, atol, equal_nan).all())
 
 
 def select(condlist: Sequence[Any], choicelist: Sequence[Any], default: Any = 0) -> Array:
-    """The element of the first choice whose condition holds; where none does, `default`."""
+    """Choose each element from the first array whose condition is true.
+
+    Parameters
+    ----------
+    condlist : sequence of array_like of bool
+        The conditions, in order of priority.
+    choicelist : sequence of array_like
+        The values for each condition.
+    default : array_like, default 0
+        The value where no condition is true.
+
+    Returns
+    -------
+    Array
+        An array with the broadcast shape of all arguments.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(5)
+    >>> da.select([x < 1, x < 3], [100, x * 10], default=-1).compute()
+    array([100,  10,  20,  -1,  -1])
+    """
     conditions = [asarray(x) for x in condlist]
     choices = [_weak(x) for x in choicelist]
     if len(conditions) != len(choices):
@@ -127,9 +257,29 @@ def select(condlist: Sequence[Any], choicelist: Sequence[Any], default: Any = 0)
 
 
 def piecewise(x: Any, condlist: Any, funclist: Sequence[Any], *args: Any, **options: Any) -> Array:
-    """The value or function of the last condition that holds, else a further one, else 0.
+    """Evaluate a function that is defined in pieces.
 
-    Functions get all of `x`, as an array of Tessera, and work element by element.
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    condlist : array_like of bool, or a list of them
+        Where each piece applies. If several conditions are true, the last one wins.
+    funclist : sequence of callable or scalar
+        A function or a value for each condition. One extra entry applies where no condition is
+        true; without it, the result is 0 there.
+    *args, **options
+        Passed to each function after `x`.
+
+    Returns
+    -------
+    Array
+        An array with the shape and dtype of `x`.
+
+    Notes
+    -----
+    Each function is called once, with all of `x` as a lazy array, so it must work element by
+    element. NumPy and Dask pass it a NumPy array of only the selected elements.
     """
     whole = asarray(x)
     is_list = isinstance(condlist, (list, tuple)) and len(condlist) > 0
@@ -143,9 +293,30 @@ def piecewise(x: Any, condlist: Any, funclist: Sequence[Any], *args: Any, **opti
     return make.piecewise(whole, conditions, pieces, otherwise)
 
 
-@method
 def choose(a: Any, choices: Any, out: Any = None, mode: str = "raise") -> Array:
-    """The element of choices[i] where `a` has i."""
+    """Use an array of indices to choose each element from one of several arrays.
+
+    Parameters
+    ----------
+    a : array_like of int
+        For each element, the index of the array to take it from.
+    choices : sequence of array_like
+        The arrays to choose from. They are broadcast against the indices.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    mode : {"raise", "wrap", "clip"}, default "raise"
+        What to do with an index that is out of range: fail the compute, take it modulo the number
+        of choices, or move it to the nearest end.
+
+    Returns
+    -------
+    Array
+        The chosen elements.
+
+    Notes
+    -----
+    Dask does not have the parameters `out` and `mode`.
+    """
     if mode not in MODES:
         raise ValueError(f"choose: {mode!r} is no mode; there are {', '.join(MODES)}")
     made = make.choose(asarray(a), [_weak(x) for x in choices], MODES.index(mode))
@@ -153,11 +324,37 @@ def choose(a: Any, choices: Any, out: Any = None, mode: str = "raise") -> Array:
 
 
 def isnull(values: Any) -> Array:
-    """Whether an element is missing, as pandas says of NaN and NaT."""
+    """Return True where an element is missing, as `pandas.isnull` does.
+
+    Parameters
+    ----------
+    values : array_like
+        Input array.
+
+    Returns
+    -------
+    Array
+        A boolean array that is true for NaN and NaT, and for None in an array of objects.
+
+    Notes
+    -----
+    Only arrays of objects need pandas.
+    """
     x = asarray(values)
     return FUNCTIONS["not_equal"](x, x) if x.dtype.kind in "SU" else FUNCTIONS["isnan"](x)
 
 
 def notnull(values: Any) -> Array:
-    """Whether it is not."""
+    """Return True where an element is not missing, as `pandas.notnull` does.
+
+    Parameters
+    ----------
+    values : array_like
+        Input array.
+
+    Returns
+    -------
+    Array
+        The negation of `isnull(values)`.
+    """
     return FUNCTIONS["logical_not"](isnull(values))

@@ -151,11 +151,39 @@ def _finished(values: Any, name: str, options: dict[str, Any]) -> tuple[Any, ...
 
 
 def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...]:
-    """Compute several arrays, delayed calls and objects of xarray. Shared input runs once.
+    """Compute several lazy objects together.
 
-    Unless `traverse` is false, those in lists, tuples, sets, dicts, dataclasses and iterators are
-    computed too. Everything else is returned as it is. The options are `scheduler` and
-    `num_workers`, and `retries` and `priority` for delayed calls on workers.
+    All arrays and deferred writes form one plan, so an input that they share is computed once. The
+    plan runs on the cluster of the current `Client`, or else on the threads of this process.
+
+    Parameters
+    ----------
+    *args : object
+        Arrays, delayed values and xarray objects. Anything else is returned unchanged.
+    traverse : bool, default True
+        Also look for lazy objects inside lists, tuples, sets, dicts, dataclasses and iterators.
+    **options
+        `scheduler` chooses where to compute: "threads" or "synchronous" in this process, or on the
+        cluster of a `Client`. `num_workers` limits how many Python functions run at once in this
+        process. `optimize_graph=False` turns the optimizer off. `retries` and `priority` apply to
+        delayed calls on workers.
+
+    Returns
+    -------
+    tuple
+        One result for each argument. An array becomes a NumPy array, or a scalar if it has no axes.
+
+    Notes
+    -----
+    Compiled operations always use all threads, whatever `scheduler` and `num_workers` say. Dask's
+    scheduler "processes" is not supported: it causes a warning, and the default is used.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(6, chunks=2).reshape(2, 3)
+    >>> da.compute(x.min(axis=0), {"total": x.sum(axis=1)})
+    (array([0, 1, 2]), {'total': array([ 3, 12])})
     """
     if _are_plain(args):
         return tuple(elements(args, scheduling_of(options)))
@@ -165,10 +193,38 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
 
 
 def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...]:
-    """Compute arrays and keep their chunks in this process or on the cluster.
+    """Compute several lazy objects, and keep their chunks for later computes.
 
-    It takes the arguments of `compute`. Delayed calls and writes are run, and are returned as
-    delayed values that hold their results.
+    The chunks stay in this process, or on the workers if a `Client` is open. The arguments
+    themselves stay lazy.
+
+    Parameters
+    ----------
+    *args : object
+        Arrays, delayed values and xarray objects. Anything else is returned unchanged.
+    traverse : bool, default True
+        Also look for lazy objects inside lists, tuples, sets, dicts, dataclasses and iterators.
+    **options
+        The options of `compute`.
+
+    Returns
+    -------
+    tuple
+        For each argument, an object of the same kind that reads the stored result. Delayed calls
+        and deferred writes are run, and become delayed values that hold their results.
+
+    Notes
+    -----
+    Dask does not have this function. The call returns when all chunks have been computed. With a
+    cluster, Dask returns at once and computes in the background.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(4, chunks=2)
+    >>> squares, cubes = da.persist(x**2, x**3)
+    >>> (squares + cubes).compute()
+    array([ 0,  2, 12, 36])
     """
     if _are_plain(args):
         return tuple(persisted(args, scheduling_of(options)))

@@ -81,11 +81,53 @@ def from_array(
     meta: Any = None,
     **unknown: Any,
 ) -> Array:
-    """A NumPy array, or what has the buffer protocol, as an array over the same memory; or anything
-    with a shape, a dtype and slices, which tasks read under `lock` when they need them.
+    """Wrap a NumPy array, or any object that can be sliced, in a lazy array.
 
-    Nothing is copied but what lies in the other byte order. The memory has to stay as it is until
-    computes that read it have ended.
+    Parameters
+    ----------
+    x : array_like
+        A NumPy array, a masked array, or an object with `shape`, `dtype` and slicing, such as a
+        dataset of h5py. Tasks read such an object only when they need its elements.
+    chunks : int, tuple, dict or str, default "auto"
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    lock : bool or lock, default False
+        A lock that tasks hold while they slice `x`. True creates a new one. Use it if `x` is not
+        thread-safe.
+    getitem : callable, optional
+        A function that is called as `getitem(x, index)` instead of `x[index]`.
+    meta : array_like, optional
+        An example of what slicing `x` returns. If it is a masked array, so is the result.
+    **unknown
+        Dask's `asarray`, `fancy` and `inline_array` are ignored, and any other keyword causes a
+        warning.
+
+    Returns
+    -------
+    Array
+        An array that reads from `x`.
+
+    Raises
+    ------
+    ValueError
+        If `x` is already a Tessera array.
+
+    Notes
+    -----
+    Dask copies a NumPy array. Tessera does not, unless its byte order is not native or the program
+    runs under `python -m tessera`. Each compute reads the current contents of `x`, so do not change
+    them during one. Use `array` if you need a copy.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> x = da.from_array(np.arange(12).reshape(3, 4), chunks=(2, 2))
+    >>> x.chunks
+    ((2, 1), (2, 2))
+    >>> x.sum(axis=0).compute()
+    array([12, 15, 18, 21])
     """
     warn_unknown("from_array", unknown, ("asarray", "fancy", "inline_array"))
     if isinstance(x := without_mask(x), _core.Array):
@@ -160,7 +202,26 @@ def asarray(
 
 
 def from_dlpack(x: Any, /, *, device: str | None = None, copy: bool | None = None) -> Array:
-    """The memory of another library's array, by DLPack."""
+    """Wrap an array of another library by the DLPack protocol.
+
+    Parameters
+    ----------
+    x : object
+        An object in main memory that has a `__dlpack__` method.
+    device : str, optional
+        Must be "cpu" or None.
+    copy : bool, optional
+        If true, copy the elements. Otherwise the result shares the memory of `x`.
+
+    Returns
+    -------
+    Array
+        An array with automatic chunks.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     check_device(device)
     data = np.from_dlpack(x)
     return from_array(data.copy() if copy else data)

@@ -50,10 +50,41 @@ def einsum(
     order: str = "K",
     split_every: Any = None,
 ) -> Array:
-    """The sum of products over axes by their names, as in NumPy: "ij,jk->ik" is a matrix product.
+    """Evaluate a sum of products that is written in Einstein notation.
 
-    The library chooses which two operands come next, unless `optimize` is "optimal" or a path of
-    numpy.einsum_path(). `order` and `split_every` change nothing.
+    Parameters
+    ----------
+    *operands
+        A string of subscripts such as "ij,jk->ik", followed by the arrays. Alternatively, each
+        array followed by a list of integer labels, and optionally a list for the result.
+    dtype : dtype, optional
+        Dtype to which all operands are cast.
+    optimize : bool, str or list, default False
+        With "optimal", or a path from `numpy.einsum_path`, the operands are contracted in that
+        order. With any other value, Tessera chooses the order.
+    casting : str, default "safe"
+        The rule that the cast to `dtype` must satisfy, as in `numpy.can_cast`.
+    order : str, default "K"
+        Accepted for compatibility with NumPy, and ignored.
+    split_every : int or dict, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        An array with the axes that follow "->". Without "->", it has the labels that occur once, in
+        alphabetical order.
+
+    Notes
+    -----
+    The parameter `out` of NumPy is not supported.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.asarray([[1, 2], [3, 4]], chunks=1)
+    >>> da.einsum("ij,ij->i", x, x).compute()
+    array([ 5, 25])
     """
     if len(operands) < 2:
         raise ValueError("einsum: subscripts and at least one operand are needed")

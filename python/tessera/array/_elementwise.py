@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, overload
 
 import numpy as np
 
@@ -152,7 +152,6 @@ def ufunc(name: str, arity: int, apply: Function) -> Function:
     function = by_arity[arity]
     function.__name__ = function.__qualname__ = name
     function.__module__ = "tessera.array"
-    function.__doc__ = f"The element-wise operation {name}, as NumPy's, with broadcasting."
     vars(function).update(_methods(name, function) if arity == 2 else {}, nin=arity)
     return function
 
@@ -167,10 +166,38 @@ FUNCTIONS: dict[str, Function] = {
 FUNCTIONS |= {alias: FUNCTIONS[name] for alias, name in ALIASES.items() if name in FUNCTIONS}
 
 
-def where(condition: Any, x: Any = None, y: Any = None) -> Array:
-    """The element of `x` where `condition` is true, otherwise that of `y`."""
+@overload
+def where(condition: Any) -> tuple[Array, ...]: ...
+@overload
+def where(condition: Any, x: Any, y: Any) -> Array: ...
+def where(condition: Any, x: Any = None, y: Any = None) -> Array | tuple[Array, ...]:
+    """Choose each element from one of two arrays, according to a condition.
+
+    Parameters
+    ----------
+    condition : array_like of bool
+        Where this is true, the result has the element of `x`, and elsewhere that of `y`.
+    x, y : array_like, optional
+        The values to choose from. All three arrays are broadcast. Give both or neither.
+
+    Returns
+    -------
+    Array or tuple of Array
+        The chosen elements. Without `x` and `y`, the result of `nonzero(condition)`.
+
+    Notes
+    -----
+    If an argument is a masked array, so is the result. Dask drops the mask.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(5, chunks=2)
+    >>> da.where(x > 2, x, -1).compute()
+    array([-1, -1, -1,  3,  4])
+    """
     if x is None and y is None:
-        return asarray(condition).nonzero()  # type: ignore[no-any-return]
+        return asarray(condition).nonzero()
     if x is None or y is None:
         raise ValueError("where: either both or neither of x and y should be given")
     return FUNCTIONS["where"](asarray(condition), x, y)

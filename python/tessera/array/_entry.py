@@ -154,7 +154,45 @@ class ForeignDataset:
 
 
 class Entry:
-    """A group or an array of a store. A group gives its members by their names."""
+    """A group or an array in a store, as `open_store` returns it.
+
+    Iterating over a group gives the names of its members, and `group[name]` gives the entry of one.
+
+    Attributes
+    ----------
+    name : str
+        The path inside the store.
+    format : str
+        The format of the store, such as "zarr3" or "hdf5".
+    is_group : bool
+        Whether the entry is a group.
+    members, ordered_members : tuple of str
+        The names of the members of a group, sorted and in the order of the store.
+    attrs : dict
+        The attributes.
+    attr_dtypes : dict
+        The stored dtypes of the attributes, if the format records them.
+    shape : tuple of int
+        Shape of an array.
+    dtype : numpy.dtype or None
+        Dtype of an array as it is stored, before any decoding.
+    chunks, shards : tuple of int or None
+        The shapes of the stored chunks and shards.
+    dimensions : tuple
+        The name of each axis, or None for an axis without one.
+    unlimited : tuple of int
+        The axes that can grow.
+    fill_value : scalar or None
+        The value of elements that were never written.
+    time_type : str or None
+        The datetime64 or timedelta64 dtype that the stored integers stand for.
+    deflate_level : int
+        The level of the deflate filter of an HDF5 dataset, or 0.
+    has_shuffle, has_fletcher32 : bool
+        Whether an HDF5 dataset uses these filters.
+    refusal : str or None
+        The reason why Tessera's own reader cannot read the entry.
+    """
 
     def __init__(self, dataset: NativeDataset | ForeignDataset, name: str) -> None:
         told = dataset.describe(name)
@@ -199,9 +237,20 @@ class Entry:
         return encoded(x, self.time_type) if self.time_type else x
 
     def array(self, chunks: Chunks = None) -> Array:
-        """The lazy array. Chunks follow those of the store; "auto" puts 16 MiB of them together.
+        """Return the stored array as a lazy array.
 
-        What the library refuses is read through zarr-python or h5py, if they can read it.
+        If Tessera's own reader does not support the array, zarr-python or h5py reads it.
+
+        Parameters
+        ----------
+        chunks : int, tuple, dict or str, optional
+            Chunk sizes of the result. By default they follow the stored chunks. "auto" combines
+            stored chunks to about 16 MiB.
+
+        Returns
+        -------
+        Array
+            The stored array.
         """
         if isinstance(self._dataset, ForeignDataset):
             from tessera.array._fallback import array_of

@@ -83,9 +83,60 @@ def apply_gufunc(
     meta: Any = None,
     **kwargs: Any,
 ) -> Any:
-    """`func` of chunks whose core dimensions are whole and last; the other axes are broadcast.
+    """Apply a function over core dimensions, and broadcast it over the other axes.
 
-    Returns an array, or a tuple of several. `output_sizes` has the dimensions that no input has.
+    Parameters
+    ----------
+    func : callable
+        Called for each chunk with NumPy arrays, whose core dimensions are whole and come last. It
+        returns one array for each output of the signature.
+    signature : str
+        The core dimensions of the inputs and outputs, in the notation of NumPy's generalized
+        ufuncs, such as "(i,j),(j)->(i)".
+    *args : array_like
+        The inputs.
+    axes : list of tuple of int, optional
+        For each input and output, the axes that are its core dimensions. By default they are the
+        last axes.
+    axis : int, optional
+        A short form of `axes` for a signature with a single core dimension.
+    keepdims : bool, default False
+        If the outputs have no core dimensions, keep those of the inputs in them with length 1.
+    output_dtypes : dtype or sequence of dtype, optional
+        Dtype of each output. If you omit both this and `meta`, Tessera infers them by calling
+        `func` on arrays of ones.
+    output_sizes : dict, optional
+        The length of each core dimension that only outputs have.
+    vectorize : bool, optional
+        Wrap `func` in `numpy.vectorize`, so that it receives only the core dimensions.
+    allow_rechunk : bool, default False
+        Rechunk the inputs if a core dimension has several chunks, or if their chunks along the
+        other axes differ. If false, these cases raise ValueError.
+    meta : array_like or tuple, optional
+        An example of each output, which supplies its dtype.
+    **kwargs
+        Passed to `func`.
+
+    Returns
+    -------
+    Array or tuple of Array
+        One array for each output. A single array is not wrapped in a tuple.
+
+    Notes
+    -----
+    `func` receives copies of the chunks, so it may change them. If it returns values that the
+    declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
+    Dask does not check the dtype. Masked arrays are not supported.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> def extremes(block):
+    ...     return block.min(axis=-1), block.max(axis=-1)
+    >>> x = da.asarray([[3, 1, 2], [9, 5, 7]], chunks=(1, 3))
+    >>> low, high = da.apply_gufunc(extremes, "(i)->(),()", x)
+    >>> da.compute(low, high)
+    (array([1, 5]), array([3, 9]))
     """
     if not isinstance(signature, str):
         raise TypeError(f"apply_gufunc: the signature is a string, not {type(signature).__name__}")
@@ -121,19 +172,82 @@ def apply_gufunc(
 
 
 def gufunc(pyfunc: Callable[..., Any], *, signature: str, **options: Any) -> Callable[..., Any]:
-    """`pyfunc` as a function of arrays, with the options of apply_gufunc()."""
+    """Wrap a function of NumPy arrays as a generalized ufunc of lazy arrays.
+
+    Parameters
+    ----------
+    pyfunc : callable
+        The function to wrap, as for `apply_gufunc`.
+    signature : str
+        The core dimensions of the inputs and outputs, in the notation of NumPy's generalized
+        ufuncs, such as "(i,j),(j)->(i)".
+    **options
+        Options of `apply_gufunc`, such as `output_dtypes` and `vectorize`.
+
+    Returns
+    -------
+    callable
+        A function that passes its arguments to `apply_gufunc`.
+
+    Notes
+    -----
+    In Dask, `gufunc` is a class.
+    """
     made = update_wrapper(partial(apply_gufunc, pyfunc, signature, **options), pyfunc)
     vars(made)["_tessera_function"] = pyfunc
     return made
 
 
 def as_gufunc(signature: str, **options: Any) -> Callable[..., Any]:
-    """gufunc() as a decorator."""
+    """Return a decorator that wraps a function with `gufunc`.
+
+    Parameters
+    ----------
+    signature : str
+        The core dimensions of the inputs and outputs, in the notation of NumPy's generalized
+        ufuncs, such as "(i,j),(j)->(i)".
+    **options
+        Options of `apply_gufunc`, such as `output_dtypes` and `vectorize`.
+
+    Returns
+    -------
+    callable
+        The decorator.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> @da.as_gufunc("(i)->()", output_dtypes=float)
+    ... def row_mean(block):
+    ...     return block.mean(axis=-1)
+    >>> row_mean(da.arange(6).reshape(2, 3)).compute()
+    array([1., 4.])
+    """
     return partial(gufunc, signature=signature, **options)
 
 
 def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
-    """A function of numbers as one of arrays. Its results are numbers of `dtype`, or of the type
-    that it makes of ones, where NumPy's are objects."""
+    """Wrap a function of scalars as an element-wise function of lazy arrays.
+
+    Parameters
+    ----------
+    func : callable
+        Called once for each element.
+    nin : int
+        Number of arguments of `func`.
+    nout : int
+        Number of results of `func`.
+    dtype : dtype or sequence of dtype, optional
+        Dtype of each result. If you omit it, Tessera infers it by calling `func` on ones.
+
+    Returns
+    -------
+    callable
+        A function that takes `nin` arrays and returns `nout` arrays.
+
+    Notes
+    -----
+    In NumPy and Dask, the results always have the dtype object.
+    """
     signature = "->".join(",".join(["()"] * count) for count in (nin, nout))
     return gufunc(func, signature=signature, vectorize=True, output_dtypes=dtype)

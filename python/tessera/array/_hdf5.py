@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any
 
 from tessera._sources import Sources
 from tessera.array._convert import asarray
-from tessera.array._methods import method
 from tessera.array._store import store
 
 if TYPE_CHECKING:
@@ -58,11 +57,32 @@ def _copy(x: Array, source: Any, target: Any) -> None:
 
 
 def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> None:
-    """Write arrays into an HDF5 file by h5py: a path in it and an array, or a dict of such.
+    """Compute arrays and write them to an HDF5 file, using h5py.
 
-    Datasets have the chunks of their arrays, unless `chunks` says otherwise, and h5py's `options`.
-    If an array is computed from the file, or its dataset exists, the arrays are first computed into
-    a temporary file beside it. If the computation fails, the datasets are as they were.
+    Parameters
+    ----------
+    filename : str or path-like
+        The file. It is created if it does not exist.
+    *args
+        The path of a dataset followed by an array, or one dict that maps paths to arrays.
+    chunks : bool, tuple or None, default True
+        The chunk shape of new datasets. True uses the `chunksize` of each array. Any other value is
+        passed to h5py.
+    **options
+        Passed to `h5py.Group.require_dataset`, such as `compression`.
+
+    Notes
+    -----
+    If a dataset exists already, or an array is computed from the same file, the arrays are first
+    computed into a temporary file in the same directory. So a failed computation leaves the
+    datasets as they were. The calling process does all writing, as in `store`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.to_hdf5("data.h5", {"/x": da.arange(4, chunks=2), "/y": da.ones(2)})
+    >>> da.from_hdf5("data.h5", "x").compute()
+    array([0, 1, 2, 3])
     """
     if len(args) != 2 and not (len(args) == 1 and isinstance(args[0], dict)):
         raise ValueError("to_hdf5: after the file come a path and an array, or a dict of such")
@@ -90,9 +110,3 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
             for path in filter(file.__contains__, new):
                 del file[path]
             raise
-
-
-@method
-def _to_hdf5(x: Array, filename: Any, datapath: str, **options: Any) -> None:
-    """Write the array into an HDF5 file."""
-    to_hdf5(filename, datapath, x, **options)

@@ -49,7 +49,31 @@ def _unselected(x: Array, weights: Array | None) -> tuple[Array, Array | None]:
 
 
 def histogram_bin_edges(a: Any, bins: Any = 10, range: Any = None, weights: Any = None) -> Any:
-    """The edges that histogram() counts between. The number of bins by a rule is computed now."""
+    """Return the bin edges that `histogram` would use.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    bins : int, str or array_like, default 10
+        The number of equal bins, their edges in increasing order, or a rule that chooses the
+        number: "auto", "fd", "doane", "scott", "stone", "rice", "sturges" or "sqrt". With a rule,
+        the call computes the input to apply it.
+    range : pair of numbers, optional
+        The outer edges of equal bins. The default is the minimum and maximum of the input.
+    weights : array_like, optional
+        Does not affect the edges. It must be None if `bins` is a rule.
+
+    Returns
+    -------
+    numpy.ndarray or Array
+        The edges: a NumPy array if they follow from `bins` and `range` alone, and otherwise a lazy
+        array.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     x = asarray(a)
     if bins is None:
         raise ValueError("histogram: bins are a number, a rule or edges, not None")
@@ -77,7 +101,49 @@ def histogram(
     weights: Any = None,
     density: bool | None = None,
 ) -> tuple[Array, Any]:
-    """How many elements lie in each bin, or the sum of their weights; and the edges of the bins."""
+    """Count the elements of an array that fall into each bin.
+
+    Each bin includes its lower edge, and the last bin also includes its upper edge. Elements
+    outside the bins are skipped.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    bins : int, str or array_like, default 10
+        The number of equal bins, their edges in increasing order, or a rule that chooses the
+        number: "auto", "fd", "doane", "scott", "stone", "rice", "sturges" or "sqrt". With a rule,
+        the call computes the input to apply it.
+    range : pair of numbers, optional
+        The outer edges of equal bins. The default is the minimum and maximum of the input.
+    normed : bool, optional
+        No longer supported. A true value raises ValueError; use `density`.
+    weights : array_like, optional
+        A weight for each element, which is added to its bin instead of 1.
+    density : bool, optional
+        Scale the result so that its integral over the bins is 1.
+
+    Returns
+    -------
+    hist : Array
+        The count, the total weight or the density in each bin.
+    bin_edges : numpy.ndarray or Array
+        The edges: a NumPy array if they follow from `bins` and `range` alone, and otherwise a lazy
+        array.
+
+    Notes
+    -----
+    Dask requires either the edges, or both a number of bins and `range`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> counts, edges = da.histogram(da.asarray([1, 1, 2, 5], chunks=2), bins=3, range=(0, 6))
+    >>> counts.compute()
+    array([2, 1, 1])
+    >>> edges
+    array([0., 2., 4., 6.])
+    """
     if normed:
         raise ValueError("histogram: normed= is deprecated; density= does that")
     x = asarray(a)
@@ -94,7 +160,35 @@ def histogramdd(
     weights: Any = None,
     density: bool | None = None,
 ) -> tuple[Array, list[Any]]:
-    """The histogram of points, which are rows, or a sequence of coordinates; and all edges."""
+    """Count the points that fall into each bin of a multidimensional grid.
+
+    Parameters
+    ----------
+    sample : array_like or sequence of array_like
+        A matrix with one row for each point, or a list or tuple with one array for each coordinate.
+    bins : int or sequence, default 10
+        The number of bins for all coordinates, or a number or the edges for each.
+    range : sequence of pairs, optional
+        The outer edges for each coordinate. The default is its minimum and maximum.
+    normed : bool, optional
+        An older name for `density`. Give only one of the two.
+    weights : array_like, optional
+        A weight for each point, which is added to its bin instead of 1.
+    density : bool, optional
+        Scale the result so that its integral over the bins is 1.
+
+    Returns
+    -------
+    hist : Array
+        The counts as float64, with one axis for each coordinate.
+    edges : list
+        The edges for each coordinate: a NumPy array if they follow from `bins` and `range` alone,
+        and otherwise a lazy array.
+
+    Notes
+    -----
+    Dask requires `bins`, and a matrix whose rows are not split into chunks.
+    """
     if normed is not None and density is not None:
         raise TypeError("histogramdd: normed= is another name of density=; give one of them")
     if not isinstance(sample, (list, tuple)):
@@ -130,7 +224,31 @@ def histogram2d(
     weights: Any = None,
     density: bool | None = None,
 ) -> tuple[Array, Any, Any]:
-    """The histogram of points in a plane, and the edges along both axes."""
+    """Count the points that fall into each bin of a two-dimensional grid.
+
+    Parameters
+    ----------
+    x, y : array_like
+        The two coordinates of the points.
+    bins : int or sequence, default 10
+        The number of bins or the edges for both coordinates, or a pair with one entry for each.
+    range : sequence of pairs, optional
+        The outer edges for each coordinate. The default is its minimum and maximum.
+    normed : bool, optional
+        An older name for `density`. Give only one of the two.
+    weights : array_like, optional
+        A weight for each point, which is added to its bin instead of 1.
+    density : bool, optional
+        Scale the result so that its integral over the bins is 1.
+
+    Returns
+    -------
+    hist : Array
+        The counts as float64. The first axis belongs to `x`.
+    xedges, yedges : numpy.ndarray or Array
+        The edges: a NumPy array if they follow from `bins` and `range` alone, and otherwise a lazy
+        array. In Dask they are always lazy.
+    """
     both = bins if _is_number(bins) or len(bins) == 2 else [bins, bins]
     counts, edges = histogramdd((x, y), both, range, normed, weights, density)
     return counts, edges[0], edges[1]
@@ -144,8 +262,37 @@ def bincount(
     *,
     length: int | None = None,
 ) -> Array:
-    """How often each of 0, 1, … is there. The call reads `x` to find the size of the result, unless
-    there is a `length`, beyond which nothing is counted."""
+    """Count the occurrences of each non-negative integer.
+
+    Parameters
+    ----------
+    x : array_like of int
+        A one-dimensional array.
+    weights : array_like, optional
+        A weight for each element, which is added instead of 1.
+    minlength : int, default 0
+        Minimum length of the result.
+    split_every : int or dict, optional
+        Accepted for compatibility with Dask, and ignored.
+    length : int, optional
+        Length of the result, unless `minlength` is greater. Elements beyond it are not counted.
+
+    Returns
+    -------
+    Array
+        The count or total weight of 0, 1, 2 and so on.
+
+    Notes
+    -----
+    Unless you give `length`, the call computes `x` to find the size of the result. Dask stays lazy,
+    and does not have that parameter.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.bincount(da.asarray([0, 3, 3, 1], chunks=2)).compute()
+    array([1, 1, 0, 2])
+    """
     labels, each = asarray(x), _weights(weights, float)
     if labels.ndim != 1:
         raise ValueError(f"bincount: {labels.shape} is not one axis")

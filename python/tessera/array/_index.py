@@ -11,7 +11,6 @@ import numpy as np
 from tessera import _core, _pickling
 from tessera.array._call import make
 from tessera.array._convert import asarray
-from tessera.array._methods import MEMBERS
 from tessera.array._shape import INDEX_MAX
 from tessera.array._sliced import sliced
 from tessera.array._take import index_array
@@ -151,7 +150,7 @@ def setitem(x: Array, key: Any, value: Any) -> None:
 
 
 class Points:
-    """`x.vindex[key]` is `x[key]`, but the axes of the points always come first."""
+    """Pointwise indexing and assignment, as `Array.vindex` returns it."""
 
     def __init__(self, x: Array) -> None:
         self._x = x
@@ -161,6 +160,3 @@ class Points:
 
     def __setitem__(self, key: Any, value: Any) -> None:
         _write(self._x, key, FIRST, value)
-
-
-MEMBERS["vindex"] = property(Points)

@@ -3,38 +3,41 @@
 
 from __future__ import annotations
 
-import itertools
-import operator
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
 from tessera.array._call import make
-from tessera.array._chunks import shape_of
 from tessera.array._convert import asarray
 from tessera.array._create import zeros
 from tessera.array._dtypes import dtype_of
-from tessera.array._methods import method
+from tessera.array._repeat import (
+    array_split,
+    dsplit,
+    hsplit,
+    repeat,
+    resize,
+    roll,
+    split,
+    tile,
+    vsplit,
+)
 from tessera.array._shape import (
     atleast_1d,
     atleast_2d,
     atleast_3d,
     axis_of,
-    broadcast_to,
     ravel,
-    reshape,
 )
-from tessera.array._take import index_array
 from tessera.array._unsized import postponed
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable
 
     from numpy.typing import DTypeLike
 
     from tessera.array._array import Array
-    from tessera.array._chunks import Size
 
 __all__ = [
     "append",
@@ -101,7 +104,39 @@ def concatenate(
     *,
     dtype: DTypeLike | None = None,
 ) -> Array:
-    """The arrays one behind the other along an axis, or with None all their elements."""
+    """Join arrays along an existing axis.
+
+    Parameters
+    ----------
+    seq : iterable of array_like
+        Arrays whose shapes are equal except along `axis`.
+    axis : int or None, default 0
+        The axis to join along. With None, the arrays are flattened first.
+    allow_unknown_chunksizes : bool, default False
+        Accepted for compatibility with Dask, and ignored. Unknown sizes are always allowed.
+    dtype : dtype, optional
+        Dtype of the result, to which the inputs must be castable by the rule "same_kind". The
+        default is their common dtype.
+
+    Returns
+    -------
+    Array
+        The joined array.
+
+    Notes
+    -----
+    Along the other axes, the result has the chunks of the largest input. Dask splits at the chunk
+    boundaries of all inputs, and does not have the parameter `dtype`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.concatenate([da.arange(3, chunks=2), da.arange(2)])
+    >>> x.compute()
+    array([0, 1, 2, 0, 1])
+    >>> x.chunks
+    ((2, 1, 2),)
+    """
     arrays = _arrays("concatenate", seq, dtype)
     if axis is None:
         arrays, axis = [x if x.ndim == 1 else ravel(x) for x in arrays], 0
@@ -111,12 +146,44 @@ def concatenate(
 
 
 def concat(arrays: Iterable[Any], /, *, axis: int | None = 0) -> Array:
-    """The array API's name of concatenate()."""
+    """Join arrays along an existing axis. This is the array API's form of `concatenate`.
+
+    Parameters
+    ----------
+    arrays : iterable of array_like
+        Arrays whose shapes are equal except along `axis`.
+    axis : int or None, default 0
+        The axis to join along. With None, the arrays are flattened first.
+
+    Returns
+    -------
+    Array
+        The joined array.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     return concatenate(arrays, axis)
 
 
 def append(arr: Any, values: Any, axis: int | None = None) -> Array:
-    """`values` behind `arr`."""
+    """Add values at the end of an array.
+
+    Parameters
+    ----------
+    arr : array_like
+        Input array.
+    values : array_like
+        The values to add. With `axis`, their shape must match that of `arr` along the other axes.
+    axis : int, optional
+        The axis to join along. By default both arrays are flattened first.
+
+    Returns
+    -------
+    Array
+        A new array. `arr` is not changed.
+    """
     return concatenate((arr, values), axis)
 
 
@@ -127,29 +194,127 @@ def stack(
     *,
     dtype: DTypeLike | None = None,
 ) -> Array:
-    """Arrays of one shape along a new axis."""
+    """Join arrays of the same shape along a new axis.
+
+    Parameters
+    ----------
+    seq : iterable of array_like
+        The arrays to join.
+    axis : int, default 0
+        The position of the new axis in the result.
+    allow_unknown_chunksizes : bool, default False
+        Accepted for compatibility with Dask, and ignored. Unknown sizes are always allowed.
+    dtype : dtype, optional
+        Dtype of the result, to which the inputs must be castable by the rule "same_kind". The
+        default is their common dtype.
+
+    Returns
+    -------
+    Array
+        An array with one more axis than the inputs.
+
+    Notes
+    -----
+    Along the existing axes, the result has the chunks of the first input. Dask splits at the chunk
+    boundaries of all inputs, and does not have the parameter `dtype`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.stack([da.arange(3), da.arange(3) * 10], axis=1).compute()
+    array([[ 0,  0],
+           [ 1, 10],
+           [ 2, 20]])
+    """
     arrays = _arrays("stack", seq, dtype)
     return make.stack(arrays, axis_of(axis, arrays[0].ndim + 1, "stack"))
 
 
 def vstack(tup: Iterable[Any], allow_unknown_chunksizes: bool = False) -> Array:
-    """The arrays as rows, one below the other."""
+    """Join arrays along the first axis, treating vectors as rows.
+
+    Parameters
+    ----------
+    tup : iterable of array_like
+        The arrays to join.
+    allow_unknown_chunksizes : bool, default False
+        Accepted for compatibility with Dask, and ignored. Unknown sizes are always allowed.
+
+    Returns
+    -------
+    Array
+        An array with at least two axes.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.vstack([da.arange(2), da.arange(2) + 5]).compute()
+    array([[0, 1],
+           [5, 6]])
+    """
     return concatenate(map(atleast_2d, tup), 0)
 
 
 def hstack(tup: Iterable[Any], allow_unknown_chunksizes: bool = False) -> Array:
-    """The arrays side by side: along their second axis, or their only one."""
+    """Join arrays along the second axis, or vectors along their only axis.
+
+    Parameters
+    ----------
+    tup : iterable of array_like
+        The arrays to join.
+    allow_unknown_chunksizes : bool, default False
+        Accepted for compatibility with Dask, and ignored. Unknown sizes are always allowed.
+
+    Returns
+    -------
+    Array
+        The joined array.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.hstack([da.arange(2), da.arange(2) + 5]).compute()
+    array([0, 1, 5, 6])
+    """
     arrays = _arrays("hstack", map(atleast_1d, tup))
     return concatenate(arrays, min(1, arrays[0].ndim - 1))
 
 
 def dstack(tup: Iterable[Any], allow_unknown_chunksizes: bool = False) -> Array:
-    """The arrays along their third axis."""
+    """Join arrays along the third axis, after applying `atleast_3d` to each.
+
+    Parameters
+    ----------
+    tup : iterable of array_like
+        The arrays to join.
+    allow_unknown_chunksizes : bool, default False
+        Accepted for compatibility with Dask, and ignored. Unknown sizes are always allowed.
+
+    Returns
+    -------
+    Array
+        An array with at least three axes.
+    """
     return concatenate(map(atleast_3d, tup), 2)
 
 
 def column_stack(tup: Iterable[Any]) -> Array:
-    """The arrays as columns, side by side."""
+    """Join arrays along the second axis, treating vectors as columns.
+
+    Parameters
+    ----------
+    tup : iterable of array_like
+        The arrays to join.
+
+    Returns
+    -------
+    Array
+        An array with at least two axes.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     return concatenate((x if x.ndim > 1 else atleast_2d(x).T for x in map(asarray, tup)), 1)
 
 
@@ -168,86 +333,77 @@ def _block(nested: Any) -> tuple[Array, int]:
 
 
 def block(arrays: Any, allow_unknown_chunksizes: bool = False) -> Array:
-    """An array of nested lists of blocks; the innermost lie along the last axis."""
+    """Assemble an array from nested lists of blocks.
+
+    Parameters
+    ----------
+    arrays : nested list of array_like
+        The blocks. The innermost lists are joined along the last axis, the lists around them along
+        the axis before it, and so on. All blocks must be nested equally deep.
+    allow_unknown_chunksizes : bool, default False
+        Accepted for compatibility with Dask, and ignored. Unknown sizes are always allowed.
+
+    Returns
+    -------
+    Array
+        The assembled array.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> one, zero = da.ones((1, 2), dtype=int), da.zeros((1, 2), dtype=int)
+    >>> da.block([[one, zero], [zero, one]]).compute()
+    array([[1, 1, 0, 0],
+           [0, 0, 1, 1]])
+    """
     return _block(arrays)[0]
 
 
-def array_split(ary: Any, indices_or_sections: Any, axis: int = 0) -> list[Array]:
-    """`ary` cut at some indices, or into a number of parts of which the first may be longer."""
-    x = asarray(ary)
-    if np.ndim(indices_or_sections) == 0:
-        count = int(indices_or_sections)
-        return list(_core.routines.array_split(x, axis, count, max(count, 0)))
-    before = (slice(None),) * axis_of(axis, x.ndim, "split")
-    ends = [None, *np.asarray(indices_or_sections).tolist(), None]
-    return [x[(*before, slice(*pair))] for pair in itertools.pairwise(ends)]
-
-
-def split(ary: Any, indices_or_sections: Any, axis: int = 0) -> list[Array]:
-    """`ary` cut at some indices, or into a number of equal parts."""
-    if np.ndim(indices_or_sections) > 0:
-        return array_split(ary, indices_or_sections, axis)
-    count = int(indices_or_sections)
-    return list(_core.routines.split(asarray(ary), axis, count, max(count, 0)))
-
-
-def vsplit(ary: Any, indices_or_sections: Any) -> list[Array]:
-    """split() along the first axis."""
-    return split(ary, indices_or_sections, 0)
-
-
-def hsplit(ary: Any, indices_or_sections: Any) -> list[Array]:
-    """split() along the second axis, or the only one."""
-    return split(ary, indices_or_sections, min(1, asarray(ary).ndim - 1))
-
-
-def dsplit(ary: Any, indices_or_sections: Any) -> list[Array]:
-    """split() along the third axis."""
-    return split(ary, indices_or_sections, 2)
-
-
-def roll(array: Any, shift: int | Sequence[int], axis: int | Sequence[int] | None = None) -> Array:
-    """`array` shifted along some axes, or all its elements in C order, with the ends joined."""
-    x = asarray(array)[...]
-    if axis is None:
-        return reshape(roll(ravel(x), shift, 0), x.shape)
-    shifts = [0] * x.ndim
-    for by, along in np.broadcast(shift, axis):
-        shifts[axis_of(along, x.ndim, "roll")] += operator.index(by)
-    for along, by in enumerate(shifts):
-        x = make.roll(x, by % max(1, x.shape[along]), along)
-    return x
-
-
-@method
-def repeat(a: Any, repeats: Any, axis: int | None = None) -> Array:
-    """Each element along an axis so many times; an array has a number for each."""
-    x = ravel(a) if axis is None else asarray(a)
-    if isinstance(repeats, _core.Array) or np.ndim(repeats) > 0:
-        return make.repeat_each(x, index_array(repeats), axis or 0)
-    return make.repeat(x, operator.index(repeats), axis or 0)
-
-
-def tile(A: Any, reps: Size) -> Array:
-    """All of `A` so many times along each axis."""
-    return make.tile(asarray(A), shape_of(reps))
-
-
-def resize(a: Any, new_shape: Size) -> Array:
-    """The elements of `a`, again and again, until they fill a shape."""
-    x = ravel(a)
-    filled = broadcast_to(asarray(0, x.dtype), shape_of(new_shape))
-    if x.size == 0:
-        return filled
-    return reshape(tile(x, -(-filled.size // x.size))[: filled.size], new_shape)
-
-
-@method
 def diagonal(a: Any, offset: int = 0, axis1: int = 0, axis2: int = 1) -> Array:
-    """A diagonal of two axes, along a last axis that replaces them."""
+    """Return a diagonal of a matrix, or of each matrix in a stack.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    offset : int, default 0
+        The diagonal: 0 is the main one, positive numbers are above it, and negative numbers below.
+    axis1 : int, default 0
+        The axis that counts the rows of each matrix.
+    axis2 : int, default 1
+        The axis that counts the columns of each matrix.
+
+    Returns
+    -------
+    Array
+        An array without the two axes, and with a new last axis along the diagonal.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.diagonal(da.arange(9).reshape(3, 3), offset=1).compute()
+    array([1, 5])
+    """
     return make.diagonal(asarray(a), offset, axis1, axis2)
 
 
 def diagflat(v: Any, k: int = 0) -> Array:
-    """The matrix that has all elements of `v` on its diagonal `k`."""
+    """Return a square matrix with the flattened input on a diagonal.
+
+    Parameters
+    ----------
+    v : array_like
+        The values for the diagonal.
+    k : int, default 0
+        The diagonal: 0 is the main one, positive numbers are above it, and negative numbers below.
+
+    Returns
+    -------
+    Array
+        A matrix with zeros everywhere else.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     return make.diag(ravel(v), k)

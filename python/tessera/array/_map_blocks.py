@@ -28,7 +28,6 @@ from tessera.array._chunks import Sizes, axes_in, normalize_chunks, shape_of
 from tessera.array._convert import asarray
 from tessera.array._create import coordinates
 from tessera.array._marshal import plain_type, result_type
-from tessera.array._methods import method
 from tessera.array._rechunk import made_whole
 
 if TYPE_CHECKING:
@@ -144,11 +143,71 @@ def map_blocks(
     meta: Any = None,
     **kwargs: Any,
 ) -> Array:
-    """`func` of each chunk of the arrays among `args`; all else is handed to it as it is.
+    """Apply a function to each chunk of one or more arrays.
 
-    `chunks`, `drop_axis` and `new_axis` declare what it makes, if that has another shape; NaN
-    in `chunks` stands for an unknown size. Without `dtype` it is tried on one element.
-    It is told its place if it takes `block_id` or `block_info`.
+    Parameters
+    ----------
+    func : callable
+        Called once for each chunk of the result, with NumPy arrays in place of the lazy ones.
+
+        If it has a parameter `block_id`, it receives the index of the chunk as a tuple. If it has a
+        parameter `block_info`, it receives a dict with an entry for the position of each array
+        argument, and the entry None for the result. Each entry has the keys "shape", "num-chunks",
+        "chunk-location" and "array-location". That of the result also has "chunk-shape" and
+        "dtype".
+    *args
+        Arguments of `func`. The chunks of Tessera arrays are matched by their index, and an axis
+        with one chunk is broadcast. The arrays are not rechunked to match. Other arguments are
+        passed unchanged.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    token : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    dtype : dtype, optional
+        Dtype of the result. If you omit both `dtype` and `meta`, Tessera infers it by calling
+        `func` on arrays of ones.
+    chunks : tuple, optional
+        Chunk sizes of the result, if `func` changes the shape. For each axis, give one length for
+        all chunks or a tuple of all lengths. NaN stands for an unknown length.
+    drop_axis : int or sequence of int, optional
+        Axes that `func` removes. It receives each of them whole.
+    new_axis : int or sequence of int, optional
+        Positions in the result of axes that `func` adds. They have length 1 unless you give
+        `chunks`.
+    enforce_ndim : bool, default False
+        Fail the compute if `func` returns an array with the wrong number of axes.
+    meta : array_like, optional
+        An example of what `func` returns, which supplies the dtype. If it is a masked array, so is
+        the result.
+    **kwargs
+        Passed to `func`. A Tessera array among them is passed whole.
+
+    Returns
+    -------
+    Array
+        The array whose chunks are the results of `func`.
+
+    Notes
+    -----
+    `func` receives copies of the chunks, so it may change them. If it returns values that the
+    declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
+    Dask does not check the dtype.
+
+    Unknown lengths are computed when they are first needed, so `shape` never contains NaN. On a
+    cluster, the workers must accept pickled functions or have loaded the module of `func`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(6, chunks=3)
+    >>> da.map_blocks(lambda block: block - block.min(), x).compute()
+    array([0, 1, 2, 0, 1, 2])
+    >>> da.map_blocks(lambda block: block[:1], x, chunks=(1,)).compute()
+    array([0, 3])
+    >>> def numbered(block, block_id=None):
+    ...     return block + 100 * block_id[0]
+    >>> da.map_blocks(numbered, x, dtype=x.dtype).compute()
+    array([  0,   1,   2, 103, 104, 105])
     """
     if not callable(func):
         raise TypeError(f"map_blocks: the first argument is a function, not {type(func).__name__}")
@@ -173,12 +232,6 @@ def map_blocks(
     return apply_to_chunks(kernel, inputs, kept, dtype)
 
 
-@method
-def _map_blocks(x: Array, func: Callable[..., Any], *args: Any, **kwargs: Any) -> Array:
-    """`func` of each chunk: map_blocks(func, x, …)."""
-    return map_blocks(func, x, *args, **kwargs)
-
-
 @offered
 def _along_axis(block: Any, function: Any, axis: int, args: Any, keywords: Any) -> Any:
     return np.apply_along_axis(function, axis, block, *args, **keywords)
@@ -193,7 +246,36 @@ def apply_along_axis(
     shape: Sequence[int] | None = None,
     **kwargs: Any,
 ) -> Array:
-    """`func1d` of each line along `axis`. Without `dtype` and `shape` it is tried on a line of ones."""
+    """Apply a function to each one-dimensional line along an axis.
+
+    Parameters
+    ----------
+    func1d : callable
+        Called as `func1d(line, *args, **kwargs)` with a NumPy vector.
+    axis : int
+        The axis along which the lines lie. It is rechunked into one chunk.
+    arr : array_like
+        Input array.
+    *args, **kwargs
+        Passed to `func1d`.
+    dtype : dtype, optional
+        Dtype of what `func1d` returns.
+    shape : tuple of int, optional
+        Shape of what `func1d` returns. If you omit this or `dtype`, Tessera infers them by calling
+        `func1d` on a line of ones.
+
+    Returns
+    -------
+    Array
+        An array in which the axes of `shape` replace `axis`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.asarray([[3, 1, 2], [9, 5, 7]], chunks=2)
+    >>> da.apply_along_axis(lambda line: line.max() - line.min(), 1, x).compute()
+    array([2, 4])
+    """
     x = asarray(arr)
     (axis,) = axes_in(axis, x.ndim, "apply_along_axis")
     if dtype is None or shape is None:
@@ -219,7 +301,38 @@ def fromfunction(
     dtype: Any = None,
     **kwargs: Any,
 ) -> Array:
-    """`func` of the indices of the elements: it gets an array of `dtype` for each axis."""
+    """Create an array by calling a function on the indices of its elements.
+
+    Parameters
+    ----------
+    func : callable
+        Called for each chunk with one NumPy array for each axis, which holds the indices along that
+        axis. It is also called on arrays of ones to infer the dtype of the result.
+    chunks : int, tuple, dict or str, default "auto"
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+    shape : tuple of int, optional
+        Shape of the array. It is required unless `chunks` lists all lengths.
+    dtype : dtype, optional
+        Dtype of the indices. The default is float64.
+    **kwargs
+        Passed to `func`.
+
+    Returns
+    -------
+    Array
+        The array of the results of `func`.
+
+    Notes
+    -----
+    The second parameter is `chunks`, as in Dask. In NumPy it is `shape`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.fromfunction(lambda i, j: 10 * i + j, shape=(2, 3), chunks=2, dtype=int).compute()
+    array([[ 0,  1,  2],
+           [10, 11, 12]])
+    """
     dtype = float if dtype is None else dtype
     sizes = normalize_chunks(chunks, shape, dtype=dtype)
     return map_blocks(partial(func, **kwargs), *coordinates(sizes, dtype))

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -59,8 +59,42 @@ def _computed(data: Any, mask: Any, fill_value: Any) -> Any:
     return made if made.ndim > 0 else made[()]
 
 
-class MaskedArray(Masked):
-    """Elements `data`, of which those are missing where `mask` is true. It computes to NumPy's."""
+# Type checkers accept a class with an unknown base wherever an Array is expected, as isinstance()
+# does.
+_UNTYPED: Any = object
+
+
+class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
+    """A lazy array in which some elements are marked as missing.
+
+    It consists of two ordinary arrays, `data` and `mask`, and computes to a `numpy.ma.MaskedArray`.
+    It supports operators, element-wise functions, reductions, matrix products, indexing, joining
+    and changes of shape. For other functions, call `filled` or `compressed` first. `masked_array`
+    is the usual way to create one.
+
+    Parameters
+    ----------
+    data : array_like
+        The elements, without a mask.
+    mask : array_like of bool, default False
+        True where an element is missing. It is broadcast to the shape of `data`.
+    fill_value : scalar, optional
+        The default of `filled`. If you omit it, NumPy's default for the dtype is used.
+
+    Notes
+    -----
+    Dask has no such class: its masked arrays are ordinary arrays with masked chunks. As there,
+    `isinstance(x, Array)` is true.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.ma.masked_less(da.asarray([-1, 2, 4]), 0)
+    >>> x.mask.compute()
+    array([ True, False, False])
+    >>> float(x.mean())
+    3.0
+    """
 
     __slots__ = ("_fill", "_was_clear", "data", "mask")
     __array_priority__ = 16  # above that of NumPy's masked arrays
@@ -80,7 +114,7 @@ class MaskedArray(Masked):
 
     @property
     def fill_value(self) -> Any:
-        """What filled() puts in by default."""
+        """The value that `filled` uses by default. You can assign to it."""
         return (
             np.ma.masked_array(0, dtype=self.dtype).fill_value if self._fill is None else self._fill
         )
@@ -95,45 +129,143 @@ class MaskedArray(Masked):
             raise TypeError(f"{value!r} is no fill value for {self.dtype}") from error
 
     def like(self, data: Any, mask: Any) -> MaskedArray:
-        """Another one, with this fill value if its dtype can hold that."""
+        """Return a masked array with other elements and the fill value of this one.
+
+        Parameters
+        ----------
+        data : Array
+            The elements. If their dtype cannot hold the fill value, its default is used.
+        mask : array_like of bool
+            True where an element is missing.
+
+        Returns
+        -------
+        MaskedArray
+            The new array.
+        """
         fill = None if self._fill is None else cast_exactly(np.asarray(self._fill), data.dtype)
         made = MaskedArray(data, mask, fill)
         made._was_clear = self._was_clear
         return made
 
     def filled(self, fill_value: Any = None) -> Any:
-        """An array without a mask, with a value in the place of what is missing."""
+        """Replace the missing elements by a value.
+
+        Parameters
+        ----------
+        fill_value : scalar or array_like, optional
+            The replacement. The default is the attribute `fill_value`.
+
+        Returns
+        -------
+        Array
+            An array without a mask.
+        """
         value = self.fill_value if fill_value is None else fill_value
         if fill_value is not None and np.isscalar(value):
             value = MaskedArray(self.data, False, value).fill_value  # which checks it
         return da.where(self.mask, asarray(value).astype(self.dtype), self.data)
 
     def compressed(self) -> Any:
-        """The elements that are there, along one axis."""
+        """Return the elements that are not missing.
+
+        Returns
+        -------
+        Array
+            A one-dimensional array without a mask.
+        """
         return self.data[~self.mask]
 
     def count(self, axis: Any = None, keepdims: bool = False) -> Any:
-        """How many are there."""
+        """Count the elements that are not missing along the given axes.
+
+        Parameters
+        ----------
+        axis : int or tuple of int, optional
+            The axes to reduce. The default is all axes.
+        keepdims : bool, default False
+            Keep the reduced axes in the result, with length 1.
+
+        Returns
+        -------
+        Array
+            The counts.
+        """
         return da.sum(~self.mask, axis, keepdims=keepdims)
 
     def astype(self, dtype: Any, **options: Any) -> MaskedArray:
-        """The elements in another dtype."""
+        """Cast the elements to another dtype, and keep the mask.
+
+        Parameters
+        ----------
+        dtype : dtype
+            Dtype of the result.
+        **options
+            Options of `Array.astype`.
+
+        Returns
+        -------
+        MaskedArray
+            The cast array.
+        """
         return self.like(self.data.astype(dtype, **options), self.mask)
 
     def delayed(self) -> Delayed:
-        """What compute() gives, as a delayed value."""
+        """Return the whole array as one delayed value.
+
+        Returns
+        -------
+        Delayed
+            A value that computes to the result of `compute`.
+        """
         return Delayed(_computed, self.data, self.mask, self._fill)
 
     def compute(self, **options: Any) -> Any:
-        """A masked array of NumPy's; without axes a scalar or numpy.ma.masked."""
+        """Compute the elements and the mask.
+
+        Parameters
+        ----------
+        **options
+            The options of `Array.compute`.
+
+        Returns
+        -------
+        numpy.ma.MaskedArray or scalar
+            The result. An array without axes gives a scalar or `numpy.ma.masked`.
+        """
         return self.delayed().compute(**options)
 
     def persist(self, **options: Any) -> Any:
-        """Compute the elements and the mask in one plan, and keep their chunks."""
+        """Compute the elements and the mask, and keep their chunks for later computes.
+
+        Parameters
+        ----------
+        **options
+            The options of `Array.compute`.
+
+        Returns
+        -------
+        MaskedArray
+            An array that reads the stored result.
+        """
         return da.persist(self, **options)[0]
 
     def store(self, target: Any, **options: Any) -> Any:
-        """Write the array into a target that can hold a mask."""
+        """Compute the array and write it into a target that can hold a mask.
+
+        Parameters
+        ----------
+        target : object
+            An object that supports slice assignment, such as a NumPy masked array or a variable of
+            netCDF4.
+        **options
+            Options of `tessera.array.store`.
+
+        Returns
+        -------
+        None, Delayed or MaskedArray
+            What `tessera.array.store` returns.
+        """
         return da.store(self, target, **options)
 
     def __copy__(self) -> MaskedArray:
@@ -192,6 +324,16 @@ class MaskedArray(Masked):
 
     def __repr__(self) -> str:
         return f"masked {self.data!r}"
+
+    if TYPE_CHECKING:  # the operators are added at the end of this module
+
+        def _operate(self, other: Any) -> MaskedArray: ...
+
+        __add__ = __radd__ = __sub__ = __rsub__ = __mul__ = __rmul__ = _operate
+        __truediv__ = __rtruediv__ = __floordiv__ = __rfloordiv__ = __mod__ = __rmod__ = _operate
+        __pow__ = __rpow__ = __and__ = __rand__ = __or__ = __ror__ = _operate
+        __xor__ = __rxor__ = __lshift__ = __rlshift__ = __rshift__ = __rrshift__ = _operate
+        __matmul__ = __rmatmul__ = __lt__ = __le__ = __gt__ = __ge__ = _operate
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> Any:
         return np.asanyarray(self.compute(), dtype)

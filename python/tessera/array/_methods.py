@@ -1,19 +1,554 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How a family of functions gives Array its methods without importing it."""
+"""Methods of Array that are not functions of the module, or that have other parameters there."""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
-Function = TypeVar("Function", bound=Callable[..., Any])
+import numpy as np
 
-# What Array gets when the package has been loaded: functions and properties by their names.
-MEMBERS: dict[str, Any] = {}
+from tessera import _core, _pickling
+from tessera._plan import elements, explained
+from tessera._scheduling import scheduling_of
+from tessera.array import (
+    _compute,
+    _convert,
+    _display,
+    _hdf5,
+    _map_blocks,
+    _select,
+    _shape,
+    _take,
+    overlap,
+)
+from tessera.array._adapt import object_rules
+from tessera.array._dtypes import dtype_of
+from tessera.array._elementwise import FUNCTIONS
+from tessera.array._encoded import can_be_stored, cast
+from tessera.array._layout import ordered
+from tessera.array._marshal import reinterpreted
+from tessera.array._npy import save_npy
+
+if TYPE_CHECKING:
+    from numpy.typing import DTypeLike
+
+    from tessera.array._array import Array
 
 
-def method(function: Function) -> Function:
-    """Makes a function that takes an array first a method too, less an underscore before its name."""
-    name = function.__name__
-    MEMBERS[name if name.endswith("__") else name.removeprefix("_")] = function
-    return function
+def item(self: Array) -> Any:
+    """Compute an array that has one element, and return that as a Python scalar.
+
+    Returns
+    -------
+    scalar
+        The element.
+
+    Raises
+    ------
+    TypeError
+        If the array does not have exactly one element.
+
+    Notes
+    -----
+    Dask does not have this method.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(4).sum().item()
+    6
+    """
+    if self.size != 1:
+        raise TypeError(f"item() needs an array of one element, not of {self.shape}")
+    return np.asarray(self.compute()).item()
+
+
+def astype(
+    self: Array,
+    dtype: DTypeLike,
+    copy: bool = True,
+    *,
+    casting: Any = "unsafe",
+    order: str = "K",
+    subok: bool = True,
+) -> Array:
+    """Cast the elements to another dtype.
+
+    Parameters
+    ----------
+    dtype : dtype
+        Dtype of the result.
+    copy : bool, default True
+        If false and the array already has the dtype and the layout, return the array itself.
+    casting : {"no", "equiv", "safe", "same_kind", "unsafe"}, default "unsafe"
+        The rule that the cast must satisfy, as in `numpy.can_cast`. A cast that breaks it raises
+        TypeError.
+    order : {"C", "F", "A", "K"}, default "K"
+        Memory layout of the computed result. "A" and "K" keep the current one.
+    subok : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    Array
+        The cast array.
+
+    Notes
+    -----
+    Casting complex numbers to a real dtype raises TypeError; use `real` first. Dask drops the
+    imaginary part with a warning, and so does Tessera under `python -m tessera`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.asarray([1.7, -2.2]).astype("int32").compute()
+    array([ 1, -2], dtype=int32)
+    """
+    if casting != "unsafe" and not np.can_cast(self.dtype, dtype, casting):
+        raise TypeError(f"astype: {self.dtype} to {np.dtype(dtype)} breaks the rule {casting!r}")
+    if _pickling.is_serving_dask and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
+        np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
+        return self.real.astype(dtype, order=order)
+    if not can_be_stored(dtype):
+        return object_rules().cast(self, dtype).copy(order)  # type: ignore[no-any-return]
+    is_same = not copy and self.dtype == dtype
+    made = self if is_same else cast(self, dtype)
+    return ordered("astype", made, order, self)
+
+
+def transpose(self: Array, *axes: Any) -> Array:
+    """Reorder the axes.
+
+    Parameters
+    ----------
+    *axes : int, or one sequence of int
+        For each axis of the result, the axis that it comes from. By default the axes are reversed.
+
+    Returns
+    -------
+    Array
+        The transposed array.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.ones((2, 3, 4)).transpose(2, 0, 1).shape
+    (4, 2, 3)
+    """
+    order = axes[0] if len(axes) == 1 and not isinstance(axes[0], int) else axes
+    return _shape.transpose(self, order or None)
+
+
+def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array:
+    """Reinterpret the bytes of the elements as another dtype.
+
+    Parameters
+    ----------
+    dtype : dtype, optional
+        The new dtype, in native byte order. The default is the current dtype.
+    order : {"C", "F"}, default "C"
+        Which axis changes its length if the item size changes: the last for "C", the first for "F".
+
+    Returns
+    -------
+    Array
+        An array with the same bytes. Unlike in NumPy, assigning to it does not change the original.
+
+    Notes
+    -----
+    Unlike in Dask, an array that was created from memory in non-native byte order raises TypeError.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.asarray([-1, 1], dtype="int8").view("uint8").compute()
+    array([255,   1], dtype=uint8)
+    """
+    if order not in ("C", "F"):
+        raise ValueError(f"view: the order is 'C' or 'F', not {order!r}")
+    kind = np.dtype(self.dtype if dtype is None else dtype)
+    if kind != self.dtype:
+        _convert.refuse_swapped(self)
+    return reinterpreted(self, kind) if order == "C" else reinterpreted(self.T, kind).T
+
+
+def to_svg(self: Array, size: int = 500) -> str:
+    """Draw the grid of chunks.
+
+    Parameters
+    ----------
+    size : int, default 500
+        Size of the drawing in pixels.
+
+    Returns
+    -------
+    str
+        The drawing as SVG.
+    """
+    return _display.svg(self, size)
+
+
+def to_device(self: Array, device: str, /, *, stream: None = None) -> Array:
+    """Return the array itself, since the CPU is the only device.
+
+    Parameters
+    ----------
+    device : str
+        Must be "cpu".
+    stream : None, optional
+        Accepted for compatibility with the array API, and ignored.
+
+    Returns
+    -------
+    Array
+        This array.
+
+    Notes
+    -----
+    Dask does not have this method.
+    """
+    _convert.check_device(device)
+    return self
+
+
+def copy(self: Array, order: str = "C") -> Array:
+    """Return a copy, which later assignments to either array do not affect.
+
+    No elements are copied or computed.
+
+    Parameters
+    ----------
+    order : {"C", "F", "A", "K"}, default "C"
+        Memory layout of the computed result. "A" and "K" keep the current one.
+
+    Returns
+    -------
+    Array
+        The copy.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.zeros(2)
+    >>> y = x.copy()
+    >>> y[0] = 1
+    >>> da.compute(x, y)
+    (array([0., 0.]), array([1., 0.]))
+    """
+    return ordered("copy", _core.alias(self), order, self)
+
+
+def compute(self: Array, **options: Any) -> Any:
+    """Compute the array and return its elements.
+
+    The computation runs on the cluster of the current `Client`, or else on the threads of this
+    process. The whole result must fit in the memory of this process. To compute several arrays that
+    share inputs, use `tessera.compute`.
+
+    Parameters
+    ----------
+    **options
+        `scheduler` chooses where to compute: "threads" or "synchronous" in this process, or on the
+        cluster of a `Client`. `num_workers` limits how many Python functions run at once in this
+        process. `optimize_graph=False` turns the optimizer off.
+
+    Returns
+    -------
+    numpy.ndarray or scalar
+        The elements, or a NumPy scalar if the array has no axes.
+
+    Notes
+    -----
+    Compiled operations always use all threads, whatever `scheduler` and `num_workers` say. Dask's
+    scheduler "processes" is not supported: it causes a warning, and the default is used.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> (da.arange(4, chunks=2) ** 2).compute()
+    array([0, 1, 4, 9])
+    """
+    if self._is_fortran:
+        return _compute.compute(self, **options)[0]
+    return elements((self,), scheduling_of(options))[0]
+
+
+def persist(self: Array, **options: Any) -> Array:
+    """Compute the array and keep its chunks for later computes.
+
+    The chunks stay in this process, or on the workers if a `Client` is open. This array itself
+    stays lazy.
+
+    Parameters
+    ----------
+    **options
+        The options of `compute`.
+
+    Returns
+    -------
+    Array
+        An array with the same shape and chunks that reads the stored result.
+
+    Notes
+    -----
+    The call returns when all chunks have been computed. With a cluster, Dask returns at once and
+    computes in the background.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.sqrt(da.arange(5, chunks=2) ** 2).persist()
+    >>> float(x.min()), float(x.max())
+    (0.0, 4.0)
+    """
+    return _compute.persist(self, **options)[0]  # type: ignore[no-any-return]
+
+
+def explain(self: Array, optimize_graph: bool = True) -> str:
+    """Describe how the array would be computed.
+
+    Parameters
+    ----------
+    optimize_graph : bool, default True
+        If false, describe the plan without the optimizer.
+
+    Returns
+    -------
+    str
+        The operations of the plan with their chunks and tasks, and the predicted use of memory.
+
+    Notes
+    -----
+    Dask does not have this method.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> "tasks" in da.ones(100, chunks=10).sum().explain()
+    True
+    """
+    return explained(self, optimize_graph)
+
+
+def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> None:
+    """Compute the array and write it to an NPY file, chunk by chunk.
+
+    The file gets its name only when it is complete.
+
+    Parameters
+    ----------
+    path : str or path-like
+        The file to write. An existing file is replaced.
+    quick : bool, default False
+        Return without waiting for the data to reach the disk, as `numpy.save` does.
+
+    Notes
+    -----
+    Dask does not have this method.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> da.arange(4, chunks=2).to_npy("x.npy")
+    >>> np.load("x.npy")
+    array([0, 1, 2, 3])
+    """
+    save_npy(self, path, quick)
+
+
+def conj(
+    x: Array, /, out: Any = None, *, where: Any = True, dtype: DTypeLike | None = None
+) -> Array:
+    """Return the complex conjugate of each element.
+
+    Parameters
+    ----------
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    where : array_like of bool, default True
+        Where this is false, the result has the element of `out`, or zero if there is no `out`.
+    dtype : dtype, optional
+        Dtype in which the result is computed.
+
+    Returns
+    -------
+    Array
+        The conjugates. Real numbers are unchanged.
+    """
+    return FUNCTIONS["conj"](x, out, where=where, dtype=dtype)
+
+
+def reshape(self: Array, *sizes: Any, **options: Any) -> Array:
+    """Return the same elements in a new shape.
+
+    Parameters
+    ----------
+    *sizes : int, or one tuple of int
+        The new shape. One length may be -1, and is then inferred.
+    **options
+        `order`, `merge_chunks` and the other keywords of `tessera.array.reshape`.
+
+    Returns
+    -------
+    Array
+        The reshaped array.
+
+    Notes
+    -----
+    If the chunks are not consecutive runs of elements along the axes that change, the array is
+    rechunked first. Any shape of the right size is allowed, whereas Dask can only merge or split
+    axes.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(6, chunks=3).reshape(2, -1).compute()
+    array([[0, 1, 2],
+           [3, 4, 5]])
+    """
+    return _shape.reshape(self, *(sizes if len(sizes) < 2 else (sizes,)), **options)
+
+
+def take(self: Array, indices: Any, axis: int | None = None, *, mode: str = "raise") -> Array:
+    """Select elements by their indices along an axis.
+
+    Parameters
+    ----------
+    indices : array_like of int
+        The indices, in any shape. They may be a lazy array.
+    axis : int, optional
+        The axis to select along. By default the array is flattened first, as in NumPy.
+    mode : {"raise", "wrap", "clip"}, default "raise"
+        What to do with an index that is out of range: fail, take it modulo the length, or move it
+        to the nearest end.
+
+    Returns
+    -------
+    Array
+        An array in which the axes of `indices` replace `axis`.
+
+    Notes
+    -----
+    Dask does not have this method. The function `tessera.array.take` has the default axis 0.
+    """
+    return _take.take(self, indices, axis, mode=mode)
+
+
+def compress(self: Array, condition: Any, axis: int | None = None) -> Array:
+    """Select the slices along an axis for which a condition is true.
+
+    Parameters
+    ----------
+    condition : array_like of bool
+        A one-dimensional mask. If it is shorter than the axis, the remaining slices are dropped.
+    axis : int, optional
+        The axis to select along. By default the array is flattened first.
+
+    Returns
+    -------
+    Array
+        The selected slices.
+
+    Notes
+    -----
+    Dask does not have this method.
+    """
+    return _select.compress(condition, self, axis)
+
+
+def map_blocks(x: Array, func: Callable[..., Any], *args: Any, **kwargs: Any) -> Array:
+    """Apply a function to each chunk.
+
+    Parameters
+    ----------
+    func : callable
+        Called with each chunk as a NumPy array, followed by `args`.
+    *args
+        More arguments of `func`. For a Tessera array, it receives the matching chunk.
+    **kwargs
+        Options of `tessera.array.map_blocks`, such as `dtype`, `chunks`, `drop_axis` and
+        `new_axis`. Other keywords are passed to `func`. If you omit `dtype`, Tessera infers it by
+        calling `func` on an array of ones.
+
+    Returns
+    -------
+    Array
+        The array whose chunks are the results of `func`.
+
+    Notes
+    -----
+    `tessera.array.map_blocks` describes the options and the differences from Dask.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(6, chunks=3).map_blocks(lambda block: block[::-1]).compute()
+    array([2, 1, 0, 5, 4, 3])
+    """
+    return _map_blocks.map_blocks(func, x, *args, **kwargs)
+
+
+def map_overlap(
+    x: Array,
+    func: Callable[..., Any],
+    depth: Any,
+    boundary: Any = None,
+    trim: bool = True,
+    **kwargs: Any,
+) -> Array:
+    """Apply a function to each chunk together with elements of its neighbours.
+
+    Parameters
+    ----------
+    func : callable
+        Called with each extended chunk as a NumPy array.
+    depth : int, tuple or dict
+        How many neighbouring elements to add on each side of a chunk: one number for all axes, a
+        tuple with an entry for each axis, or a dict that maps axes to entries. An entry is a number
+        or a pair `(before, after)`.
+    boundary : str, scalar, tuple or dict, optional
+        What lies beyond the edges of the array, for all axes or for each: "none" or None for
+        nothing, "reflect" for a mirror image that includes the edge element, "periodic" for the
+        other end, "nearest" for the edge element, or a constant.
+    trim : bool, default True
+        Remove the added elements from each result. Pass False if `func` removes them itself, or
+        declare the shape of its results with `chunks`.
+    **kwargs
+        Options of `tessera.array.map_blocks`, such as `dtype`. Other keywords are passed to `func`.
+
+    Returns
+    -------
+    Array
+        The array whose chunks are the trimmed results of `func`.
+
+    Notes
+    -----
+    `tessera.array.map_overlap` describes the differences from Dask.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> x = da.asarray([1, 4, 9, 16], chunks=2)
+    >>> x.map_overlap(lambda block: block - np.roll(block, 1), depth=1, boundary=0).compute()
+    array([1, 3, 5, 7])
+    """
+    return overlap.map_overlap(func, x, depth=depth, boundary=boundary, trim=trim, **kwargs)
+
+
+def to_hdf5(x: Array, filename: Any, datapath: str, **options: Any) -> None:
+    """Compute the array and write it to an HDF5 file, using h5py.
+
+    Parameters
+    ----------
+    filename : str or path-like
+        The file. It is created if it does not exist.
+    datapath : str
+        The path of the dataset inside the file.
+    **options
+        Options of `tessera.array.to_hdf5`, such as `chunks` and `compression`.
+    """
+    _hdf5.to_hdf5(filename, datapath, x, **options)

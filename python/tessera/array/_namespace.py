@@ -44,7 +44,28 @@ def _plain(value: Any) -> Any:
 
 
 def astype(x: Any, dtype: DTypeLike, /, *, copy: bool = True, device: str | None = None) -> Array:
-    """`x` in another dtype."""
+    """Cast an array to a dtype. This is the array API's form of `Array.astype`.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    dtype : dtype
+        Dtype of the result.
+    copy : bool, default True
+        If false and `x` already has the dtype, return `x` itself.
+    device : str, optional
+        Must be "cpu" or None.
+
+    Returns
+    -------
+    Array
+        The cast array.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     check_device(device)
     array: Any = x if isinstance(x, Objects) else asarray(x)
     made: Array = array.astype(dtype, copy)
@@ -52,17 +73,63 @@ def astype(x: Any, dtype: DTypeLike, /, *, copy: bool = True, device: str | None
 
 
 def result_type(*arrays_and_dtypes: Any) -> np.dtype[Any]:
-    """The dtype in which arrays, dtypes and numbers meet."""
+    """Return the dtype that NumPy's promotion rules give for some operands.
+
+    Parameters
+    ----------
+    *arrays_and_dtypes : array, dtype or scalar
+        The operands. No array is computed.
+
+    Returns
+    -------
+    numpy.dtype
+        The common dtype.
+    """
     return np.result_type(*map(_plain, arrays_and_dtypes))
 
 
 def can_cast(from_: Any, to: DTypeLike, /) -> bool:
-    """Whether all values of one dtype are values of another."""
+    """Return whether one dtype can be cast to another by NumPy's rule "safe".
+
+    Parameters
+    ----------
+    from_ : dtype or Array
+        The dtype to cast from, or an array that has it.
+    to : dtype
+        The dtype to cast to.
+
+    Returns
+    -------
+    bool
+        Whether the cast is safe.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     return bool(np.can_cast(_plain(from_), to))
 
 
 def isdtype(dtype: DTypeLike, kind: Any) -> bool:
-    """Whether a dtype is, or is of, one kind or one of several."""
+    """Return whether a dtype is of a given kind.
+
+    Parameters
+    ----------
+    dtype : dtype
+        The dtype to test.
+    kind : str, dtype or tuple
+        A dtype, one of the kinds "bool", "signed integer", "unsigned integer", "integral", "real
+        floating", "complex floating" and "numeric", or a tuple of these.
+
+    Returns
+    -------
+    bool
+        Whether the dtype matches `kind`, or any entry of a tuple.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     if isinstance(kind, tuple):
         return any(isdtype(dtype, one) for one in kind)
     if isinstance(kind, str) and kind in KINDS:
@@ -73,7 +140,21 @@ def isdtype(dtype: DTypeLike, kind: Any) -> bool:
 
 
 class FloatInfo(NamedTuple):
-    """The limits of a float type, as numbers of Python's, which NumPy's are not for float32."""
+    """The limits of a floating-point dtype, as Python numbers.
+
+    Attributes
+    ----------
+    bits : int
+        Number of bits in a value.
+    eps : float
+        The difference between 1.0 and the next larger value.
+    max, min : float
+        The largest and the most negative finite values.
+    smallest_normal : float
+        The smallest positive value that has full precision.
+    dtype : numpy.dtype
+        The real dtype that is described.
+    """
 
     bits: int
     eps: float
@@ -84,7 +165,23 @@ class FloatInfo(NamedTuple):
 
 
 def finfo(type: Any, /) -> FloatInfo:
-    """The limits of a float type."""
+    """Return the limits of a floating-point dtype.
+
+    Parameters
+    ----------
+    type : dtype or Array
+        A real or complex floating-point dtype, or an array that has one.
+
+    Returns
+    -------
+    FloatInfo
+        A named tuple of `bits`, `eps`, `max`, `min`, `smallest_normal` and `dtype`. The limits are
+        Python floats, not NumPy scalars.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     found = limits_of(_plain(type))
     return FloatInfo(
         bits=int(found.bits),
@@ -97,27 +194,71 @@ def finfo(type: Any, /) -> FloatInfo:
 
 
 def iinfo(type: Any, /) -> Any:
-    """The limits of an integer type."""
+    """Return the limits of an integer dtype.
+
+    Parameters
+    ----------
+    type : dtype or Array
+        An integer dtype, or an array that has one.
+
+    Returns
+    -------
+    numpy.iinfo
+        An object with the attributes `bits`, `min`, `max` and `dtype`.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     return np.iinfo(_plain(type))
 
 
 class Info:
-    """What can be asked of the namespace."""
+    """The inspection interface of the array API standard."""
 
     def capabilities(self) -> dict[str, Any]:
-        """Which parts of the standard that are optional are there."""
+        """Return which optional parts of the standard are supported.
+
+        Returns
+        -------
+        dict
+            The entries "boolean indexing", "data-dependent shapes" and "max dimensions".
+        """
         return {"boolean indexing": True, "data-dependent shapes": True, "max dimensions": 16}
 
     def default_device(self) -> str:
-        """Where arrays are."""
+        """Return the device on which arrays are created.
+
+        Returns
+        -------
+        str
+            Always "cpu".
+        """
         return "cpu"
 
     def devices(self) -> tuple[str, ...]:
-        """Where arrays can be."""
+        """Return the supported devices.
+
+        Returns
+        -------
+        tuple of str
+            Only "cpu".
+        """
         return ("cpu",)
 
     def default_dtypes(self, *, device: str | None = None) -> dict[str, np.dtype[Any]]:
-        """The dtypes of what is made without one."""
+        """Return the dtypes that are used when you give none.
+
+        Parameters
+        ----------
+        device : str, optional
+            Accepted for compatibility with the array API, and ignored.
+
+        Returns
+        -------
+        dict
+            The dtypes for "real floating", "complex floating", "integral" and "indexing".
+        """
         names = {
             "real floating": "float64",
             "complex floating": "complex128",
@@ -127,12 +268,31 @@ class Info:
         return {kind: np.dtype(name) for kind, name in names.items()}
 
     def dtypes(self, *, device: str | None = None, kind: Any = None) -> dict[str, np.dtype[Any]]:
-        """The dtypes of one kind or of several, or all."""
+        """Return the supported dtypes of the standard.
+
+        Parameters
+        ----------
+        device : str, optional
+            Accepted for compatibility with the array API, and ignored.
+        kind : str or tuple of str, optional
+            Return only the dtypes of these kinds, as in `isdtype`.
+
+        Returns
+        -------
+        dict
+            The dtypes by name.
+        """
         return {
             name: np.dtype(name) for name in _core.DTYPES if kind is None or isdtype(name, kind)
         }
 
 
 def __array_namespace_info__() -> Info:
-    """What can be asked of the namespace."""
+    """Return the inspection interface of the array API standard.
+
+    Returns
+    -------
+    Info
+        An object that lists the capabilities, devices and dtypes.
+    """
     return Info()

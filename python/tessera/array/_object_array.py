@@ -14,6 +14,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._collections import Objects
+from tessera._dask import attribute_of_array
 from tessera._delayed import Delayed
 from tessera._recipe import Deferred
 from tessera._tokens import given_name
@@ -75,7 +76,7 @@ class ObjectArray(Objects):
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__dask_"):
-            return Array.__getattr__(self, name)  # type: ignore[arg-type]
+            return attribute_of_array(self, name)
         if name in (*METHODS, "take"):
             return partial(_method, name, self)
         if not name.startswith("_") and callable(getattr(Array, name, None)):

@@ -38,13 +38,47 @@ def open_store(
     missing_is_error: bool = False,
     storage_options: Mapping[str, Any] | None = None,
 ) -> Entry:
-    """The root, or `name`, of a store of Zarr, HDF5, NetCDF, NPZ or NPY.
+    """Open a Zarr, HDF5, NetCDF, NPZ or NPY store to inspect its groups and arrays.
 
-    `location` is a path or a URL. It may also be any URL, mapper or open file of fsspec, or a store
-    or group of zarr-python or h5py; those libraries then read it.
+    The call reads only metadata.
 
-    With `decode_cf` arrays are masked and scaled as xarray does it. With `missing_is_error` a chunk
-    of Zarr that is not there is an error instead of the fill value.
+    Parameters
+    ----------
+    location : str, path-like or object
+        A path or a URL. It may also be a mapper or an open file of fsspec, or a store or a group of
+        zarr-python or h5py; that library then does the reading.
+    name : str, optional
+        The path of a group or an array inside the store. The default is the root.
+    decode_cf : bool, default False
+        Apply the attributes `_FillValue`, `missing_value`, `scale_factor`, `add_offset` and
+        `_Unsigned`, as xarray does.
+    missing_is_error : bool, default False
+        Treat a missing Zarr chunk as an error, instead of reading it as the fill value.
+    storage_options : dict, optional
+        Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
+        one of them, all are passed to fsspec.
+
+    Returns
+    -------
+    Entry
+        The group or array. Index a group by name to get a member, and call `array()` on an array to
+        get its elements.
+
+    Notes
+    -----
+    Dask does not have this function.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(3).to_zarr("data.zarr", "depth", attributes={"units": "m"})
+    >>> root = da.open_store("data.zarr")
+    >>> root.members
+    ('depth',)
+    >>> root["depth"].attrs
+    {'units': 'm'}
+    >>> root["depth"].array().compute()
+    array([0, 1, 2])
     """
     flags = decode_cf, missing_is_error
     text = native_text(location, storage_options)
@@ -63,7 +97,41 @@ def from_hdf5(
     decode_cf: bool = False,
     storage_options: Mapping[str, Any] | None = None,
 ) -> Array:
-    """A dataset of HDF5, or a variable of NetCDF. `path` is a location as in `open_store`."""
+    """Open an HDF5 dataset or a NetCDF variable as a lazy array.
+
+    Parameters
+    ----------
+    path : str, path-like or object
+        The file or its URL, or any other location that `open_store` accepts.
+    name : str
+        The path of the dataset or variable inside the file.
+    chunks : int, tuple, dict or str, optional
+        Chunk sizes of the result. By default they follow the stored chunks. "auto" combines stored
+        chunks to about 16 MiB.
+    decode_cf : bool, default False
+        Apply the attributes `_FillValue`, `missing_value`, `scale_factor`, `add_offset` and
+        `_Unsigned`, as xarray does.
+    storage_options : dict, optional
+        Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
+        one of them, all are passed to fsspec.
+
+    Returns
+    -------
+    Array
+        The stored array.
+
+    Notes
+    -----
+    Dask does not have this function. Tessera reads the file itself, and needs h5py only for types
+    and filters that it does not support.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(6).to_hdf5("data.h5", "/group/x")
+    >>> da.from_hdf5("data.h5", "group/x", chunks=3)[2:].compute()
+    array([2, 3, 4, 5])
+    """
     entry = open_store(path, name, decode_cf=decode_cf, storage_options=storage_options)
     return entry.array(chunks)
 
@@ -77,9 +145,41 @@ def from_raw(
     order: str | Sequence[int] = "C",
     chunks: Chunks = "auto",
 ) -> Array:
-    """The elements in a file from byte `offset` on, in the byte order of `dtype`.
+    """Open a binary file of elements without a header as a lazy array.
 
-    `order` is "C", "F", or the axes as the file has them, the slowest first.
+    Parameters
+    ----------
+    path : str or path-like
+        The file.
+    dtype : dtype
+        Dtype of the elements, including their byte order in the file.
+    shape : int or tuple of int
+        Shape of the array.
+    offset : int, default 0
+        Number of bytes to skip at the start of the file.
+    order : {"C", "F"} or sequence of int, default "C"
+        The order of the elements in the file. A sequence lists the axes from the one that changes
+        slowest to the one that changes fastest.
+    chunks : int, tuple, dict or str, default "auto"
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+
+    Returns
+    -------
+    Array
+        The stored array, in native byte order.
+
+    Notes
+    -----
+    Dask does not have this function.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> np.arange(6, dtype=">i8").tofile("data.bin")
+    >>> da.from_raw("data.bin", ">i8", (2, 3)).compute()
+    array([[0, 1, 2],
+           [3, 4, 5]])
     """
     stored, sizes = np.dtype(dtype), shape_of(shape)
     named = {"C": range(len(sizes)), "F": range(len(sizes))[::-1]}
@@ -118,9 +218,32 @@ def from_npy_stack(
     new_axis: bool = False,
     chunks: Chunks = None,
 ) -> Array:
-    """NPY files joined along `axis`, or stacked along a new one there.
+    """Open several NPY files as one lazy array.
 
-    They are a list of paths, or 0.npy, 1.npy, … in a directory, as to_npy_stack() writes them.
+    Parameters
+    ----------
+    dirname : str, path-like, or an iterable of them
+        A directory with the files 0.npy, 1.npy and so on, as `to_npy_stack` writes them, or the
+        paths of the files.
+    mmap_mode : str, default "r"
+        Accepted for compatibility with Dask, and ignored.
+    axis : int, optional
+        The axis to join the files along. The default is the axis that `to_npy_stack` recorded, or
+        else 0.
+    new_axis : bool, default False
+        Stack the files along a new axis at position `axis`, instead of concatenating them.
+    chunks : int, tuple, dict or str, optional
+        Chunk sizes of the result, in any form that `rechunk` accepts.
+
+    Returns
+    -------
+    Array
+        The joined array.
+
+    Notes
+    -----
+    Dask accepts only a directory that has the file `info`, and does not have the last three
+    parameters.
     """
     if isinstance(dirname, (str, os.PathLike)):
         folder = os.path.expanduser(dirname)
@@ -141,9 +264,34 @@ def from_npy_stack(
 
 
 def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
-    """Writes a file for each chunk along `axis`, and the `info` by which Dask reads them.
+    """Compute an array and write one NPY file for each chunk along an axis.
 
-    The files get their names when all are written, so `x` may be computed from the old ones.
+    Parameters
+    ----------
+    dirname : str or path-like
+        The directory, which is created if needed. It gets the files 0.npy, 1.npy and so on, and a
+        file `info` with which Dask can read them too.
+    x : array_like
+        Input array.
+    axis : int, default 0
+        The axis along which the array is split into files.
+
+    Raises
+    ------
+    FileExistsError
+        If the directory holds a stack with more files.
+
+    Notes
+    -----
+    The files get their final names only when all have been written, so `x` may be computed from the
+    files that it replaces.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.to_npy_stack("stack", da.arange(5, chunks=2))
+    >>> da.from_npy_stack("stack").compute()
+    array([0, 1, 2, 3, 4])
     """
     import pickle
 

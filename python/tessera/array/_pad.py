@@ -64,7 +64,49 @@ def _fill(
 def pad(
     array: Any, pad_width: Any, mode: str | Callable[..., Any] = "constant", **kwargs: Any
 ) -> Array:
-    """`array` with more elements at the ends of its axes, by one of NumPy's modes or a function."""
+    """Add elements at the ends of the axes of an array.
+
+    Parameters
+    ----------
+    array : array_like
+        Input array.
+    pad_width : int, sequence or dict
+        How many elements to add: one number for all ends, a pair `(before, after)` for all axes, a
+        pair for each axis, or a dict that maps axes to numbers or pairs.
+    mode : str or callable, default "constant"
+        Where the new elements come from:
+
+        - "constant": the value `constant_values`, by default 0. "empty" gives zeros too.
+        - "edge": the nearest element.
+        - "wrap": the other end of the axis.
+        - "reflect" or "symmetric": a mirror image, without or with the edge element.
+        - "linear_ramp": a line from the edge element to `end_values`, by default 0.
+        - "minimum", "maximum", "mean" or "median": that statistic of the nearest `stat_length`
+          elements, by default of the whole axis.
+        - A function, which is called as `mode(line, (before, after), axis, kwargs)` and fills the
+          ends of a zero-padded line in place. It needs each axis in one chunk.
+    **kwargs
+        The option of the mode: `constant_values`, `end_values` or `stat_length`, each for all ends
+        or for each one, or `reflect_type`, which is "even" or "odd".
+
+    Returns
+    -------
+    Array
+        The padded array. The new elements have chunks of their own.
+
+    Notes
+    -----
+    Dask does not support the mode "median", and ignores `reflect_type="odd"`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(1, 4)
+    >>> da.pad(x, (1, 2)).compute()
+    array([0, 1, 2, 3, 0, 0])
+    >>> da.pad(x, 2, mode="reflect").compute()
+    array([3, 2, 1, 2, 3, 2, 1])
+    """
     x = asarray(array)[...]
     widths = _widths(pad_width, x.ndim)
     if callable(mode):

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera.array._call import make, named, routine
+from tessera.array._call import make, routine
 from tessera.array._convert import WEAK, asarray
 from tessera.array._elementwise import FUNCTIONS, placed, where
-from tessera.array._reduce import FUNCTIONS_OF_TABLE, Axis, Function, axes_of, of_some
+from tessera.array._reduce import FUNCTIONS_OF_TABLE, Axis, axes_of, of_some
 from tessera.array._shape import moveaxis
 from tessera.array._statistics import weights_of
 
@@ -39,26 +39,97 @@ METHODS = (
 )
 
 
-def _median(name: str, doc: str) -> Function:
-    def function(
-        a: Any,
-        axis: Axis = None,
-        keepdims: bool = False,
-        out: Any = None,
-        overwrite_input: bool = False,
-        *,
-        where: Any = True,
-    ) -> Array:
-        x = asarray(a)
-        folded = axes_of(axis, x.ndim, name), keepdims
-        made = routine(name)(x, folded) if where is True else of_some(name, x, folded, where)
-        return placed(name, made, out)
-
-    return named(function, name, doc)
+def _median(name: str, a: Any, axis: Axis, keepdims: bool, out: Any, where: Any) -> Array:
+    x = asarray(a)
+    folded = axes_of(axis, x.ndim, name), keepdims
+    made = routine(name)(x, folded) if where is True else of_some(name, x, folded, where)
+    return placed(name, made, out)
 
 
-median = _median("median", "The middle element, or the mean of the two in the middle.")
-nanmedian = _median("nanmedian", "The median of what is no NaN.")
+def median(
+    a: Any,
+    axis: Axis = None,
+    keepdims: bool = False,
+    out: Any = None,
+    overwrite_input: bool = False,
+    *,
+    where: Any = True,
+) -> Array:
+    """Return the median along the given axes.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    overwrite_input : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+    where : array_like of bool, default True
+        Include only the elements where this is true. It is broadcast to the shape of the array.
+
+    Returns
+    -------
+    Array
+        The middle element, or the mean of the two middle elements. It is NaN if an element is NaN.
+
+    Notes
+    -----
+    The result is exact for any chunks. Reducing a long axis reads the input several times, so
+    persist an input that is expensive to compute. Dask requires `axis`, and does not have the
+    parameter `where`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.median(da.asarray([[7, 1, 4], [2, 9, 3]], chunks=2), axis=1).compute()
+    array([4., 3.])
+    """
+    return _median("median", a, axis, keepdims, out, where)
+
+
+def nanmedian(
+    a: Any,
+    axis: Axis = None,
+    keepdims: bool = False,
+    out: Any = None,
+    overwrite_input: bool = False,
+    *,
+    where: Any = True,
+) -> Array:
+    """Return the median along the given axes, skipping NaN.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    overwrite_input : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+    where : array_like of bool, default True
+        Include only the elements where this is true. It is broadcast to the shape of the array.
+
+    Returns
+    -------
+    Array
+        The medians. A median is NaN if all its elements are NaN.
+
+    Notes
+    -----
+    The result is exact for any chunks. Reducing a long axis reads the input several times, so
+    persist an input that is expensive to compute. Dask requires `axis`, and does not have the
+    parameter `where`.
+    """
+    return _median("nanmedian", a, axis, keepdims, out, where)
 
 
 def _weighted(
@@ -98,48 +169,261 @@ def _dtype_by_shares(x: Array, q: Any) -> Any:
     return (asarray(0, x.dtype) * (asarray(q) / 1)).dtype
 
 
-def _make(name: str, whole: int) -> Function:
-    def function(
-        a: Any,
-        q: Any,
-        axis: Axis | str = None,
-        out: Any = None,
-        overwrite_input: bool = False,
-        method: str = "linear",
-        keepdims: bool = False,
-        *,
-        weights: Any = None,
-        interpolation: str | None = None,
-        internal_method: str | None = None,
-    ) -> Array:
-        if isinstance(axis, str):  # Dask's percentile() has the method here
-            method = axis
-            axis = None
-        x, shares, method = asarray(a), _shares(name, q, whole), interpolation or method
-        if method not in METHODS:
-            raise ValueError(f"{name}: {method!r} is none of the methods {', '.join(METHODS)}")
-        axes = axes_of(axis, x.ndim, name)
-        dtype = _dtype_by_shares(x, q) if METHODS.index(method) < METHODS.index("lower") else None
-        made = routine(name)(asarray(x, dtype), shares, (axes, keepdims), METHODS.index(method))
-        if weights is not None:
-            if method != "inverted_cdf":
-                raise ValueError(f"{name}: only the method 'inverted_cdf' takes weights")
-            if not isinstance(weights, _core.Array) and np.any(np.asarray(weights) < 0):
-                raise ValueError(f"{name}: a weight is negative")
-            each = weights_of(name, x, weights, axes)
-            axes = tuple(range(x.ndim)) if axes is None else axes
-            found = _weighted(x, make.ravel(shares) / whole, axes, each, name.startswith("nan"))
-            made = make.reshape(found, made.shape)
-        return placed(name, made, out)
-
-    return named(
-        function,
-        name,
-        f"The values below which `q` of {whole} of the elements lie, as NumPy's {name}.",
-    )
+def _quantile(
+    name: str,
+    a: Any,
+    q: Any,
+    axis: Axis | str,
+    out: Any,
+    method: str,
+    keepdims: bool,
+    weights: Any,
+    interpolation: str | None,
+) -> Array:
+    if isinstance(axis, str):  # Dask's percentile() has the method here
+        method = axis
+        axis = None
+    whole = 100 if name.endswith("percentile") else 1
+    x, shares, method = asarray(a), _shares(name, q, whole), interpolation or method
+    if method not in METHODS:
+        raise ValueError(f"{name}: {method!r} is none of the methods {', '.join(METHODS)}")
+    axes = axes_of(axis, x.ndim, name)
+    dtype = _dtype_by_shares(x, q) if METHODS.index(method) < METHODS.index("lower") else None
+    made = routine(name)(asarray(x, dtype), shares, (axes, keepdims), METHODS.index(method))
+    if weights is not None:
+        if method != "inverted_cdf":
+            raise ValueError(f"{name}: only the method 'inverted_cdf' takes weights")
+        if not isinstance(weights, _core.Array) and np.any(np.asarray(weights) < 0):
+            raise ValueError(f"{name}: a weight is negative")
+        each = weights_of(name, x, weights, axes)
+        axes = tuple(range(x.ndim)) if axes is None else axes
+        found = _weighted(x, make.ravel(shares) / whole, axes, each, name.startswith("nan"))
+        made = make.reshape(found, made.shape)
+    return placed(name, made, out)
 
 
-quantile = _make("quantile", 1)
-nanquantile = _make("nanquantile", 1)
-percentile = _make("percentile", 100)
-nanpercentile = _make("nanpercentile", 100)
+def quantile(
+    a: Any,
+    q: Any,
+    axis: Axis | str = None,
+    out: Any = None,
+    overwrite_input: bool = False,
+    method: str = "linear",
+    keepdims: bool = False,
+    *,
+    weights: Any = None,
+    interpolation: str | None = None,
+    internal_method: str | None = None,
+) -> Array:
+    """Return quantiles along the given axes.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    q : array_like
+        The quantiles to compute, from 0 to 1.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    overwrite_input : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+    method : str, default "linear"
+        How to choose a value that lies between two elements. NumPy's 13 methods are supported,
+        including "linear", "lower", "higher", "nearest" and "midpoint".
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    weights : array_like, optional
+        Non-negative weights, with the shape of `a` or of the reduced axes. They require the method
+        "inverted_cdf".
+    interpolation : str, optional
+        An older name for `method`. If you give it, it replaces `method`.
+    internal_method : str, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        The axes of `q` come first, followed by the axes of `a` that were not reduced.
+
+    Notes
+    -----
+    The result is exact for any chunks. Reducing a long axis reads the input several times, so
+    persist an input that is expensive to compute. Dask requires `axis` for an array that has
+    several axes and chunks.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.quantile(da.arange(11, chunks=4), [0.25, 0.5]).compute()
+    array([2.5, 5. ])
+    """
+    return _quantile("quantile", a, q, axis, out, method, keepdims, weights, interpolation)
+
+
+def nanquantile(
+    a: Any,
+    q: Any,
+    axis: Axis | str = None,
+    out: Any = None,
+    overwrite_input: bool = False,
+    method: str = "linear",
+    keepdims: bool = False,
+    *,
+    weights: Any = None,
+    interpolation: str | None = None,
+    internal_method: str | None = None,
+) -> Array:
+    """Return quantiles along the given axes, skipping NaN.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    q : array_like
+        The quantiles to compute, from 0 to 1.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    overwrite_input : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+    method : str, default "linear"
+        How to choose a value that lies between two elements. NumPy's 13 methods are supported,
+        including "linear", "lower", "higher", "nearest" and "midpoint".
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    weights : array_like, optional
+        Non-negative weights, with the shape of `a` or of the reduced axes. They require the method
+        "inverted_cdf".
+    interpolation : str, optional
+        An older name for `method`. If you give it, it replaces `method`.
+    internal_method : str, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        The axes of `q` come first, followed by the axes of `a` that were not reduced.
+
+    Notes
+    -----
+    The result is exact for any chunks. Reducing a long axis reads the input several times, so
+    persist an input that is expensive to compute.
+    """
+    return _quantile("nanquantile", a, q, axis, out, method, keepdims, weights, interpolation)
+
+
+def percentile(
+    a: Any,
+    q: Any,
+    axis: Axis | str = None,
+    out: Any = None,
+    overwrite_input: bool = False,
+    method: str = "linear",
+    keepdims: bool = False,
+    *,
+    weights: Any = None,
+    interpolation: str | None = None,
+    internal_method: str | None = None,
+) -> Array:
+    """Return percentiles along the given axes.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    q : array_like
+        The percentiles to compute, from 0 to 100.
+    axis : int, tuple of int or str, optional
+        The axes to reduce. The default is all axes. A string is taken as `method`, which is the
+        third parameter in Dask.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    overwrite_input : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+    method : str, default "linear"
+        How to choose a value that lies between two elements. NumPy's 13 methods are supported,
+        including "linear", "lower", "higher", "nearest" and "midpoint".
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    weights : array_like, optional
+        Non-negative weights, with the shape of `a` or of the reduced axes. They require the method
+        "inverted_cdf".
+    interpolation : str, optional
+        An older name for `method`. If you give it, it replaces `method`.
+    internal_method : str, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        The axes of `q` come first, followed by the axes of `a` that were not reduced.
+
+    Notes
+    -----
+    The result is exact for any chunks. Reducing a long axis reads the input several times, so
+    persist an input that is expensive to compute. Dask's result for a one-dimensional array is an
+    approximation, so the two can differ.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.percentile(da.arange(101, chunks=30), [5, 95]).compute()
+    array([ 5., 95.])
+    """
+    return _quantile("percentile", a, q, axis, out, method, keepdims, weights, interpolation)
+
+
+def nanpercentile(
+    a: Any,
+    q: Any,
+    axis: Axis | str = None,
+    out: Any = None,
+    overwrite_input: bool = False,
+    method: str = "linear",
+    keepdims: bool = False,
+    *,
+    weights: Any = None,
+    interpolation: str | None = None,
+    internal_method: str | None = None,
+) -> Array:
+    """Return percentiles along the given axes, skipping NaN.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    q : array_like
+        The percentiles to compute, from 0 to 100.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    overwrite_input : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+    method : str, default "linear"
+        How to choose a value that lies between two elements. NumPy's 13 methods are supported,
+        including "linear", "lower", "higher", "nearest" and "midpoint".
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    weights : array_like, optional
+        Non-negative weights, with the shape of `a` or of the reduced axes. They require the method
+        "inverted_cdf".
+    interpolation : str, optional
+        An older name for `method`. If you give it, it replaces `method`.
+    internal_method : str, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        The axes of `q` come first, followed by the axes of `a` that were not reduced.
+
+    Notes
+    -----
+    The result is exact for any chunks. Reducing a long axis reads the input several times, so
+    persist an input that is expensive to compute.
+    """
+    return _quantile("nanpercentile", a, q, axis, out, method, keepdims, weights, interpolation)

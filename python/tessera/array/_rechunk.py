@@ -33,7 +33,55 @@ def rechunk(
     balance: bool = False,
     method: Any = None,
 ) -> Array:
-    """`x` cut otherwise. An axis that is None, or that a dict leaves out, stays as it is."""
+    """Return an array with the same elements and new chunk sizes.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    chunks : int, tuple, dict or str, default "auto"
+        The new chunk sizes. Give one entry for all axes, a tuple with an entry for each axis, or a
+        dict that maps axes to entries. An entry is one of these:
+
+        - An integer: the length of each chunk. The last chunk may be shorter.
+        - -1: the whole axis in one chunk.
+        - A tuple of integers, inside a tuple or a dict: the lengths of all chunks.
+        - "auto", or a size such as "64MiB": a length that gives chunks of about that size.
+        - None, inside a tuple or a dict: keep the current chunks. So does an axis that a dict
+          omits.
+    threshold : int, optional
+        Accepted for compatibility with Dask, and ignored.
+    block_size_limit : int or str, optional
+        Target size of automatic chunks, in bytes or as a string such as "64MiB". The default is the
+        setting `array.chunk-size`, or else 16 MiB.
+    balance : bool, default False
+        Adjust the lengths so that the last chunk of an axis is not much shorter than the others.
+    method : str, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        The rechunked array.
+
+    Notes
+    -----
+    Rechunking moves data between tasks. It is most expensive when each new chunk overlaps many old
+    ones, as in a change from rows to columns.
+
+    Dask's automatic chunks have 128 MiB by default.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.ones((4, 6), chunks=2)
+    >>> x.rechunk((4, 3)).chunks
+    ((4,), (3, 3))
+    >>> x.rechunk({1: -1}).chunks
+    ((2, 2), (6,))
+    >>> da.rechunk(x, ((1, 3), 4)).chunks
+    ((1, 3), (4, 2))
+    """
     if isinstance(x, Objects):
         from tessera.array._object_moves import rechunked
 

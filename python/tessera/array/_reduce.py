@@ -10,7 +10,7 @@ import numpy as np
 
 from tessera import _core
 from tessera.array._call import make
-from tessera.array._chunks import axes_in
+from tessera.array._chunks import Axes, axes_in
 from tessera.array._convert import asarray, optional
 from tessera.array._dtypes import kind_of
 from tessera.array._elementwise import FUNCTIONS, placed
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from tessera.array._array import Array
 
-Axis = int | tuple[int, ...] | None
+Axis = Axes | None
 Function = Callable[..., "Array"]
 
 SWEPT_TWICE_MAX = 8  # chunks along the axis of a variance
@@ -171,7 +171,6 @@ def _make(name: str, number: int, has_ddof: int) -> Function:
     function: Function = with_ddof if has_ddof else plain if takes_dtype else without_dtype
     function.__name__ = function.__qualname__ = name
     function.__module__ = "tessera.array"
-    function.__doc__ = f"The reduction {name} over some axes or all, as NumPy's."
     return function
 
 

@@ -75,8 +75,63 @@ def reduction(
     meta: Any = None,
     weights: Any = None,
 ) -> Array:
-    """`chunk` folds each chunk (with its weights), `combine` groups of these results, and
-    `aggregate` the last group. All take `axis` and `keepdims`, and return arrays."""
+    """Reduce an array with your own functions, in a tree.
+
+    `chunk` reduces each chunk. `combine` then reduces groups of these partial results until one
+    group is left, and `aggregate` reduces that. Each function is called as
+    `f(block, axis=axes, keepdims=...)`, and also receives `dtype` if it has such a parameter.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    chunk : callable
+        Reduces one chunk. With `weights`, it receives their chunk as a second argument.
+    aggregate : callable
+        Reduces the last group of partial results, which are concatenated into one array.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    dtype : dtype, required, optional
+        Dtype of the result.
+    split_every : int or dict, optional
+        How many partial results one task combines, in total or for each axis. The default is 16.
+    combine : callable, optional
+        Reduces an intermediate group. The default is `aggregate`.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    concatenate : bool, default True
+        Must be true.
+    output_size : int, default 1
+        Length of the reduced axes in what the functions return.
+    meta : array_like, optional
+        Accepted for compatibility with Dask, and ignored.
+    weights : array_like, optional
+        Weights, which are broadcast to the shape of `x`.
+
+    Returns
+    -------
+    Array
+        The reduced array.
+
+    Notes
+    -----
+    Partial results must be arrays, because Tessera plans their memory. Dask also allows dicts and
+    lists, and `concatenate=False`. To find their dtype, Tessera calls `chunk` and `combine` on an
+    array of ones.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> def sum_of_squares(block, axis, keepdims):
+    ...     return np.sum(block**2, axis=axis, keepdims=keepdims)
+    >>> int(da.reduction(da.arange(5, chunks=2), sum_of_squares, np.sum, dtype=int))
+    30
+    """
     if dtype is None:
         raise ValueError("reduction: dtype= has to tell the dtype of the result")
     if not concatenate:

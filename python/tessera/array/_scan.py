@@ -10,11 +10,21 @@ import numpy as np
 from tessera.array._call import make
 from tessera.array._convert import asarray
 from tessera.array._create import arange
+from tessera.array._cumulative import (
+    _row,
+    cummax,
+    cummin,
+    cumprod,
+    cumsum,
+    cumulative_prod,
+    cumulative_sum,
+    nancumprod,
+    nancumsum,
+)
 from tessera.array._elementwise import FUNCTIONS, placed, where
 from tessera.array._join import concatenate
 from tessera.array._map_blocks import map_blocks
-from tessera.array._methods import MEMBERS
-from tessera.array._shape import axis_of, broadcast_to, ravel
+from tessera.array._shape import axis_of, ravel
 from tessera.array._take import along
 
 if TYPE_CHECKING:
@@ -40,79 +50,6 @@ __all__ = [
 ]
 
 
-def _scan(name: str, of: str, for_nan: int | None = None) -> Callable[..., Array]:
-    def scan(
-        x: Any,
-        axis: int | None = None,
-        dtype: DTypeLike | None = None,
-        out: Any = None,
-        method: str = "sequential",
-    ) -> Array:
-        if method not in ("sequential", "blelloch"):  # which say how Dask makes its graph
-            raise ValueError(f"{name}: there is no method {method!r}")
-        line, axis = along(x, axis if asarray(x).ndim > 0 else None, name)
-        if for_nan is not None and line.dtype.kind not in "bium":
-            line = where(FUNCTIONS["isnan"](line), for_nan, line)
-        made = getattr(make, name.removeprefix("nan"))(asarray(line, dtype), axis)
-        return placed(name, asarray(made, dtype), out)
-
-    scan.__name__ = scan.__qualname__ = name
-    scan.__module__ = "tessera.array"
-    scan.__doc__ = f"The {of} of the elements so far, along an axis or through all in C order."
-    return scan
-
-
-cumsum = _scan("cumsum", "sum")
-cumprod = _scan("cumprod", "product")
-cummin = _scan("cummin", "smallest")
-cummax = _scan("cummax", "largest")
-nancumsum = _scan("nancumsum", "sum without NaN", 0)
-nancumprod = _scan("nancumprod", "product without NaN", 1)
-MEMBERS.update(cumsum=cumsum, cumprod=cumprod)
-
-
-def _row(value: Any, x: Array, axis: int) -> Array:
-    """`value` as what can be joined to `x` along an axis."""
-    row = asarray(value)
-    return row if row.ndim > 0 else broadcast_to(row, (*x.shape[:axis], 1, *x.shape[axis + 1 :]))
-
-
-def _cumulative(
-    scan: Callable[..., Array], x: Any, axis: int | None, dtype: Any, initial: int | None
-) -> Array:
-    if axis is None and asarray(x).ndim > 1:
-        raise ValueError(f"{scan.__name__}: an array of several axes needs `axis`")
-    made = scan(x, axis, dtype)
-    if initial is None:
-        return made
-    axis = (axis or 0) % made.ndim
-    return concatenate((_row(asarray(initial, made.dtype), made, axis), made), axis)
-
-
-def cumulative_sum(
-    x: Any,
-    /,
-    *,
-    axis: int | None = None,
-    dtype: DTypeLike | None = None,
-    include_initial: bool = False,
-) -> Array:
-    """cumsum(), and if asked for, the sum of nothing before it."""
-    return _cumulative(cumsum, x, axis, dtype, 0 if include_initial else None)
-
-
-def cumulative_prod(
-    x: Any,
-    /,
-    *,
-    axis: int | None = None,
-    dtype: DTypeLike | None = None,
-    include_initial: bool = False,
-) -> Array:
-    """cumprod(), and if asked for, the product of nothing before it."""
-    return _cumulative(cumprod, x, axis, dtype, 1 if include_initial else None)
-
-
 def cumreduction(
     func: Callable[..., Any],
     binop: Callable[..., Any],
@@ -124,7 +61,40 @@ def cumreduction(
     method: str = "sequential",
     preop: Any = None,
 ) -> Array:
-    """A scan of one's own: `func` scans a chunk, and `binop` combines what was before with that."""
+    """Accumulate along an axis with your own functions.
+
+    Parameters
+    ----------
+    func : callable
+        Accumulates within one chunk. It is called as `func(block, axis=axis)`, like `numpy.cumsum`.
+    binop : callable
+        An associative function, like `numpy.add`, that combines the total of earlier chunks with an
+        accumulated chunk.
+    ident : scalar
+        Accepted for compatibility with Dask, and ignored.
+    x : array_like
+        Input array.
+    axis : int, optional
+        The axis to accumulate along. By default the array is flattened first.
+    dtype : dtype, optional
+        Dtype of the result. If you omit it, Tessera infers it by calling `func` on an array of
+        ones.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    method : str, default "sequential"
+        Accepted for compatibility with Dask, and ignored.
+    preop : callable, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        The accumulated array.
+
+    Notes
+    -----
+    Dask has this function in `dask.array.reductions`.
+    """
     line, axis = along(x, axis, "cumreduction")
     if dtype is None:
         dtype = func(np.ones((1,) * line.ndim, line.dtype), axis=axis).dtype
@@ -151,7 +121,32 @@ def cumreduction(
 
 
 def push(array: Any, n: int | None = None, axis: int = -1) -> Array:
-    """Each NaN replaced by the last number before it, if that is at most `n` elements away."""
+    """Replace each NaN by the last valid value before it along an axis.
+
+    Parameters
+    ----------
+    array : array_like
+        Input array.
+    n : int, optional
+        The greatest distance over which a value is carried forward. By default there is no limit.
+    axis : int, default -1
+        The axis to fill along.
+
+    Returns
+    -------
+    Array
+        The filled array. A NaN stays if no valid value is close enough before it.
+
+    Notes
+    -----
+    Dask requires `n` and `axis`, and the package bottleneck.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.push(da.asarray([1, da.nan, da.nan, 4]), n=1).compute()
+    array([ 1.,  1., nan,  4.])
+    """
     x, axis = along(array, axis, "push")
     filled = make.fill_forward(x, axis)
     if n is None or n >= x.shape[axis] - 1:
@@ -162,7 +157,30 @@ def push(array: Any, n: int | None = None, axis: int = -1) -> Array:
 
 
 def diff(a: Any, n: int = 1, axis: int = -1, prepend: Any = None, append: Any = None) -> Array:
-    """The differences of neighbours along an axis, `n` times over."""
+    """Return the differences between consecutive elements along an axis.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    n : int, default 1
+        How many times to take differences. With 0, the input is returned unchanged.
+    axis : int, default -1
+        The axis to take differences along.
+    prepend, append : array_like, optional
+        Values to add before and after `a` along `axis` first. A scalar is broadcast to one slice.
+
+    Returns
+    -------
+    Array
+        The differences. Each of the `n` rounds shortens the axis by 1.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.diff(da.asarray([1, 4, 9, 16], chunks=2)).compute()
+    array([3, 5, 7])
+    """
     x = asarray(a)
     if n == 0:
         return x.copy()
@@ -172,7 +190,20 @@ def diff(a: Any, n: int = 1, axis: int = -1, prepend: Any = None, append: Any = 
 
 
 def ediff1d(ary: Any, to_end: Any = None, to_begin: Any = None) -> Array:
-    """The differences of neighbours in C order, with more elements behind and before them."""
+    """Return the differences between consecutive elements of the flattened array.
+
+    Parameters
+    ----------
+    ary : array_like
+        Input array.
+    to_end, to_begin : array_like, optional
+        Values to add after and before the differences.
+
+    Returns
+    -------
+    Array
+        A one-dimensional array.
+    """
     made = diff(ravel(ary))
     parts = [x for x in (to_begin, made, to_end) if x is not None]
     are_ints = [isinstance(x, (int, list)) and asarray(x).dtype.kind == "i" for x in parts]

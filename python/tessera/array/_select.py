@@ -14,7 +14,6 @@ from tessera.array._call import make, number_of
 from tessera.array._chunks import shape_of
 from tessera.array._convert import asarray
 from tessera.array._create import tri
-from tessera.array._methods import MEMBERS, method
 from tessera.array._shape import broadcast_to, ravel
 from tessera.array._take import along, bounded, index_array
 
@@ -39,15 +38,47 @@ __all__ = [
 ]
 
 
-@method
 def compute_chunk_sizes(x: Array) -> Array:
-    """Counts a selection now; asking for its shape does so too."""
+    """Compute the chunk sizes now, if they are unknown.
+
+    Returns
+    -------
+    Array
+        The array itself, whose sizes are known from now on.
+
+    Notes
+    -----
+    Unlike in Dask, you rarely need to call this. Tessera computes unknown sizes when `shape`,
+    `chunks` or an operation needs them.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(6, chunks=3)
+    >>> x[x > 1].compute_chunk_sizes().shape
+    (4,)
+    """
     run_routine([x], lambda: _core.routines.settle(x))
     return x
 
 
 def compress(condition: Any, a: Any, axis: int | None = None) -> Array:
-    """The elements of an axis for which `condition`, which may be shorter, is true."""
+    """Select the slices along an axis for which a condition is true.
+
+    Parameters
+    ----------
+    condition : array_like of bool
+        A one-dimensional mask. If it is shorter than the axis, the remaining slices are dropped.
+    a : array_like
+        Input array.
+    axis : int, optional
+        The axis to select along. By default the array is flattened first.
+
+    Returns
+    -------
+    Array
+        The selected slices.
+    """
     x, axis = along(a, axis, "compress")
     mask = (
         asarray(condition, bool)
@@ -62,17 +93,51 @@ def compress(condition: Any, a: Any, axis: int | None = None) -> Array:
     return x[(*before, slice(len(mask)))][(*before, mask)]
 
 
-MEMBERS["compress"] = lambda self, condition, axis=None: compress(condition, self, axis)
-
-
 def extract(condition: Any, arr: Any) -> Array:
-    """The elements for which `condition` is true, both in C order."""
+    """Return the elements for which a condition is true.
+
+    Parameters
+    ----------
+    condition : array_like
+        A mask. It is matched with `arr` in C order.
+    arr : array_like
+        Input array.
+
+    Returns
+    -------
+    Array
+        A one-dimensional array.
+
+    Notes
+    -----
+    The size of the result depends on the data. Tessera computes it when it is first needed, for
+    example by `shape`; in Dask it is NaN.
+    """
     mask, x = asarray(condition, bool), asarray(arr)
     return x[mask] if mask.shape == x.shape else compress(ravel(mask), x)
 
 
 def delete(arr: Any, obj: Any, axis: int | None = None) -> Array:
-    """`arr` without the elements `obj` of an axis."""
+    """Remove the slices at the given indices along an axis.
+
+    Parameters
+    ----------
+    arr : array_like
+        Input array.
+    obj : int, slice or array_like
+        The indices to remove, or a boolean mask of them.
+    axis : int, optional
+        The axis to remove from. By default the array is flattened first.
+
+    Returns
+    -------
+    Array
+        A new array. `arr` is not changed.
+
+    Notes
+    -----
+    Dask requires `axis`.
+    """
     x, axis = along(arr, axis, "delete")
     if not isinstance(obj, slice) and index_array(obj).dtype != bool:
         return make.delete(x, index_array(obj), axis)
@@ -81,40 +146,138 @@ def delete(arr: Any, obj: Any, axis: int | None = None) -> Array:
     return make.compress(x, stays, axis)
 
 
-@method
 def nonzero(a: Any) -> tuple[Array, ...]:
-    """The indices of the elements that are not zero, an array for each axis."""
+    """Return the indices of the nonzero elements.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+
+    Returns
+    -------
+    tuple of Array
+        One array of indices for each axis. The elements are listed in C order.
+
+    Notes
+    -----
+    The lengths of the results depend on the data, and Tessera computes the input to count them. In
+    Dask they are NaN.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> rows, columns = da.asarray([[0, 5], [7, 0]]).nonzero()
+    >>> da.compute(rows, columns)
+    (array([0, 1]), array([1, 0]))
+    """
     x = asarray(a)
     return tuple(_core.routines.nonzero(x, x.ndim, x.ndim))
 
 
 def flatnonzero(a: Any) -> Array:
-    """The numbers in C order of the elements that are not zero."""
+    """Return the indices of the nonzero elements in the flattened array.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+
+    Returns
+    -------
+    Array
+        The flat indices, in increasing order.
+
+    Notes
+    -----
+    The size of the result depends on the data. Tessera computes it when it is first needed, for
+    example by `shape`; in Dask it is NaN.
+    """
     return make.flatnonzero(asarray(a))
 
 
 def tril_indices(
     n: int, k: int = 0, m: int | None = None, chunks: Chunks = "auto"
 ) -> tuple[Array, ...]:
-    """The rows and columns of a matrix on diagonal `k` and below."""
+    """Return the indices of the elements on and below a diagonal of a matrix.
+
+    Parameters
+    ----------
+    n : int
+        Number of rows.
+    k : int, default 0
+        The diagonal: 0 is the main one, positive numbers are above it, and negative numbers below.
+    m : int, optional
+        Number of columns. The default is `n`.
+    chunks : int, tuple, dict or str, default "auto"
+        Chunk sizes of the matrix whose indices are listed.
+
+    Returns
+    -------
+    tuple of Array
+        The row indices and the column indices.
+    """
     return nonzero(tri(n, m, k, dtype=bool, chunks=chunks))
 
 
 def triu_indices(
     n: int, k: int = 0, m: int | None = None, chunks: Chunks = "auto"
 ) -> tuple[Array, ...]:
-    """The rows and columns of a matrix on diagonal `k` and above."""
+    """Return the indices of the elements on and above a diagonal of a matrix.
+
+    Parameters
+    ----------
+    n : int
+        Number of rows.
+    k : int, default 0
+        The diagonal: 0 is the main one, positive numbers are above it, and negative numbers below.
+    m : int, optional
+        Number of columns. The default is `n`.
+    chunks : int, tuple, dict or str, default "auto"
+        Chunk sizes of the matrix whose indices are listed.
+
+    Returns
+    -------
+    tuple of Array
+        The row indices and the column indices.
+    """
     return nonzero(tri(n, m, k - 1, dtype=bool, chunks=chunks) < 1)
 
 
 def tril_indices_from(arr: Any, k: int = 0) -> tuple[Array, ...]:
-    """tril_indices() of the matrix `arr`."""
+    """Return the indices of the elements on and below a diagonal of the given matrix.
+
+    Parameters
+    ----------
+    arr : Array or numpy.ndarray
+        A matrix. Only its shape and chunks are used.
+    k : int, default 0
+        The diagonal: 0 is the main one, positive numbers are above it, and negative numbers below.
+
+    Returns
+    -------
+    tuple of Array
+        The row indices and the column indices.
+    """
     rows, columns = arr.shape
     return tril_indices(rows, k, columns, asarray(arr).chunks)
 
 
 def triu_indices_from(arr: Any, k: int = 0) -> tuple[Array, ...]:
-    """triu_indices() of the matrix `arr`."""
+    """Return the indices of the elements on and above a diagonal of the given matrix.
+
+    Parameters
+    ----------
+    arr : Array or numpy.ndarray
+        A matrix. Only its shape and chunks are used.
+    k : int, default 0
+        The diagonal: 0 is the main one, positive numbers are above it, and negative numbers below.
+
+    Returns
+    -------
+    tuple of Array
+        The row indices and the column indices.
+    """
     rows, columns = arr.shape
     return triu_indices(rows, k, columns, asarray(arr).chunks)
 
@@ -126,7 +289,25 @@ def _is_fortran(function: str, order: str) -> bool:
 def ravel_multi_index(
     multi_index: Any, dims: Size, mode: str | Sequence[str] = "raise", order: str = "C"
 ) -> Array:
-    """The numbers of the elements that have these indices in an array of the shape `dims`."""
+    """Convert indices along each axis to indices in the flattened array.
+
+    Parameters
+    ----------
+    multi_index : sequence of array_like
+        One array of indices for each axis.
+    dims : tuple of int
+        Shape of the array that is indexed.
+    mode : str or sequence of str, default "raise"
+        What to do with an index that is out of range, for all axes or for each: "raise" fails the
+        compute, "wrap" takes it modulo the length, and "clip" moves it to the nearest end.
+    order : {"C", "F"}, default "C"
+        Whether flat indices count in row-major or in column-major order.
+
+    Returns
+    -------
+    Array
+        The flat indices.
+    """
     shape = shape_of(dims)
     modes = [mode] * len(shape) if isinstance(mode, str) else mode
     if len(multi_index) != len(shape):
@@ -139,7 +320,22 @@ def ravel_multi_index(
 
 
 def unravel_index(indices: Any, shape: Size, order: str = "C") -> tuple[Array, ...]:
-    """The indices that the elements with these numbers have in an array of `shape`."""
+    """Convert indices in the flattened array to indices along each axis.
+
+    Parameters
+    ----------
+    indices : array_like of int
+        The flat indices.
+    shape : tuple of int
+        Shape of the array that is indexed.
+    order : {"C", "F"}, default "C"
+        Whether flat indices count in row-major or in column-major order.
+
+    Returns
+    -------
+    tuple of Array
+        One array for each axis, with the shape of `indices`.
+    """
     sizes, is_fortran = shape_of(shape), _is_fortran("unravel_index", order)
     numbers = ravel_multi_index([indices], math.prod(sizes))
     return tuple(

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal, overload
 
 import numpy as np
 
@@ -12,7 +12,6 @@ from tessera.array._call import make
 from tessera.array._convert import asarray
 from tessera.array._elementwise import placed
 from tessera.array._elementwise import where as choose
-from tessera.array._methods import method
 from tessera.array._reduce import FUNCTIONS_OF_TABLE, STATISTICS, Axis, axes_of, mask_of
 from tessera.array._shape import broadcast_to, moveaxis
 
@@ -37,6 +36,26 @@ def weights_of(what: str, x: Array, weights: Any, axes: tuple[int, ...] | None) 
     return broadcast_to(moveaxis(each, tuple(range(len(axes))), axes), x.shape)
 
 
+@overload
+def average(
+    a: Any,
+    axis: Axis = ...,
+    weights: Any = ...,
+    returned: Literal[False] = ...,
+    keepdims: bool = ...,
+    *,
+    where: Any = ...,
+) -> Array: ...
+@overload
+def average(
+    a: Any,
+    axis: Axis = ...,
+    weights: Any = ...,
+    returned: bool = ...,
+    keepdims: bool = ...,
+    *,
+    where: Any = ...,
+) -> Any: ...
 def average(
     a: Any,
     axis: Axis = None,
@@ -46,7 +65,42 @@ def average(
     *,
     where: Any = True,
 ) -> Any:
-    """The mean, each element counted by its weight; with the sum of these if it is to be `returned`."""
+    """Return the weighted mean along the given axes.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    weights : array_like, optional
+        Weights with the shape of `a`, or of the axes in `axis`. By default every element has weight
+        1.
+    returned : bool, default False
+        Also return the sum of the weights.
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    where : array_like of bool, default True
+        Include only the elements where this is true. It is broadcast to the shape of the array.
+
+    Returns
+    -------
+    average : Array
+        The weighted means.
+    sum_of_weights : Array
+        Returned only if `returned` is true.
+
+    Notes
+    -----
+    Weights that add up to zero give NaN or an infinity, where NumPy raises an error. Dask does not
+    have the parameter `where`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> float(da.average(da.asarray([1, 2, 4]), weights=[2, 1, 1]))
+    2.0
+    """
     x = asarray(a)
     axes = axes_of(axis, x.ndim, "average")
     each = None if weights is None else weights_of("average", x, weights, axes)
@@ -62,7 +116,6 @@ def average(
     return made, FUNCTIONS_OF_TABLE["sum"](each, axes, made.dtype, keepdims)
 
 
-@method
 def moment(
     a: Any,
     order: int,
@@ -75,7 +128,38 @@ def moment(
     *,
     where: Any = True,
 ) -> Array:
-    """The mean of the distances from the mean, each raised to `order`."""
+    """Return a central moment along the given axes.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    order : int
+        The power to which the distances from the mean are raised. Order 2 gives the variance.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    dtype : dtype, optional
+        Dtype to which the elements are cast before the reduction, and of the result.
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    ddof : float, default 0
+        Delta degrees of freedom. The divisor is the number of elements minus `ddof`.
+    split_every : int or dict, optional
+        Accepted for compatibility with Dask, and ignored.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    where : array_like of bool, default True
+        Include only the elements where this is true. It is broadcast to the shape of the array.
+
+    Returns
+    -------
+    Array
+        The sum of these powers, divided by the number of elements minus `ddof`.
+
+    Notes
+    -----
+    The input is read twice. Dask does not have the parameter `where`.
+    """
     x = asarray(a, dtype)
     made = make.moment(x, (axes_of(axis, x.ndim, "moment"), keepdims), mask_of(where), order, ddof)
     return placed("moment", asarray(made, dtype), out)
@@ -113,7 +197,44 @@ def cov(
     *,
     dtype: DTypeLike | None = None,
 ) -> Array:
-    """The covariance of each two variables, which are the rows of `m` and `y`, or their columns."""
+    """Return the covariance matrix of some variables.
+
+    Parameters
+    ----------
+    m : array_like
+        Observations of one variable, or a matrix of several.
+    y : array_like, optional
+        More variables, with the same layout and number of observations.
+    rowvar : bool, default True
+        If true, each row is a variable and each column an observation. If false, it is the other
+        way round.
+    bias : bool, default False
+        Divide by the number of observations, instead of by that number minus 1.
+    ddof : int, optional
+        Divide by the number of observations minus `ddof`. It overrides `bias`.
+    fweights : array_like of int, optional
+        How many times each observation occurred.
+    aweights : array_like, optional
+        The relative weight of each observation.
+    dtype : dtype, optional
+        Dtype to which the result is cast.
+
+    Returns
+    -------
+    Array
+        A square matrix with a row for each variable, or a scalar array if there is only one.
+
+    Notes
+    -----
+    Weights that are Tessera arrays are not checked for negative values.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.cov(da.asarray([[0, 1, 2], [4, 2, 0]])).compute()
+    array([[ 1., -2.],
+           [-2.,  4.]])
+    """
     if ddof is not None and ddof != int(ddof):
         raise ValueError("cov: ddof must be integer")
     less = (0 if bias else 1) if ddof is None else ddof
@@ -129,7 +250,36 @@ def cov(
 def corrcoef(
     x: Any, y: Any = None, rowvar: bool = True, *, dtype: DTypeLike | None = None
 ) -> Array:
-    """The correlation of each two variables: their covariance by both deviations."""
+    """Return the matrix of Pearson correlation coefficients of some variables.
+
+    Parameters
+    ----------
+    x : array_like
+        Observations of one variable, or a matrix of several.
+    y : array_like, optional
+        More variables, with the same layout and number of observations.
+    rowvar : bool, default True
+        If true, each row is a variable and each column an observation. If false, it is the other
+        way round.
+    dtype : dtype, optional
+        Dtype to which the result is cast.
+
+    Returns
+    -------
+    Array
+        A square matrix with a row for each variable, or a scalar array if there is only one.
+
+    Notes
+    -----
+    Dask does not have the parameter `dtype`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.corrcoef(da.asarray([[0, 1, 2], [4, 2, 0]])).compute()
+    array([[ 1., -1.],
+           [-1.,  1.]])
+    """
     made = make.corrcoef(_variables("corrcoef", (x, y), rowvar))
     return asarray(made[0, 0] if made.size == 1 else made, dtype)
 
@@ -144,12 +294,48 @@ def groupby(
     ddof: float = 0,
     fill_value: Any = None,
 ) -> Array:
-    """A statistic of each group of elements, in one sweep: `groupby(x, month, "mean")[month]`.
+    """Reduce each group of elements that share an integer label.
 
-    The integers `labels` have the shape of the axes from `axis` on, in whose place the result has one
-    axis of `groups`; without that number the largest label is computed now. Other labels are left out.
-    `func` is sum, prod, min, max, any, all, count, mean, var, std, first, last, argmin, argmax or
-    median; with "nan" before it NaN is left out. Empty groups get `fill_value` if there is one.
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    labels : array_like of int
+        The group of each element. Its shape is that of one or more consecutive axes of `a`,
+        starting at `axis`. Labels outside `range(groups)` are skipped.
+    func : str
+        One of "sum", "prod", "min", "max", "any", "all", "count", "mean", "var", "std", "first",
+        "last", "argmin", "argmax" and "median". With the prefix "nan", as in "nanmean", NaN is
+        skipped.
+    axis : int, default 0
+        The first axis that `labels` refers to.
+    groups : int, optional
+        Number of groups. If you omit it, the call computes the largest label to find it.
+    ddof : float, default 0
+        Delta degrees of freedom for "var" and "std".
+    fill_value : scalar, optional
+        The result for an empty group. By default, an index is -1, and a mean or an extreme value is
+        NaN, or 0 in an integer dtype.
+
+    Returns
+    -------
+    Array
+        An array in which one axis of length `groups` replaces the labelled axes.
+
+    Notes
+    -----
+    Dask does not have this function.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.asarray([1.0, 10.0, 3.0, 30.0], chunks=2)
+    >>> labels = [0, 1, 0, 1]
+    >>> means = da.groupby(x, labels, "mean", groups=2)
+    >>> means.compute()
+    array([ 2., 20.])
+    >>> (x - means[labels]).compute()
+    array([ -1., -10.,   1.,  10.])
     """
     x, by = asarray(a), asarray(labels)
     name, skip_nan = func.removeprefix("nan"), func.startswith("nan")

@@ -34,7 +34,6 @@ from tessera.array._compute import compute as compute_all
 from tessera.array._compute import persist
 from tessera.array._locks import lock_of
 from tessera.array._marshal import apply
-from tessera.array._methods import method
 from tessera.array._region import Region
 
 if TYPE_CHECKING:
@@ -239,7 +238,6 @@ def _target(target: Any) -> Any:
     return target if is_delayed else Captured(target, by_reference=True)
 
 
-@method
 def store(
     sources: Any,
     targets: Any,
@@ -249,11 +247,50 @@ def store(
     return_stored: bool = False,
     **options: Any,
 ) -> Any:
-    """Compute arrays into targets, or into a region of each, chunk by chunk.
+    """Compute arrays and write them, chunk by chunk, into objects that support slice assignment.
 
-    With `compute=False` it returns a delayed write. With `return_stored` it returns arrays that read
-    the targets or, with `compute=False`, arrays that write them when they are computed. `options`
-    are those of `compute`.
+    Parameters
+    ----------
+    sources : Array or sequence of Array
+        The arrays to write. They are computed together.
+    targets : object or sequence
+        The target of each array, such as a NumPy array, a dataset of h5py or a Zarr array, or a
+        delayed value that gives one. A masked array needs a target that can hold a mask.
+    lock : bool or lock, default True
+        A lock that is held during each write. True creates one lock for all targets, and False uses
+        none.
+    regions : tuple of slice, or a list of them, optional
+        The part of the target to write into. A list has one region for each array.
+    compute : bool, default True
+        If false, return a delayed write instead of writing now.
+    return_stored : bool, default False
+        Return arrays that read the targets. With `compute=False`, return arrays that write their
+        chunks when they are computed.
+    **options
+        Options of `compute`, such as `scheduler`. Other keywords, including Dask's `load_stored`,
+        cause a warning.
+
+    Returns
+    -------
+    None, Delayed, Array or tuple of Array
+        Arrays if `return_stored` is true. Otherwise None, or a delayed write if `compute` is false.
+
+    Notes
+    -----
+    All targets and regions are checked before anything is written.
+
+    Unlike in Dask, the targets are always written by the calling process. On a cluster, or if the
+    arrays are computed from a target, the arrays are persisted first, which needs memory or spill
+    space for all of them. Use `to_zarr` to let workers write in parallel.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> target = np.zeros(6, dtype=int)
+    >>> da.arange(1, 5, chunks=2).store(target, regions=(slice(1, 5),))
+    >>> target
+    array([0, 1, 2, 3, 4, 0])
     """
     is_single = isinstance(sources, ARRAYS)
     arrays, targets = ([sources], [targets]) if is_single else (list(sources), list(targets))
@@ -292,11 +329,43 @@ def _has_python_workers() -> bool:
 
 
 def from_delayed(
-    value: Any, shape: Sequence[int], dtype: Any = None, meta: Any = None, name: Any = None
+    value: Any, shape: Sequence[float], dtype: Any = None, meta: Any = None, name: Any = None
 ) -> Array:
-    """An array of one chunk, whose task runs a delayed call or waits for a future.
+    """Create an array of one chunk from a delayed value or a future.
 
-    NaN in `shape` stands for a size that is not known.
+    Parameters
+    ----------
+    value : Delayed or Future
+        Gives a NumPy array when it is computed.
+    shape : tuple of int
+        Shape of that array. NaN stands for an unknown length.
+    dtype : dtype, optional
+        Dtype of that array. Either this or `meta` is required.
+    meta : array_like, optional
+        An example of that array, which supplies the dtype. If it is a masked array, so is the
+        result.
+    name : str, optional
+        The `name` of the result.
+
+    Returns
+    -------
+    Array
+        An array with a single chunk. Join several with `stack`, `concatenate` or `block`.
+
+    Notes
+    -----
+    If the values do not fit the declared dtype, the compute raises TypeError. Dask does not check
+    the dtype.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera
+    >>> import tessera.array as da
+    >>> parts = [tessera.delayed(np.full)(2, i) for i in range(2)]
+    >>> da.stack([da.from_delayed(part, shape=(2,), dtype=int) for part in parts]).compute()
+    array([[0, 0],
+           [1, 1]])
     """
     dtype = declared_dtype(dtype, meta)
     if dtype is None:
@@ -314,11 +383,25 @@ def from_delayed(
     return with_name(made, name)  # type: ignore[no-any-return]
 
 
-@method
 def to_delayed(x: Array, optimize_graph: bool = True) -> Any:
-    """A NumPy array of objects that has each chunk as a delayed value.
+    """Return each chunk as a delayed value.
 
-    With `optimize_graph=False`, the optimizer is off in a compute of delayed calls that read them.
+    Parameters
+    ----------
+    optimize_graph : bool, default True
+        If false, the optimizer is off in every compute of delayed calls that read these chunks.
+
+    Returns
+    -------
+    numpy.ndarray
+        An array of `Delayed` objects, with the shape `numblocks`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> chunks = da.arange(5, chunks=3).to_delayed()
+    >>> chunks[1].compute()
+    array([3, 4])
     """
     found = np.empty(x.numblocks, object)
     for place in np.ndindex(x.numblocks):

@@ -13,7 +13,6 @@ from tessera.array._adapt import Masked
 from tessera.array._call import make
 from tessera.array._convert import asarray
 from tessera.array._elementwise import FUNCTIONS
-from tessera.array._methods import MEMBERS, method
 from tessera.array._shape import axis_of, moveaxis, ravel, reshape
 
 if TYPE_CHECKING:
@@ -54,23 +53,73 @@ def bounded(indices: Any, size: int, mode: str) -> Array:
 
 
 def take(a: Any, indices: Any, axis: int | None = 0, *, mode: str = "raise") -> Array:
-    """The elements `indices` of an axis: the first, as in Dask, unless it is None."""
+    """Select elements by their indices along an axis.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    indices : array_like of int
+        The indices, in any shape. They may be a lazy array.
+    axis : int or None, default 0
+        The axis to select along. With None, the array is flattened first.
+    mode : {"raise", "wrap", "clip"}, default "raise"
+        What to do with an index that is out of range: fail, take it modulo the length, or move it
+        to the nearest end.
+
+    Returns
+    -------
+    Array
+        An array in which the axes of `indices` replace `axis`.
+
+    Notes
+    -----
+    The default axis is 0, as in Dask. NumPy and the method `Array.take` flatten by default. Dask
+    does not accept indices with several axes, or `mode`.
+
+    If `axis` is too long for one chunk, the call may compute lazy indices to plan the shuffle. If
+    they are expensive to compute, persist them first.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.take(da.arange(0, 50, 10, chunks=2), [4, 0, 0]).compute()
+    array([40,  0,  0])
+    """
     x, axis = along(a, axis, "take")
     return make.take(x, bounded(indices, x.shape[axis], mode), axis)
 
 
-def _take_method(
-    self: Array, indices: Any, axis: int | None = None, *, mode: str = "raise"
-) -> Array:
-    """The elements `indices` of an axis, or of all in C order."""
-    return take(self, indices, axis, mode=mode)
-
-
-MEMBERS["take"] = _take_method
-
-
 def take_along_axis(arr: Any, indices: Any, axis: int | None = -1) -> Array:
-    """Of each line along an axis the elements that the same line of `indices` names."""
+    """Select different elements from each line along an axis.
+
+    Parameters
+    ----------
+    arr : array_like
+        Input array.
+    indices : array_like of int
+        The indices to take from each line, such as the result of `argsort`. It has as many axes as
+        `arr`.
+    axis : int or None, default -1
+        The axis to select along. With None, the array is flattened first.
+
+    Returns
+    -------
+    Array
+        The selected elements, with the length of `indices` along `axis`.
+
+    Notes
+    -----
+    Dask does not have this function.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.asarray([[3, 1], [2, 8]])
+    >>> da.take_along_axis(x, x.argmax(axis=1, keepdims=True), axis=1).compute()
+    array([[3],
+           [8]])
+    """
     x, axis = along(arr, axis, "take_along_axis")
     return make.take_along_axis(x, index_array(indices), axis)
 
@@ -80,23 +129,80 @@ def _become(x: Array, made: Array) -> None:
 
 
 def put_along_axis(arr: Array, indices: Any, values: Any, axis: int | None) -> None:
-    """Assigns to what take_along_axis() reads."""
+    """Assign in place to the elements that `take_along_axis` would select.
+
+    Parameters
+    ----------
+    arr : Array
+        The array to change. The assignment is lazy.
+    indices : array_like of int
+        The indices to assign to in each line. It has as many axes as `arr`.
+    values : array_like
+        The new values, which are broadcast to the shape of `indices`.
+    axis : int or None
+        The axis that the indices refer to. With None, they refer to the flattened array.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     x, axis = along(arr, axis, "put_along_axis")
     _become(arr, make.put_along_axis(x, index_array(indices), asarray(values, x.dtype), axis))
 
 
-@method
 def put(a: Array, ind: Any, v: Any, mode: str = "raise") -> None:
-    """Assigns to elements by their numbers in C order; values are repeated as needed."""
+    """Assign in place to elements, given their indices in the flattened array.
+
+    Parameters
+    ----------
+    a : Array
+        The array to change. The assignment is lazy.
+    ind : array_like of int
+        The flat indices, in C order.
+    v : array_like
+        The new values. They are repeated if there are fewer values than indices.
+    mode : {"raise", "wrap", "clip"}, default "raise"
+        What to do with an index that is out of range: fail, take it modulo the length, or move it
+        to the nearest end.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     indices, values = ravel(bounded(ind, a.size, mode)), ravel(asarray(v, a.dtype))
     if values.size > 0:
         values = make.tile(values, (-(-indices.size // values.size),))[: indices.size]
         _become(a, make.put(ravel(a), indices, values, 0))
 
 
-@method
 def shuffle(x: Array, indexer: Sequence[Sequence[int]], axis: int, chunks: str = "auto") -> Array:
-    """Groups of indices along an axis, one after the other, and each within one chunk."""
+    """Reorder an axis so that each group of indices lies within one chunk.
+
+    Parameters
+    ----------
+    x : Array
+        Input array.
+    indexer : list of list of int
+        The groups of indices, in the order in which the result has them.
+    axis : int
+        The axis to reorder.
+    chunks : str, default "auto"
+        Must be "auto".
+
+    Returns
+    -------
+    Array
+        The reordered array. Small groups are merged into chunks of about the average input length.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(0, 60, 10, chunks=3).shuffle([[5, 0], [1, 2, 3, 4]], axis=0)
+    >>> x.compute()
+    array([50,  0, 10, 20, 30, 40])
+    >>> x.chunks
+    ((2, 4),)
+    """
     axis = axis_of(axis, x.ndim, "shuffle")
     if chunks != "auto" or not all(isinstance(group, (list, np.ndarray)) for group in indexer):
         raise ValueError(
@@ -113,7 +219,28 @@ def shuffle(x: Array, indexer: Sequence[Sequence[int]], axis: int, chunks: str =
 
 
 def insert(arr: Any, obj: Any, values: Any, axis: int | None = None) -> Array:
-    """`arr` with `values` before the elements `obj` of an axis."""
+    """Insert values before the given indices along an axis.
+
+    Parameters
+    ----------
+    arr : array_like
+        Input array.
+    obj : int, slice or array_like
+        The indices of `arr` before which to insert, or a boolean mask of them.
+    values : array_like
+        The values to insert. They are cast to the dtype of `arr`.
+    axis : int, optional
+        The axis to insert along. By default the array is flattened first.
+
+    Returns
+    -------
+    Array
+        A new array. `arr` is not changed.
+
+    Notes
+    -----
+    Dask requires `axis`, and indices in increasing order.
+    """
     x, axis = along(arr, axis, "insert")
     indices = index_array(range(x.shape[axis])[obj] if isinstance(obj, slice) else obj)
     if indices.dtype == bool:

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, overload
 
 from tessera import _core
 from tessera._plan import run_routine
@@ -30,7 +30,19 @@ __all__ = [
 
 
 class UniqueAll(NamedTuple):
-    """The different elements, where each is first, which each element is, how often each is there."""
+    """The result of `unique_all`.
+
+    Attributes
+    ----------
+    values : Array
+        The distinct values, in increasing order.
+    indices : Array
+        The flat index of the first occurrence of each value.
+    inverse_indices : Array
+        For each element of the input, the index of its value in `values`.
+    counts : Array
+        The number of occurrences of each value.
+    """
 
     values: Array
     indices: Array
@@ -39,14 +51,30 @@ class UniqueAll(NamedTuple):
 
 
 class UniqueCounts(NamedTuple):
-    """The different elements, and how often each is there."""
+    """The result of `unique_counts`.
+
+    Attributes
+    ----------
+    values : Array
+        The distinct values, in increasing order.
+    counts : Array
+        The number of occurrences of each value.
+    """
 
     values: Array
     counts: Array
 
 
 class UniqueInverse(NamedTuple):
-    """The different elements, and which of them each element is."""
+    """The result of `unique_inverse`.
+
+    Attributes
+    ----------
+    values : Array
+        The distinct values, in increasing order.
+    inverse_indices : Array
+        For each element of the input, the index of its value in `values`.
+    """
 
     values: Array
     inverse_indices: Array
@@ -76,6 +104,28 @@ def _of_slices(x: Array, axis: int) -> UniqueAll:
     return found._replace(values=make.take(x, found.indices, axis))
 
 
+@overload
+def unique(
+    ar: Any,
+    return_index: Literal[False] = ...,
+    return_inverse: Literal[False] = ...,
+    return_counts: Literal[False] = ...,
+    axis: int | None = ...,
+    *,
+    equal_nan: bool = ...,
+    sorted: bool = ...,
+) -> Array: ...
+@overload
+def unique(
+    ar: Any,
+    return_index: bool = ...,
+    return_inverse: bool = ...,
+    return_counts: bool = ...,
+    axis: int | None = ...,
+    *,
+    equal_nan: bool = ...,
+    sorted: bool = ...,
+) -> Any: ...
 def unique(
     ar: Any,
     return_index: bool = False,
@@ -86,7 +136,43 @@ def unique(
     equal_nan: bool = True,
     sorted: bool = True,
 ) -> Any:
-    """The different elements, or slices along `axis`, in order; and what else is asked for."""
+    """Return the distinct elements of an array, in increasing order.
+
+    Parameters
+    ----------
+    ar : array_like
+        Input array.
+    return_index : bool, default False
+        Also return the index of the first occurrence of each value.
+    return_inverse : bool, default False
+        Also return the indices that rebuild the input from the distinct values.
+    return_counts : bool, default False
+        Also return the number of occurrences of each value.
+    axis : int, optional
+        Find the distinct slices along this axis. By default the array is flattened.
+    equal_nan : bool, default True
+        Treat all NaN as one value. It has no effect on the slices of an array with several axes.
+    sorted : bool, default True
+        Accepted for compatibility with NumPy, and ignored. The result is always sorted.
+
+    Returns
+    -------
+    Array or tuple of Array
+        The distinct values. If you asked for more, a tuple of them and the other results, in the
+        order of the parameters.
+
+    Notes
+    -----
+    The size of the result depends on the data, so this function computes when you call it. Dask
+    stays lazy and returns arrays of unknown size. It does not have `axis` and `equal_nan`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> values, counts = da.unique(da.asarray([3, 1, 3, 3], chunks=2), return_counts=True)
+    >>> da.compute(values, counts)
+    (array([1, 3]), array([1, 3]))
+    """
     x = asarray(ar)
     wanted = (return_index, return_inverse, return_counts)
     axes_of(axis, x.ndim, "unique")
@@ -101,31 +187,129 @@ def unique(
 
 
 def unique_values(x: Any, /) -> Array:
-    """The different elements in order; no NaN equals another."""
+    """Return the distinct elements of the flattened array, in increasing order.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+
+    Returns
+    -------
+    Array
+        The distinct values. Each NaN counts as a separate value.
+
+    Notes
+    -----
+    Dask does not have this function. The size of the result depends on the data, so this function
+    computes when you call it.
+    """
     return _values(asarray(x), False)
 
 
 def unique_all(x: Any, /) -> UniqueAll:
-    """unique_values() with first places, the inverse and counts."""
+    """Return the distinct elements with their first indices, inverse indices and counts.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+
+    Returns
+    -------
+    UniqueAll
+        A named tuple of the arrays `values`, `indices`, `inverse_indices` and `counts`. Each NaN
+        counts as a separate value.
+
+    Notes
+    -----
+    Dask does not have this function. The size of the result depends on the data, so this function
+    computes when you call it.
+    """
     return _of_elements(x, False)
 
 
 def unique_counts(x: Any, /) -> UniqueCounts:
-    """unique_values() with how often each is there."""
+    """Return the distinct elements and the number of occurrences of each.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+
+    Returns
+    -------
+    UniqueCounts
+        A named tuple of the arrays `values` and `counts`. Each NaN counts as a separate value.
+
+    Notes
+    -----
+    Dask does not have this function. The size of the result depends on the data, so this function
+    computes when you call it.
+    """
     found = unique_all(x)
     return UniqueCounts(found.values, found.counts)
 
 
 def unique_inverse(x: Any, /) -> UniqueInverse:
-    """unique_values() with the indices that make `x` of them."""
+    """Return the distinct elements and the indices that rebuild the input from them.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+
+    Returns
+    -------
+    UniqueInverse
+        A named tuple of the arrays `values` and `inverse_indices`. Each NaN counts as a separate
+        value.
+
+    Notes
+    -----
+    Dask does not have this function. The size of the result depends on the data, so this function
+    computes when you call it.
+    """
     found = unique_all(x)
     return UniqueInverse(found.values, found.inverse_indices)
 
 
+@overload
+def intersect1d(
+    ar1: Any, ar2: Any, assume_unique: bool = ..., return_indices: Literal[False] = ...
+) -> Array: ...
+@overload
+def intersect1d(
+    ar1: Any, ar2: Any, assume_unique: bool = ..., return_indices: bool = ...
+) -> Any: ...
 def intersect1d(
     ar1: Any, ar2: Any, assume_unique: bool = False, return_indices: bool = False
 ) -> Any:
-    """The different elements that are in both arrays, and if asked where they are first in each."""
+    """Return the distinct values that are in both arrays.
+
+    Parameters
+    ----------
+    ar1 : array_like
+        The first array, which is flattened.
+    ar2 : array_like
+        The second array, which is flattened.
+    assume_unique : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+    return_indices : bool, default False
+        Also return the index of the first occurrence of each value in each array.
+
+    Returns
+    -------
+    values : Array
+        The common values, in increasing order.
+    indices1, indices2 : Array
+        Flat indices into `ar1` and `ar2`. Returned only if `return_indices` is true.
+
+    Notes
+    -----
+    Dask does not have this function. The size of the result depends on the data, so this function
+    computes when you call it.
+    """
     if not return_indices:
         return make.intersect1d(asarray(ar1), asarray(ar2))
     sets = _of_elements(ar1, True), _of_elements(ar2, True)
@@ -134,7 +318,27 @@ def intersect1d(
 
 
 def setdiff1d(ar1: Any, ar2: Any, assume_unique: bool = False) -> Array:
-    """The different elements that are in the first array alone; in its order if `assume_unique`."""
+    """Return the distinct values of the first array that are not in the second.
+
+    Parameters
+    ----------
+    ar1 : array_like
+        The first array, which is flattened.
+    ar2 : array_like
+        The second array, which is flattened.
+    assume_unique : bool, default False
+        If true, keep the order of `ar1` and do not remove duplicates.
+
+    Returns
+    -------
+    Array
+        The remaining values, in increasing order unless `assume_unique` is true.
+
+    Notes
+    -----
+    Dask does not have this function. The size of the result depends on the data, so this function
+    computes when you call it, unless `assume_unique` is true.
+    """
     if assume_unique:
         x = make.ravel(asarray(ar1))
         return x[isin(x, ar2, invert=True)]
@@ -142,5 +346,25 @@ def setdiff1d(ar1: Any, ar2: Any, assume_unique: bool = False) -> Array:
 
 
 def setxor1d(ar1: Any, ar2: Any, assume_unique: bool = False) -> Array:
-    """The different elements that are in exactly one of the arrays."""
+    """Return the distinct values that are in exactly one of two arrays.
+
+    Parameters
+    ----------
+    ar1 : array_like
+        The first array, which is flattened.
+    ar2 : array_like
+        The second array, which is flattened.
+    assume_unique : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    Array
+        The values, in increasing order.
+
+    Notes
+    -----
+    Dask does not have this function. The size of the result depends on the data, so this function
+    computes when you call it.
+    """
     return make.setxor1d(asarray(ar1), asarray(ar2))

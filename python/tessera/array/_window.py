@@ -109,7 +109,36 @@ def coarsen(
     trim_excess: bool = False,
     **kwargs: Any,
 ) -> Array:
-    """One element for each block, whose size `axes` gives for some axes, by a reduction as np.mean."""
+    """Downsample an array by reducing blocks of neighbouring elements.
+
+    Parameters
+    ----------
+    reduction : callable
+        A function such as `numpy.mean`, which is called as `reduction(array, axis=axes)`. If it
+        accepts lazy arrays, it runs without Python on the workers. Otherwise it is applied to each
+        chunk.
+    x : array_like
+        Input array.
+    axes : dict
+        Maps each axis that you want to shrink to the length of a block along it.
+    trim_excess : bool, default False
+        Drop the elements at the end of an axis that do not fill a block. If false, they cause a
+        ValueError.
+    **kwargs
+        Passed to `reduction`.
+
+    Returns
+    -------
+    Array
+        An array with one element for each block.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> da.coarsen(np.sum, da.arange(6, chunks=4), {0: 2}).compute()
+    array([1, 5, 9])
+    """
     made = asarray(x)
     windows = {axis_of(axis, made.ndim, "coarsen"): window for axis, window in axes.items()}
     shape = list(made.shape)

@@ -22,7 +22,6 @@ from tessera.array._chunks import Chunks
 from tessera.array._convert import asarray, from_array
 from tessera.array._entry import Entry, NativeDataset, entry_of
 from tessera.array._files import is_url, native_text, text_of
-from tessera.array._methods import method
 from tessera.array._open import open_store
 from tessera.array._storage_options import server_of
 from tessera.array._store import store
@@ -81,11 +80,51 @@ def from_zarr(
     zarr_format: int | None = None,
     **options: bool,
 ) -> Array:
-    """The array `component` of a directory, a zip file or a URL.
+    """Open a Zarr array as a lazy array.
 
-    `url` may also be an array, a group or a store of zarr-python, or a mapper of fsspec. What the
-    library cannot read is read through zarr-python. `options` are those of open_store(). With
-    `zarr_format`, a store of the other format is an error.
+    The call reads only metadata. Tasks read and decode the chunks that they need.
+
+    Parameters
+    ----------
+    url : str, path-like or store
+        A directory, a zip file, or a URL such as "s3://bucket/data.zarr". It may also be a store, a
+        group or an array of zarr-python, or a mapper of fsspec.
+    component : str, optional
+        The path of the array inside the store.
+    storage_options : dict, optional
+        Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
+        one of them, all are passed to fsspec.
+    chunks : int, tuple, dict or str, optional
+        Chunk sizes of the result. By default they follow the stored chunks. "auto" combines stored
+        chunks to about 16 MiB.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    inline_array : bool, default False
+        Accepted for compatibility with Dask, and ignored.
+    zarr_format : {2, 3}, optional
+        The format that the store must have. By default either is accepted.
+    **options
+        `decode_cf` and `missing_is_error`, as in `open_store`.
+
+    Returns
+    -------
+    Array
+        The stored array.
+
+    Notes
+    -----
+    Tessera reads Zarr 2 and 3 itself. Unlike Dask, it needs zarr-python or fsspec only for stores,
+    dtypes and codecs that it does not support.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(6, chunks=3).to_zarr("data.zarr", "x")
+    >>> x = da.from_zarr("data.zarr", "x")
+    >>> x.chunks
+    ((3, 3),)
+    >>> x[2:5].compute()
+    array([2, 3, 4])
     """
     if unknown := options.keys() - {"decode_cf", "missing_is_error"}:
         raise TypeError(f"from_zarr: unexpected keyword argument {min(unknown)!r}")
@@ -221,7 +260,6 @@ def _write_through_zarr(x: Any, how: _Request, settings: dict[str, Any]) -> Any:
     return store(_zarr_python.aligned(x, array), array, False, **ends)
 
 
-@method
 def to_zarr(
     arr: Any,
     url: Any,
@@ -236,19 +274,68 @@ def to_zarr(
     append_axis: int | None = None,
     **settings: Any,
 ) -> Any:
-    """Writes a new array, or into the `region` of one, or behind it along `append_axis`.
+    """Compute an array and write it to a Zarr store.
 
-    One task writes each chunk or shard of the store, however the array is cut. Settings of a new
-    array are zarr_format, chunks, shards, codecs (or filters and compressors), level, fill_value,
-    chunk_key_encoding and dimension_names. Those of any write are write_empty_chunks, durable and
-    attributes, which are added to those of an array that exists. The `mode`
-    "w" is `overwrite`; with "r+" the store must be there. With `return_stored` it returns the array
-    as the store has it.
+    By default this creates a new array, and fails if one exists. `overwrite`, `region` and
+    `append_axis` change that; give at most one of them.
 
-    With `compute=False` it returns a delayed write. As in Dask, a new array is created at once and
-    is empty until then. An array that exists is replaced only when the delayed write succeeds.
+    Parameters
+    ----------
+    arr : array_like
+        Input array.
+    url : str, path-like or store
+        A directory, a zip file, or a URL such as "s3://bucket/data.zarr". It may also be a store, a
+        group or an array of zarr-python, or a mapper of fsspec. An array of zarr-python is written
+        in place.
+    component : str, optional
+        The path of the array inside the store.
+    storage_options : dict, optional
+        Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
+        one of them, all are passed to fsspec.
+    region : tuple of slice, optional
+        Write into this part of an existing array.
+    compute : bool, default True
+        If false, return a delayed write. A new array is created at once, and is empty until the
+        write runs.
+    return_stored : bool, default False
+        Return a lazy array that reads what was written.
+    mode : {"a", "w", "w-", "r+"}, default "a"
+        "w" is the same as `overwrite=True`. With "r+", the store must exist. "a" and "w-" have no
+        further effect.
+    overwrite : bool, default False
+        Replace an existing array. The old array stays if the computation fails, and it may be the
+        source of the new one.
+    append_axis : int, optional
+        Append to an existing array along this axis.
+    **settings
+        For a new array: `zarr_format` (3 by default), `chunks` (those of the array by default),
+        `shards`, `codecs` ("zstd" by default) or else `filters` and `compressors`, `level`,
+        `fill_value`, `chunk_key_encoding` and `dimension_names`.
 
-    zarr-python writes to the stores, and with the dtypes and codecs, that the library lacks.
+        For any write: `attributes`, which are added to the existing ones; `write_empty_chunks`,
+        which also stores chunks that hold only the fill value; and `durable`, which waits until the
+        data is on disk.
+
+    Returns
+    -------
+    None, Delayed or Array
+        None by default. A delayed write if `compute` is false, and otherwise the stored array if
+        `return_stored` is true.
+
+    Notes
+    -----
+    One task writes each stored chunk or shard, so you do not have to rechunk first. Unlike Dask,
+    Tessera needs zarr-python only for stores, dtypes and codecs that it does not support. Dask does
+    not have `append_axis`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(4, chunks=2)
+    >>> x.to_zarr("series.zarr")
+    >>> (x * 10).to_zarr("series.zarr", append_axis=0)
+    >>> da.from_zarr("series.zarr").compute()
+    array([ 0,  1,  2,  3,  0, 10, 20, 30])
     """
     x: Any = arr if isinstance(arr, Objects) else asarray(arr, copy=None if compute else True)
     if mode not in ("a", "w", "w-", "r+"):
@@ -291,7 +378,26 @@ def to_zarr_group(
     attributes: Mapping[str, Any] | None = None,
     zarr_format: int | None = None,
 ) -> None:
-    """Makes a group if it is not there, and gives it `attributes` in place of those that it had."""
+    """Create a Zarr group if it does not exist, and set its attributes.
+
+    Parameters
+    ----------
+    url : str, path-like or store
+        The store, as in `to_zarr`.
+    component : str, optional
+        The path of the group inside the store. The default is the root.
+    storage_options : dict, optional
+        Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
+        one of them, all are passed to fsspec.
+    attributes : dict, optional
+        Attributes that replace those of the group. They must be convertible to JSON.
+    zarr_format : {2, 3}, optional
+        The format of a new group.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     location = _location_of(url, storage_options)
     if location is None:
         where = _zarr_python.store_of(url, storage_options, False)
@@ -303,7 +409,20 @@ def to_zarr_group(
 
 
 def consolidate_zarr(url: Any) -> None:
-    """Gathers the metadata of all that is below a group in that group. Later writes keep it true."""
+    """Collect the metadata of all members of a Zarr group in the group itself.
+
+    Readers can then list the group with one request. Later native writes of Tessera keep the
+    consolidated metadata up to date. After a write through zarr-python, call this function again.
+
+    Parameters
+    ----------
+    url : str, path-like or store
+        The group, as in `to_zarr`.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
     location = _location_of(url, None)
     if location is None:
         _zarr_python.consolidate(_zarr_python.store_of(url, None, False))

@@ -1,24 +1,49 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What programs import from dask.array.core: helpers for chunks, and all that tessera.array has."""
+"""The names of `dask.array.core`.
+
+This module has two helpers for chunks. Every public name of `tessera.array` can be imported from it
+too.
+"""
 
 from __future__ import annotations
 
 from itertools import accumulate, pairwise, product
-from typing import Any
+from typing import TYPE_CHECKING
 
 import tessera.array
-from tessera.array._chunks import Sizes, normalize_chunks
-
-__all__ = ["normalize_chunks", "slices_from_chunks"]
+from tessera.array._chunks import Sizes
+from tessera.array._chunks import normalize_chunks as normalize_chunks
 
 
 def slices_from_chunks(chunks: Sizes) -> list[tuple[slice, ...]]:
-    """Where each chunk is, in C order."""
+    """Return the region that each chunk covers.
+
+    Parameters
+    ----------
+    chunks : tuple of tuple of int
+        The lengths of the chunks along each axis, as in `Array.chunks`.
+
+    Returns
+    -------
+    list of tuple of slice
+        One index for each chunk, in C order.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.core.slices_from_chunks(((2, 1),))
+    [(slice(0, 2, None),), (slice(2, 3, None),)]
+    """
     axes = ([slice(*span) for span in pairwise([0, *accumulate(sizes)])] for sizes in chunks)
     return list(product(*axes))
 
 
-def __getattr__(name: str) -> Any:
-    if name.startswith("_"):
-        raise AttributeError(f"tessera.array.core has no {name}")
-    return getattr(tessera.array, name)
+if TYPE_CHECKING:
+    from tessera.array import *  # noqa: F403
+else:
+    __all__ = ["normalize_chunks", "slices_from_chunks"]
+
+    def __getattr__(name):
+        if name.startswith("_"):
+            raise AttributeError(f"tessera.array.core has no {name}")
+        return getattr(tessera.array, name)

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arrays with missing elements, under the names of dask.array.ma and numpy.ma."""
+"""Lazy arrays with missing elements, with the interface of `dask.array.ma` and `numpy.ma`.
+
+The `masked_` functions create a `MaskedArray`, and keep any mask that their input has. The
+operators, element-wise functions and reductions of `tessera.array` accept the result. `filled`
+converts it back to an ordinary array.
+"""
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera.array._adapt import has_mask
-from tessera.array._call import named
 from tessera.array._convert import asarray
 from tessera.array._masked import MaskedArray as MaskedArray
 from tessera.array._masked import da
@@ -30,7 +34,39 @@ def masked_array(
     keep_mask: bool = True,
     copy: bool = False,
 ) -> MaskedArray:
-    """`data` without the elements where `mask`, which has its shape or one element, is true."""
+    """Create a masked array from elements and a mask.
+
+    Parameters
+    ----------
+    data : array_like
+        The elements. They may already have a mask.
+    mask : array_like of bool, default False
+        True where an element is missing. It has the shape of `data`, or a single element.
+    fill_value : scalar, optional
+        The value that `filled` uses by default.
+    dtype : dtype, optional
+        Dtype to which the elements are cast.
+    keep_mask : bool, default True
+        Combine `mask` with the mask of `data`, instead of replacing that.
+    copy : bool, default False
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+
+    Notes
+    -----
+    NumPy's other keywords, such as `hard_mask`, are not supported; Dask accepts them.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.ma.masked_array(da.arange(3), mask=[False, True, False])
+    >>> print((x + 10).compute())
+    [10 -- 12]
+    """
     x, hidden = _masked(data), asarray(filled(mask, True), bool)
     if hidden.size == 1:
         hidden = hidden.reshape(())
@@ -47,7 +83,29 @@ array = masked_array
 
 
 def masked_where(condition: Any, a: Any, copy: bool = True) -> MaskedArray:
-    """`a` without the elements where a condition holds."""
+    """Mask the elements where a condition is true.
+
+    Parameters
+    ----------
+    condition : array_like of bool
+        An array with the shape of `a`, or a scalar.
+    a : array_like
+        Input array.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(4)
+    >>> print(da.ma.masked_where(x % 2 == 1, x).compute())
+    [0 -- 2 --]
+    """
     if da.shape(condition) not in ((), da.shape(a)):
         raise IndexError(
             f"masked_where: a condition of {da.shape(condition)} for elements of {da.shape(a)}"
@@ -55,33 +113,149 @@ def masked_where(condition: Any, a: Any, copy: bool = True) -> MaskedArray:
     return masked_array(a, condition)
 
 
-def _comparing(relation: str) -> Any:
-    def function(x: Any, value: Any, copy: bool = True) -> Any:
-        return masked_where(getattr(da, relation)(x, value), x)
+def masked_greater(x: Any, value: Any, copy: bool = True) -> MaskedArray:
+    """Mask the elements that are greater than a value.
 
-    return named(
-        function,
-        f"masked_{relation}",
-        f"`x` without the elements for which {relation}(x, value) holds.",
-    )
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    value : scalar or array_like
+        The value to compare with.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
+    return masked_where(da.greater(x, value), x)
 
 
-masked_greater = _comparing("greater")
-masked_greater_equal = _comparing("greater_equal")
-masked_less = _comparing("less")
-masked_less_equal = _comparing("less_equal")
-masked_not_equal = _comparing("not_equal")
+def masked_greater_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
+    """Mask the elements that are greater than or equal to a value.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    value : scalar or array_like
+        The value to compare with.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
+    return masked_where(da.greater_equal(x, value), x)
+
+
+def masked_less(x: Any, value: Any, copy: bool = True) -> MaskedArray:
+    """Mask the elements that are less than a value.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    value : scalar or array_like
+        The value to compare with.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
+    return masked_where(da.less(x, value), x)
+
+
+def masked_less_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
+    """Mask the elements that are less than or equal to a value.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    value : scalar or array_like
+        The value to compare with.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
+    return masked_where(da.less_equal(x, value), x)
+
+
+def masked_not_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
+    """Mask the elements that differ from a value.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    value : scalar or array_like
+        The value to compare with.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
+    return masked_where(da.not_equal(x, value), x)
 
 
 def masked_equal(a: Any, value: Any, copy: bool = True) -> MaskedArray:
-    """`a` without the elements that are `value`, which is its fill value."""
+    """Mask the elements that are equal to a value.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    value : scalar
+        The value to mask. It becomes the fill value.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
     return masked_array(a, da.equal(a, value), value)
 
 
 def masked_values(
     x: Any, value: Any, rtol: float = 1e-5, atol: float = 1e-8, shrink: bool = True
 ) -> MaskedArray:
-    """As masked_equal(), but floats need only be close."""
+    """Mask the elements that are close to a value, or equal to it if they are not floats.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    value : scalar
+        The value to mask. It becomes the fill value.
+    rtol : float, default 1e-05
+        Relative tolerance, as in `isclose`.
+    atol : float, default 1e-08
+        Absolute tolerance, as in `isclose`.
+    shrink : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
     data = getdata(x)
     return masked_array(
         x, da.isclose(data, value, rtol, atol) if data.dtype.kind == "f" else data == value, value
@@ -89,28 +263,109 @@ def masked_values(
 
 
 def masked_inside(x: Any, v1: Any, v2: Any, copy: bool = True) -> MaskedArray:
-    """`x` without the elements from one value to another."""
+    """Mask the elements that lie in a closed interval.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    v1, v2 : scalar
+        The ends of the interval, in either order.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
     return masked_array(x, (getdata(x) >= min(v1, v2)) & (getdata(x) <= max(v1, v2)))
 
 
 def masked_outside(x: Any, v1: Any, v2: Any, copy: bool = True) -> MaskedArray:
-    """`x` without the elements beyond two values."""
+    """Mask the elements that lie outside a closed interval.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    v1, v2 : scalar
+        The ends of the interval, in either order.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
     return masked_array(x, (getdata(x) < min(v1, v2)) | (getdata(x) > max(v1, v2)))
 
 
 def masked_invalid(a: Any, copy: bool = True) -> MaskedArray:
-    """`a` without NaN and infinities."""
+    """Mask NaN and infinities.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    copy : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> float(da.ma.masked_invalid(da.asarray([1, da.nan, 3, da.inf])).mean())
+    2.0
+    """
     return masked_array(a, ~da.isfinite(getdata(a)))
 
 
 def fix_invalid(a: Any, fill_value: Any = None) -> MaskedArray:
-    """The same, with a value in their place under the mask."""
+    """Mask NaN and infinities, and replace them in the underlying data.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    fill_value : scalar, optional
+        The replacement. The default is the fill value of `a`.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
     x = masked_invalid(a)
     return x.like(x.like(x.data, ~da.isfinite(x.data)).filled(fill_value), x.mask)
 
 
 def filled(a: Any, fill_value: Any = None) -> Any:
-    """An array without a mask, with a value in the place of what is missing."""
+    """Replace the missing elements by a value.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    fill_value : scalar, optional
+        The replacement. The default is the fill value of `a`.
+
+    Returns
+    -------
+    Array
+        An array without a mask. An input without a mask is unchanged.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.ma.filled(da.ma.masked_greater(da.arange(4), 1), -1).compute()
+    array([ 0,  1, -1, -1])
+    """
     if is_recorded(a):
         return with_fallback(a, filled, (a, fill_value))
     return (
@@ -119,25 +374,72 @@ def filled(a: Any, fill_value: Any = None) -> Any:
 
 
 def getdata(a: Any) -> Any:
-    """All elements, also those under the mask."""
+    """Return all elements of an array, including those under the mask.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+
+    Returns
+    -------
+    Array
+        An array without a mask.
+    """
     return with_fallback(a, getdata, (a,)) if is_recorded(a) else _masked(a).data
 
 
 def getmaskarray(a: Any) -> Any:
-    """Whether each element is missing."""
+    """Return True where an element is missing.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+
+    Returns
+    -------
+    Array
+        A boolean array with the shape of `a`. It is all false if `a` has no mask.
+    """
     if is_recorded(a):  # a function may return a mask that it has not declared, so it has to run
         return with_fallback((a != a) & False, getmaskarray, (a,))
     return _masked(a).mask
 
 
 def set_fill_value(a: Any, fill_value: Any) -> None:
-    """Changes the fill value of `a`, if it has a mask."""
+    """Change the fill value of a masked array in place.
+
+    Parameters
+    ----------
+    a : MaskedArray
+        The array to change. Any other object is left unchanged.
+    fill_value : scalar
+        The new fill value.
+    """
     if isinstance(a, MaskedArray):
         a.fill_value = fill_value
 
 
 def count(a: Any, axis: Axis = None, keepdims: bool = False, split_every: Any = None) -> Any:
-    """How many elements are there."""
+    """Count the elements that are not missing along the given axes.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    split_every : int or dict, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        The counts.
+    """
     if is_recorded(a):
         return (~getmaskarray(a)).sum(axis, keepdims=keepdims)
     return _masked(a).count(axis, keepdims)
@@ -146,7 +448,29 @@ def count(a: Any, axis: Axis = None, keepdims: bool = False, split_every: Any = 
 def average(
     a: Any, axis: Axis = None, weights: Any = None, returned: bool = False, keepdims: bool = False
 ) -> Any:
-    """The weighted mean of the elements that are there, and if `returned` the sum of their weights."""
+    """Return the weighted mean of the elements that are not missing.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    weights : array_like, optional
+        Weights with the shape of `a`, or of the axes in `axis`. A masked weight counts as 0.
+    returned : bool, default False
+        Also return the sum of the weights.
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+
+    Returns
+    -------
+    average : MaskedArray
+        The means, which are masked where the weights add up to zero.
+    sum_of_weights : Array
+        The total weight of the elements that are not missing. Returned only if `returned` is true.
+        Without `weights`, Dask counts the missing elements too.
+    """
     x, each = _masked(a), None if weights is None else filled(weights, 0)
     mean, total = da.average(x.data, axis, each, True, keepdims, where=~x.mask)
     made = x.like(mean, total == 0)
@@ -154,27 +478,82 @@ def average(
 
 
 def nonzero(a: Any) -> Any:
-    """The indices of the elements that are there and not 0."""
+    """Return the indices of the elements that are neither zero nor missing.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+
+    Returns
+    -------
+    tuple of Array
+        One array of indices for each axis.
+    """
     return da.nonzero(filled(a, 0))
 
 
 def where(condition: Any, x: Any = None, y: Any = None) -> Any:
-    """The element of `x` or of `y`; it is missing if that or the condition is."""
+    """Choose each element from one of two arrays, according to a condition.
+
+    Parameters
+    ----------
+    condition : array_like of bool
+        Where this is true, the result has the element of `x`, and elsewhere that of `y`.
+    x, y : array_like, optional
+        The values to choose from. Give both or neither.
+
+    Returns
+    -------
+    MaskedArray or tuple of Array
+        The chosen elements, which are masked where they or the condition are. Without `x` and `y`,
+        the result of `nonzero(condition)`.
+    """
     return da.where(_masked(condition), x, y)
 
 
 def ones_like(a: Any, **options: Any) -> MaskedArray:
-    """Ones with the mask of `a`."""
+    """Return an array of ones with the shape, dtype and mask of another.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    **options
+        Options of the function of the same name in `tessera.array`, such as `dtype`.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
     return _masked(a).like(da.ones_like(getdata(a), **options), getmaskarray(a))
 
 
 def zeros_like(a: Any, **options: Any) -> MaskedArray:
-    """Zeros with the mask of `a`."""
+    """Return an array of zeros with the shape, dtype and mask of another.
+
+    `empty_like` is another name for this function.
+
+    Parameters
+    ----------
+    a : array_like
+        Input array.
+    **options
+        Options of the function of the same name in `tessera.array`, such as `dtype`.
+
+    Returns
+    -------
+    MaskedArray
+        The masked array.
+    """
     return _masked(a).like(da.zeros_like(getdata(a), **options), getmaskarray(a))
 
 
 empty_like = zeros_like
 
 
-def __getattr__(name: str) -> Any:
-    raise attribute_error("tessera.array.ma", name, globals())
+if not TYPE_CHECKING:  # so that type checkers report misspelt names
+
+    def __getattr__(name):
+        raise attribute_error("tessera.array.ma", name, globals())

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Chunks with their neighbours around them.
+"""Operations on chunks that are extended by elements of their neighbours.
 
-A depth is a number, or a pair for the two sides; a boundary is "none", "reflect", "periodic",
-"nearest" or a number. Either is one for all axes, a tuple, or a dict by axes.
+`map_overlap` applies a stencil or a filter in one call. `overlap` and `trim_overlap` are its first
+and last steps. The names are those of `dask.array.overlap`.
 """
 
 from __future__ import annotations
@@ -24,7 +24,6 @@ from tessera.array._elementwise import where
 from tessera.array._encoded import time_scalar
 from tessera.array._map_blocks import from_the_last, map_blocks, result_cuts
 from tessera.array._marshal import apply, pass_on, type_of
-from tessera.array._methods import method
 from tessera.array._scan import push as push
 from tessera.array._window import sliding_window_view as sliding_window_view
 
@@ -142,8 +141,37 @@ def _trimmed(x: Array, margins: list[Margins]) -> Array:
 
 
 def overlap(x: Any, depth: Any, boundary: Any, *, allow_rechunk: bool = True) -> Array:
-    """`x` with each chunk widened by its neighbours. Chunks below the depth are joined first, so
-    that trim_overlap() can tell what was added."""
+    """Extend each chunk by elements of its neighbours.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    depth : int, tuple or dict
+        How many neighbouring elements to add on each side of a chunk: one number for all axes, a
+        tuple with an entry for each axis, or a dict that maps axes to entries. An entry is a number
+        or a pair `(before, after)`.
+    boundary : str, scalar, tuple or dict
+        What lies beyond the edges of the array, for all axes or for each: "none" or None for
+        nothing, "reflect" for a mirror image that includes the edge element, "periodic" for the
+        other end, "nearest" for the edge element, or a constant.
+    allow_rechunk : bool, default True
+        Merge chunks that are shorter than the depth first. If false, such chunks raise ValueError.
+
+    Returns
+    -------
+    Array
+        An array with larger chunks, which repeat the elements near their boundaries.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.overlap.overlap(da.arange(6, chunks=3), depth=1, boundary="periodic")
+    >>> x.compute()
+    array([5, 0, 1, 2, 3, 2, 3, 4, 5, 0])
+    >>> da.overlap.trim_overlap(x, depth=1, boundary="periodic").compute()
+    array([0, 1, 2, 3, 4, 5])
+    """
     a = with_mask(x)
     halos = _halos(a.ndim, depth, boundary)
     chunks = tuple(map(_at_least, (max(1, *halo[:2]) for halo in halos), a.chunks))
@@ -156,12 +184,44 @@ def overlap(x: Any, depth: Any, boundary: Any, *, allow_rechunk: bool = True) ->
 
 
 def trim_overlap(x: Array, depth: Any, boundary: Any = None) -> Array:
-    """`x` without what overlap() added."""
+    """Remove from each chunk the elements that `overlap` added.
+
+    Parameters
+    ----------
+    x : Array
+        An array with extended chunks.
+    depth : int, tuple or dict
+        The depth that was passed to `overlap`.
+    boundary : str, scalar, tuple or dict, optional
+        The boundary that was passed to `overlap`. With None or "none", the outer edges of the array
+        are not trimmed.
+
+    Returns
+    -------
+    Array
+        The trimmed array.
+    """
     return _trimmed(x, list(map(_margins, x.chunks, _halos(x.ndim, depth, boundary))))
 
 
 def trim_internal(x: Array, axes: Any, boundary: Any = None) -> Array:
-    """The same, under its other name."""
+    """Remove from each chunk the elements that `overlap` added, as `trim_overlap` does.
+
+    Parameters
+    ----------
+    x : Array
+        An array with extended chunks.
+    axes : int, tuple or dict
+        The depth that was passed to `overlap`.
+    boundary : str, scalar, tuple or dict, optional
+        The boundary that was passed to `overlap`. With None or "none", the outer edges of the array
+        are not trimmed.
+
+    Returns
+    -------
+    Array
+        The trimmed array.
+    """
     return trim_overlap(x, axes, boundary)
 
 
@@ -181,10 +241,57 @@ def map_overlap(
     allow_rechunk: bool = True,
     **kwargs: Any,
 ) -> Array:
-    """map_blocks() on chunks with their neighbours, which are trimmed off the results again.
+    """Apply a function to each chunk together with elements of its neighbours.
 
-    A list of depths or boundaries has one for each array. The depth may be more than a chunk has.
-    Without `trim` the function drops the neighbours itself, or `chunks` tells what it makes.
+    Use this function for stencils and filters, whose result at one position depends on nearby
+    elements.
+
+    Parameters
+    ----------
+    func : callable
+        Called with one extended NumPy chunk of each array. It returns an array of the same shape,
+        unless you declare another.
+    *args : Array
+        The input arrays. Pass any other arguments of `func` by keyword.
+    depth : int, tuple or dict, optional
+        How many neighbouring elements to add on each side of a chunk: one number for all axes, a
+        tuple with an entry for each axis, or a dict that maps axes to entries. An entry is a number
+        or a pair `(before, after)`. A list has one depth for each array. The default is 0.
+    boundary : str, scalar, tuple or dict, optional
+        What lies beyond the edges of the array, for all axes or for each: "none" or None for
+        nothing, "reflect" for a mirror image that includes the edge element, "periodic" for the
+        other end, "nearest" for the edge element, or a constant. A list has one boundary for each
+        array.
+    trim : bool, default True
+        Remove the added elements from each result. Pass False if `func` removes them itself, or
+        declare the shape of its results with `chunks`.
+    align_arrays : bool, default True
+        Rechunk the inputs first, so that they have the same chunk boundaries.
+    allow_rechunk : bool, default True
+        Accepted for compatibility with Dask, and ignored.
+    **kwargs
+        Options of `map_blocks`, such as `dtype`, `chunks` and `drop_axis`. Other keywords are
+        passed to `func`.
+
+    Returns
+    -------
+    Array
+        The array whose chunks are the trimmed results of `func`.
+
+    Notes
+    -----
+    The depth may exceed the length of a chunk, and the chunks stay as they are. Dask rechunks the
+    array in that case.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> def neighbour_sum(block):
+    ...     return np.roll(block, 1) + np.roll(block, -1)
+    >>> x = da.arange(6, chunks=3)
+    >>> da.map_overlap(neighbour_sum, x, depth=1, boundary=0).compute()
+    array([1, 2, 4, 6, 8, 4])
     """
     if not callable(func) or not args or not all(map(is_array, args)):
         raise TypeError("map_overlap: it takes a function, then arrays; all else goes by keywords")
@@ -210,16 +317,3 @@ def map_overlap(
             if x.numblocks[label] > len(margins.get(label, ())):
                 margins[label] = _margins(x.chunks[label], own_halos[label])
     return _trimmed(made, [margins.get(axis, [(0, 0)] * len(kept[axis])) for axis in kept])
-
-
-@method
-def _map_overlap(
-    x: Array,
-    func: Callable[..., Any],
-    depth: Any,
-    boundary: Any = None,
-    trim: bool = True,
-    **kwargs: Any,
-) -> Array:
-    """`func` of each chunk with its neighbours: map_overlap(func, x, …)."""
-    return map_overlap(func, x, depth=depth, boundary=boundary, trim=trim, **kwargs)
