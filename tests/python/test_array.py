@@ -94,7 +94,7 @@ def test_numpy_finds_the_functions():
     check(DATA - x, DATA - DATA, exact=True)
     check(np.float32(2) * x, 2 * DATA, exact=True)
     np.testing.assert_array_equal(np.asarray(x), DATA)
-    with pytest.raises(TypeError, match=r"numpy\.roots is not there"):
+    with pytest.raises(TypeError, match=r"numpy\.roots is not implemented"):
         np.roots(x)
 
 
@@ -116,7 +116,7 @@ def test_an_error_tells_the_line_of_the_program():
 
 def test_what_is_missing_names_the_nearest():
     x = make()
-    with pytest.raises(AttributeError, match="no from_tiledb; the nearest: from_array"):
+    with pytest.raises(AttributeError, match="no from_tiledb; use from_array"):
         da.from_tiledb(x)
     with pytest.raises(AttributeError, match="did you mean zeros"):
         da.zerows(3)
@@ -149,7 +149,7 @@ def test_memory_is_shared_where_it_can_be():
     assert (float(shared[0]), float(own[0])) == (5, 0)
     assert da.asarray(np.zeros(0), copy=False).shape == (0,)
     for given, dtype in (([1, 2], None), (data, "float32")):
-        with pytest.raises(ValueError, match="not possible without copy"):
+        with pytest.raises(ValueError, match=r"cannot convert .* without a copy"):
             da.asarray(given, dtype, copy=False)
 
 
@@ -179,7 +179,7 @@ def test_blocks_are_chunks():
 def test_masks_are_refused():
     x = make()
     for value in (np.ma.masked, np.ma.masked_all(5)):
-        with pytest.raises(NotImplementedError, match="no masks"):
+        with pytest.raises(NotImplementedError, match="does not support masked arrays"):
             x[0, 0] = value
 
 

@@ -140,7 +140,7 @@ def test_masks_survive_lists_and_generators():
     alike(da.array([want, [5, 6, 7, 8]]), np.ma.array([want, [5, 6, 7, 8]], fill_value=2))
     alike(da.asarray(x, float), want.astype(float))
     alike(da.stack([x, x], dtype=float), np.ma.array([want, want], float, fill_value=2))
-    with pytest.raises(NotImplementedError, match="no masks"):
+    with pytest.raises(NotImplementedError, match="does not support masked arrays"):
         da.sort([want, want])
 
 
@@ -151,5 +151,5 @@ def test_a_masked_array_with_nothing_masked_stays_one_and_works_as_a_plain_one()
     alike(da.ones(3) / want, 1 / want)
     same(da.sort(x + 1).compute(), [0, 1, 5])
     same(x.map_blocks(np.negative).compute(), [-4, 0, 1])
-    with pytest.raises(NotImplementedError, match="no masks"):
+    with pytest.raises(NotImplementedError, match="does not support masked arrays"):
         da.sort(da.ma.masked_less(x, 0))

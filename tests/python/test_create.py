@@ -45,5 +45,5 @@ def test_sizes_may_be_whole_floats():
     assert da.random.normal(size=(1e2, np.float32(2)), chunks=(5e1, 1)).numblocks == (2, 2)
     assert da.linspace(0, 1, 5.0).compute().tolist() == [0, 0.25, 0.5, 0.75, 1]
     assert da.eye(3.0).shape == da.tri(3.0).shape == da.ones(9).reshape(3.0, 3.0).shape == (3, 3)
-    with pytest.raises(ValueError, match=r"2\.5 is no whole number"):
+    with pytest.raises(ValueError, match=r"2\.5 is not a whole number"):
         da.ones(2.5)

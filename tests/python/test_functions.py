@@ -137,11 +137,11 @@ def test_options_and_methods_of_ufuncs():
     [
         (TypeError, "ldexp.*float64", lambda: da.ldexp([1.0], [1.0])),
         (ValueError, "select.*is empty", lambda: da.select([], [])),
-        (ValueError, "select: 1 conditions", lambda: da.select([True], [1, 2])),
+        (ValueError, "select: got 1 conditions", lambda: da.select([True], [1, 2])),
         (TypeError, "select.*bool", lambda: da.select([[1]], [1])),
-        (ValueError, "piecewise: 1 conditions", lambda: da.piecewise([1], [[True]], [1, 2, 3])),
+        (ValueError, "piecewise: got 1 conditions", lambda: da.piecewise([1], [[True]], [1, 2, 3])),
         (ValueError, "choose.*none of the", lambda: da.choose([0, -1], [1, 2]).compute()),
-        (ValueError, "choose.*no mode", lambda: da.choose([0], [1], mode="any")),
+        (ValueError, "choose: mode must be one of", lambda: da.choose([0], [1], mode="any")),
     ],
 )
 def test_mistakes_are_named(error, text, call):

@@ -120,7 +120,7 @@ def test_every_mode_pads_as_numpys(mode, options):
 @pytest.mark.parametrize(
     ("text", "make"),
     [
-        ("concatenate: there is no array", lambda x: da.concatenate([])),
+        ("concatenate: at least one array", lambda x: da.concatenate([])),
         (r"concatenate: \(3, 4\).* array 1 is \(4, 3\)", lambda x: da.concatenate([x, x.T])),
         ("stack: axis 3", lambda x: da.stack([x], 3)),
         ("block: .*depths", lambda x: da.block([x, [x]])),

@@ -88,13 +88,13 @@ def test_no_mask_is_lost_in_silence():
         lambda x: da.take(x.data, x),
         lambda x: da.apply_gufunc(np.add, "(),()->()", x.data, x),
     ):
-        with pytest.raises(NotImplementedError, match="no masks"):
+        with pytest.raises(NotImplementedError, match="does not support masked arrays"):
             function(x)
-    with pytest.raises(np.ma.MaskError, match=r"a mask of \(3,\)"):
+    with pytest.raises(np.ma.MaskError, match=r"the mask has the shape \(3,\)"):
         da.ma.masked_array(x, [1, 0, 0])
     with pytest.raises(IndexError, match="masked_where"):
         da.ma.masked_where([1, 0], x)
-    with pytest.raises(TypeError, match="no fill value"):
+    with pytest.raises(TypeError, match="not a valid fill value"):
         da.ma.set_fill_value(x, 1e30)
-    with pytest.raises(TypeError, match="no out="):
+    with pytest.raises(TypeError, match="out= cannot be used"):
         da.add(x, 1, out=x.data)

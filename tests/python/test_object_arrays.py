@@ -223,7 +223,7 @@ def test_mistakes_raise():
     x = da.from_array(PARTS, 2)
     with pytest.raises(IndexError):
         x[5]
-    with pytest.raises(ValueError, match="sizes"):
+    with pytest.raises(ValueError, match="different lengths"):
         x + x.T
     with pytest.raises(ValueError, match="chunk of shape"):
         x.map_blocks(np.ravel, dtype=object).compute()

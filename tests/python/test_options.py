@@ -36,9 +36,9 @@ def test_result_goes_into_an_array():
 
 
 def test_what_does_not_fit_is_an_error():
-    with pytest.raises(ValueError, match=r"add: a result of \(3, 4\) into an array of \(4,\)"):
+    with pytest.raises(ValueError, match=r"add: .* shape \(3, 4\), but out= .* \(4,\)"):
         da.add(make(), 1, out=da.zeros(4))
-    with pytest.raises(TypeError, match="float64 into an array of int64"):
+    with pytest.raises(TypeError, match="from float64 to int64"):
         da.sqrt(make(), out=make())
     with pytest.raises(TypeError, match="not ndarray"):
         np.add(make(), 1, out=np.zeros((3, 4)))

@@ -25,7 +25,7 @@ def test_a_function_runs_over_axes_in_turn():
     for axes in (1, (0, -1), [2, 1]):
         got, want = da.apply_over_axes(da.sum, x, axes), np.apply_over_axes(np.sum, data, axes)
         np.testing.assert_array_equal(got.compute(), want)
-    with pytest.raises(ValueError, match="lost more than one axis"):
+    with pytest.raises(ValueError, match="must keep all axes or remove one"):
         da.apply_over_axes(lambda part, axis: part.sum(), x, 0)
 
 

@@ -65,7 +65,7 @@ def test_samples_that_say_nothing_and_mistakes():
         assert np.isnan(test.pvalue.compute())
     with pytest.raises(ValueError, match="contains NaN"):
         stats.skew([1, np.nan], nan_policy="raise")
-    with pytest.raises(ValueError, match="lambda_ is one of"):
+    with pytest.raises(ValueError, match="lambda_ must be one of"):
         stats.power_divergence(COUNTS, lambda_="none")
     with pytest.raises(TypeError, match="two samples"):
         stats.f_oneway(A)

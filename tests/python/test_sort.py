@@ -152,9 +152,9 @@ def test_options_of_sets():
     ("call", "error", "words"),
     [
         (lambda x: da.sort(x, 2), np.exceptions.AxisError, "sort"),
-        (lambda x: da.sort(x, order="a"), ValueError, "no fields"),
+        (lambda x: da.sort(x, order="a"), ValueError, "order= is not supported"),
         (lambda x: da.partition(x, 4), IndexError, "no place 4"),
-        (lambda x: da.lexsort([]), TypeError, "no keys"),
+        (lambda x: da.lexsort([]), TypeError, "at least one key"),
         (lambda x: da.lexsort([x, x.T]), ValueError, r"\(4, 3\), not \(3, 4\)"),
         (lambda x: da.searchsorted(x, 1), ValueError, "one axis"),
         (lambda x: da.searchsorted(x[0], 1, "up"), ValueError, "side"),

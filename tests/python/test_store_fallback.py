@@ -204,7 +204,7 @@ def test_netcdf_3_in_a_file_object_is_read_in_parts(tmp_path, kind, dtypes):
         equal(x[3, 5:9, ::2], cast(a, dtype)[3, 5:9, ::2])
         assert file.count < 2 * 2**16
         equal(x, cast(a, dtype))
-    with pytest.raises(ValueError, match="cut off"):
+    with pytest.raises(ValueError, match="truncated"):
         da.from_hdf5(io.BytesIO(path.read_bytes()[:-999]), dtypes[-1]).compute()
     for end in range(4, 100, 7):
         with pytest.raises(ValueError, match="damaged"):

@@ -337,7 +337,7 @@ def test_what_is_not_known_is_refused_by_name(tmp_path, fields, words):
         (A, "g/a", {"append_axis": 2}, "no axis 2"),
         (A.T, "g/a", {"append_axis": 0}, "does not fit"),
         (A / 2, "g/a", {"append_axis": 0}, "does not hold"),
-        (A, "g/a", {"region": np.s_[1:]}, "no region"),
+        (A, "g/a", {"region": np.s_[1:]}, "the region .* must have the shape"),
         (A, "b", {"chunks": 3, "shards": 4}, "multiple"),
         (A, "b", {"codecs": "rar"}, "no compressor 'rar'"),
         (A, "g/a", {"codecs": "gzip", "level": 50, "overwrite": True}, "cannot encode"),

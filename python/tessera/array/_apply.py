@@ -82,11 +82,14 @@ def reinterpreted(x: Array, dtype: np.dtype[Any]) -> Array:
     if dtype.kind == "b":  # kernels rely on truths that are 0 or 1
         return reinterpreted(x, np.dtype("uint8")).astype(bool)
     if not dtype.isnative:
-        raise TypeError(f"view: elements have this machine's order of bytes, and {dtype} has not")
+        raise TypeError(f"view: {dtype} does not have the native byte order")
     if dtype.itemsize == x.itemsize:
         return pass_on(x, (dtype, x.chunks))
     if x.ndim == 0 or x.shape[-1] * x.itemsize % dtype.itemsize != 0:
-        raise ValueError(f"view: rows of {x.shape} of {x.dtype} are no whole number of {dtype}")
+        raise ValueError(
+            f"view: cannot view an array of shape {x.shape} and dtype {x.dtype} as {dtype}, "
+            "because the size of its last axis in bytes is not a multiple of the new item size"
+        )
     if any(size * x.itemsize % dtype.itemsize for size in x.chunks[-1]):
         x = x.rechunk({-1: x.chunksize[-1] + -x.chunksize[-1] % (dtype.itemsize // x.itemsize)})
     last = tuple(size * x.itemsize // dtype.itemsize for size in x.chunks[-1])
@@ -117,8 +120,8 @@ def tried(name: str, keyword: str, attempt: Callable[[], Any]) -> Any:
             return attempt()
     except Exception as error:
         raise ValueError(
-            f"{name}: the function was tried on a sample to find its dtype, and raised "
-            f"{error!r}; {keyword}= tells the dtype instead"
+            f"{name}: the function raised {error!r} when it was called on a sample to infer its "
+            f"dtype; pass {keyword}= to skip this call"
         ) from error
 
 

@@ -110,7 +110,7 @@ class Array(_core.Array, metaclass=_ArrayType):
     @_meta.setter
     def _meta(self, meta: Any) -> None:
         if not isinstance(meta, (np.ndarray, np.generic)):
-            raise TypeError(f"_meta: chunks are NumPy arrays, not {type(meta).__name__}")
+            raise TypeError(f"_meta: chunks must be NumPy arrays, not {type(meta).__name__}")
         if meta.dtype != self.dtype:  # Dask takes the dtype of an array from here
             _core.replace(self, self.astype(meta.dtype))
         self._assigned_meta = meta
@@ -234,7 +234,9 @@ class Array(_core.Array, metaclass=_ArrayType):
 
     def __array__(self, dtype: DTypeLike | None = None, copy: bool | None = None) -> NDArray[Any]:
         if copy is False:
-            raise ValueError("the elements are computed, so they are new memory always")
+            raise ValueError(
+                "copy=False is not possible, because computing an array always allocates new memory"
+            )
         return np.asarray(self.compute(), dtype)
 
     def __getitem__(self, key: Any) -> Array:
@@ -292,13 +294,16 @@ class Array(_core.Array, metaclass=_ArrayType):
 
     def _scalar(self, kind: type) -> Any:
         if self.size != 1:
-            raise TypeError(f"{kind.__name__}() needs an array of one element, not of {self.shape}")
+            raise TypeError(
+                f"{kind.__name__}() needs an array of one element, not one of shape {self.shape}"
+            )
         return kind(np.asarray(self.compute()).item())
 
     def __bool__(self) -> bool:
         if self.size != 1:
             raise ValueError(
-                f"the truth of an array of {self.shape} is ambiguous: use any() or all()"
+                f"the truth value of an array of shape {self.shape} is ambiguous; use any() or "
+                "all()"
             )
         return bool(self._scalar(bool))
 
@@ -313,7 +318,7 @@ class Array(_core.Array, metaclass=_ArrayType):
 
     def __index__(self) -> int:
         if self.dtype.kind not in "iu":
-            raise TypeError(f"an array of {self.dtype} is no index")
+            raise TypeError(f"an array of {self.dtype} cannot be used as an integer index")
         return int(self)
 
     def __dlpack__(

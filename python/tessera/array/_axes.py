@@ -146,7 +146,7 @@ def moveaxis(a: Any, source: Axes, destination: Axes) -> Array:
     taken = axes_of(source, x.ndim, "moveaxis") or ()
     places = axes_of(destination, x.ndim, "moveaxis") or ()
     if len(taken) != len(places):
-        raise ValueError("moveaxis: as many axes are to be moved as there are places")
+        raise ValueError("moveaxis: source and destination must have the same number of axes")
     order = [i for i in range(x.ndim) if i not in {j % x.ndim for j in taken}]
     for place, i in sorted((p % x.ndim, i % x.ndim) for p, i in zip(places, taken, strict=True)):
         order.insert(place, i)

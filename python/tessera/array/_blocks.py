@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 def _take(x: Array, axis: int, part: Any) -> Array:
     """The chunks of one axis that `part` names."""
     if part is None:
-        raise ValueError("x.blocks[…]: there is no chunk None or np.newaxis")
+        raise ValueError("x.blocks[…]: None and np.newaxis are not valid chunk indices")
     try:
         chosen = np.atleast_1d(np.arange(x.numblocks[axis])[part])
     except IndexError:
@@ -57,7 +57,9 @@ class Blocks:
         if gaps:
             parts[gaps[0] : gaps[0] + 1] = [slice(None)] * (x.ndim + 1 - len(parts))
         if len(parts) > x.ndim:
-            raise IndexError(f"x.blocks[…]: {len(parts)} numbers for {x.ndim} axes")
+            raise IndexError(
+                f"x.blocks[…]: got {len(parts)} indices for an array with {x.ndim} axes"
+            )
         for axis, part in enumerate(parts):
             x = _take(x, axis, part)
         return x

@@ -66,7 +66,9 @@ def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tu
     if sum(one) == 1:
         return other
     if sum(one) != sum(other):
-        raise ValueError(f"the axis {label!r} has the sizes {sum(one)} and {sum(other)}")
+        raise ValueError(
+            f"the axes with the label {label!r} have different lengths, {sum(one)} and {sum(other)}"
+        )
     ends = sorted({0, *accumulate(one), *accumulate(other)})
     return tuple(end - start for start, end in pairwise(ends)) or (0,)
 
@@ -98,7 +100,7 @@ def finest_cuts(inputs: Sequence[Labelled]) -> Cuts:
 def _labelled(name: str, args: Sequence[Any]) -> dict[int, Labelled]:
     """The arrays among pairs of a value and its labels or None, by the number of the pair."""
     if len(args) % 2 != 0:
-        raise ValueError(f"{name}: each argument is followed by its index, or by None")
+        raise ValueError(f"{name}: each argument must be followed by its index, or by None")
     pairs = enumerate(zip(args[::2], args[1::2], strict=True))
     found = {i: (with_mask(x), tuple(labels)) for i, (x, labels) in pairs if labels is not None}
     for x, labels in found.values():
@@ -165,7 +167,10 @@ def apply_by_labels(
     views, places = [], []
     for x, labels in inputs:
         if len(set(labels)) != len(labels):
-            raise NotImplementedError(f"blockwise: {labels} repeats a label; diagonal() takes that")
+            raise NotImplementedError(
+                f"blockwise: the index {labels} repeats a label, which is not supported; use "
+                "diagonal() first"
+            )
         own = [loop.index(label) for label in labels]
         whole = x.rechunk([None if label in kept else -1 for label in labels])
         turned = whole.transpose(sorted(range(x.ndim), key=own.__getitem__))
@@ -203,7 +208,7 @@ def adjusted(name: str, sizes: tuple[int, ...], change: Any) -> tuple[int, ...]:
     found = tuple(change) if isinstance(change, Sequence) else (change,) * len(sizes)
     if len(found) != len(sizes):
         raise ValueError(
-            f"{name}: {len(found)} chunks are declared of an axis that has {len(sizes)}"
+            f"{name}: {len(found)} chunks were declared for an axis that has {len(sizes)}"
         )
     return found
 

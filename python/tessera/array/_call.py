@@ -23,7 +23,7 @@ make: Makers = _core.routines
 def number_of(what: str, name: object, names: Sequence[object]) -> int:
     """The value of an enum of the library whose members have `names` in Python."""
     if name not in names:
-        raise ValueError(f"{what} is one of {', '.join(map(repr, names))}, not {name!r}")
+        raise ValueError(f"{what} must be one of {', '.join(map(repr, names))}, not {name!r}")
     return names.index(name)
 
 

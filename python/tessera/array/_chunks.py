@@ -52,7 +52,7 @@ def sizes_of(size: Any) -> tuple[int, ...]:
 def _bytes_of(text: str) -> int:
     match = re.fullmatch(r"([\d.]+)\s*([kmg]?i?)b?", text.strip().lower())
     if match is None:
-        raise ValueError(f"chunks: {text!r} is neither 'auto' nor a number of bytes as '16MiB'")
+        raise ValueError(f"chunks: {text!r} is neither 'auto' nor a size such as '16MiB'")
     return int(float(match[1]) * UNITS[match[2]])
 
 
@@ -78,7 +78,7 @@ def _whole(number: Any, what: str = "chunks") -> int:
     if not isinstance(number, (float, np.floating)):
         return operator.index(number)
     if not float(number).is_integer():
-        raise ValueError(f"{what}: {number} is no whole number")
+        raise ValueError(f"{what}: {number} is not a whole number")
     return int(number)
 
 
@@ -90,7 +90,7 @@ def _axis(chunks: Any, size: int) -> Any:
         return tuple(map(_whole, chunks))
     step = WHOLE if chunks is None else _whole(chunks)
     if step < WHOLE or (step == 0 and size != 0):
-        raise ValueError(f"chunks: a chunk of size {step} on an axis of {size}")
+        raise ValueError(f"chunks: {step} is not a valid chunk size for an axis of length {size}")
     return step if step > 0 else max(1, size)
 
 
@@ -109,7 +109,9 @@ def _by_axes(chunks: Any, shape: tuple[int, ...]) -> list[Any]:
     else:
         parts = [chunks] * len(shape)
     if len(parts) != len(shape):
-        raise ValueError(f"chunks: {chunks!r} is for {len(parts)} axes, the array has {len(shape)}")
+        raise ValueError(
+            f"chunks: {chunks!r} is for {len(parts)} axes, but the array has {len(shape)}"
+        )
     return list(map(_axis, parts, shape))
 
 
@@ -140,7 +142,9 @@ def _limit(parts: list[Any], given: int | str | None = None) -> int:
     told = [part for part in parts if isinstance(part, str) and part != "auto"]
     limits = {_bytes_of(one) if isinstance(one, str) else one for one in (*told, given) if one}
     if len(limits) > 1:
-        raise ValueError(f"chunks: there is one limit of bytes, not {sorted(limits)}")
+        raise ValueError(
+            f"chunks: got conflicting size limits of {sorted(limits)} bytes; give only one"
+        )
     return limits.pop() if limits else auto_bytes() if config.get("array.chunk-size") else 0
 
 
@@ -162,7 +166,9 @@ def _sizes(part: Any, size: int) -> tuple[int, ...]:
         step: int = part
         return (step,) * (size // step) + ((size % step,) if size % step or size == 0 else ())
     if sum(part) != size or min(part, default=-1) < 0:
-        raise ValueError(f"chunks: {part} do not add up to an axis of {size}")
+        raise ValueError(
+            f"chunks: the sizes {part} do not add up to the length of the axis, which is {size}"
+        )
     return part
 
 

@@ -71,7 +71,7 @@ FUNCTIONS |= {name: _of_routine(name) for name in UFUNCS}
 def _isnat(x: Any) -> Array:
     times = asarray(x)
     if times.dtype.kind not in "mM":
-        raise TypeError(f"isnat: it takes datetime64 and timedelta64, not {times.dtype}")
+        raise TypeError(f"isnat: the dtype must be datetime64 or timedelta64, not {times.dtype}")
     return FUNCTIONS["isnan"](times)
 
 
@@ -250,9 +250,12 @@ def select(condlist: Sequence[Any], choicelist: Sequence[Any], default: Any = 0)
     conditions = [asarray(x) for x in condlist]
     choices = [_weak(x) for x in choicelist]
     if len(conditions) != len(choices):
-        raise ValueError(f"select: {len(conditions)} conditions and {len(choices)} choices")
+        raise ValueError(
+            f"select: got {len(conditions)} conditions and {len(choices)} choices; the numbers "
+            "must be equal"
+        )
     if any(x.dtype != bool for x in conditions):
-        raise TypeError("select: conditions are arrays of bool")
+        raise TypeError("select: the conditions must be boolean arrays")
     return make.select(conditions, choices, _weak(default))
 
 
@@ -289,7 +292,10 @@ def piecewise(x: Any, condlist: Any, funclist: Sequence[Any], *args: Any, **opti
     pieces = [_weak(f(whole, *args, **options) if callable(f) else f) for f in funclist]
     otherwise = pieces.pop() if len(pieces) == len(conditions) + 1 else None
     if len(pieces) != len(conditions):
-        raise ValueError(f"piecewise: {len(conditions)} conditions and {len(pieces)} functions")
+        raise ValueError(
+            f"piecewise: got {len(conditions)} conditions and {len(pieces)} functions; give one "
+            "function for each condition, and at most one more"
+        )
     return make.piecewise(whole, conditions, pieces, otherwise)
 
 
@@ -318,7 +324,7 @@ def choose(a: Any, choices: Any, out: Any = None, mode: str = "raise") -> Array:
     Dask does not have the parameters `out` and `mode`.
     """
     if mode not in MODES:
-        raise ValueError(f"choose: {mode!r} is no mode; there are {', '.join(MODES)}")
+        raise ValueError(f"choose: mode must be one of {', '.join(MODES)}, not {mode!r}")
     made = make.choose(asarray(a), [_weak(x) for x in choices], MODES.index(mode))
     return placed("choose", made, out)
 

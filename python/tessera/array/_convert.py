@@ -53,7 +53,10 @@ def without_mask(x: Any) -> Any:
     if isinstance(x, Masked) and getattr(x, "_was_clear", False):
         return x._unmasked()  # type: ignore[attr-defined]
     if isinstance(x, Masked) or (has_mask(x) and np.ma.is_masked(x)):
-        raise MaskError("this function takes no masks; x.filled(nan) and x.compressed() have none")
+        raise MaskError(
+            "this function does not support masked arrays; pass x.filled(nan) or x.compressed() "
+            "instead"
+        )
     return x
 
 
@@ -132,7 +135,7 @@ def from_array(
     warn_unknown("from_array", unknown, ("asarray", "fancy", "inline_array"))
     if isinstance(x := without_mask(x), _core.Array):
         raise ValueError(
-            "from_array: this is an array of Tessera already; rechunk() cuts it otherwise"
+            "from_array: the input is already a Tessera array; use rechunk() to change its chunks"
         )
     if getitem is not None or hasattr(lock, "acquire") or is_sliced_lazily(x):
         return read_lazily(x, chunks, lock, getitem, meta)  # type: ignore[no-any-return]
@@ -151,7 +154,7 @@ def from_array(
 def check_device(device: str | None) -> None:
     """Refuses devices that are not there."""
     if device not in (None, "cpu"):
-        raise ValueError(f"there is no device {device!r}, only 'cpu'")
+        raise ValueError(f"the device must be 'cpu', not {device!r}")
 
 
 def _has_arrays(a: Any) -> bool:
@@ -196,7 +199,7 @@ def asarray(
     data = _snapshot(a, dtype) if copy else np.asarray(a, dtype)
     if copy is False and data is not a and not np.may_share_memory(data, a):
         raise ValueError(
-            f"asarray: {type(a).__name__} to {data.dtype} is not possible without copy"
+            f"asarray: cannot convert {type(a).__name__} to an array of {data.dtype} without a copy"
         )
     return from_array(data, chunks)
 

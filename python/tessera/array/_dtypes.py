@@ -19,7 +19,7 @@ def dtype_of(dtype: DTypeLike) -> np.dtype[Any]:
         try:
             importlib.import_module("ml_dtypes")
         except ImportError as error:
-            raise TypeError("NumPy knows bfloat16 only by the package ml_dtypes") from error
+            raise TypeError("bfloat16 needs the package ml_dtypes") from error
     return np.dtype(dtype)
 
 
@@ -97,8 +97,8 @@ def fitted(chunk: Any, dtype: DTypeLike) -> Any:
     cast = cast_exactly(chunk, dtype)
     if cast is None:
         raise TypeError(
-            f"a function made {chunk.dtype} that does not fit the declared {dtype}; declare the "
-            "dtype that it returns, by dtype= or output_dtypes="
+            f"a function returned {chunk.dtype} that does not fit the declared {dtype}; declare "
+            "the dtype that it returns with dtype= or output_dtypes="
         )
     return cast
 

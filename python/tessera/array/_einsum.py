@@ -23,7 +23,9 @@ LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 def _spelled(axes: Sequence[Any]) -> str:
     if not all(axis is ... or 0 <= axis < len(LETTERS) for axis in axes):
-        raise ValueError(f"einsum: axes have numbers below {len(LETTERS)}, unlike {axes}")
+        raise ValueError(
+            f"einsum: axis labels must be from 0 to {len(LETTERS) - 1}, but got {axes}"
+        )
     return "".join("..." if axis is ... else LETTERS[axis] for axis in axes)
 
 
@@ -33,7 +35,9 @@ def _pairs(path: Sequence[Sequence[int]], count: int) -> list[int]:
     ours, pairs = list(theirs), []
     for step in path:
         if not step or len(set(step) & set(range(len(theirs)))) < len(step):
-            raise ValueError(f"einsum: the step {step} of the path with {len(theirs)} operands")
+            raise ValueError(
+                f"einsum: the step {step} of the path is not valid for {len(theirs)} operands"
+            )
         product, *others = (theirs[i] for i in step)
         theirs = [term for i, term in enumerate(theirs) if i not in step] + [product]
         for other in others:
@@ -95,7 +99,7 @@ def einsum(
         subscripts += "->" + _spelled(operands[-1]) if len(operands) % 2 == 1 else ""
     arrays = [asarray(x) for x in given]
     if dtype is not None and not all(np.can_cast(x.dtype, dtype, casting) for x in arrays):
-        raise TypeError(f"einsum: an operand is not cast to {dtype} by the rule {casting!r}")
+        raise TypeError(f"einsum: cannot cast an operand to {dtype} under the rule {casting!r}")
     if optimize == "optimal":
         shaped = (np.broadcast_to(0, x.shape) for x in arrays)
         optimize = np.einsum_path(subscripts, *shaped, optimize="optimal")[0]

@@ -71,13 +71,18 @@ def placed(name: str, made: Array, out: Any, mask: Any = True) -> Array:
         return made if mask is True else _choose(mask, made, asarray(0, made.dtype))
     found: Any = out[0] if isinstance(out, tuple) and len(out) == 1 else out
     if not isinstance(found, _core.Array):
-        raise TypeError(f"{name}: out= is an array of Tessera, not {type(found).__name__}")
+        raise TypeError(f"{name}: out= must be a Tessera array, not {type(found).__name__}")
     if not np.can_cast(made.dtype, found.dtype_name, "same_kind"):
-        raise TypeError(f"{name}: a result of {made.dtype} into an array of {found.dtype_name}")
+        raise TypeError(
+            f"{name}: cannot cast the result from {made.dtype} to {found.dtype_name}, the dtype of "
+            "out="
+        )
     new = cast(made, found.dtype_name)
     new = new if mask is True else _choose(mask, new, found)
     if found.shape != new.shape:
-        raise ValueError(f"{name}: a result of {new.shape} into an array of {found.shape}")
+        raise ValueError(
+            f"{name}: the result has the shape {new.shape}, but out= has the shape {found.shape}"
+        )
     _core.replace(found, new)
     return found  # type: ignore[return-value]
 

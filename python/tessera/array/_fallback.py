@@ -72,7 +72,7 @@ def dataset_of(
         if (kind := file.format()) is not None:
             return of_file(file, kind, *flags)
         if text is None:
-            raise ValueError("open_store: the file is none of HDF5, NetCDF or zip")
+            raise ValueError("open_store: the file is not an HDF5, NetCDF or zip file")
     return of_zarr(_zarr_python.store_of(location, storage_options, True), *flags)
 
 

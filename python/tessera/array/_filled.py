@@ -57,7 +57,7 @@ def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks)
     kind = dtype_of(dtype if dtype is not None else np.asarray(fill_value).dtype)
     value = fill_value if isinstance(fill_value, (int, float)) else np.asarray(fill_value).item()
     if kind.kind in "iu" and isinstance(value, float) and not math.isfinite(value):
-        raise ValueError(f"full: {value} is no value of {kind}")
+        raise ValueError(f"full: {value} cannot be represented in {kind}")
     cut = normalize(chunks, sizes, kind.itemsize)
     if isinstance(value, complex):
         return full(sizes, asarray(np.array(value, kind)), chunks=chunks)

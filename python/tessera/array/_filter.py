@@ -114,7 +114,7 @@ def gradient(
     if len(spacings) == 1 and spacings[0].ndim == 0:
         spacings *= len(axes)
     if len(spacings) != len(axes):
-        raise TypeError(f"gradient: {len(spacings)} spacings for {len(axes)} axes")
+        raise TypeError(f"gradient: got {len(spacings)} spacings for {len(axes)} axes")
     made = tuple(make.gradient(x, h, a, edge_order) for h, a in zip(spacings, axes, strict=True))
     return made[0] if len(made) == 1 else made
 

@@ -59,7 +59,7 @@ def _dtypes(output_dtypes: Any, meta: Any, count: int) -> list[Any] | None:
         return None
     several = given if isinstance(given, (list, tuple)) else [given]
     if len(several) != count:
-        raise ValueError(f"apply_gufunc: {len(several)} dtypes for {count} results")
+        raise ValueError(f"apply_gufunc: got {len(several)} dtypes for {count} results")
     return [np.dtype(declared_dtype(None, one) if given is meta else one) for one in several]
 
 
@@ -139,7 +139,9 @@ def apply_gufunc(
     (array([1, 5]), array([3, 9]))
     """
     if not isinstance(signature, str):
-        raise TypeError(f"apply_gufunc: the signature is a string, not {type(signature).__name__}")
+        raise TypeError(
+            f"apply_gufunc: the signature must be a string, not {type(signature).__name__}"
+        )
     arrays = list(map(with_objects, args))
     # The library cannot hold every dtype, so it lays out arrays of one byte for each element.
     layout = _core.gufunc_layout(

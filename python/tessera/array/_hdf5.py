@@ -85,7 +85,10 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
     array([0, 1, 2, 3])
     """
     if len(args) != 2 and not (len(args) == 1 and isinstance(args[0], dict)):
-        raise ValueError("to_hdf5: after the file come a path and an array, or a dict of such")
+        raise ValueError(
+            "to_hdf5: the file name must be followed by a path and an array, or by a dict that "
+            "maps paths to arrays"
+        )
     given = args[0] if len(args) == 1 else {args[0]: args[1]}
     arrays = {path: asarray(x, copy=None) for path, x in given.items()}
     h5py = importlib.import_module("h5py")

@@ -76,14 +76,18 @@ def histogram_bin_edges(a: Any, bins: Any = 10, range: Any = None, weights: Any 
     """
     x = asarray(a)
     if bins is None:
-        raise ValueError("histogram: bins are a number, a rule or edges, not None")
+        raise ValueError(
+            "histogram: bins must be a number, the name of a rule or the edges, not None"
+        )
     if range is not None and len(range) != 2:
-        raise ValueError(f"histogram: a range has two ends, not {len(range)}")
+        raise ValueError(f"histogram: range must have two values, not {len(range)}")
     ends = [None, None] if range is None else [asarray(end) for end in range]
     if isinstance(bins, str):
         if weights is not None:
-            raise TypeError("histogram: the rules for bins know no weights")
-        bins = make.histogram_bin_count(x, number_of("histogram: a rule", bins, RULES), *ends)
+            raise TypeError("histogram: weights cannot be used if a rule chooses the bins")
+        bins = make.histogram_bin_count(
+            x, number_of("histogram: a rule for bins", bins, RULES), *ends
+        )
     if _is_number(bins):
         bins = operator.index(bins)
         if range is None or any(isinstance(end, _core.Array) for end in range):
@@ -145,7 +149,7 @@ def histogram(
     array([0., 2., 4., 6.])
     """
     if normed:
-        raise ValueError("histogram: normed= is deprecated; density= does that")
+        raise ValueError("histogram: normed= is deprecated; use density= instead")
     x = asarray(a)
     edges = histogram_bin_edges(x, bins, range, weights)
     x, each = _unselected(x, _weights(weights, bool))
@@ -190,11 +194,14 @@ def histogramdd(
     Dask requires `bins`, and a matrix whose rows are not split into chunks.
     """
     if normed is not None and density is not None:
-        raise TypeError("histogramdd: normed= is another name of density=; give one of them")
+        raise TypeError("histogramdd: normed= is another name for density=; give only one of them")
     if not isinstance(sample, (list, tuple)):
         points = asarray(sample)
         if points.ndim not in (1, 2):
-            raise ValueError(f"histogramdd: points are the rows of a matrix, not {points.shape}")
+            raise ValueError(
+                "histogramdd: the sample must be a matrix with one row per point, but has the "
+                f"shape {points.shape}"
+            )
         sample = [points] if points.ndim == 1 else points.T
     coordinates = [asarray(x) for x in sample]
     count = len(coordinates)
@@ -202,7 +209,7 @@ def histogramdd(
     ranges = [None] * count if range is None else range
     if count == 0 or len(bins) != count or len(ranges) != count:
         raise ValueError(
-            f"histogramdd: {len(bins)} bins and {len(ranges)} ranges for {count} coordinates"
+            f"histogramdd: got {len(bins)} bins and {len(ranges)} ranges for {count} coordinates"
         )
     edges = [
         histogram_bin_edges(x if ends is None else x.astype(float), each, ends)
@@ -295,7 +302,9 @@ def bincount(
     """
     labels, each = asarray(x), _weights(weights, float)
     if labels.ndim != 1:
-        raise ValueError(f"bincount: {labels.shape} is not one axis")
+        raise ValueError(
+            f"bincount: the array must have one axis, but has the shape {labels.shape}"
+        )
     if min(minlength, length or 0) < 0:
         raise ValueError("bincount: a length cannot be negative")
     if minlength > 0 and length is None:

@@ -37,7 +37,7 @@ def _entry(part: Any) -> Any:
         return slice(_bounded(part.start), _bounded(part.stop), _bounded(part.step))
     if isinstance(part, _core.Array):
         if asarray(part).dtype.kind not in "biu":
-            raise IndexError(f"x[…]: indices are integers or booleans, not {part.dtype_name}")
+            raise IndexError(f"x[…]: indices must be integers or booleans, not {part.dtype_name}")
         return part
     if hasattr(part, "__index__") and not isinstance(part, (bool, np.bool_, np.ndarray)):
         return _bounded(part)
@@ -95,7 +95,9 @@ def _advanced(x: Array, entries: list[Any], taken: list[int], order: int, lists:
         if isinstance(entry, np.ndarray) and entry.ndim > 0 and (lists or len(arrays) > 1):
             sizes = x.shape[sum(taken[:i]) :][: entry.ndim]
             if any(own not in (size, 0) for own, size in zip(entry.shape, sizes, strict=True)):
-                raise IndexError(f"x[…]: a mask of {entry.shape} does not fit axes of {sizes}")
+                raise IndexError(
+                    f"x[…]: a mask of shape {entry.shape} does not fit axes of lengths {sizes}"
+                )
             parts += entry.nonzero()
         else:
             parts.append(entry)

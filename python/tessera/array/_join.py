@@ -66,14 +66,16 @@ __all__ = [
 def _arrays(what: str, seq: Iterable[Any], dtype: DTypeLike | None = None) -> list[Array]:
     arrays = [asarray(x) for x in seq]
     if not arrays:
-        raise ValueError(f"{what}: there is no array to join")
+        raise ValueError(f"{what}: at least one array is needed")
     for x in arrays:
         if (
             dtype is not None
             and not np.can_cast(x.dtype, dtype_of(dtype), "same_kind")
             and x.size > 0
         ):
-            raise TypeError(f"{what}: {x.dtype} to {dtype_of(dtype)} breaks the rule 'same_kind'")
+            raise TypeError(
+                f"{what}: cannot cast {x.dtype} to {dtype_of(dtype)} under the rule 'same_kind'"
+            )
     return [asarray(x, dtype) for x in arrays]
 
 
@@ -321,7 +323,7 @@ def column_stack(tup: Iterable[Any]) -> Array:
 def _block(nested: Any) -> tuple[Array, int]:
     """The array of nested lists, and how deep they are."""
     if isinstance(nested, tuple):
-        raise TypeError("block: blocks are arranged by lists, not by a tuple")
+        raise TypeError("block: blocks must be nested in lists, not in a tuple")
     if not isinstance(nested, list):
         return asarray(nested), 0
     if not nested:

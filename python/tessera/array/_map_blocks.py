@@ -118,7 +118,9 @@ def result_cuts(inputs: Sequence[Labelled], chunks: Any, drop_axis: Any, new_axi
     if chunks is None:
         return {label: cuts.get(label, (1,)) for label in labels}
     if len(chunks) != ndim:
-        raise ValueError(f"map_blocks: chunks for {len(chunks)} axes, the result has {ndim}")
+        raise ValueError(
+            f"map_blocks: got chunks for {len(chunks)} axes, but the result has {ndim}"
+        )
     return {
         label: adjusted("map_blocks", cuts[label], sizes) if label in cuts else _new_sizes(sizes)
         for label, sizes in zip(labels, chunks, strict=True)
@@ -210,7 +212,9 @@ def map_blocks(
     array([  0,   1,   2, 103, 104, 105])
     """
     if not callable(func):
-        raise TypeError(f"map_blocks: the first argument is a function, not {type(func).__name__}")
+        raise TypeError(
+            f"map_blocks: the first argument must be a function, not {type(func).__name__}"
+        )
     given = {i: from_the_last(x) for i, x in enumerate(args) if is_array(x)}
     kept = result_cuts(list(given.values()), chunks, drop_axis, new_axis)
     sizes = tuple(kept.values())

@@ -105,7 +105,9 @@ def _run_marshalled(
     blocks = [_unpacked(rest, form, has_extra_axis) for form in inputs]
     made = kernel(Task(task.number, task.region[:ndim], blocks))
     if len(made) != len(results):
-        raise ValueError(f"a function made {len(made)} results where {len(results)} were declared")
+        raise ValueError(
+            f"a function returned {len(made)} results where {len(results)} were declared"
+        )
     return [part for pair in zip(made, results, strict=True) for part in _packed(*pair)]
 
 
@@ -173,7 +175,10 @@ def reinterpreted(x: Any, dtype: np.dtype[Any]) -> Array:
     if dtype.itemsize == x.itemsize:
         return pass_on(x, (dtype, x.chunks))
     if x.ndim == 0 or x.shape[-1] * x.itemsize % dtype.itemsize != 0:
-        raise ValueError(f"view: rows of {x.shape} of {x.dtype} are no whole number of {dtype}")
+        raise ValueError(
+            f"view: cannot view an array of shape {x.shape} and dtype {x.dtype} as {dtype}, "
+            "because the size of its last axis in bytes is not a multiple of the new item size"
+        )
     if any(size * x.itemsize % dtype.itemsize for size in x.chunks[-1]):
         x = x.rechunk({-1: x.chunksize[-1] + -x.chunksize[-1] % dtype.itemsize})
     last = tuple(size * x.itemsize // dtype.itemsize for size in x.chunks[-1])

@@ -50,7 +50,10 @@ PRESUMED, CLEAR = 1, 2
 @offered
 def _run_unmask(task: Task) -> list[Any]:
     if np.ma.is_masked(task.blocks[0]):
-        raise MaskError("a function that takes no masks got masked elements; pass x.filled(value)")
+        raise MaskError(
+            "a function that does not support masked arrays got masked elements; pass "
+            "x.filled(value) instead"
+        )
     return [task.blocks[0].data]
 
 
@@ -122,11 +125,11 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
     @fill_value.setter
     def fill_value(self, value: Any) -> None:
         if isinstance(value, _core.Array) or np.ndim(value) > 0:
-            raise ValueError("a fill value is one number")
+            raise ValueError("a fill value must be a scalar")
         try:
             self._fill = None if value is None else constant(value, self.dtype)[()]
         except (OverflowError, ValueError) as error:
-            raise TypeError(f"{value!r} is no fill value for {self.dtype}") from error
+            raise TypeError(f"{value!r} is not a valid fill value for {self.dtype}") from error
 
     def like(self, data: Any, mask: Any) -> MaskedArray:
         """Return a masked array with other elements and the fill value of this one.
@@ -456,7 +459,7 @@ def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
     if options.get("out") is not None:
         if is_clear:
             return function(*args, **options)
-        raise TypeError(f"{name}: masked arrays take no out=")
+        raise TypeError(f"{name}: out= cannot be used with masked arrays")
     made = _apply(name, function, args, options)
     for part in leaves(made, MaskedArray):
         part._was_clear = is_clear

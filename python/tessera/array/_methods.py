@@ -61,7 +61,7 @@ def item(self: Array) -> Any:
     6
     """
     if self.size != 1:
-        raise TypeError(f"item() needs an array of one element, not of {self.shape}")
+        raise TypeError(f"item() needs an array of one element, not one of shape {self.shape}")
     return np.asarray(self.compute()).item()
 
 
@@ -107,7 +107,9 @@ def astype(
     array([ 1, -2], dtype=int32)
     """
     if casting != "unsafe" and not np.can_cast(self.dtype, dtype, casting):
-        raise TypeError(f"astype: {self.dtype} to {np.dtype(dtype)} breaks the rule {casting!r}")
+        raise TypeError(
+            f"astype: cannot cast {self.dtype} to {np.dtype(dtype)} under the rule {casting!r}"
+        )
     if _pickling.is_serving_dask and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
         np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
         return self.real.astype(dtype, order=order)
@@ -167,7 +169,7 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
     array([255,   1], dtype=uint8)
     """
     if order not in ("C", "F"):
-        raise ValueError(f"view: the order is 'C' or 'F', not {order!r}")
+        raise ValueError(f"view: order must be 'C' or 'F', not {order!r}")
     kind = np.dtype(self.dtype if dtype is None else dtype)
     if kind != self.dtype:
         _convert.refuse_swapped(self)

@@ -5,14 +5,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-GRAPH = "there is no graph of tasks; x.explain() tells how an array would be computed"
+GRAPH = "Tessera has no task graph, but x.explain() shows how an array would be computed"
 NEAREST = {
-    "from_tiledb": "from_array() reads whatever can be sliced",
+    "from_tiledb": "use from_array(), which reads any object that can be sliced",
     "optimize": GRAPH,
-    "register_chunk_type": "chunks are dense; map_blocks() may convert them for a while",
-    "to_backend": "chunks are dense and in the processor's memory",
-    "to_dask_dataframe": "compute() gives a NumPy array, which pandas takes",
-    "to_tiledb": "store() writes whatever takes assignments to slices",
+    "register_chunk_type": "chunks are always dense, but map_blocks() can convert them",
+    "to_backend": "chunks are always dense NumPy arrays in main memory",
+    "to_dask_dataframe": "call compute() and pass the NumPy array to pandas",
+    "to_tiledb": "use store(), which writes to any object that supports slice assignment",
 }
 
 
@@ -25,7 +25,7 @@ def _closest(name: str, names: Iterable[str]) -> list[str]:
 def attribute_error(what: str, name: str, names: Iterable[str]) -> AttributeError:
     """The error for `name`, which `what` has not."""
     if name in NEAREST:
-        return AttributeError(f"{what} has no {name}; the nearest: {NEAREST[name]}")
+        return AttributeError(f"{what} has no {name}; {NEAREST[name]}")
     close = [] if name.startswith("_") else _closest(name, names)
     hint = f"; did you mean {close[0]}?" if close else ""
     return AttributeError(f"{what} has no {name}{hint}")

@@ -135,7 +135,9 @@ def isdtype(dtype: DTypeLike, kind: Any) -> bool:
     if isinstance(kind, str) and kind in KINDS:
         return kind_of(dtype) in KINDS[kind]
     if isinstance(kind, str):
-        raise ValueError(f"isdtype: {kind!r} is no kind; there are {', '.join(KINDS)}")
+        raise ValueError(
+            f"isdtype: {kind!r} is not a kind of dtype; the kinds are {', '.join(KINDS)}"
+        )
     return bool(np.dtype(dtype) == np.dtype(kind))
 
 

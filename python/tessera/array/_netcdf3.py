@@ -40,7 +40,7 @@ class Variable:
             return np.concatenate(parts, axis)
         data = self.file.read(self.offset + start, count)
         if len(data) < count:
-            raise ValueError("the NetCDF file is cut off")
+            raise ValueError("the NetCDF file is truncated")
         strides = [one.step * stride for one, stride in pairs]
         return np.ndarray(shape, self.dtype, data, strides=strides).copy()
 
@@ -59,7 +59,7 @@ class _Header:
 
     def require(self, holds: bool) -> None:
         if not holds:
-            raise ValueError(f"the header of NetCDF is damaged near byte {self._at}")
+            raise ValueError(f"the NetCDF header is damaged near byte {self._at}")
 
     def take(self, count: int) -> bytes:
         start, end = self._at, self._at + count + -count % 4

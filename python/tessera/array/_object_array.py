@@ -112,7 +112,9 @@ class ObjectArray(Objects):
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> Any:
         if copy is False:
-            raise ValueError("the elements are computed, so they are new memory always")
+            raise ValueError(
+                "copy=False is not possible, because computing an array always allocates new memory"
+            )
         return np.asarray(compute(self.delayed())[0], dtype)
 
     def __array_ufunc__(self, ufunc: np.ufunc, method: str, *inputs: Any, **options: Any) -> Any:
@@ -141,7 +143,7 @@ class ObjectArray(Objects):
         """The elements in another dtype. With a fixed size, the result is an ordinary array."""
         if not np.can_cast(self.dtype, dtype, casting):
             raise TypeError(
-                f"astype: {self.dtype} to {np.dtype(dtype)} breaks the rule {casting!r}"
+                f"astype: cannot cast {self.dtype} to {np.dtype(dtype)} under the rule {casting!r}"
             )
         return cast(self.copy(order), dtype)
 

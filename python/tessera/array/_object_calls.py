@@ -49,7 +49,9 @@ def _run(kernel: Kernel, count: int, dtypes: Any, number: int, shapes: Any, *blo
     copies = [block.copy() for block in blocks[:count]]  # which the function may change
     made = kernel(Task(number, (), [*copies, *blocks[count:]]))
     if len(made) != len(dtypes):
-        raise ValueError(f"a function made {len(made)} results where {len(dtypes)} were declared")
+        raise ValueError(
+            f"a function returned {len(made)} results where {len(dtypes)} were declared"
+        )
     results = list(map(checked, made, shapes, dtypes))
     return results[0] if len(results) == 1 else results
 

@@ -113,7 +113,7 @@ def checked(value: Any, shape: tuple[int, ...], dtype: Any) -> Any:
         raise TypeError("a function returned masked elements, which arrays of objects cannot hold")
     block = np.asarray(value)
     if [size for size in block.shape if size != 1] != [size for size in shape if size != 1]:
-        raise ValueError(f"a function made a chunk of shape {block.shape} instead of {shape}")
+        raise ValueError(f"a function returned a chunk of shape {block.shape} instead of {shape}")
     return (block if has_fixed_size(dtype) else block.astype(dtype, copy=False)).reshape(shape)
 
 

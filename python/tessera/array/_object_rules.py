@@ -79,7 +79,9 @@ def _from_array(
     **more: Any,
 ) -> Any:
     if isinstance(x, Objects):
-        raise ValueError("from_array: this is an array of Tessera already; use rechunk()")
+        raise ValueError(
+            "from_array: the input is already a Tessera array; use rechunk() to change its chunks"
+        )
     source = x if getitem is not None or is_sliced_lazily(x) else np.asarray(x)
     made = array_of(sliced(source, chunks, lock, getitem))
     if isinstance(name, str):

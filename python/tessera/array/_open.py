@@ -185,7 +185,7 @@ def from_raw(
     named = {"C": range(len(sizes)), "F": range(len(sizes))[::-1]}
     axes = named.get(order) if isinstance(order, str) else order
     if axes is None or len(axes) != len(sizes):
-        raise ValueError(f"from_raw: {order!r} is no order of {len(sizes)} axes")
+        raise ValueError(f"from_raw: {order!r} is not a valid order for {len(sizes)} axes")
     return open_raw(path, stored, sizes, offset, axes, chunks)
 
 
@@ -299,7 +299,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     sizes, axis, start = x.chunks[axis], axis % x.ndim, 0
     os.makedirs(folder, exist_ok=True)
     if os.path.exists(f"{folder}/{len(sizes)}.npy"):
-        raise FileExistsError(f"to_npy_stack: {folder} holds a stack of more files")
+        raise FileExistsError(f"to_npy_stack: {folder} already holds a stack with more files")
     chunks = tuple(sizes if a == axis else (size,) for a, size in enumerate(x.shape))
     names = [*(f"{number}.npy" for number in range(len(sizes))), "info"]
     prefix = f"{folder}/.{os.urandom(8).hex()}"

@@ -49,7 +49,7 @@ def _widths(given: Any, ndim: int) -> list[list[int]]:
         named = {axis_of(axis, ndim, "pad"): width for axis, width in given.items()}
         given = [np.broadcast_to(named.get(axis, 0), 2) for axis in range(ndim)]
     if ndim > 0 and np.asarray(given).dtype.kind not in "iu":
-        raise TypeError(f"pad: widths are of an integral type, not {given!r}")
+        raise TypeError(f"pad: pad_width must be of an integral type, not {given!r}")
     return [[int(before), int(after)] for before, after in _pairs(given, ndim)] if ndim else []
 
 
@@ -118,14 +118,14 @@ def pad(
             x = filled.rechunk(x.chunks)
         return x
     if mode not in MODES:
-        raise ValueError(f"pad: mode {mode!r} is not supported; there are {', '.join(MODES)}")
+        raise ValueError(f"pad: mode {mode!r} is not supported; the modes are {', '.join(MODES)}")
     number, option = MODES[mode]
     given = kwargs.pop(option, None) if option else None
     if kwargs:
         raise ValueError(f"pad: unsupported keyword arguments for mode {mode!r}: {set(kwargs)}")
     if option == "reflect_type" and given is not None:
         if given not in REFLECTIONS:
-            raise ValueError(f"pad: reflect_type is 'even' or 'odd', not {given!r}")
+            raise ValueError(f"pad: reflect_type must be 'even' or 'odd', not {given!r}")
         number, given = number + REFLECTIONS[given], None
     for axis, width in enumerate(widths):
         if given is None:

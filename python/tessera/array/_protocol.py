@@ -30,13 +30,13 @@ def _module() -> ModuleType:
 def namespace(api_version: str | None) -> ModuleType:
     """The module with the functions of the Python array API."""
     if api_version not in (None, "2021.12", "2022.12", "2023.12", "2024.12", API_VERSION):
-        raise ValueError(f"the array API of {api_version!r} is not known here")
+        raise ValueError(f"version {api_version!r} of the array API is not supported")
     return _module()
 
 
 def _refuse(name: str) -> TypeError:
-    nearest = NEAREST.get(name, "x.compute() gives a NumPy array, which it takes")
-    return TypeError(f"numpy.{name} is not there for arrays of Tessera; the nearest: {nearest}")
+    nearest = NEAREST.get(name, "call x.compute() first to get a NumPy array")
+    return TypeError(f"numpy.{name} is not implemented for Tessera arrays; {nearest}")
 
 
 def _has_own_way(value: Any) -> bool:

@@ -186,7 +186,7 @@ def _quantile(
     whole = 100 if name.endswith("percentile") else 1
     x, shares, method = asarray(a), _shares(name, q, whole), interpolation or method
     if method not in METHODS:
-        raise ValueError(f"{name}: {method!r} is none of the methods {', '.join(METHODS)}")
+        raise ValueError(f"{name}: method must be one of {', '.join(METHODS)}, not {method!r}")
     axes = axes_of(axis, x.ndim, name)
     dtype = _dtype_by_shares(x, q) if METHODS.index(method) < METHODS.index("lower") else None
     made = routine(name)(asarray(x, dtype), shares, (axes, keepdims), METHODS.index(method))

@@ -248,7 +248,7 @@ def meshgrid(
     """
     warn_unknown("meshgrid", unknown, ("copy",))
     if indexing not in ("xy", "ij"):
-        raise ValueError(f"meshgrid: indexing is 'xy' or 'ij', not {indexing!r}")
+        raise ValueError(f"meshgrid: indexing must be 'xy' or 'ij', not {indexing!r}")
     arrays = [asarray(x).reshape(-1) for x in xi]
     order = list(range(len(arrays)))
     if indexing == "xy" and len(arrays) > 1:

@@ -35,9 +35,7 @@ def _folded_dtype(function: Function, *arrays: Array) -> Any:
     with quietly():
         made = function(*(np.ones((1,) * x.ndim, x.dtype) for x in arrays))
     if kind_of(np.asarray(made).dtype) not in "biufc":
-        raise TypeError(
-            f"reduction: what a chunk is folded to is an array of numbers, not {made!r}"
-        )
+        raise TypeError(f"reduction: each function must return an array of numbers, not {made!r}")
     return np.asarray(made).dtype
 
 
@@ -133,10 +131,11 @@ def reduction(
     30
     """
     if dtype is None:
-        raise ValueError("reduction: dtype= has to tell the dtype of the result")
+        raise ValueError("reduction: dtype= is required")
     if not concatenate:
         raise NotImplementedError(
-            "reduction: results of chunks are arrays, which come concatenated"
+            "reduction: concatenate=False is not supported; partial results are always "
+            "concatenated arrays"
         )
     a = with_objects(x)
     axes = axes_in(range(a.ndim) if axis is None else axis, a.ndim, "reduction")

@@ -26,7 +26,9 @@ def _entries(region: Any, ndim: int, target_ndim: int | None) -> list[Any]:
     entries = []
     for entry in given:
         if not isinstance(entry, slice) and entry is not Ellipsis and np.ndim(entry) > 0:
-            raise NotImplementedError(f"store: a region has slices and integers, not {entry!r}")
+            raise NotImplementedError(
+                f"store: a region must consist of slices and integers, not {entry!r}"
+            )
         is_number = not isinstance(entry, slice) and entry is not Ellipsis
         entries.append(operator.index(entry) if is_number else entry)
     at = entries.index(Ellipsis) if Ellipsis in entries else len(entries)
@@ -48,7 +50,7 @@ def _span(entry: slice, size: int | None, grows: bool) -> tuple[int, int, float]
     """Return the first index of a slice, its step, and how many elements it has room for."""
     start, step = operator.index(entry.start or 0), operator.index(entry.step or 1)
     if step < 0 or entry.step == 0:
-        raise ValueError(f"store: the region {entry} does not go forwards")
+        raise ValueError(f"store: the region {entry} must have a positive step")
     if size is None and min(start, entry.stop or 0) < 0:
         raise ValueError(f"store: the region {entry} counts from the end of a target without shape")
     if not grows or (entry.stop or 0) < 0:

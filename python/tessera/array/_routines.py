@@ -72,7 +72,7 @@ def clip(x: Any, /, min: Any = None, max: Any = None, out: Any = None, **names: 
     low = names.pop("a_min", min)
     high = names.pop("a_max", max)
     if names:
-        raise TypeError(f"clip: there is no argument {next(iter(names))!r}")
+        raise TypeError(f"clip: unexpected keyword argument {next(iter(names))!r}")
     x, low, high = limited(converted(x), low, high)
     if low is None:
         made = x[...] if high is None else FUNCTIONS["minimum"](x, high)
@@ -368,6 +368,9 @@ def apply_over_axes(
             place = axis % x.ndim
             made = made[(*(slice(None),) * place, None)]
         if made.ndim != x.ndim:
-            raise ValueError(f"apply_over_axes: {made.shape} of {x.shape} lost more than one axis")
+            raise ValueError(
+                f"apply_over_axes: the function returned the shape {made.shape} for the shape "
+                f"{x.shape}, but it must keep all axes or remove one"
+            )
         x = made
     return x

@@ -86,7 +86,9 @@ def compress(condition: Any, a: Any, axis: int | None = None) -> Array:
         else np.asarray(condition, bool)
     )
     if mask.ndim != 1:
-        raise ValueError(f"compress: the condition has one axis, not the shape {mask.shape}")
+        raise ValueError(
+            f"compress: the condition must have one axis, but has the shape {mask.shape}"
+        )
     before, size = (slice(None),) * axis, x.shape[axis]
     if len(mask) > size and not mask[size:].any():
         mask = mask[:size]

@@ -32,7 +32,9 @@ __all__ = [
 def _along(what: str, a: Any, axis: int | None, order: Any = None) -> tuple[Array, int]:
     """The array and its axis; without one, all elements in a row."""
     if order is not None:
-        raise ValueError(f"{what}: the elements have no fields for order=")
+        raise ValueError(
+            f"{what}: order= is not supported, because sorting by fields is not implemented"
+        )
     x = asarray(a)
     if axis is None:
         return make.ravel(x), 0
@@ -278,7 +280,7 @@ def lexsort(keys: Any, axis: int = -1) -> Array:
     """
     arrays = [asarray(key) for key in keys]
     if not arrays:
-        raise TypeError("lexsort: there are no keys")
+        raise TypeError("lexsort: at least one key is needed")
     return make.lexsort(arrays, _along("lexsort", arrays[0], axis)[1])
 
 
@@ -312,12 +314,15 @@ def searchsorted(a: Any, v: Any, side: str = "left", sorter: Any = None) -> Arra
     array([0, 1, 2])
     """
     if side not in ("left", "right"):
-        raise ValueError(f"searchsorted: the side is 'left' or 'right', not {side!r}")
+        raise ValueError(f"searchsorted: side must be 'left' or 'right', not {side!r}")
     x = asarray(a)
     if sorter is not None:
         order = asarray(sorter)
         if order.shape != x.shape:
-            raise ValueError(f"searchsorted: a sorter of {order.shape} for elements of {x.shape}")
+            raise ValueError(
+                f"searchsorted: the sorter has the shape {order.shape}, but the array has the "
+                f"shape {x.shape}"
+            )
         x = make.take(x, order, 0)
     return make.searchsorted(x, asarray(v), side == "right")
 

@@ -29,9 +29,14 @@ def weights_of(what: str, x: Array, weights: Any, axes: tuple[int, ...] | None) 
     if each.shape == x.shape:
         return each
     if axes is None:
-        raise TypeError(f"{what}: weights of {each.shape} for elements of {x.shape} need an axis")
+        raise TypeError(
+            f"{what}: weights of shape {each.shape} for an array of shape {x.shape} need an axis"
+        )
     if each.shape != tuple(x.shape[i] for i in axes):
-        raise ValueError(f"{what}: weights of {each.shape} for the axes {axes} of {x.shape}")
+        raise ValueError(
+            f"{what}: weights of shape {each.shape} do not match the axes {axes} of the shape "
+            f"{x.shape}"
+        )
     each = each[(..., *(None,) * (x.ndim - each.ndim))]
     return broadcast_to(moveaxis(each, tuple(range(len(axes))), axes), x.shape)
 
@@ -340,9 +345,9 @@ def groupby(
     x, by = asarray(a), asarray(labels)
     name, skip_nan = func.removeprefix("nan"), func.startswith("nan")
     if name not in STATISTICS:
-        raise ValueError(f"groupby: {func!r} is none of {', '.join(STATISTICS)}")
+        raise ValueError(f"groupby: func must be one of {', '.join(STATISTICS)}, not {func!r}")
     if groups is not None and groups < 0:
-        raise ValueError(f"groupby: there cannot be {groups} groups")
+        raise ValueError(f"groupby: groups must not be negative, but is {groups}")
     axes_of(axis, x.ndim, "groupby")
     made = make.groupby(
         x, by, axis, -1 if groups is None else groups, STATISTICS.index(name), skip_nan, ddof

@@ -297,7 +297,9 @@ def store(
     regions = list(regions) if isinstance(regions, list) else [regions] * len(arrays)
     are_arrays = all(isinstance(x, ARRAYS) for x in arrays)
     if not are_arrays or not len(arrays) == len(targets) == len(regions):
-        raise ValueError("store: it takes arrays of Tessera, and a target and a region for each")
+        raise ValueError(
+            "store: the sources must be Tessera arrays, with one target and one region for each"
+        )
     warn_unknown("store", options, (*OPTIONS, "flush"))  # xarray passes it, and flushes by itself
     options = {name: value for name, value in options.items() if name in OPTIONS}
     if options and not compute:
@@ -369,10 +371,12 @@ def from_delayed(
     """
     dtype = declared_dtype(dtype, meta)
     if dtype is None:
-        raise ValueError("from_delayed: dtype= or meta= has to tell the dtype")
+        raise ValueError("from_delayed: either dtype= or meta= is required")
     if not isinstance(value, Delayed):
         if not hasattr(value, "compute") and not hasattr(value, "result"):
-            raise TypeError(f"from_delayed: {type(value).__name__} is no delayed call or future")
+            raise TypeError(
+                f"from_delayed: expected a delayed value or a future, not {type(value).__name__}"
+            )
         get = value.compute if hasattr(value, "compute") else value.result
         value = delayed(value) if isinstance(value, Promise) else Delayed(partial(get))
     (recipe := Recipe()).add(value)

@@ -31,7 +31,7 @@ def index_array(given: Any) -> Array:
     if data.dtype.kind in "iu" or (data.size == 0 and not isinstance(given, np.ndarray)):
         return asarray(data.astype(np.int64, copy=False))
     if data.dtype.kind != "b":
-        raise IndexError(f"indices are integers or booleans, not {data.dtype}")
+        raise IndexError(f"indices must be integers or booleans, not {data.dtype}")
     return asarray(data)
 
 
@@ -47,7 +47,7 @@ def bounded(indices: Any, size: int, mode: str) -> Array:
     if mode == "raise":
         return found.astype(np.int64) if found.dtype == bool else found
     if mode not in ("wrap", "clip"):
-        raise ValueError(f"the mode of indices is 'raise', 'wrap' or 'clip', not {mode!r}")
+        raise ValueError(f"mode must be 'raise', 'wrap' or 'clip', not {mode!r}")
     found = found.astype(np.int64)
     return found % size if mode == "wrap" else FUNCTIONS["clip"](found, 0, size - 1)
 
@@ -206,7 +206,7 @@ def shuffle(x: Array, indexer: Sequence[Sequence[int]], axis: int, chunks: str =
     axis = axis_of(axis, x.ndim, "shuffle")
     if chunks != "auto" or not all(isinstance(group, (list, np.ndarray)) for group in indexer):
         raise ValueError(
-            "shuffle: the indexer is a list of lists of indices, and chunks are 'auto'"
+            "shuffle: the indexer must be a list of lists of indices, and chunks must be 'auto'"
         )
     usual = x.shape[axis] // x.numblocks[axis]
     sizes = [0]

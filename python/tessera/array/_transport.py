@@ -67,8 +67,9 @@ def reduced(x: Any, by_token: Any = None) -> tuple[Any, ...]:
     fetched = sum(one.nbytes for one, lender in sources if lender is None)
     if fetched > FETCHED_BYTES_MAX and not by_token and not _session.is_local(x.session):
         raise ValueError(
-            f"pickle: the array is made of {fetched} bytes that are persisted on a cluster, and at "
-            f"most {FETCHED_BYTES_MAX} are fetched; pass the array itself to submit() or store it"
+            f"pickle: the array depends on {fetched} bytes that are persisted on a cluster, but a "
+            f"pickle can fetch at most {FETCHED_BYTES_MAX}; pass the array itself to submit() or "
+            "store it"
         )
     parts = [
         (_given, by_token(one)) if by_token and lender is None else _source(one, lender)

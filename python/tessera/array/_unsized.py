@@ -66,8 +66,8 @@ def _run_measured(kernel: Kernel, declared: Any, descr: Any, room: int, task: Ta
     if _squeezed(chunk.shape) != _squeezed(shape):
         if chunk.ndim > len(shape):
             raise ValueError(
-                f"a function made a chunk of shape {chunk.shape} where {len(shape)} axes were "
-                "declared; new_axis= tells which are new"
+                f"a function returned a chunk of shape {chunk.shape} where {len(shape)} axes were "
+                "declared; declare the new axes with new_axis="
             )
         shape = [*[1] * (len(shape) - chunk.ndim), *chunk.shape]  # as in Dask
     data, mask = np.zeros(room, np.lib.format.descr_to_dtype(descr)), np.zeros(room, bool)
@@ -117,8 +117,8 @@ class _Function:
             sizes = np.moveaxis(shapes[..., axis], axis, 0).reshape(len(self.chunks[axis]), -1)
             if (sizes != sizes[:, :1]).any():
                 raise ValueError(
-                    f"a function made chunks that cannot be joined: neighbours differ in their size "
-                    f"on axis {axis}, which is from {sizes.min()} to {sizes.max()}"
+                    "a function returned chunks that cannot be joined: neighbouring chunks have "
+                    f"lengths from {sizes.min()} to {sizes.max()} along axis {axis}"
                 )
             found.append(tuple(sizes[:, 0].tolist()))
         return tuple(found)
@@ -214,7 +214,7 @@ def resolve(*arrays: Any, how: Scheduling | None = None) -> None:
     for x, made in zip(pending, real, strict=True):
         if isinstance(made, Masked):
             raise TypeError(
-                "a function made masked chunks; declare that with meta=numpy.ma.array([])"
+                "a function returned masked chunks; declare that with meta=numpy.ma.array([])"
             )
         _core.replace(x, _core.alias(made))
 

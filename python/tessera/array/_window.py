@@ -69,7 +69,10 @@ def sliding_window_view(
     named = range(made.ndim) if axis is None else shape_of(axis)
     axes = [axis_of(one, made.ndim, "sliding_window_view") for one in named]
     if len(windows) != len(axes):
-        raise ValueError(f"sliding_window_view: a window_shape of {windows} for the axes {axes}")
+        raise ValueError(
+            f"sliding_window_view: window_shape {windows} must have one length for each of the "
+            f"axes {axes}"
+        )
     for window, one in zip(windows, axes, strict=True):
         made = make.sliding_window_view(made, window, one)
     return made

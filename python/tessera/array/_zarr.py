@@ -157,7 +157,10 @@ def _start_of(region: Any, shape: tuple[int, ...], stored: tuple[int, ...]) -> t
         ranges = [range(size)[one] for one, size in zip(slices, stored, strict=True)]
         if all(one.step == 1 for one in ranges) and tuple(map(len, ranges)) == shape:
             return tuple(one.start for one in ranges)
-    raise ValueError(f"to_zarr: {region} of {stored} is no region of {shape} in steps of 1")
+    raise ValueError(
+        f"to_zarr: the region {region} of the stored shape {stored} must have the shape {shape} "
+        "and steps of 1"
+    )
 
 
 class _Request(NamedTuple):
@@ -342,7 +345,7 @@ def to_zarr(
         raise ValueError(f"to_zarr: cannot write with the mode {mode!r}")
     overwrite = overwrite or (mode == "w" and not hasattr(url, "shape"))
     if (region is not None) + (append_axis is not None) + overwrite > 1:
-        raise ValueError("to_zarr: overwrite, region and append_axis exclude each other")
+        raise ValueError("to_zarr: only one of overwrite, region and append_axis may be given")
     if getattr(url, "read_only", False):
         raise ValueError("to_zarr: the store was opened in read-only mode")
     how = _Request(

@@ -35,7 +35,7 @@ def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_o
 
         return mapping_store(location, is_read_only)
     if location is None:  # for which zarr-python would make a store in memory
-        raise TypeError("None is no path, URL or store of Zarr")
+        raise TypeError("expected a path, a URL or a Zarr store, not None")
     return location if text is None else text
 
 
@@ -134,7 +134,7 @@ def _arguments(x: Any, settings: dict[str, Any]) -> dict[str, Any]:
         given["zarr_format"] = given.get("zarr_format") or 2
     if given.keys() & {"codecs", "level"}:
         if given.keys() & {"filters", "compressors"}:
-            raise TypeError("to_zarr: codecs stand in place of filters and compressors")
+            raise TypeError("to_zarr: codecs cannot be combined with filters or compressors")
         given |= _codecs(given)
     for name in ("chunks", "shards"):
         if given.get(name) not in (None, "auto"):

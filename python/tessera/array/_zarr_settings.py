@@ -71,7 +71,7 @@ def with_codecs(**settings: Any) -> dict[str, Any]:
     if not settings.keys() & {"filters", "compressor", "compressors"}:
         return settings
     if "codecs" in settings:
-        raise TypeError("to_zarr: codecs stand in place of filters and compressors")
+        raise TypeError("to_zarr: codecs cannot be combined with filters or compressors")
     filters = [one for one in _listed(settings.pop("filters", None)) if one != "auto"]
     compressors = _listed(settings.pop("compressors", settings.pop("compressor", "auto")))
     if not filters and not compressors:
@@ -131,5 +131,7 @@ def with_settings(
 def dimension_arguments(names: Sequence[str | None] | None, ndim: int) -> tuple[Any, ...]:
     """The last argument of _core.store_begin(), if there is one."""
     if names is not None and len(names) != ndim:
-        raise ValueError(f"to_zarr: {names} are not the names of {ndim} axes")
+        raise ValueError(
+            f"to_zarr: dimension_names {names} must have one name for each of the {ndim} axes"
+        )
     return () if names is None else (tuple(None if one is None else one.encode() for one in names),)

@@ -71,7 +71,10 @@ def masked_array(
     if hidden.size == 1:
         hidden = hidden.reshape(())
     elif hidden.shape != x.shape:
-        raise np.ma.MaskError(f"masked_array: a mask of {hidden.shape} for elements of {x.shape}")
+        raise np.ma.MaskError(
+            f"masked_array: the mask has the shape {hidden.shape}, but the data has the shape "
+            f"{x.shape}"
+        )
     made = x.like(da.asarray(x.data, dtype), hidden | x.mask if keep_mask else hidden)
     made._was_clear = False
     if fill_value is not None:
@@ -108,7 +111,8 @@ def masked_where(condition: Any, a: Any, copy: bool = True) -> MaskedArray:
     """
     if da.shape(condition) not in ((), da.shape(a)):
         raise IndexError(
-            f"masked_where: a condition of {da.shape(condition)} for elements of {da.shape(a)}"
+            f"masked_where: the condition has the shape {da.shape(condition)}, but the array has "
+            f"the shape {da.shape(a)}"
         )
     return masked_array(a, condition)
 

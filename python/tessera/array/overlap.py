@@ -53,7 +53,7 @@ def _halo(depth: Any, boundary: Any) -> Halo:
         return before, after, CONSTANT, boundary
     if boundary not in (None, *BOUNDARIES):
         raise ValueError(
-            f"overlap: a boundary is a number or one of {BOUNDARIES}, not {boundary!r}"
+            f"overlap: a boundary must be a number or one of {BOUNDARIES}, not {boundary!r}"
         )
     return before, after, BOUNDARIES.index(boundary or "none"), 0.0
 
@@ -132,7 +132,7 @@ def _trimmed(x: Array, margins: list[Margins]) -> Array:
         for sizes, axis in zip(x.chunks, margins, strict=True)
     )
     if any(min(sizes) < 0 for sizes in chunks):
-        raise ValueError("overlap: a chunk is smaller than what is to be trimmed off it")
+        raise ValueError("overlap: a chunk is smaller than the depth to trim from it")
     return (
         x
         if chunks == x.chunks
@@ -177,7 +177,8 @@ def overlap(x: Any, depth: Any, boundary: Any, *, allow_rechunk: bool = True) ->
     chunks = tuple(map(_at_least, (max(1, *halo[:2]) for halo in halos), a.chunks))
     if chunks != a.chunks and not allow_rechunk:
         raise ValueError(
-            f"overlap: the depth {depth} is larger than a chunk, without allow_rechunk"
+            f"overlap: the depth {depth} is larger than a chunk; rechunk the array or pass "
+            "allow_rechunk=True"
         )
     made: Array = _widened(a.rechunk(chunks), halos)
     return made
@@ -294,7 +295,10 @@ def map_overlap(
     array([1, 2, 4, 6, 8, 4])
     """
     if not callable(func) or not args or not all(map(is_array, args)):
-        raise TypeError("map_overlap: it takes a function, then arrays; all else goes by keywords")
+        raise TypeError(
+            "map_overlap: the positional arguments must be a function followed by arrays; pass "
+            "all other arguments by keyword"
+        )
     inputs = [from_the_last(x.rechunk([_at_least(1, sizes) for sizes in x.chunks])) for x in args]
     inputs = aligned(inputs)[1] if align_arrays else inputs
     axes = kwargs.get("drop_axis"), kwargs.get("new_axis")

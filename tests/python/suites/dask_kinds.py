@@ -6,7 +6,7 @@ import re
 
 KINDS = {
     "masked, sparse and other kinds of chunks": [
-        "takes no masks|returns an array without a mask|masked array has no",
+        "does not support masked arrays|returns an array without a mask|masked array has no",
         "^binary_function_type_precedence|scipy_sparse|masked elements that were not declared",
     ],
     "Python objects": ["no element type|not supported for Python objects", "^frompyfunc "],
@@ -44,7 +44,7 @@ KINDS = {
         "^(map_overlap_rechunks|shuffle(_config_tolerance)? |from_array_respects)",
     ],
     "makes what it did not declare, or what NumPy refuses": [
-        "a function made|a function on chunks returns|returned None|a result of float64 into",
+        "a function (made|returned)|a function on chunks returns|returned None|result from float64",
         "^(map_overlap_multiarray_different_depths|setitem_with_different_chunks)",
     ],
     "pickles, copies of NumPy's memory, more than 16 axes": [
