@@ -110,8 +110,8 @@ def apply_gufunc(
     vectorize : bool, optional
         Wrap `func` in `numpy.vectorize`, so that it receives only the core dimensions.
     allow_rechunk : bool, default False
-        Rechunk the inputs if a core dimension has several chunks, or if their chunks along the
-        other axes differ. If false, these cases raise ValueError.
+        Rechunk an input whose core dimension has several chunks. If false, that raises ValueError.
+        Chunks along the other axes are always aligned.
     meta : array_like or tuple, optional
         An example of each output, which supplies its dtype.
     **kwargs

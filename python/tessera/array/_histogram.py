@@ -282,7 +282,8 @@ def bincount(
     split_every : int or dict, optional
         Accepted for compatibility with Dask, and ignored.
     length : int, optional
-        Length of the result, unless `minlength` is greater. Elements beyond it are not counted.
+        Length of the result, unless `minlength` is greater. Elements that are too large for the
+        result are not counted.
 
     Returns
     -------

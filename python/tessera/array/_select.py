@@ -163,8 +163,8 @@ def nonzero(a: Any) -> tuple[Array, ...]:
 
     Notes
     -----
-    The lengths of the results depend on the data, and Tessera computes the input to count them. In
-    Dask they are NaN.
+    The length of the results depends on the data. Tessera computes it when it is first needed, for
+    example by `shape`; in Dask it is NaN.
 
     Examples
     --------

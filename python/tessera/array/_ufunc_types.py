@@ -96,6 +96,7 @@ Returns
 
 
 def _declaring(protocol: Any, out: str = "Array") -> Callable[[Declaration], Any]:
+    returned = {"return": "Array" if out == "Array" else "tuple[Array, Array]"}
     sections = {
         nin: SECTIONS.format(operands=OPERANDS[nin], out=out, shape=shape)
         for nin, shape in ((1, "shape of `x`"), (2, "broadcast shape of the inputs"))
@@ -104,6 +105,7 @@ def _declaring(protocol: Any, out: str = "Array") -> Callable[[Declaration], Any
     def decorate(declaration: Declaration) -> Any:
         function: Any = FUNCTIONS[declaration.__name__]
         DECLARATIONS[declaration.__name__] = protocol
+        function.__annotations__ |= returned
         text = declaration.__doc__ or ""
         if "\n\n    " in text:  # Python 3.13 has removed the indentation already
             text = text.replace("\n    ", "\n")
