@@ -23,10 +23,14 @@ PUBLIC = sorted(
 
 # The modules in which every public function, class and method must be documented.
 DOCUMENTED = [
+    "tessera.array",
+    "tessera.array.core",
     "tessera.array.fft",
     "tessera.array.image",
     "tessera.array.lib.stride_tricks",
+    "tessera.array.ma",
     "tessera.array.ndimage",
+    "tessera.array.overlap",
     "tessera.array.random",
     "tessera.array.stats",
     "tessera.celery",
@@ -49,11 +53,6 @@ DOCUMENTED = [
     "tessera.tasks",
     "tessera.utils",
     "tessera.worker",
-    "tessera.array",
-    "tessera.array.core",
-    "tessera.array.lib.stride_tricks",
-    "tessera.array.ma",
-    "tessera.array.overlap",
 ]
 
 # Classes whose instances users receive but never create, so their parameters are not documented.

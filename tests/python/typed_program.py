@@ -111,6 +111,7 @@ def creation() -> None:
 def mistakes(x: Array) -> None:
     da.onse(3)  # wrong
     x.maen()  # wrong
+    tessera.compte(x)  # wrong
     da.ma.masked_les(x, 0)  # wrong
     da.core.rechunks(x)  # wrong
     da.linalg.invert(x)  # wrong
