@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 import tessera.array as _usual
 
 
-def _cholesky(a: Any, *, upper: bool = False) -> Any:
+def _cholesky(a: Any, *, upper: builtins.bool = False) -> Any:
     """Compute the Cholesky factor of a Hermitian positive definite matrix.
 
     Parameters
@@ -32,7 +32,7 @@ def _cholesky(a: Any, *, upper: bool = False) -> Any:
     return _usual.linalg.cholesky(a, upper=upper)
 
 
-def _svd(a: Any, full_matrices: bool = True, *args: Any, **options: Any) -> Any:
+def _svd(a: Any, full_matrices: builtins.bool = True, *args: Any, **options: Any) -> Any:
     """Compute the singular value decomposition, by default with square factors.
 
     Parameters
@@ -55,6 +55,8 @@ def _svd(a: Any, full_matrices: bool = True, *args: Any, **options: Any) -> Any:
 
 
 if TYPE_CHECKING:
+    import builtins  # the namespace has its own `bool`
+
     from tessera.array import *  # noqa: F403
 else:
     linalg = ModuleType("tessera.array.linalg")

@@ -85,6 +85,8 @@ def functions(x: Array) -> None:
     rows, columns = da.gradient(x)
     q, r = da.linalg.qr(x)
     print(tessera.compute(values + counts, rows * columns, q @ r), da.stats.skew(x))
+    assert_type(da.ma.filled(x), Array)
+    assert_type(da.ma.masked_less(x, 0).count(), Array)
     x = da.ma.masked_less(x, 0)
     print(2 * da.ma.masked_invalid(x).filled(0), (da.ma.masked_less(x, 1) + 1).mean())
 

@@ -19,7 +19,7 @@ from tessera._nested import leaves
 from tessera.array import _marshal, _protocol
 from tessera.array._adapt import JOINING, MOVING, PRODUCTS, Masked, MaskError, has_mask
 from tessera.array._apply import Task
-from tessera.array._array import METHODS
+from tessera.array._array import METHODS, Array
 from tessera.array._convert import WEAK, asarray, is_operand, unusual_operand
 from tessera.array._dtypes import cast_exactly, constant
 from tessera.array._missing import attribute_error
@@ -105,7 +105,7 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
 
     def __init__(self, data: Any, mask: Any = False, fill_value: Any = None) -> None:
         self.data = asarray(data).copy()
-        self.mask = da.broadcast_to(asarray(mask, bool), self.shape).rechunk(self.chunks)
+        self.mask: Array = da.broadcast_to(asarray(mask, bool), self.shape).rechunk(self.chunks)
         self.fill_value = fill_value
         self._was_clear = 0
 
@@ -151,7 +151,7 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         made._was_clear = self._was_clear
         return made
 
-    def filled(self, fill_value: Any = None) -> Any:
+    def filled(self, fill_value: Any = None) -> Array:
         """Replace the missing elements by a value.
 
         Parameters
@@ -167,9 +167,10 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         value = self.fill_value if fill_value is None else fill_value
         if fill_value is not None and np.isscalar(value):
             value = MaskedArray(self.data, False, value).fill_value  # which checks it
-        return da.where(self.mask, asarray(value).astype(self.dtype), self.data)
+        made: Array = da.where(self.mask, asarray(value).astype(self.dtype), self.data)
+        return made
 
-    def compressed(self) -> Any:
+    def compressed(self) -> Array:
         """Return the elements that are not missing.
 
         Returns
@@ -179,7 +180,7 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         """
         return self.data[~self.mask]
 
-    def count(self, axis: Any = None, keepdims: bool = False) -> Any:
+    def count(self, axis: Any = None, keepdims: bool = False) -> Array:
         """Count the elements that are not missing along the given axes.
 
         Parameters
@@ -194,7 +195,7 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         Array
             The counts.
         """
-        return da.sum(~self.mask, axis, keepdims=keepdims)
+        return (~self.mask).sum(axis, keepdims=keepdims)
 
     def astype(self, dtype: Any, **options: Any) -> MaskedArray:
         """Cast the elements to another dtype, and keep the mask.

@@ -88,12 +88,12 @@ def result_type(*arrays_and_dtypes: Any) -> np.dtype[Any]:
     return np.result_type(*map(_plain, arrays_and_dtypes))
 
 
-def can_cast(from_: Any, to: DTypeLike, /) -> bool:
+def can_cast(source: Any, to: DTypeLike, /) -> bool:
     """Return whether one dtype can be cast to another by NumPy's rule "safe".
 
     Parameters
     ----------
-    from_ : dtype or Array
+    source : dtype or Array
         The dtype to cast from, or an array that has it.
     to : dtype
         The dtype to cast to.
@@ -107,7 +107,7 @@ def can_cast(from_: Any, to: DTypeLike, /) -> bool:
     -----
     Dask does not have this function.
     """
-    return bool(np.can_cast(_plain(from_), to))
+    return bool(np.can_cast(_plain(source), to))
 
 
 def isdtype(dtype: DTypeLike, kind: Any) -> bool:

@@ -15,7 +15,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -28,6 +28,9 @@ from tessera.array._apply import Kernel, Task, place_of
 from tessera.array._dtypes import fitted
 from tessera.array._encoded import with_origin
 from tessera.array._marshal import MaskedType, apply, parts_of, plain_type
+
+if TYPE_CHECKING:
+    from tessera.array._array import Array
 
 DEPTH_MAX = 32  # of recorded operations
 ROOM_BYTES_MIN = 2**18  # for one chunk of a function with inputs
@@ -265,9 +268,10 @@ def postponed(replay: Callable[..., Any], args: tuple[Any, ...], like: Any) -> A
     return with_origin(like, _Operation(replay, args, _depth_after(args)), True)
 
 
-def with_fallback(x: Any, replay: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+def with_fallback(x: Any, replay: Callable[..., Any], args: tuple[Any, ...]) -> Array:
     """Return `x`. A compute that fails with one of the messages UNDECLARED tries `replay(*args)`."""
-    return with_origin(x, _Operation(replay, args, _depth_after(args)), x._is_pending)
+    made: Array = with_origin(x, _Operation(replay, args, _depth_after(args)), x._is_pending)
+    return made
 
 
 def applied(build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks: Any) -> Any:

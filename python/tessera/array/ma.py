@@ -21,6 +21,9 @@ from tessera.array._missing import attribute_error
 from tessera.array._reduce import Axis
 from tessera.array._unsized import is_recorded, with_fallback
 
+if TYPE_CHECKING:
+    from tessera.array._array import Array
+
 masked = np.ma.masked
 nomask = np.ma.nomask
 
@@ -349,7 +352,7 @@ def fix_invalid(a: Any, fill_value: Any = None) -> MaskedArray:
     return x.like(x.like(x.data, ~da.isfinite(x.data)).filled(fill_value), x.mask)
 
 
-def filled(a: Any, fill_value: Any = None) -> Any:
+def filled(a: Any, fill_value: Any = None) -> Array:
     """Replace the missing elements by a value.
 
     Parameters
@@ -377,7 +380,7 @@ def filled(a: Any, fill_value: Any = None) -> Any:
     )
 
 
-def getdata(a: Any) -> Any:
+def getdata(a: Any) -> Array:
     """Return all elements of an array, including those under the mask.
 
     Parameters
@@ -393,7 +396,7 @@ def getdata(a: Any) -> Any:
     return with_fallback(a, getdata, (a,)) if is_recorded(a) else _masked(a).data
 
 
-def getmaskarray(a: Any) -> Any:
+def getmaskarray(a: Any) -> Array:
     """Return True where an element is missing.
 
     Parameters
@@ -425,7 +428,7 @@ def set_fill_value(a: Any, fill_value: Any) -> None:
         a.fill_value = fill_value
 
 
-def count(a: Any, axis: Axis = None, keepdims: bool = False, split_every: Any = None) -> Any:
+def count(a: Any, axis: Axis = None, keepdims: bool = False, split_every: Any = None) -> Array:
     """Count the elements that are not missing along the given axes.
 
     Parameters
