@@ -280,9 +280,21 @@ class Future(_Common, _tickets.Ticket):
 
 
 class Computed(_Common, concurrent.futures.Future[Any]):
-    """The future of a compute that a thread of this process waits for.
+    """The future of a computation that a thread of the client waits for.
 
-    For its base class it stays pending while it runs, so that it can be cancelled.
+    `Client.compute` returns one for an array.
+
+    It has the methods of `Future`, and is also a `concurrent.futures.Future`. For that base class
+    it stays pending while it runs, so that it can be cancelled.
+
+    Parameters
+    ----------
+    dispatcher : object
+        The client's dispatcher. Programs do not create futures themselves.
+    begin : callable
+        The function that starts the computation.
+    wanted : object
+        The lazy object to compute.
     """
 
     _label = "compute"
@@ -306,17 +318,42 @@ class Computed(_Common, concurrent.futures.Future[Any]):
         return concurrent.futures.Future.result(self, timeout)
 
     def result(self, timeout: Any = None) -> Any:
+        """Wait for the computation, and return its result or raise its exception.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+
+        Returns
+        -------
+        object
+            The computed value. With an asynchronous client, an awaitable.
+        """
         if self._is_awaited():
             return self._later(self.result, timeout)
         return self._value(seconds_of(timeout))
 
     def exception(self, timeout: Any = None) -> Any:
+        """Wait for the computation, and return its exception.
+
+        Parameters
+        ----------
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+
+        Returns
+        -------
+        BaseException or None
+            None if the computation succeeded.
+        """
         if self._is_awaited():
             return self._later(self.exception, timeout)
         return super().exception(seconds_of(timeout))
 
     @property
     def status(self) -> str:
+        """The state of the computation: "pending", "finished", "error" or "cancelled"."""
         if not self.done() or self.cancelled():
             return "cancelled" if self.cancelled() else "pending"
         return "finished" if super().exception() is None else "error"
@@ -326,10 +363,23 @@ class Computed(_Common, concurrent.futures.Future[Any]):
         return self._has_started
 
     def running(self) -> bool:
+        """Return whether the computation is in progress.
+
+        Returns
+        -------
+        bool
+            True if it has started and not ended.
+        """
         return self._has_started and not self.done()
 
     def cancel(self) -> bool:
-        """Stop the compute, once all its futures are cancelled. False if it has ended already."""
+        """Cancel this future. The computation stops when all of its futures are cancelled.
+
+        Returns
+        -------
+        bool
+            False if the computation has already ended.
+        """
         if not super().cancel():
             return False
         with self._condition:
@@ -342,13 +392,13 @@ class Computed(_Common, concurrent.futures.Future[Any]):
         self._run, self._has_started = None, False
 
     def release(self) -> None:
-        """Let go of the result, or stop the compute, unless a call has taken this future."""
+        """Drop the result or stop the computation, unless a call has been given this future."""
         if self._run is None and not self.cancel():
             self._reset()
             self.cancel()
 
     def retry(self) -> None:
-        """Compute again, if the compute has failed."""
+        """Run the computation again if it has failed."""
         if self.status == "error":
             self._reset()
             self._begin([self])

@@ -122,9 +122,9 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
     if (pair := tagged(value)) is not None:
         return TAGGED, None, 0, b"", pair
     raise TypeError(
-        f"a {type(value).__name__} cannot be sent: tasks and messages accept only None, numbers, str, "
-        "bytes, dates and times, Decimal, UUID, paths, plain arrays, and lists, tuples, sets and "
-        "dicts of these"
+        f"a {type(value).__name__} cannot be sent: tasks and messages accept only None, "
+        "numbers, str, bytes, dates and times, Decimal, UUID, paths, plain arrays, and lists, "
+        "tuples, sets and dicts of these"
     )
 
 

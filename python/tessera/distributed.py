@@ -91,7 +91,8 @@ def _warn_of_unfinished(cluster: Cluster) -> None:
             functions = json.loads(_core.cluster(session))["functions"]
         if count := sum(one["waiting"] + one["running"] for one in functions):
             warn(
-                f"Client: closing its cluster with {count} unfinished tasks; wait for their results first"
+                f"Client: closing its cluster with {count} unfinished tasks; "
+                "wait for their results first"
             )
 
 

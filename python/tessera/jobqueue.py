@@ -341,7 +341,9 @@ class SLURMCluster(Cluster):
         return f"SLURMCluster({len(jobs)} jobs, {sum(len(job.workers) for job in jobs)} workers)"
 
 
-_REFUSED_DOC = """A class of dask-jobqueue that Tessera lacks. Calling it raises NotImplementedError.
+_REFUSED_DOC = """A class of dask-jobqueue that Tessera lacks.
+
+Calling it raises NotImplementedError.
 
 Parameters
 ----------

@@ -23,16 +23,19 @@ PUBLIC = sorted(
 
 # The modules in which every public function, class and method must be documented.
 DOCUMENTED = [
+    "tessera",
     "tessera.array",
     "tessera.array.core",
     "tessera.array.fft",
     "tessera.array.image",
     "tessera.array.lib.stride_tricks",
+    "tessera.array.linalg",
     "tessera.array.ma",
     "tessera.array.ndimage",
     "tessera.array.overlap",
     "tessera.array.random",
     "tessera.array.stats",
+    "tessera.base",
     "tessera.celery",
     "tessera.celery.app",
     "tessera.celery.app.task",
@@ -53,6 +56,7 @@ DOCUMENTED = [
     "tessera.tasks",
     "tessera.utils",
     "tessera.worker",
+    "tessera.xarray",
 ]
 
 # Classes whose instances users receive but never create, so their parameters are not documented.
@@ -66,11 +70,12 @@ NOT_CREATED = {
 RETURNED = {
     "tessera.base": ["tessera._visualize.Plan"],
     "tessera.celery": ["tessera.celery._control.Control", "tessera.celery._control.Inspect"],
+    "tessera.distributed": ["tessera._futures.Computed"],
     "tessera.mpi.MPI": [
         f"tessera.mpi.MPI.{name}"
         for names in (
-            "Cartcomm Comm Compute_dims Datatype Group Intracomm",
-            "Op Pickle Prequest Request Status",
+            "Cartcomm Comm Compute_dims Datatype Exception Group",
+            "Intracomm Op Pickle Prequest Request Status",
         )
         for name in names.split()
     ],

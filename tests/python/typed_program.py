@@ -13,6 +13,11 @@ from tessera.array import Array
 from tessera.array.core import normalize_chunks
 from tessera.array.core import rechunk as core_rechunk
 from tessera.array.lib.stride_tricks import sliding_window_view
+from tessera.celery import Celery, Task, chord, shared_task, signals
+from tessera.celery.result import AsyncResult
+from tessera.delayed import Delayed
+from tessera.distributed import Client, Future, LocalCluster, Lock, as_completed, wait
+from tessera.mpi import MPI
 
 
 def operators(x: Array, y: Array) -> None:
@@ -110,6 +115,94 @@ def creation() -> None:
     assert_type(da.linspace(0, 1, retstep=True), Any)
 
 
+def submodules() -> None:
+    x = assert_type(da.random.normal(size=(4, 4), chunks=2), Array)
+    assert_type(da.random.standard_normal((4, 4), 2), Array)
+    assert_type(da.random.default_rng(0).integers(0, 5, size=3), Array)
+    u, s, vh = da.linalg.svd(x)
+    assert_type((u, s, vh), tuple[Array, Array, Array])
+    assert_type(da.linalg.svd(x, compute_uv=False), Array)
+    assert_type(da.linalg.qr(x).R, Array)
+    assert_type(da.linalg.qr(x, "r"), Array)
+    assert_type(da.fft.rfft(x, axis=0), Array)
+    assert_type(da.ndimage.gaussian_filter(x, 1, mode="wrap"), Array)
+
+
+def delayed_calls() -> None:
+    @tessera.delayed(nout=2)
+    def twice(n: int) -> tuple[int, int]:
+        return n, n
+
+    a, b = twice(1)
+    total = assert_type(2 * a + tessera.delayed(abs)(-b), Delayed)
+    with tessera.config.set(scheduler="sync"):
+        assert tessera.compute(total, sum([a, b])) == (3, 2)
+
+
+def messages_between_ranks(comm: MPI.Comm, op: MPI.Op) -> None:
+    data, status = np.zeros(3), MPI.Status()
+    comm.Allreduce(MPI.IN_PLACE, [data, MPI.DOUBLE], op=op)
+    requests: list[MPI.Request] = [comm.Isend(np.ones(3), 0), comm.Irecv(data, MPI.ANY_SOURCE)]
+    MPI.Request.Waitall(requests, [status])
+    assert sum(comm.gather(comm.rank)) == 0
+    grid = comm.Create_cart(MPI.Compute_dims(comm.size, 2), periods=[True, False])
+    assert_type(grid.coords[0] + grid.dim, int)
+
+
+# The next three functions are only checked. Other tests run such programs.
+def futures() -> None:
+    with LocalCluster(n_workers=2) as cluster, Client(cluster) as client, Lock("results"):
+        future = assert_type(client.submit(pow, 2, 3, retries=1), Future)
+        squares = client.map(pow, range(3), [2] * 3)
+        client.cluster.scale(3)
+        client.wait_for_workers(3, timeout="3s")
+        print(sum(client.gather(squares)) + future.result(timeout=3), wait(squares).done)
+        for done, value in as_completed(squares, with_results=True):
+            print(done.key, value)
+
+
+async def awaited_futures() -> None:
+    async with Client(asynchronous=True) as client:
+        print(await client.gather(client.map(abs, [1])), await client.submit(abs, 1))
+
+
+def celery_tasks(app: Celery) -> None:
+    class Stored(Task):
+        table = "results"
+
+    @app.task
+    def add(x: int, y: int) -> int:
+        return x + y
+
+    @app.task(bind=True, base=Stored, max_retries=2)
+    def flaky(self: Stored) -> None:
+        raise self.retry(countdown=self.request.retries)
+
+    @shared_task
+    def total(numbers: list[int]) -> int:
+        return sum(numbers)
+
+    app.conf.task_always_eager = True
+    signals.task_prerun.connect(print)
+    result = assert_type(add.delay(1, 2), AsyncResult)
+    print(result.get(timeout=1), result.status.lower(), flaky.table.upper())
+    chord(add.s(n, n) | add.s(1) for n in range(3))(total.s()).get()
+    app.control.revoke(result.id)
+
+
+def mistakes_outside_arrays(client: Client, app: Celery, task: Task) -> None:
+    da.random.default_rng().nromal()  # wrong
+    da.fft.rftt(da.ones(4))  # wrong
+    client.sumbit(abs, 1)  # wrong
+    client.gather([], error="skip")  # wrong
+    app.send_tasks("add")  # wrong
+    task.dealy()  # wrong
+    task.delay().gte()  # wrong
+    signals.task_started.connect(print)  # wrong
+    MPI.COMM_WROLD.Barrier()  # wrong
+    MPI.COMM_WORLD.Sned(b"", 0)  # wrong
+
+
 def mistakes(x: Array) -> None:
     da.onse(3)  # wrong
     x.maen()  # wrong
@@ -132,3 +225,6 @@ if __name__ == "__main__":
     methods(da.ones((4, 4), chunks=2))
     functions(da.ones((4, 4), chunks=2))
     creation()
+    submodules()
+    delayed_calls()
+    messages_between_ranks(MPI.COMM_WORLD, MPI.SUM)

@@ -95,7 +95,8 @@ def _supervise(
                 _wait(workers, STOP_SECONDS)
     if not has_seen_file and _is_gone(file):
         _tell(
-            f"{file} does not exist on this node; shared_temp_directory must be visible on all nodes"
+            f"{file} does not exist on this node; shared_temp_directory must be visible "
+            "on all nodes"
         )
 
 

@@ -265,6 +265,7 @@ class DiscreteLaws(Laws):
         """
         if method not in ("marginals", "count"):
             raise ValueError(
-                f"multivariate_hypergeometric: method must be 'marginals' or 'count', not {method!r}"
+                "multivariate_hypergeometric: method must be 'marginals' or 'count', "
+                f"not {method!r}"
             )
         return self._make("multivariate_hypergeometric", size, chunks, nsample, asarray(colors))

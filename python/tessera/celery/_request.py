@@ -123,7 +123,7 @@ class Context:
 
     @functools.cached_property
     def chain(self) -> Any:
-        """A list with only the name of the next task, or None. Setting it to None stops the chain."""
+        """A list with the name of the next task, or None. Setting it to None stops the chain."""
         return [{"task": self._header["next"]}] if "next" in self._header else None
 
     @functools.cached_property

@@ -165,7 +165,13 @@ class Settings(MutableMapping[str, Any]):
         del self[name]
 
     def unsupported(self) -> list[str]:
-        """Return the names of Celery's settings that were given and have no effect."""
+        """List the settings of Celery that were given but have no effect.
+
+        Returns
+        -------
+        list of str
+            Their names, with the value if only that value is unsupported.
+        """
         return sorted(
             f"{key}={value!r}" if key in VALUES else key
             for key, value in self._given().items()
