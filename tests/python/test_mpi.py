@@ -285,5 +285,5 @@ def test_missing_features_are_refused_by_name(site):
 
 
 def test_every_handler_of_atexit_may_communicate(site):
-    before = "import atexit; atexit.register(lambda: print(MPI.COMM_WORLD.allreduce(1)))\n"
+    before = "import atexit; atexit.register(lambda: say(MPI.COMM_WORLD.allreduce(1)))\n"
     assert site.run(*launcher(2), *python("", before)) == ["2", "2"]
