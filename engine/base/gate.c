@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/thread.h"
 
 // How often a queued thread checks whether it was cancelled.
 #define CHECK_NS (50 * TSI_MILLISECOND)
@@ -60,18 +61,16 @@ wait_in_queue(struct tsi_gate *gate)
     struct tsi_gate_queue *queue = &gate->queues[entered.is_extra];
     struct tsi_gate_ticket ticket = {.next = NULL};
     const uint64_t start = tsi_clock_ns();
-    pthread_cond_init(&ticket.changed, NULL);
+    tsi_thread_condition_init(&ticket.changed);
     *(queue->last != NULL ? &queue->last->next : &queue->first) = &ticket;
     queue->last = &ticket;
     while (!ticket.is_admitted) {
         const uint64_t now = tsi_clock_ns();
         const uint64_t since = gate->moved_ns > start ? gate->moved_ns : start;
-        const struct timespec until = {(time_t)((now + CHECK_NS) / TSI_SECOND),
-                                       (long)((now + CHECK_NS) % TSI_SECOND)};
         if (atomic_load(entered.cancelled) || (entered.is_extra && now - since > STUCK_NS)) {
             admit(gate, queue, &ticket);
         } else {
-            (void)pthread_cond_clockwait(&ticket.changed, &gate->lock, CLOCK_MONOTONIC, &until);
+            (void)tsi_thread_wait_until(&ticket.changed, &gate->lock, now + CHECK_NS);
         }
     }
     pthread_cond_destroy(&ticket.changed);

@@ -34,6 +34,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/pages_file.h"
 #include "engine/base/segments.h"
+#include "engine/base/thread.h"
 
 #define PRIVATE_KEPT_BYTES_MAX ((uint64_t)256 << 20)
 #define SHARED_KEPT_BYTES_MAX ((uint64_t)1 << 30)
@@ -71,7 +72,7 @@ static int holders;            // tsi_pages_hold()
 
 static bool has_tried; // to have a file
 
-static pthread_cond_t returned = PTHREAD_COND_INITIALIZER;
+static pthread_cond_t returned; // exists while a thread is waiting
 static int watch_fd = -1;
 static int waiting;
 static uint64_t vain_ns;          // when somebody last went beyond what is expected
@@ -290,13 +291,6 @@ goes_beyond(uint64_t start)
     return may;
 }
 
-static void
-sleep_until(uint64_t ns)
-{
-    const struct timespec deadline = {(time_t)(ns / TSI_SECOND), (long)(ns % TSI_SECOND)};
-    (void)pthread_cond_clockwait(&returned, &mutex, CLOCK_MONOTONIC, &deadline);
-}
-
 // Waits for what others read of this process's memory, or other threads take. What is waited for
 // is not counted as taken, since several may wait. The mutex is held, but not all the time.
 static void
@@ -306,14 +300,18 @@ wait_for_room(uint64_t bytes)
         return;
     }
     const uint64_t start = tsi_clock_ns();
-    waiting++;
+    if (waiting++ == 0) {
+        tsi_thread_condition_init(&returned);
+    }
     ask_back();
     while (is_short(bytes) && !goes_beyond(start)) {
         if (!drop_something()) {
-            sleep_until(later(start, vain_ns) + WAIT_NS);
+            (void)tsi_thread_wait_until(&returned, &mutex, later(start, vain_ns) + WAIT_NS);
         }
     }
-    waiting--;
+    if (--waiting == 0) {
+        pthread_cond_destroy(&returned);
+    }
 }
 
 void *
@@ -579,7 +577,6 @@ tsi_pages_fork(enum tsi_fork side)
         tsi_pages_file_forget();
         has_tried = false;
         kept_bytes_max = PRIVATE_KEPT_BYTES_MAX;
-        pthread_cond_init(&returned, NULL);
         waiting = 0;
         holders = 0;
         watch_fd = -1;

@@ -13,6 +13,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/machine.h"
 #include "engine/base/memory.h"
+#include "engine/base/thread.h"
 
 #define STACK_BYTES ((size_t)2 << 20)
 #define IDLE_NS TSI_SECOND
@@ -58,7 +59,7 @@ tsi_waiters_new(struct tsi_attempts *attempts, int cores, void (*prepare)(void),
     waiters->cores = cores;
     tsi_gate_init(&waiters->gate, cores);
     pthread_mutex_init(&waiters->lock, NULL);
-    pthread_cond_init(&waiters->work, NULL);
+    tsi_thread_condition_init(&waiters->work);
     attempts->gate = &waiters->gate;
     return waiters;
 }
@@ -94,10 +95,8 @@ static bool
 take_run(struct tsi_waiters *waiters, uint32_t *run)
 {
     const uint64_t end = tsi_clock_ns() + IDLE_NS;
-    const struct timespec until = {(time_t)(end / TSI_SECOND), (long)(end % TSI_SECOND)};
     while (waiters->queue_count == 0 && !waiters->is_closing &&
-           pthread_cond_clockwait(&waiters->work, &waiters->lock, CLOCK_MONOTONIC, &until) !=
-               ETIMEDOUT) {
+           tsi_thread_wait_until(&waiters->work, &waiters->lock, end)) {
     }
     if (waiters->queue_count == 0) {
         return false;

@@ -12,8 +12,9 @@
 // library is loaded: a reader in another thread sees the old variables or these, and neither is
 // ever freed.
 //
-// A program that has loaded OpenBLAS by itself keeps its type of core, but is told to use one
-// thread, or products on all our threads would start as many threads each.
+// A program that has loaded OpenBLAS by itself keeps its type of core and its number of threads
+// (blas_threads.h). The copy that the self-contained package bundles is private, so
+// OPENBLAS_NUM_THREADS, which is meant for NumPy's, does not apply to it.
 //
 // It maps memory without looking at limits (blas_room.h). Under a limit of addresses that cannot
 // hold it, it is as if it were not installed. That depends on the limit alone and not on what is
@@ -37,17 +38,16 @@
 #include <cpuid.h>
 #endif
 
+#include "engine/base/loader.h"
 #include "engine/base/log.h"
 #include "engine/base/machine.h"
 #include "engine/base/memory.h"
 #include "engine/base/text.h"
 #include "engine/kernel/blas_room.h"
+#include "engine/kernel/blas_threads.h"
 
 // The environment variable TESSERA_OPENBLAS names another build of it.
 #define LIBRARY "libopenblas.so.0"
-
-// What openblas_get_parallel() says of a library whose number of threads is a thread's own.
-#define PARALLEL_OPENMP 2
 
 // Sizes of one call of OpenBLAS: a round number well below what 32 bits hold.
 #define SIZE_MAX_BLAS (INT64_C(1) << 30)
@@ -63,12 +63,10 @@
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static bool is_loaded;
 static void *loaded;
-static bool is_limited_by_thread;
 static __typeof__(cblas_dgemm) *dgemm;
 static __typeof__(cblas_sgemm) *sgemm;
 static __typeof__(cblas_dsyrk) *dsyrk;
 static __typeof__(cblas_ssyrk) *ssyrk;
-static void (*set_num_threads)(int);
 
 // The type of core to ask for, which OpenBLAS chooses itself for the processors of AMD that it has
 // heard of; on others it falls back to code without wide vectors. NULL where its choice is good.
@@ -96,17 +94,13 @@ choose_core(void)
     return NULL;
 }
 
-static bool
-says_threads(void)
-{
-    return getenv("OPENBLAS_NUM_THREADS") != NULL;
-}
-
-// The environment with what it leaves open; NULL if memory is out. It is never freed.
+// The environment with what it leaves open; NULL if memory is out. It is never freed. Where a
+// variable stands twice, getenv() finds the first.
 static char **
-make_environment(char *const *old)
+make_environment(char *const *old, bool has_one_thread)
 {
-    static char **made;
+    static char **copies[2]; // which keeps them reachable; there are two attempts to load
+    static size_t copy_count;
     static char one_thread[] = "OPENBLAS_NUM_THREADS=1";
     static char one_openmp_thread[] = "OMP_NUM_THREADS=1";
     static char core[64];
@@ -114,38 +108,41 @@ make_environment(char *const *old)
     while (old != NULL && old[count] != NULL) {
         count++;
     }
-    made = tsi_calloc(count + 4, sizeof(*made));
+    char **const made = tsi_calloc(count + 4, sizeof(*made));
+    copies[copy_count++] = made;
     if (made == NULL) {
         return NULL;
     }
-    if (count > 0) {
-        memcpy(made, old, count * sizeof(*made));
-    }
+    size_t added = 0;
     const char *const wanted = getenv("OPENBLAS_CORETYPE") == NULL ? choose_core() : NULL;
     if (wanted != NULL) {
         memcpy(core, wanted, strlen(wanted) + 1);
-        made[count++] = core;
+        made[added++] = core;
     }
-    if (!says_threads()) {
-        made[count++] = one_thread;
+    if (has_one_thread) {
+        made[added++] = one_thread;
         if (getenv("OMP_NUM_THREADS") == NULL) {
-            made[count++] = one_openmp_thread;
+            made[added++] = one_openmp_thread;
         }
     }
-    made[count] = NULL;
-    return made;
+    if (count > 0) {
+        memcpy(made + added, old, count * sizeof(*made));
+    }
+    return copies[copy_count - 1];
 }
 
-// Whoever changes the environment meanwhile has made a copy of its own, which then stays.
+// Opens `name`, or the bundled library if that is NULL. Whoever changes the environment meanwhile
+// has made a copy of its own, which then stays.
 static void *
-load_library(const char *name)
+load_library(const char *name, bool has_one_thread)
 {
     char **old = __atomic_load_n(&environ, __ATOMIC_ACQUIRE);
-    char **made = make_environment(old);
+    char **made = make_environment(old, has_one_thread);
     if (made != NULL) {
         __atomic_store_n(&environ, made, __ATOMIC_RELEASE);
     }
-    void *const library = dlopen(name, RTLD_NOW | RTLD_LOCAL);
+    void *const library =
+        name != NULL ? dlopen(name, RTLD_NOW | RTLD_LOCAL) : tsi_loader_open_bundled(LIBRARY "\0");
     if (made != NULL) {
         (void)__atomic_compare_exchange_n(&environ, &made, old, false, __ATOMIC_ACQ_REL,
                                           __ATOMIC_ACQUIRE);
@@ -162,7 +159,6 @@ find_functions(void *library)
     } wanted[] = {
         {"cblas_dgemm", &dgemm},
         {"cblas_sgemm", &sgemm},
-        {"openblas_set_num_threads", &set_num_threads},
         {"cblas_dsyrk", &dsyrk},
         {"cblas_ssyrk", &ssyrk},
     };
@@ -170,7 +166,7 @@ find_functions(void *library)
         void *const found = dlsym(library, wanted[i].name);
         memcpy(wanted[i].function, &found, sizeof(found));
     }
-    return dgemm != NULL && sgemm != NULL && set_num_threads != NULL;
+    return dgemm != NULL && sgemm != NULL && dlsym(library, "openblas_set_num_threads") != NULL;
 }
 
 // Lets this process have room for its buffers, where the library tells how.
@@ -200,7 +196,9 @@ load(void)
     }
     const char *const wanted = getenv("TESSERA_OPENBLAS");
     const char *const name = wanted != NULL ? wanted : LIBRARY;
-    void *const library = load_library(name);
+    void *library = wanted == NULL ? load_library(NULL, true) : NULL;
+    const bool has_one_thread = library != NULL || getenv("OPENBLAS_NUM_THREADS") == NULL;
+    library = library != NULL ? library : load_library(name, has_one_thread);
     if (library == NULL) {
         tsi_log(TSI_LOG_WARNING, "products of floats will be slow", "%s", dlerror());
         return;
@@ -209,28 +207,18 @@ load(void)
         tsi_log(TSI_LOG_WARNING, "products of floats will be slow", "%s is not OpenBLAS", name);
         return;
     }
-    if (!says_threads()) {
-        int (*get_parallel)(void) = NULL;
-        void *const found = dlsym(library, "openblas_get_parallel");
-        memcpy(&get_parallel, &found, sizeof(found));
-        is_limited_by_thread = get_parallel != NULL && get_parallel() == PARALLEL_OPENMP;
-        set_num_threads(1);
+    if (has_one_thread) {
+        tsi_blas_threads_open(library);
     }
     open_room(library);
     loaded = library;
     is_loaded = true;
 }
 
-// Whether OpenBLAS is there, and keeps to this thread.
 static bool
 is_ready(void)
 {
-    static _Thread_local bool is_limited;
     (void)pthread_once(&once, load);
-    if (is_loaded && is_limited_by_thread && !is_limited) {
-        set_num_threads(1);
-        is_limited = true;
-    }
     return is_loaded;
 }
 
@@ -266,12 +254,17 @@ tsi_blas_begin(struct tsi_error *error)
     }
     (void)is_ready();
     atomic_store_explicit(&was_tried, true, memory_order_relaxed);
-    return !is_loaded || tsi_blas_room_enter() ? TESS_OK : fail_room(TSI_BLAS_BUFFER_BYTES, error);
+    if (is_loaded && !tsi_blas_room_enter()) {
+        return fail_room(TSI_BLAS_BUFFER_BYTES, error);
+    }
+    tsi_blas_threads_limit();
+    return TESS_OK;
 }
 
 void
 tsi_blas_end(void)
 {
+    tsi_blas_threads_restore();
     if (is_loaded) {
         tsi_blas_room_leave();
     }
@@ -358,20 +351,16 @@ multiply_symmetric(const struct tsi_kernel_stack *one)
     }
 }
 
-bool
-tsi_blas_multiply(const struct tsi_kernel_stack *one)
+static void
+multiply(const struct tsi_kernel_stack *one)
 {
     const int64_t m = one->m;
     const int64_t n = one->n;
     const int64_t k = one->k;
-    if (!takes_step(one->a.transposed ? m : k, one->a.step) ||
-        !takes_step(one->b.transposed ? k : n, one->b.step) || n > INT_MAX || !is_ready()) {
-        return false;
-    }
     if (one->is_symmetric && n >= SYMMETRIC_MIN && k >= SYMMETRIC_MIN && k <= SIZE_MAX_BLAS &&
         dsyrk != NULL && ssyrk != NULL) {
         multiply_symmetric(one);
-        return true;
+        return;
     }
     for (int64_t i = 0; i < m; i += SIZE_MAX_BLAS) {
         for (int64_t j = 0; j < n; j += SIZE_MAX_BLAS) {
@@ -383,5 +372,18 @@ tsi_blas_multiply(const struct tsi_kernel_stack *one)
             }
         }
     }
+}
+
+bool
+tsi_blas_multiply(const struct tsi_kernel_stack *one)
+{
+    if (!takes_step(one->a.transposed ? one->m : one->k, one->a.step) ||
+        !takes_step(one->b.transposed ? one->k : one->n, one->b.step) || one->n > INT_MAX ||
+        !is_ready()) {
+        return false;
+    }
+    tsi_blas_threads_limit();
+    multiply(one);
+    tsi_blas_threads_restore();
     return true;
 }

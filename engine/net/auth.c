@@ -11,13 +11,13 @@
 #include "engine/net/auth.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <string.h>
 #include <unistd.h>
 #include <zmq.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/base/thread.h"
 
 #define ZAP_ENDPOINT "inproc://zeromq.zap.01"
 #define OPTION_ZAP_ENFORCE_DOMAIN 93
@@ -216,13 +216,7 @@ refuses_strangers(void *context, const struct tsi_connection *keys)
 static bool
 start_thread(struct tsi_auth *auth)
 {
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    const bool ok = pthread_create(&auth->thread, NULL, answer_requests, auth) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return ok;
+    return tsi_thread_start(&auth->thread, answer_requests, auth) == 0;
 }
 
 struct tsi_auth *

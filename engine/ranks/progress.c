@@ -9,13 +9,13 @@
 
 #include <errno.h>
 #include <sched.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <time.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/thread.h"
 #include "engine/ranks/state.h"
 
 enum {
@@ -95,20 +95,6 @@ end_polling(struct tsi_world *ranks)
     }
 }
 
-// False if the time is over.
-static bool
-sleep_until(struct tsi_world *ranks, uint64_t until_ns)
-{
-    struct timespec until;
-    const uint64_t now_ns = tsi_clock_ns();
-    const uint64_t left_ns = until_ns > now_ns ? until_ns - now_ns : 0;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    const uint64_t nanoseconds = (uint64_t)until.tv_nsec + left_ns;
-    until.tv_sec += (time_t)(nanoseconds / TSI_SECOND);
-    until.tv_nsec = (long)(nanoseconds % TSI_SECOND);
-    return pthread_cond_timedwait(&ranks->changed, &ranks->lock, &until) == 0;
-}
-
 static void
 pause_polling(struct tsi_world *ranks, bool yields)
 {
@@ -146,7 +132,8 @@ tsi_progress_run(struct tsi_world *ranks,
         }
         ranks->sleepers++;
         end_polling(ranks);
-        spins = is_over(ranks, context) || sleep_until(ranks, until_ns);
+        spins = is_over(ranks, context) ||
+                tsi_thread_wait_until(&ranks->changed, &ranks->lock, until_ns);
         moved_ns = tsi_clock_ns();
         ranks->sleepers--;
         begin_polling(ranks);
@@ -228,12 +215,8 @@ tsi_progress_wake(struct tsi_world *ranks)
 tess_status
 tsi_progress_open(struct tsi_world *ranks, struct tsi_error *error)
 {
-    pthread_condattr_t attributes;
     pthread_mutex_init(&ranks->lock, NULL);
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    pthread_cond_init(&ranks->changed, &attributes);
-    pthread_condattr_destroy(&attributes);
+    tsi_thread_condition_init(&ranks->changed);
     ranks->epoll = epoll_create1(EPOLL_CLOEXEC);
     ranks->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return tsi_progress_watch(ranks, ranks->bell, TSI_SOURCE_BELL, 0)
@@ -245,12 +228,7 @@ tsi_progress_open(struct tsi_world *ranks, struct tsi_error *error)
 tess_status
 tsi_progress_start_thread(struct tsi_world *ranks, struct tsi_error *error)
 {
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    const int result = pthread_create(&ranks->thread, NULL, run_thread, ranks);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    const int result = tsi_thread_start(&ranks->thread, run_thread, ranks);
     ranks->has_thread = result == 0;
     return result == 0
                ? TESS_OK

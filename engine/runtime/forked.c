@@ -14,6 +14,7 @@
 #include "engine/base/segments.h"
 #include "engine/base/vec.h"
 #include "engine/kernel/blas_room.h"
+#include "engine/kernel/blas_threads.h"
 #include "engine/kernel/kernel.h"
 #include "engine/net/lender.h"
 #include "engine/runtime/future.h"
@@ -37,6 +38,7 @@ before_fork(void)
     tsi_guard_fork(TSI_FORK_BEFORE);
     tsi_lender_fork(TSI_FORK_BEFORE);
     tsi_blas_room_fork(TSI_FORK_BEFORE);
+    tsi_blas_threads_fork(TSI_FORK_BEFORE);
     tsi_blocks_fork(TSI_FORK_BEFORE);
     tsi_pages_fork(TSI_FORK_BEFORE);
     tsi_segments_fork(TSI_FORK_BEFORE);
@@ -48,6 +50,7 @@ end_fork(enum tsi_fork side)
     tsi_segments_fork(side);
     tsi_pages_fork(side);
     tsi_blocks_fork(side);
+    tsi_blas_threads_fork(side);
     tsi_blas_room_fork(side);
     tsi_lender_fork(side);
     tsi_guard_fork(side);

@@ -21,6 +21,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/base/thread.h"
 #include "engine/graph/owner.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/outputs.h"
@@ -78,12 +79,8 @@ tsi_future_new(struct tess_session *session, int target_count)
         tsi_free(future);
         return NULL;
     }
-    pthread_condattr_t attributes;
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_mutex_init(&future->lock, NULL);
-    pthread_cond_init(&future->ended_cond, &attributes);
-    pthread_condattr_destroy(&attributes);
+    tsi_thread_condition_init(&future->ended_cond);
     atomic_init(&future->refs, 1);
     future->session = session;
     enlist(future);
@@ -332,13 +329,6 @@ tsi_future_deliver(struct tess_future *future, int op, int64_t chunk, const void
     return true;
 }
 
-static struct timespec
-timespec_at(uint64_t ns)
-{
-    return (struct timespec){.tv_sec = (time_t)(ns / TSI_SECOND),
-                             .tv_nsec = (long)(ns % TSI_SECOND)};
-}
-
 static struct tess_progress
 progress_now(const struct tess_future *future)
 {
@@ -355,9 +345,7 @@ progress_now(const struct tess_future *future)
 static void
 wait_until(struct tess_future *future, uint64_t until_ns)
 {
-    const struct timespec until = timespec_at(until_ns);
-    while (!future->ended &&
-           pthread_cond_timedwait(&future->ended_cond, &future->lock, &until) != ETIMEDOUT) {
+    while (!future->ended && tsi_thread_wait_until(&future->ended_cond, &future->lock, until_ns)) {
     }
 }
 

@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/machine.h"
 #include "engine/base/memory.h"
+#include "engine/base/thread.h"
 #include "engine/program/codec.h"
 #include "engine/runtime/stash.h"
 
@@ -113,12 +114,10 @@ remote_crew(struct tsi_backend *backend)
 {
     struct tsi_remote *remote = (struct tsi_remote *)backend;
     const uint64_t until_ns = tsi_clock_ns() + NEWS_TIMEOUT_NS;
-    const struct timespec until = {.tv_sec = (time_t)(until_ns / TSI_SECOND),
-                                   .tv_nsec = (long)(until_ns % TSI_SECOND)};
-    int result = 0;
+    bool has_time = true;
     pthread_mutex_lock(&remote->lock);
-    while (!remote->knows_workers && remote->settled == TESS_OK && result != ETIMEDOUT) {
-        result = pthread_cond_timedwait(&remote->settled_cond, &remote->lock, &until);
+    while (!remote->knows_workers && remote->settled == TESS_OK && has_time) {
+        has_time = tsi_thread_wait_until(&remote->settled_cond, &remote->lock, until_ns);
     }
     remote->knows_workers = true; // or never will
     const bool are_there = remote->workers > 0 && remote->workers <= remote->worker_threads &&
@@ -180,12 +179,8 @@ remote_new(void)
     if (remote == NULL) {
         return NULL;
     }
-    pthread_condattr_t attributes;
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_mutex_init(&remote->lock, NULL);
-    pthread_cond_init(&remote->settled_cond, &attributes);
-    pthread_condattr_destroy(&attributes);
+    tsi_thread_condition_init(&remote->settled_cond);
     remote->has_processors = tsi_machine_processors() > 1;
     remote->backend = (struct tsi_backend){.submit = remote_submit,
                                            .cancel = remote_cancel,
@@ -255,12 +250,10 @@ start(const struct tsi_connection *connection, const char *place,
 static tess_status
 wait_for_answer(struct tsi_remote *remote, uint64_t until_ns, struct tsi_error *error)
 {
-    const struct timespec until = {.tv_sec = (time_t)(until_ns / TSI_SECOND),
-                                   .tv_nsec = (long)(until_ns % TSI_SECOND)};
-    int result = 0;
+    bool has_time = true;
     pthread_mutex_lock(&remote->lock);
-    while (remote->settled == TESS_RUNNING && result != ETIMEDOUT) {
-        result = pthread_cond_timedwait(&remote->settled_cond, &remote->lock, &until);
+    while (remote->settled == TESS_RUNNING && has_time) {
+        has_time = tsi_thread_wait_until(&remote->settled_cond, &remote->lock, until_ns);
     }
     const tess_status status = remote->settled;
     if (status != TESS_OK && status != TESS_RUNNING) {

@@ -7,16 +7,13 @@
 #include <dlfcn.h>
 #include <string.h>
 
+#include "engine/base/loader.h"
 #include "engine/storage/lock.h"
 
 static tess_status
 load(struct tsi_library *library, struct tsi_error *error)
 {
-    void *handle = NULL;
-    for (const char *file = library->files; *file != '\0' && handle == NULL;
-         file += strlen(file) + 1) {
-        handle = dlopen(file, RTLD_NOW | RTLD_LOCAL);
-    }
+    void *handle = tsi_loader_open(library->files);
     if (handle == NULL) {
         return tsi_error_set(error, TESS_EINVAL, "the library %s is needed: %s", library->files,
                              dlerror());

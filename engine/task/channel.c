@@ -5,13 +5,13 @@
 
 #include "engine/task/channel.h"
 
-#include <signal.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/saturate.h"
+#include "engine/base/thread.h"
 
 enum { IN_FLIGHT_MAX = 2, MESSAGE_BYTES = 1 << 18 };
 
@@ -124,24 +124,14 @@ carry(void *argument)
 bool
 tsi_channel_start(struct tsi_channel *channel)
 {
-    pthread_condattr_t attributes;
-    sigset_t all;
-    sigset_t before;
     channel->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (channel->wake_fd < 0) {
         return false;
     }
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    pthread_cond_init(&channel->changed, &attributes);
-    pthread_condattr_destroy(&attributes);
+    tsi_thread_condition_init(&channel->changed);
     pthread_mutex_init(&channel->lock, NULL);
     channel->alone_since_ns = tsi_clock_ns();
-    // Signals are for the program's own threads.
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    const bool has_started = pthread_create(&channel->thread, NULL, carry, channel) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    const bool has_started = tsi_thread_start(&channel->thread, carry, channel) == 0;
     if (!has_started) {
         tsi_channel_fini(channel);
     }
@@ -214,9 +204,7 @@ tsi_channel_wake(struct tsi_channel *channel)
 void
 tsi_channel_sleep(struct tsi_channel *channel, uint64_t until_ns)
 {
-    const struct timespec until = {.tv_sec = (time_t)(until_ns / TSI_SECOND),
-                                   .tv_nsec = (long)(until_ns % TSI_SECOND)};
-    pthread_cond_timedwait(&channel->changed, &channel->lock, &until);
+    (void)tsi_thread_wait_until(&channel->changed, &channel->lock, until_ns);
 }
 
 bool

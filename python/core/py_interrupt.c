@@ -13,10 +13,11 @@
 
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "engine/base/process.h"
+#include "engine/base/thread.h"
 
 enum { LOOK_MS = 100, LOOKS_BETWEEN = 5 };
 
@@ -78,18 +79,11 @@ watch(void *unused)
     return NULL;
 }
 
-// Signals are for the program's own threads.
 static bool
 start_watching(void)
 {
     pthread_t thread;
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    const bool has_started = pthread_create(&thread, NULL, watch, NULL) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return has_started && pthread_detach(thread) == 0;
+    return tsi_thread_start(&thread, watch, NULL) == 0 && pthread_detach(thread) == 0;
 }
 
 static void
@@ -109,8 +103,9 @@ tsi_py_interrupt_init(void)
 void
 tsi_py_interrupt_enter(struct tsi_py_interruptible *one, const tess_task *task)
 {
-    *one = (struct tsi_py_interruptible){
-        .task = task, .thread = PyThread_get_thread_ident(), .thread_id = gettid()};
+    *one = (struct tsi_py_interruptible){.task = task,
+                                         .thread = PyThread_get_thread_ident(),
+                                         .thread_id = (pid_t)syscall(SYS_gettid)};
     pthread_mutex_lock(&lock);
     LIST_INSERT_HEAD(&running, one, link);
     is_watched = is_watched || start_watching();

@@ -5,10 +5,10 @@
 // handed out through NumPy's allocator interface, and results are ordinary arrays that own their
 // data. The system may reclaim kept pages at any time, and a thread unmaps them when they expire.
 
+#include "engine/base/thread.h"
 #include "python/core/py.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -74,13 +74,7 @@ static bool
 start_watching(void)
 {
     pthread_t thread;
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    const bool is_started = pthread_create(&thread, NULL, watch, NULL) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return is_started && pthread_detach(thread) == 0;
+    return tsi_thread_start(&thread, watch, NULL) == 0 && pthread_detach(thread) == 0;
 }
 
 static size_t

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/loader.h"
 #include "engine/base/log.h"
 #include "engine/base/memory.h"
 
@@ -114,7 +115,7 @@ find_call(void *library, const char *name, void *call)
 static void
 start(struct tsi_http *http)
 {
-    void *library = dlopen(LIBRARY, RTLD_NOW);
+    void *library = tsi_loader_open(LIBRARY "\0");
     bool is_whole = library != NULL;
 #define FIND(name) is_whole = is_whole && find_call(library, "MHD_" #name, &http->name);
     CALLS(FIND)

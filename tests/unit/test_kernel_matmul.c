@@ -200,7 +200,7 @@ blas_threads(void)
     return get();
 }
 
-Test(kernel_matmul, keeps_to_the_calling_thread)
+Test(kernel_matmul, keeps_to_the_calling_thread_and_restores_the_setting_of_the_program)
 {
     (void)unsetenv("OPENBLAS_NUM_THREADS");
     void (*set)(int);
@@ -208,7 +208,13 @@ Test(kernel_matmul, keeps_to_the_calling_thread)
     memcpy(&set, &found, sizeof(set));
     set(2);
     multiply_some(TESS_F64);
+    cr_assert(blas_threads() == 2);
+    set(3);
+    cr_assert(tsi_kernel_matmul_begin(TESS_F64, NULL) == TESS_OK);
+    multiply_some(TESS_F64);
     cr_assert(blas_threads() == 1);
+    tsi_kernel_matmul_end(TESS_F64);
+    cr_assert(blas_threads() == 3);
 }
 
 Test(kernel_matmul, loads_openblas_when_it_is_needed_and_leaves_the_environment)

@@ -27,6 +27,11 @@
 #include "engine/net/net.h"
 #include "worker/daemon/last_words.h"
 
+// The headers of Linux before 5.3 lack it, and such a kernel fails the call.
+#ifndef SYS_pidfd_open
+#define SYS_pidfd_open 434
+#endif
+
 // Its value is the descriptor of the marks, or −1.
 #define MARK "TESSERA_WORKER_IS_WATCHED"
 

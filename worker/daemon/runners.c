@@ -76,9 +76,10 @@ spawn(const struct tsi_runners *runners, struct child *child)
     }
     runners->environment[0] = place;
     runners->words[0] = (char *)child->kind;
-    int failure = posix_spawn_file_actions_addfchdir_np(&actions, runners->directory);
+    int failure = posix_spawn_file_actions_adddup2(&actions, runners->stop[0], TSI_RUNNER_STOP_FD);
     if (failure == 0) {
-        failure = posix_spawn_file_actions_adddup2(&actions, runners->stop[0], TSI_RUNNER_STOP_FD);
+        failure =
+            posix_spawn_file_actions_adddup2(&actions, runners->directory, TSI_RUNNER_DIRECTORY_FD);
     }
     if (failure == 0) {
         pid_t process = 0;
@@ -221,6 +222,19 @@ free_runners(struct tsi_runners *runners)
     tsi_free(runners);
 }
 
+// Opens the working directory with a number above those that spawn() assigns.
+static int
+open_directory(void)
+{
+    const int low = open(".", O_PATH | O_CLOEXEC);
+    if (low < 0) {
+        return -1;
+    }
+    const int high = fcntl(low, F_DUPFD_CLOEXEC, TSI_RUNNER_DIRECTORY_FD + 1);
+    close(low);
+    return high;
+}
+
 tess_status
 tsi_runners_open(char **argv, const struct tsi_worker_options *options, struct tsi_runners **out,
                  struct tsi_error *error)
@@ -247,7 +261,7 @@ tsi_runners_open(char **argv, const struct tsi_worker_options *options, struct t
     runners->is_dormant = options->python_module_count == 0;
     runners->words = copy_words(argv, 0);
     runners->environment = copy_words(environ, 1);
-    runners->directory = open(".", O_PATH | O_CLOEXEC);
+    runners->directory = open_directory();
     runners->stop[0] = runners->stop[1] = -1;
     if (runners->words == NULL || runners->environment == NULL || runners->directory < 0 ||
         pipe2(runners->stop, O_CLOEXEC) != 0 ||

@@ -27,6 +27,10 @@ void tsi_runners_close(struct tsi_runners *runners, bool at_once);
 #define TSI_RUNNER_C "tessera-runner"
 #define TSI_RUNNER_PYTHON "tessera-runner-python"
 
+// A runner inherits the worker's first working directory as this descriptor, and changes to it.
+// posix_spawn() can do that only since glibc 2.29.
+enum { TSI_RUNNER_DIRECTORY_FD = 4 };
+
 // The variable that gives a Python runner its number and their count, as "0/4". With the value
 // TSI_RUNNER_SENTINEL it only waits for the first pickled call, and then exits with 0.
 #define TSI_RUNNER_PLACE "TESSERA_RUNNER"

@@ -90,6 +90,13 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
             return launch(argv, i);
         }
     }
+    const bool is_python_runner = strcmp(argv[0], TSI_RUNNER_PYTHON) == 0;
+    const bool is_runner = is_python_runner || strcmp(argv[0], TSI_RUNNER_C) == 0;
+    if (is_runner &&
+        (fchdir(TSI_RUNNER_DIRECTORY_FD) != 0 || close(TSI_RUNNER_DIRECTORY_FD) != 0)) {
+        tsi_log(TSI_LOG_ERROR, "runner cannot start", "working directory: %s", strerror(errno));
+        return EXIT_FAILURE;
+    }
     if (!tsi_worker_options_read(argc, argv, &options, &exit_code)) {
         return exit_code;
     }
@@ -100,11 +107,11 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
     if (options.allow_pickle) {
         tsi_url_trust();
     }
-    if (strcmp(argv[0], TSI_RUNNER_PYTHON) == 0) {
+    if (is_python_runner) {
         pass_log_format(argv);
     }
-    if (strcmp(argv[0], TSI_RUNNER_C) == 0 || strcmp(argv[0], TSI_RUNNER_PYTHON) == 0) {
-        return tsi_runner_process_run(&options, strcmp(argv[0], TSI_RUNNER_PYTHON) == 0);
+    if (is_runner) {
+        return tsi_runner_process_run(&options, is_python_runner);
     }
     if (options.nanny && !tsi_nanny_is_parent()) {
         return tsi_nanny_run(argv, &options);

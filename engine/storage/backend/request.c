@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tessera/version.h"
 
@@ -112,6 +113,27 @@ set_method(const struct tsi_request *request)
 }
 
 // libcurl itself heeds none of the variables by which other programs are told whom to trust.
+// A bundled libcurl does not know where this system keeps its certificates.
+static bool
+set_system_trust(CURL *easy)
+{
+    static const char *const files[] = {"/etc/ssl/certs/ca-certificates.crt", // Debian, Arch
+                                        "/etc/pki/tls/certs/ca-bundle.crt",   // Red Hat
+                                        "/etc/ssl/ca-bundle.pem",             // SUSE
+                                        "/etc/ssl/cert.pem"};
+    char *own = NULL;
+    if (tsi_curl.curl_easy_getinfo(easy, CURLINFO_CAINFO, &own) != CURLE_OK || own == NULL ||
+        access(own, R_OK) == 0) {
+        return true;
+    }
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        if (access(files[i], R_OK) == 0) {
+            return set_text(easy, CURLOPT_CAINFO, files[i]);
+        }
+    }
+    return true;
+}
+
 static bool
 set_trust(const struct tsi_bucket_server *server, CURL *easy)
 {
@@ -122,7 +144,7 @@ set_trust(const struct tsi_bucket_server *server, CURL *easy)
             return set_text(easy, CURLOPT_CAINFO, files[i]);
         }
     }
-    return true;
+    return set_system_trust(easy);
 }
 
 static bool

@@ -44,7 +44,7 @@ TSI_LIBRARY(flate, "libdeflate.so.0", FLATE_SYMBOLS);
 #define BZ2_SYMBOLS(ROW)                                                                           \
     ROW(BZ2_bzDecompressInit)                                                                      \
     ROW(BZ2_bzDecompress) ROW(BZ2_bzDecompressEnd) ROW(BZ2_bzBuffToBuffCompress)
-TSI_LIBRARY(bz2, "libbz2.so.1", BZ2_SYMBOLS);
+TSI_LIBRARY(bz2, "libbz2.so.1\0libbz2.so.1.0", BZ2_SYMBOLS);
 
 #define XZ_SYMBOLS(ROW) ROW(lzma_stream_buffer_decode) ROW(lzma_easy_buffer_encode)
 TSI_LIBRARY(xz, "liblzma.so.5", XZ_SYMBOLS);

@@ -234,8 +234,7 @@ tsi_hdf5_locate(struct tsi_hdf5_array *array, const int64_t *place,
     }
     unsigned char untouched = 0;
     array->input.located = &found;
-    const bool is_found =
-        tsi_hdf5.H5Dread_chunk(array->dataset, H5P_DEFAULT, slab.start, skipped, &untouched) >= 0;
+    const bool is_found = tsi_hdf5_read_chunk(array->dataset, slab.start, skipped, &untouched) >= 0;
     array->input.located = NULL;
     status = tsi_hdf5_leave(TESS_OK, error);
     *skipped = slab.is_edge && array->has_plain_edges ? UINT32_MAX : *skipped;

@@ -45,6 +45,13 @@ static struct tsi_library iterators[] = {
     {TSI_HDF5_FILES "\0", "H5Literate2\0", (void *)&iterate, NULL, false},
 };
 
+// Version 2 renamed the function that reads a chunk.
+static herr_t (*read_chunk)(hid_t, hid_t, const hsize_t *, uint32_t *, void *);
+static struct tsi_library chunk_readers[] = {
+    {TSI_HDF5_FILES "\0", "H5Dread_chunk\0", (void *)&read_chunk, NULL, false},
+    {TSI_HDF5_FILES "\0", "H5Dread_chunk1\0", (void *)&read_chunk, NULL, false},
+};
+
 // How a program that uses the library itself wants errors printed; under TSI_LOCK_HDF5.
 static H5E_auto2_t printer;
 static void *printer_data;
@@ -73,6 +80,8 @@ tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error)
     tess_status status = tsi_library_load(&library, error);
     status =
         status == TESS_OK ? tsi_library_load(&iterators[tsi_hdf5_version >= 112], error) : status;
+    status = status == TESS_OK ? tsi_library_load(&chunk_readers[tsi_hdf5_version >= 200], error)
+                               : status;
     status = status == TESS_OK ? lock_input(input, error) : status;
     if (status != TESS_OK) {
         return status;
@@ -153,6 +162,12 @@ herr_t
 tsi_hdf5_each_link(hid_t group, tsi_hdf5_visit *visit, void *user)
 {
     return iterate(group, H5_INDEX_NAME, H5_ITER_NATIVE, NULL, visit, user);
+}
+
+herr_t
+tsi_hdf5_read_chunk(hid_t dataset, const hsize_t *start, uint32_t *skipped, void *out)
+{
+    return read_chunk(dataset, H5P_DEFAULT, start, skipped, out);
 }
 
 int

@@ -15,20 +15,32 @@
 #include "engine/storage/library.h"
 #include "engine/storage/ranges.h"
 
+// The version that the headers belong to is tried first. The others work too.
+#if H5_VERS_MAJOR >= 2
+#define TSI_HDF5_OWN_FILES "libhdf5.so.320\0"
+#elif H5_VERS_MINOR >= 14
+#define TSI_HDF5_OWN_FILES "libhdf5.so.310\0libhdf5_serial.so.310\0"
+#elif H5_VERS_MINOR >= 12
+#define TSI_HDF5_OWN_FILES "libhdf5.so.200\0"
+#else
+#define TSI_HDF5_OWN_FILES ""
+#endif
 #define TSI_HDF5_FILES                                                                             \
-    "libhdf5_serial.so.103\0libhdf5_serial.so.310\0libhdf5.so.103\0libhdf5.so.310"
+    TSI_HDF5_OWN_FILES                                                                             \
+    "libhdf5_serial.so.103\0libhdf5_serial.so.310\0libhdf5_serial.so.320\0"                        \
+    "libhdf5.so.103\0libhdf5.so.200\0libhdf5.so.310\0libhdf5.so.320"
 
 // H5F_ACC_RDONLY, whose macro calls the library.
 #define TSI_HDF5_READ_ONLY 0U
 
-// Only what has had one signature since version 1.10.7.
+// Only what has had one signature since version 1.10.5.
 // clang-format off
 #define TSI_HDF5_SYMBOLS(ROW) \
     ROW(H5open) ROW(H5free_memory) ROW(H5Eget_auto2) ROW(H5Eset_auto2) ROW(H5Ewalk2) \
     ROW(H5Idec_ref) ROW(H5Iget_type) ROW(H5Iget_name) ROW(H5Fopen) ROW(H5Fget_name) ROW(H5Oopen) \
     ROW(H5get_libversion) ROW(H5Rdereference2) ROW(H5Zfilter_avail) \
     ROW(H5Dopen2) ROW(H5Dget_space) ROW(H5Dget_type) ROW(H5Dget_create_plist) ROW(H5Dget_offset) \
-    ROW(H5Dget_storage_size) ROW(H5Dget_chunk_storage_size) ROW(H5Dread_chunk) ROW(H5Dread) \
+    ROW(H5Dget_storage_size) ROW(H5Dget_chunk_storage_size) ROW(H5Dread) \
     ROW(H5Dvlen_reclaim) ROW(H5Pcreate) ROW(H5Pset_driver) ROW(H5Pset_elink_cb) \
     ROW(H5Pset_chunk_cache) ROW(H5Pget_layout) ROW(H5Pget_chunk) ROW(H5Pget_chunk_opts) \
     ROW(H5Pget_external_count) ROW(H5Pget_nfilters) ROW(H5Pget_filter2) ROW(H5Pget_fill_value) \
@@ -97,6 +109,9 @@ struct tsi_hdf5_link {
 typedef herr_t tsi_hdf5_visit(hid_t group, const char *name, const struct tsi_hdf5_link *link,
                               void *user);
 herr_t tsi_hdf5_each_link(hid_t group, tsi_hdf5_visit *visit, void *user);
+
+// H5Dread_chunk() as it was before HDF5 2.
+herr_t tsi_hdf5_read_chunk(hid_t dataset, const hsize_t *start, uint32_t *skipped, void *out);
 
 // The sizes of a dataset, and its unlimited axes. Returns their number, or −1.
 int tsi_hdf5_sizes(hid_t dataset, int64_t size[H5S_MAX_RANK], uint32_t *unlimited);

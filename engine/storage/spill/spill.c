@@ -18,6 +18,7 @@
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
+#include "engine/base/thread.h"
 #include "engine/storage/spill/uncached.h"
 
 #define LOOK_NS (1 * TSI_SECOND)
@@ -87,7 +88,7 @@ tsi_spill_new(const char *directory, uint64_t limit_bytes, const struct tsi_spil
     spill->calls = *calls;
     spill->context = context;
     pthread_mutex_init(&spill->lock, NULL);
-    pthread_cond_init(&spill->work, NULL);
+    tsi_thread_condition_init(&spill->work);
     return spill;
 }
 
@@ -127,8 +128,7 @@ rest(struct tsi_spill *spill)
     if (!spill->is_long || spill->shortens) {
         pthread_cond_wait(&spill->work, &spill->lock);
     } else if (tsi_clock_ns() < due_ns) {
-        const struct timespec due = {(time_t)(due_ns / TSI_SECOND), (long)(due_ns % TSI_SECOND)};
-        (void)pthread_cond_clockwait(&spill->work, &spill->lock, CLOCK_MONOTONIC, &due);
+        (void)tsi_thread_wait_until(&spill->work, &spill->lock, due_ns);
     } else {
         spill->is_long = false;
         spill->shortens = true;

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The clock is an attribute of the condition variable, because pthread_cond_clockwait() needs
+// glibc 2.30.
+
+#include "engine/base/thread.h"
+
+#include <errno.h>
+#include <signal.h>
+
+#include "engine/base/clock.h"
+
+int
+tsi_thread_start(pthread_t *thread, void *(*run)(void *), void *argument)
+{
+    sigset_t all;
+    sigset_t before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    const int result = pthread_create(thread, NULL, run, argument);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return result;
+}
+
+void
+tsi_thread_condition_init(pthread_cond_t *condition)
+{
+    pthread_condattr_t attributes;
+    pthread_condattr_init(&attributes);
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init(condition, &attributes);
+    pthread_condattr_destroy(&attributes);
+}
+
+bool
+tsi_thread_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t until_ns)
+{
+    const struct timespec until = {(time_t)(until_ns / TSI_SECOND), (long)(until_ns % TSI_SECOND)};
+    return pthread_cond_timedwait(condition, mutex, &until) != ETIMEDOUT;
+}

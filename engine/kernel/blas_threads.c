@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A build for OpenMP takes the number of threads from the calling thread, so each thread saves its
+// own. Otherwise the number belongs to the process: the first of our threads to enter saves it, and
+// the last one to leave restores it.
+
+#include "engine/kernel/blas_threads.h"
+
+#include <dlfcn.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <string.h>
+
+// What openblas_get_parallel() returns for a build for OpenMP.
+#define PARALLEL_OPENMP 2
+
+struct limit {
+    int users;
+    int saved; // the program's number of threads if it has been replaced, else 0
+};
+
+// Written once, while OpenBLAS is loaded.
+static int (*get_threads)(void);
+static void (*set_threads)(int);
+static bool is_openmp;
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; // guards of_process
+static struct limit of_process;
+static _Thread_local struct limit of_thread;
+
+static void
+find(void *library, const char *name, void *function)
+{
+    void *const found = dlsym(library, name);
+    memcpy(function, &found, sizeof found);
+}
+
+void
+tsi_blas_threads_open(void *library)
+{
+    int (*get_parallel)(void) = NULL;
+    find(library, "openblas_get_parallel", &get_parallel);
+    is_openmp = get_parallel != NULL && get_parallel() == PARALLEL_OPENMP;
+    find(library, is_openmp ? "omp_get_max_threads" : "openblas_get_num_threads", &get_threads);
+    find(library, is_openmp ? "omp_set_num_threads" : "openblas_set_num_threads", &set_threads);
+    get_threads = set_threads != NULL ? get_threads : NULL;
+}
+
+static void
+enter(struct limit *limit)
+{
+    const int count = get_threads();
+    if (count > 1) {
+        limit->saved = count;
+        set_threads(1);
+    }
+    limit->users++;
+}
+
+static void
+leave(struct limit *limit)
+{
+    if (--limit->users == 0 && limit->saved > 0) {
+        set_threads(limit->saved);
+        limit->saved = 0;
+    }
+}
+
+void
+tsi_blas_threads_limit(void)
+{
+    if (get_threads == NULL) {
+        return;
+    }
+    if (is_openmp) {
+        enter(&of_thread);
+    } else if (of_thread.users++ == 0) {
+        pthread_mutex_lock(&mutex);
+        enter(&of_process);
+        pthread_mutex_unlock(&mutex);
+    }
+}
+
+void
+tsi_blas_threads_restore(void)
+{
+    if (get_threads == NULL) {
+        return;
+    }
+    if (is_openmp) {
+        leave(&of_thread);
+    } else if (--of_thread.users == 0) {
+        pthread_mutex_lock(&mutex);
+        leave(&of_process);
+        pthread_mutex_unlock(&mutex);
+    }
+}
+
+void
+tsi_blas_threads_fork(enum tsi_fork side)
+{
+    if (side == TSI_FORK_CHILD) {
+        of_process.users = 0; // the child's next product restores what its parent has saved
+    }
+    tsi_fork_pass(&mutex, side);
+}
