@@ -11,12 +11,19 @@ string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" TESSERA_VERSION "${version_line}")
 project(tessera VERSION ${TESSERA_VERSION} LANGUAGES C
         DESCRIPTION "Chunked lazy arrays, computed by threads or by a cluster")
 
+# scikit-build-core defines SKBUILD when it builds the Python package.
+set(builds_all OFF)
+if(PROJECT_IS_TOP_LEVEL AND NOT SKBUILD)
+    set(builds_all ON)
+endif()
+
 option(TESSERA_WERROR "Treat warnings as errors" OFF)
-option(TESSERA_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
+option(TESSERA_TESTS "Build the tests" ${builds_all})
 option(TESSERA_PLAIN_TESTS "Run the tests by tests/plain instead of Criterion" OFF)
-option(TESSERA_BENCH "Build tessera-bench" ${PROJECT_IS_TOP_LEVEL})
-option(TESSERA_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
+option(TESSERA_BENCH "Build tessera-bench" ${builds_all})
+option(TESSERA_EXAMPLES "Build the examples" ${builds_all})
 option(TESSERA_PYTHON "Build the extension of the Python package" OFF)
+option(TESSERA_BUNDLE "Give the Python package private libraries (scripts/wheel.sh)" OFF)
 option(TESSERA_FUZZ "Build the fuzz targets with libFuzzer (clang only)" OFF)
 set(TESSERA_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them")
 
@@ -31,7 +38,7 @@ set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
 
 # The layers, lowest first. A layer may include the headers of the layers it names and of theirs,
 # and of no others; scripts/tidy.py reads this table and holds every #include against it.
-tess_layer(base engine/base LIBRARIES Threads::Threads m PkgConfig::xxhash)
+tess_layer(base engine/base LIBRARIES Threads::Threads m ${CMAKE_DL_LIBS} PkgConfig::xxhash)
 # gcc leaves the order of instructions to the processor, which looks ahead less than a group of
 # blocks of random bits takes.
 set_source_files_properties(${PROJECT_SOURCE_DIR}/engine/kernel/isa_random.c
@@ -68,7 +75,7 @@ tess_shared_library(tessera)
 # What the daemons alone have. CZMQ is theirs too: it keeps settings and signal handlers for a whole
 # process, which a library has to leave to the program that uses it.
 tess_layer(queue scheduler/queue DEPENDS base wire)
-tess_layer(daemon engine/daemon DEPENDS base net LIBRARIES PkgConfig::zmq PkgConfig::czmq)
+tess_layer(daemon engine/daemon DEPENDS base net LIBRARIES PkgConfig::zmq tess_czmq)
 tess_layer(ranks engine/ranks DEPENDS base wire net LIBRARIES Threads::Threads)
 include(cmake/TessPage.cmake)
 tess_program(tessera-scheduler scheduler/daemon

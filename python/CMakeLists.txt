@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # tessera._core, the extension of the Python package. It is linked with libtessera.so, which lies
-# beside it both in the build tree and in the installed package. python/build_backend.py makes the
-# package of both and of the daemons.
+# beside it both in the build tree and in the installed package.
 
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter Development.Module)
 
@@ -44,3 +43,18 @@ target_link_libraries(python_ranks PRIVATE tess_settings tess_warnings tess_rank
 target_link_options(python_ranks PRIVATE -Wl,--exclude-libs,ALL)
 set_source_files_properties(${ranks_sources} PROPERTIES COMPILE_OPTIONS -Wno-pedantic)
 add_dependencies(python_core python_ranks)
+
+# The target python_package builds the compiled files of the package, and the component `python`
+# installs them. A wheel cannot hold symbolic links, so the library gets the name that is loaded.
+set(programs tessera-cli tessera-scheduler tessera-store tessera-worker)
+set(in_package COMPONENT python EXCLUDE_FROM_ALL)
+add_custom_target(python_package)
+add_dependencies(python_package python_core ${programs})
+install(TARGETS python_core python_daemon python_ranks LIBRARY DESTINATION tessera ${in_package})
+install(TARGETS ${programs} RUNTIME DESTINATION tessera/bin ${in_package})
+install(PROGRAMS $<TARGET_FILE:tessera> DESTINATION tessera
+        RENAME $<TARGET_SONAME_FILE_NAME:tessera> ${in_package})
+
+if(TESSERA_BUNDLE)
+    include(bundled.cmake)
+endif()

@@ -8,10 +8,12 @@ import pathlib
 import sys
 from typing import NoReturn
 
+from tessera import _core
+
 
 def path_of(name: str) -> str:
-    """Where the program `name` is."""
-    return str(pathlib.Path(__file__).parent / "bin" / name)
+    """Return the path of a program. An editable install keeps it apart from this file."""
+    return str(pathlib.Path(_core.__file__).parent / "bin" / name)
 
 
 def _become(name: str) -> NoReturn:

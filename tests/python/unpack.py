@@ -1,18 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Unpacks the wheel of a build tree, which is quicker than to install it: unpack.py BUILD PLACE"""
+"""Lays out the package of a build tree as an installation would: unpack.py BUILD DIRECTORY"""
 
 import pathlib
+import shutil
+import subprocess
 import sys
-import zipfile
+import tomllib
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "python"))
+source = pathlib.Path(__file__).resolve().parents[2]
+build, site = map(pathlib.Path, sys.argv[1:])
+shutil.copytree(source / "python/tessera", site / "tessera")
+words = ["cmake", "--install", build, "--component", "python", "--prefix", site]
+subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
 
-import build_backend
-
-build, place = sys.argv[1:]
-name = build_backend.build_wheel(place, {"build-dir": build})
-with zipfile.ZipFile(pathlib.Path(place, name)) as wheel:
-    for entry in wheel.infolist():
-        mode = entry.external_attr >> 16 & 0o777
-        path = pathlib.Path(wheel.extract(entry, place))
-        path.chmod(mode or 0o644)
+project = tomllib.loads((source / "pyproject.toml").read_text("utf-8"))["project"]
+version = (source / "include/tessera/version.h").read_text("utf-8").split('TEXT "')[1].split('"')[0]
+info = site / f"tessera_array-{version}.dist-info"
+info.mkdir()
+(info / "METADATA").write_text(
+    f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {version}\n"
+)
+with open(info / "entry_points.txt", "w") as file:
+    for group, entries in project["entry-points"].items():
+        print(f"[{group}]", *map(" = ".join, entries.items()), sep="\n", file=file)

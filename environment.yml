@@ -1,0 +1,34 @@
+# What it takes to build Tessera without root, from conda-forge:
+#
+#   conda env create -f environment.yml && conda activate tessera
+#
+# CMake builds CZMQ from source if it is not installed.
+name: tessera
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  - c-compiler
+  - cmake >=3.25
+  - ninja
+  - pkg-config
+  - python >=3.11
+  - pip
+  - blosc
+  - bzip2
+  - hdf5 >=1.10.5 nompi*
+  - jansson
+  - libcurl >=7.85
+  - libdeflate
+  - liblapacke
+  - liblzf
+  - liblzma-devel
+  - libmicrohttpd
+  - libzip
+  - lz4-c
+  - openblas
+  - sleef
+  - xxhash
+  - zeromq
+  - zlib
+  - zstd

@@ -1,0 +1,61 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+#
+# Writes a self-contained manylinux_2_28 wheel to dist/. It needs micromamba and the network, but
+# neither root nor a compiler: the toolchain and the libraries come from conda-forge, and stay in
+# build/wheel for the next run.
+
+set -eu
+
+cd "$(dirname "$0")/.."
+if [ "$(uname -sm)" != "Linux x86_64" ]; then
+    echo "wheel.sh: the wheel is for Linux on x86-64; elsewhere, use 'pip install .'" >&2
+    exit 1
+fi
+if ! command -v micromamba >/dev/null; then
+    echo "wheel.sh: micromamba is not on PATH; see docs/install.md" >&2
+    exit 1
+fi
+
+work=$PWD/build/wheel
+tools=$work/tools
+# Some libraries read configuration files and plug-ins below the prefix that they were installed
+# for. That must not be a directory that another user of the wheel's machine could create.
+prefix=/opt/tessera-array
+libraries=$work/root$prefix
+
+create()
+{
+    micromamba create --quiet --yes --root-prefix "$work/conda" --override-channels \
+        --channel conda-forge "$@"
+}
+
+if ! cmp -s scripts/wheel.sh "$work/installed"; then
+    rm -rf "$tools" "$work/root" "$work/cmake"
+    create --prefix "$tools" gcc_linux-64=14 sysroot_linux-64=2.28 cmake ninja pkg-config patchelf \
+        python=3.11 pip
+    "$tools/bin/python" -m pip install --quiet --root-user-action ignore \
+        auditwheel==6.8.2 scikit-build-core==1.2.1 wheel
+    # Later builds of ZeroMQ need a newer libstdc++ than manylinux_2_28 has, and later builds of
+    # libcurl need ICU, which would double the size of the wheel.
+    create --prefix "$libraries" --relocate-prefix "$prefix" \
+        'zeromq=4.3.4=h9c3ff4c_1' 'libcurl=8.21.0=hcf29cc6_*' 'hdf5=1.14.6=nompi*' \
+        'openblas=0.3.34=pthreads*' blosc=1.21 bzip2=1.0 jansson=2 libdeflate=1 liblapacke liblzf \
+        liblzma-devel=5 libmicrohttpd=1 libzip=1 lz4-c=1 sleef=3 xxhash=0.8 zlib=1 zstd=1.5
+    cp scripts/wheel.sh "$work/installed"
+fi
+
+unset CFLAGS CPPFLAGS CMAKE_ARGS CPATH LIBRARY_PATH LD_LIBRARY_PATH PKG_CONFIG_PATH PYTHONPATH
+PATH=$tools/bin:$PATH
+export CC="$tools/bin/x86_64-conda-linux-gnu-gcc" LDFLAGS="-Wl,-rpath,$libraries/lib"
+export PKG_CONFIG="$tools/bin/pkg-config.bin" PKG_CONFIG_LIBDIR="$libraries/lib/pkgconfig"
+export PKG_CONFIG_SYSROOT_DIR="$work/root"
+
+rm -rf "$work/linked" "$work/repaired"
+python -m pip wheel --no-build-isolation --no-deps --wheel-dir "$work/linked" \
+    -C build-dir="$work/cmake" -C cmake.define.TESSERA_BUNDLE=ON \
+    -C cmake.define.CMAKE_PREFIX_PATH="$libraries" .
+auditwheel repair --plat manylinux_2_28_x86_64 --only-plat --wheel-dir "$work/repaired" \
+    "$work"/linked/*.whl
+mkdir -p dist
+python scripts/wheel_licenses.py "$work"/repaired/*.whl "$libraries" "$work/cmake/_deps/czmq-src" dist
