@@ -28,7 +28,8 @@ file(CONFIGURE OUTPUT ${czmq_SOURCE_DIR}/src/platform.h CONTENT "\
 #define HAVE_NET_IF_H 1
 ")
 file(GLOB czmq_sources ${czmq_SOURCE_DIR}/src/z*.c)
-list(FILTER czmq_sources EXCLUDE REGEX "/(zhttp_[a-z_]*|zmakecert|zosc|zsp)\\.c$")
+# Leave out its programs and its draft classes.
+list(FILTER czmq_sources EXCLUDE REGEX "/z(args|http_[a-z_]*|makecert|osc|proc|sp|timerset|trie)\\.c$")
 add_library(czmq_static STATIC EXCLUDE_FROM_ALL ${czmq_sources})
 set_target_properties(czmq_static PROPERTIES C_EXTENSIONS ON EXPORT_COMPILE_COMMANDS OFF)
 target_compile_options(czmq_static PRIVATE -w)

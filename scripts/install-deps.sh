@@ -7,6 +7,9 @@
 #
 # Only packages that are missing are installed; when none is, nothing runs and no rights are
 # needed. Otherwise apt-get runs directly as root, and through sudo as anybody else.
+#
+# It installs nothing on other systems, in a conda environment that has the libraries, or without
+# the right to. It then only names the packages and succeeds, and CMake reports what is missing.
 
 set -eu
 
@@ -66,13 +69,21 @@ as_root()
     fi
 }
 
-if ! command -v dpkg >/dev/null 2>&1; then
-    echo "install-deps.sh: this is not a Debian system; install these by hand:" >&2
-    for group in "${@:-build}"; do packages_of "$group"; done >&2
-    exit 1
-fi
+go_on()
+{
+    echo "install-deps.sh: $1, so nothing is installed. On Debian 12 it would install:" >&2
+    # shellcheck disable=SC2086
+    echo $2 | fold -s -w 96 | sed 's/^/    /' >&2
+    exit 0
+}
 
-wanted=$(for group in "${@:-build}"; do packages_of "$group"; done)
+wanted=$(for group in "${@:-build}"; do packages_of "$group" || exit; done)
+if [ -e "${CONDA_PREFIX:-/nonexistent}/lib/pkgconfig/sleef.pc" ]; then
+    exit 0
+fi
+if ! command -v dpkg >/dev/null || ! command -v apt-get >/dev/null; then
+    go_on "this is not a Debian system" "$wanted"
+fi
 missing=
 for package in $wanted; do
     case " $missing " in
@@ -84,8 +95,18 @@ if [ -z "$missing" ]; then
     exit 0
 fi
 
+if [ "$(id -u)" -ne 0 ] && ! command -v sudo >/dev/null; then
+    go_on "you are not root and there is no sudo" "$missing"
+fi
+
 echo "installing:$missing"
-as_root apt-get update -q
 # The list is split into words on purpose.
 # shellcheck disable=SC2086
-as_root apt-get install -y -q --no-install-recommends $missing
+if as_root apt-get update -q && as_root apt-get install -y -q --no-install-recommends $missing; then
+    exit 0
+fi
+# A system that derives from Debian may have the same libraries under other names.
+if [ "$(id -u)" -eq 0 ] && grep -q '^VERSION_CODENAME=bookworm' /etc/os-release; then
+    exit 1
+fi
+go_on "apt-get has failed" "$missing"

@@ -1,9 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Writes a self-contained manylinux_2_28 wheel to dist/. It needs micromamba and the network, but
-# neither root nor a compiler: the toolchain and the libraries come from conda-forge, and stay in
-# build/wheel for the next run.
+# Writes a self-contained manylinux_2_28 wheel to dist/, and tries it. It needs micromamba and the
+# network, but neither root nor a compiler: the toolchain and the libraries come from conda-forge,
+# and stay in build/wheel for the next run.
 
 set -eu
 
@@ -59,3 +59,8 @@ auditwheel repair --plat manylinux_2_28_x86_64 --only-plat --wheel-dir "$work/re
     "$work"/linked/*.whl
 mkdir -p dist
 python scripts/wheel_licenses.py "$work"/repaired/*.whl "$libraries" "$work/cmake/_deps/czmq-src" dist
+
+rm -rf "$work/trial"
+python -m venv "$work/trial"
+"$work/trial/bin/pip" install --quiet "dist/$(basename "$work"/repaired/*.whl)"
+"$work/trial/bin/python" tests/python/installed.py --bundled

@@ -24,6 +24,9 @@ the library's name. Each project publishes its source at the address given. Exce
 binaries are those of conda-forge, whose recipes name the exact source and patches of each build.
 CZMQ and OpenBLAS are linked statically. The others are shared libraries in tessera_array.libs,
 which you may replace.
+
+Several licences refer to the GNU GPL 3, whose text is in gnutls/COPYING. libquadmath, a part of
+libgcc, is under the GNU LGPL 2.1, whose text is in gnutls/COPYING.LESSERv2.
 """
 
 Package = dict[str, Any]

@@ -2,8 +2,8 @@
 #
 # Every test is one program and one entry of ctest:
 #
-#   unit/test_*.c, api/test_*.c   Criterion suites, one program a file; with TESSERA_PLAIN_TESTS, and
-#                                 under ThreadSanitizer, run by plain/ instead of Criterion's runner
+#   unit/test_*.c, api/test_*.c   Criterion suites, one program a file; with TESSERA_PLAIN_TESTS,
+#                                 without Criterion and under ThreadSanitizer, they are run by plain/
 #   race/*.c                      plain programs with threads, the ones that ThreadSanitizer runs
 #   sim/*_main.c                  plain programs; the other files of sim/ are linked to each
 #   fuzz/fuzz_*.c                 fuzz targets, run over their corpus
@@ -74,12 +74,12 @@ function(tess_test folder source)
 endfunction()
 
 if(NOT TESSERA_FUZZ)
-    if(TESSERA_PLAIN_TESTS OR with_tsan)
+    pkg_check_modules(criterion IMPORTED_TARGET criterion)
+    if(TESSERA_PLAIN_TESTS OR with_tsan OR NOT criterion_FOUND)
         add_library(tess_criterion OBJECT plain/plain.c)
         target_include_directories(tess_criterion PUBLIC plain)
         target_link_libraries(tess_criterion PRIVATE tess_settings tess_warnings)
     else()
-        pkg_check_modules(criterion REQUIRED IMPORTED_TARGET criterion)
         add_library(tess_criterion ALIAS PkgConfig::criterion)
     endif()
     foreach(folder IN ITEMS unit api)

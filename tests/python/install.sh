@@ -1,8 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Installs the package as a user does, without any network, into an environment of its own, and runs
-# the program of the documentation there. What a build tree has is not built again:
+# Installs the package as a user does, without any network, into an environment of its own: from a
+# source distribution, and then in editable mode. To save time, the object files of a build tree
+# are copied instead of compiled again:
 #
 #   install.sh BUILD-DIRECTORY
 
@@ -14,14 +15,42 @@ shared=$source/build/python-env
 room=$(mktemp -d)
 trap 'rm -rf "$room"' EXIT
 
-# NumPy is the one package that it needs; it comes from the environment of the tests.
+cat >"$room/compile" <<END
+#!/bin/sh
+for word; do
+    [ "\$previous" != -o ] || object=\$word
+    previous=\$word
+done
+cp "$1/\$object" "\$object" 2>/dev/null || exec "\$@"
+END
+chmod +x "$room/compile"
+
+# NumPy, pip and scikit-build-core come from the environment of the tests.
 "$shared/bin/python" -m venv --without-pip "$room/env"
 "$shared/bin/python" -c 'import numpy; print(numpy.__path__[0].removesuffix("/numpy"))' \
     >"$(echo "$room"/env/lib/python3*/site-packages)/shared.pth"
-"$shared/bin/python" -m pip --python "$room/env" install --quiet --no-index \
-    --disable-pip-version-check --config-settings build-dir="$1" "$source"
+python=$room/env/bin/python
 
+install_and_run()
+{
+    "$python" -m pip install --quiet --no-index --no-build-isolation --disable-pip-version-check \
+        --config-settings build-dir="$room/build" \
+        --config-settings cmake.define.CMAKE_C_COMPILER_LAUNCHER="$room/compile" "$@"
+    "$python" "$source/examples/normal_mean.py"
+    "$python" "$source/tests/python/installed.py"
+    for program in tessera tessera-scheduler tessera-store tessera-worker; do
+        "$room/env/bin/$program" --version
+    done
+}
+
+cd "$source"
+"$python" -c 'import sys, scikit_build_core.build as backend; backend.build_sdist(sys.argv[1])' "$room"
 cd "$room"
-"$room/env/bin/python" "$source/examples/normal_mean.py"
-"$room/env/bin/tessera-scheduler" --version
-"$room/env/bin/tessera-worker" --version
+mkdir sdist
+tar -xzf tessera_array-*.tar.gz -C sdist --strip-components 1
+test ! -e sdist/build
+
+install_and_run ./sdist
+install_and_run --editable ./sdist
+echo "EDITED = True" >>sdist/python/tessera/config.py
+"$python" -c 'from tessera.config import EDITED'
