@@ -105,15 +105,26 @@ store(const struct job *job, tess_array *x, const char *name, const tess_entry *
     return succeeds(job, tess_store(x, job->store, name, &options));
 }
 
-// Copies the coordinate of a dimension, if the file has one.
 static bool
-copy_coordinate(const struct job *job, const char *name)
+has_variable(const struct job *job, const char *name)
+{
+    tess_entry *root = NULL;
+    bool has = false;
+    if (name != NULL && tess_dataset_describe(job->session, job->file, NULL, &root) == TESS_OK) {
+        for (int64_t i = 0; i < root->member_count; i++) {
+            has = has || strcmp(root->members[i], name) == 0;
+        }
+    }
+    tess_entry_free(root);
+    return has;
+}
+
+static bool
+copy_variable(const struct job *job, const char *name)
 {
     tess_entry *entry = NULL;
-    if (name == NULL || tess_dataset_describe(job->session, job->file, name, &entry) != TESS_OK) {
-        return true;
-    }
-    const bool ok = store(job, tess_dataset_array(job->session, job->file, name, TESS_CHUNKS_AUTO),
+    const bool ok = succeeds(job, tess_dataset_describe(job->session, job->file, name, &entry)) &&
+                    store(job, tess_dataset_array(job->session, job->file, name, TESS_CHUNKS_AUTO),
                           name, entry, NULL);
     tess_entry_free(entry);
     return ok;
@@ -142,7 +153,7 @@ write_climatology(const struct job *job, const char *name, const tess_entry *var
              store(job, numbers, "month", NULL, dimensions);
     }
     for (int axis = 1; ok && axis < variable->shape.ndim; axis++) {
-        ok = copy_coordinate(job, dimensions[axis]);
+        ok = !has_variable(job, dimensions[axis]) || copy_variable(job, dimensions[axis]);
     }
     free(months);
     return ok && succeeds(job, tess_consolidate(job->session, job->store));

@@ -199,7 +199,7 @@ class array
     template <class T> T item() const
     {
         if (size() != 1) {
-            throw error(TESS_ESHAPE, "item: the array has not exactly one element");
+            throw error(TESS_ESHAPE, "item: the array does not have exactly one element");
         }
         T element{};
         compute_into(&element, 1);
@@ -217,14 +217,14 @@ class array
     }
     template <class T,
               class = std::enable_if_t<std::is_floating_point_v<T> || std::is_same_v<T, bool>>>
-    [[deprecated("an index is an integer")]] static tess_index index_of(T at)
+    [[deprecated("an index must be an integer")]] static tess_index index_of(T at)
     {
         return TESS_AT(static_cast<int64_t>(at));
     }
 
     template <class T> void compute_into(T *out, size_t count) const
     {
-        static_assert(dtype_of<T> != TESS_NONE, "this type is no dtype");
+        static_assert(dtype_of<T> != TESS_NONE, "this type is not a dtype");
         const bool drops_part = (dtype() == TESS_C64 || dtype() == TESS_C128) &&
                                 dtype_of<T> != TESS_C64 && dtype_of<T> != TESS_C128 &&
                                 dtype_of<T> != TESS_BOOL;
@@ -372,7 +372,7 @@ session::from(std::vector<T> elements, tess_shape shape, tess_chunks chunks) con
 {
     if (make(tess_zeros, shape, chunks, dtype_of<T>).size() !=
         static_cast<int64_t>(elements.size())) {
-        throw error(TESS_ESHAPE, "from: the shape has another number of elements than the vector");
+        throw error(TESS_ESHAPE, "from: the shape and the vector differ in their number of elements");
     }
     auto *kept = new std::vector<T>(std::move(elements));
     const auto release = [](void *user) { delete static_cast<std::vector<T> *>(user); };

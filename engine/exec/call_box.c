@@ -230,5 +230,5 @@ tsi_call_box_pass(struct tsi_run *run)
     }
     return fits && left == 0 ? TESS_OK
                              : tsi_error_set(run->error, TESS_EPROTOCOL,
-                                             "its inputs have not the bytes of its result");
+                                             "its inputs and its result differ in size");
 }

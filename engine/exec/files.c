@@ -165,7 +165,7 @@ static tess_status
 fail_changed(const char *name, struct tsi_error *error)
 {
     return tsi_error_set(error, TESS_EFORMAT,
-                         "%s has changed since its array was loaded; load it anew", name);
+                         "%s has changed since its array was loaded; load it again", name);
 }
 
 // What is open as `name` with this header and state, with one more reference; NULL if nothing is.
@@ -474,7 +474,7 @@ tsi_files_open_target(const struct tsi_files *files, const char *path, int *dire
     char place[PATH_MAX];
     if (count >= sizeof place || strcmp(name, "") == 0 || strcmp(name, ".") == 0 ||
         strcmp(name, "..") == 0) {
-        return tsi_error_set(error, TESS_EIO, "cannot write %s: it names no file", path);
+        return tsi_error_set(error, TESS_EIO, "cannot write %s: the path has no file name", path);
     }
     memcpy(place, slash == NULL ? "." : path, count);
     place[count] = '\0';

@@ -65,17 +65,16 @@ tsi_function_exists(const char *name)
 tess_status
 tsi_function_fail_missing(const char *name, struct tsi_error *error)
 {
-    return tsi_error_set(
-        error, TESS_EINVAL,
-        "there is no function \"%s\": a program registers it by tess_function_register(), a worker "
-        "loads it by --module or --python-module",
-        name);
+    return tsi_error_set(error, TESS_EINVAL,
+                         "there is no function \"%s\": register it with tess_function_register(), "
+                         "or start the workers with --module or --python-module",
+                         name);
 }
 
 tess_status
 tsi_function_refuse(tess_task *task)
 {
-    return task->fail(task, TESS_EPROTOCOL, "its boxes or arguments do not suit its function");
+    return task->fail(task, TESS_EPROTOCOL, "its regions or arguments do not match its function");
 }
 
 static tess_status

@@ -38,15 +38,16 @@ load(const char *path, struct tsi_error *error)
     if (function == NULL && dlsym(library, "tessera_tasks") == NULL) {
         dlclose(library);
         return tsi_error_set(error, TESS_EFORMAT,
-                             "%s is no module: it has no TESS_MODULE() or TESS_TASKS()", path);
+                             "%s is not a module: it has no TESS_MODULE() or TESS_TASKS()", path);
     }
     for (; function != NULL && function->name != NULL; function++) {
         const tess_status status = tess_function_register(function);
         if (status != TESS_OK) {
             return tsi_error_set(error, status, "%s: the function \"%s\" cannot be registered: %s",
                                  path, function->name,
-                                 tsi_function_exists(function->name) ? "another has its name"
-                                                                     : tess_status_text(status));
+                                 tsi_function_exists(function->name)
+                                     ? "another function has that name"
+                                     : tess_status_text(status));
         }
     }
     return TESS_OK;

@@ -14,7 +14,8 @@ static struct tess_array *
 fail_missing(struct tess_array *x, int ndim, const char *name, int missing)
 {
     char text[TSI_OPERANDS_TEXT_MAX];
-    return tsi_node_fail(x->session, TESS_EAXIS, name, "%s: axis %d of an array of %d axes",
+    return tsi_node_fail(x->session, TESS_EAXIS, name,
+                         "%s: axis %d is out of bounds for an array of %d axes",
                          tsi_broadcast_text(text, &x, 1), missing, ndim);
 }
 
@@ -43,7 +44,7 @@ tsi_axes_resolve(struct tess_array *x, int ndim, const char *name, tess_axes axe
     int missing = 0;
     if ((axes & ~(low_axes | high_axes | TESS_KEEPDIMS)) != 0) {
         return tsi_node_fail(x->session, TESS_EINVAL, name,
-                             "%s: the set of axes has one that no array can have",
+                             "%s: the set of axes contains an axis that is out of range",
                              tsi_broadcast_text(text, &x, 1));
     }
     if (find_missing(axes, ndim, &missing)) {

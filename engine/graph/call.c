@@ -87,9 +87,10 @@ bad_operands(struct tess_session *session, const struct tsi_call *call)
     int count = call->input_count;
     if (count < 0 || count > TESS_INPUTS_MAX || call->result_count < 1 ||
         call->result_count > TESS_RESULTS_MAX) {
-        return tsi_node_fail(session, TESS_ELIMIT, call->name,
-                             "%d inputs and %d results; there may be %d and 1 to %d", count,
-                             call->result_count, TESS_INPUTS_MAX, TESS_RESULTS_MAX);
+        return tsi_node_fail(
+            session, TESS_ELIMIT, call->name,
+            "%d inputs and %d results; the limits are %d inputs and 1 to %d results", count,
+            call->result_count, TESS_INPUTS_MAX, TESS_RESULTS_MAX);
     }
     for (int i = 0; i < count; i++) {
         operands[i] = call->inputs[i].array;
@@ -129,7 +130,7 @@ bad_function(struct tess_session *session, const struct tsi_call *call)
     const tess_arguments *arguments = &call->arguments;
     if (!is_name(call->function) || (call->label != NULL && !is_name(call->label))) {
         return tsi_node_fail(session, TESS_EINVAL, call->name,
-                             "the name of a function is one line of 1 to %d bytes",
+                             "the name of a function must be one line of 1 to %d bytes",
                              TESS_FUNCTION_NAME_MAX - 1);
     }
     if (!is_list(arguments->integers, arguments->integer_count) ||

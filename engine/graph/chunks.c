@@ -219,7 +219,7 @@ static tess_status
 check_shape(const struct tess_shape *shape, tess_dtype dtype, struct tsi_error *error)
 {
     if (shape->ndim < 0 || shape->ndim > TESS_NDIM_MAX) {
-        return tsi_error_set(error, TESS_ESHAPE, "a shape of %d axes; 0 to %d are possible",
+        return tsi_error_set(error, TESS_ESHAPE, "a shape has %d axes; it must have 0 to %d",
                              shape->ndim, TESS_NDIM_MAX);
     }
     char text[TSI_SHAPE_TEXT_MAX];
@@ -235,8 +235,8 @@ check_shape(const struct tess_shape *shape, tess_dtype dtype, struct tsi_error *
         fits = fits && tsi_mul_i64(bytes, size > 0 ? size : 1, &bytes);
     }
     if (!fits) {
-        return tsi_error_set(error, TESS_EOVERFLOW, "%s: the bytes in %s do not fit 64 bits", text,
-                             tess_dtype_name(dtype));
+        return tsi_error_set(error, TESS_EOVERFLOW, "%s: the bytes in %s do not fit in 64 bits",
+                             text, tess_dtype_name(dtype));
     }
     return TESS_OK;
 }
@@ -253,7 +253,8 @@ check_chunks(const struct tess_shape *shape, const struct tess_chunks *chunks,
                              chunks->ndim);
     }
     if (chunks->ndim != shape->ndim && chunks->ndim != TESS_EVERY_AXIS) {
-        return tsi_error_set(error, TESS_ECHUNKS, "%d axes of chunks for %d axes", chunks->ndim,
+        return tsi_error_set(error, TESS_ECHUNKS,
+                             "chunks are given for %d axes, but the array has %d", chunks->ndim,
                              shape->ndim);
     }
     for (int i = 0; i < TESS_NDIM_MAX; i++) {
@@ -324,7 +325,8 @@ tsi_chunks_grid(struct tsi_arena *arena, const struct tess_shape *shape,
         tsi_chunks_choose(grid, chosen, dtype, way);
     }
     if (status == TESS_OK && tsi_grid_chunk_count(grid) < 0) {
-        status = tsi_error_set(error, TESS_EOVERFLOW, "the number of chunks does not fit 64 bits");
+        status =
+            tsi_error_set(error, TESS_EOVERFLOW, "the number of chunks does not fit in 64 bits");
     }
     if (status != TESS_OK && status != TESS_ENOMEM) {
         char shape_text[TSI_SHAPE_TEXT_MAX];

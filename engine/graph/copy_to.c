@@ -76,12 +76,13 @@ find_hindrance(const struct copying *copying, const struct tess_array *node)
 {
     switch (node->kind) {
     case TSI_NODE_ATTACHED:
-        return "what was attached to belongs to its session alone";
+        return "an attached result can only be used in its own session";
     case TSI_NODE_FORGOTTEN:
-        return "the values of a persisted array cannot be moved, and its expression is forgotten";
+        return "the values of a persisted array cannot be moved, and its expression is no longer "
+               "available";
     case TSI_NODE_MEMORY:
         return node->memory.lease != NULL && !node->memory.lease->is_own && copying->keep == NULL
-                   ? "nobody was named to keep the memory that it reads"
+                   ? "it reads the caller's memory, and no owner of that memory was given"
                    : NULL;
     default:
         return NULL;

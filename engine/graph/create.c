@@ -15,7 +15,7 @@ tsi_create_bad(struct tess_session *session, const char *name, tess_dtype dtype)
 {
     struct tess_array *bad = tsi_node_bad_session(session, name);
     if (bad == NULL && !tsi_dtype_is_valid((int)dtype)) {
-        bad = tsi_node_fail(session, TESS_EDTYPE, name, "%d is no dtype", (int)dtype);
+        bad = tsi_node_fail(session, TESS_EDTYPE, name, "%d is not a valid dtype", (int)dtype);
     }
     return bad;
 }

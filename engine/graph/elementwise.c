@@ -148,7 +148,7 @@ cast(struct tess_array *x, tess_dtype dtype)
     }
     if (!tsi_dtype_is_valid((int)dtype)) {
         char text[TSI_OPERANDS_TEXT_MAX];
-        return tsi_node_fail(x->session, TESS_EDTYPE, "cast", "%s: %d is no dtype",
+        return tsi_node_fail(x->session, TESS_EDTYPE, "cast", "%s: %d is not a valid dtype",
                              tsi_broadcast_text(text, &x, 1), (int)dtype);
     }
     struct tess_array *failed = tsi_node_too_large(x->session, &x->grid, dtype, "cast");

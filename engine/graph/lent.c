@@ -59,7 +59,7 @@ set_memory(struct tess_session *session, const void *data, const int64_t *stride
     draft->memory.data = data;
     if (!set_strides(&draft->memory, &draft->grid, draft->dtype, strides)) {
         return tsi_node_fail(session, TESS_EOVERFLOW, draft->name,
-                             "%s: the strides do not fit 64 bits",
+                             "%s: the strides do not fit in 64 bits",
                              tsi_text_shape(text, shape.ndim, shape.size));
     }
     return NULL;

@@ -75,7 +75,7 @@ tsi_reduce_of(enum tsi_reduction reduction, const char *name, struct tess_array 
     };
     if (!tsi_reduction_allows_empty(reduction) && folds_nothing(&x->grid, folded, &draft.grid)) {
         char text[TSI_OPERANDS_TEXT_MAX];
-        return tsi_node_fail(x->session, TESS_ESHAPE, name, "%s: there is nothing to fold",
+        return tsi_node_fail(x->session, TESS_ESHAPE, name, "%s: there is nothing to reduce",
                              tsi_broadcast_text(text, &x, 1));
     }
     return tsi_node_make(x->session, &draft);

@@ -214,11 +214,11 @@ take(struct slicing *slicing, const struct tess_index *index)
     }
     if (index->kind != TESS_INDEX_AT && index->kind != TESS_INDEX_RANGE) {
         return tsi_node_fail(slicing->x->session, TESS_EINVAL, "slice",
-                             "%s: %d is no kind of index", slicing->shape, index->kind);
+                             "%s: %d is not a valid kind of index", slicing->shape, index->kind);
     }
     if (slicing->axis >= slicing->x->grid.ndim) {
         return tsi_node_fail(slicing->x->session, TESS_EAXIS, "slice",
-                             "%s: more indices than %d axes", slicing->shape,
+                             "%s: too many indices for an array of %d axes", slicing->shape,
                              slicing->x->grid.ndim);
     }
     return index->kind == TESS_INDEX_AT ? take_at(slicing, index->start)
@@ -252,8 +252,8 @@ tsi_slice_of(struct tess_array *x, const struct tess_indices *indices, struct ts
     tsi_text_shape(slicing.shape, shape.ndim, shape.size);
     if (indices->count < 0 || indices->count > 2 * TESS_NDIM_MAX) {
         return tsi_node_fail(x->session, TESS_EINVAL, "slice",
-                             "%s: %d indices; 0 to %d are possible", slicing.shape, indices->count,
-                             2 * TESS_NDIM_MAX);
+                             "%s: %d indices were given; the limit is 0 to %d", slicing.shape,
+                             indices->count, 2 * TESS_NDIM_MAX);
     }
     tsi_arena_init(&slicing.scratch);
     struct tess_array *array = slice(&slicing, indices);

@@ -231,13 +231,13 @@ fail_room(size_t bytes, struct tsi_error *error)
     const uint64_t limit = tsi_machine_addresses();
     tsi_text_bytes(needed, bytes);
     if (limit == UINT64_MAX) {
-        return tsi_error_set(error, TESS_ENOMEM,
-                             "OpenBLAS needs %s of addresses for a product, and the system gives "
-                             "no more",
-                             needed);
+        return tsi_error_set(
+            error, TESS_ENOMEM,
+            "OpenBLAS needs %s of address space for a product, and the system cannot provide it",
+            needed);
     }
     return tsi_error_set(error, TESS_ENOMEM,
-                         "OpenBLAS needs %s of addresses for a product, and %s are left of the "
+                         "OpenBLAS needs %s of address space for a product, and %s are left of the "
                          "limit of %s (ulimit -v)",
                          needed, tsi_text_bytes(left, tsi_machine_addresses_left()),
                          tsi_text_bytes(all, limit));

@@ -243,7 +243,7 @@ tsi_auth_new(void *context, const struct tsi_connection *keys, struct tsi_error 
     }
     if (!refuses_strangers(context, keys)) {
         tsi_error_set(error, TESS_EACCESS,
-                      "authenticator: a stranger's key was not refused; not starting");
+                      "authenticator: an untrusted key was not refused; not starting");
         zmq_ctx_shutdown(context);
         tsi_auth_free(auth);
         return NULL;

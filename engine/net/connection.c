@@ -104,11 +104,11 @@ tsi_connection_parse(const char *text, size_t count, struct tsi_connection *conn
     *connection = (struct tsi_connection){0};
     if (count > 1 && ((unsigned char)text[0] >= 0xFE || (text[0] == 0) != (text[1] == 0))) {
         return tsi_error_set(error, TESS_EFORMAT,
-                             "no connection file: it seems to be in UTF-16; save it as UTF-8");
+                             "not a connection file: it seems to be in UTF-16; save it as UTF-8");
     }
     json_t *root = json_loadb(text + skipped, count - skipped, JSON_REJECT_DUPLICATES, &json_error);
     if (root == NULL) {
-        return tsi_error_set(error, TESS_EFORMAT, "no connection file: line %d is not JSON",
+        return tsi_error_set(error, TESS_EFORMAT, "not a connection file: line %d is not JSON",
                              json_error.line);
     }
     const json_int_t format = json_integer_value(json_object_get(root, "tessera"));
@@ -117,7 +117,7 @@ tsi_connection_parse(const char *text, size_t count, struct tsi_connection *conn
     if (!ok) {
         explicit_bzero(connection, sizeof *connection);
         return tsi_error_set(error, TESS_EFORMAT,
-                             "no connection file of format %d: a field is missing or malformed",
+                             "not a connection file of format %d: a field is missing or malformed",
                              FORMAT);
     }
     return TESS_OK;
@@ -201,8 +201,8 @@ tsi_connection_write(const char *path, const struct tsi_connection *connection,
                      struct tsi_error *error)
 {
     if (is_taken(path, connection)) {
-        return tsi_error_set(error, TESS_EACCESS, "%s: belongs to a newer scheduler that runs",
-                             path);
+        return tsi_error_set(error, TESS_EACCESS,
+                             "%s: belongs to a newer scheduler that is running", path);
     }
     char *text = format_file(connection);
     if (text == NULL) {

@@ -35,7 +35,7 @@ runtime_directory(const char **why)
         return NULL;
     }
     if (runtime[0] != '/') {
-        *why = "it is no absolute path";
+        *why = "it is not an absolute path";
     } else if (strlen(runtime) > TSI_PATH_MAX / 2) {
         *why = strerror(ENAMETOOLONG);
     } else if (access(runtime, W_OK | X_OK) != 0) {
@@ -55,8 +55,7 @@ make_private(const char *path, struct tsi_error *error)
     }
     if (!S_ISDIR(info.st_mode) || info.st_uid != geteuid() || (info.st_mode & 077) != 0) {
         return tsi_error_set(error, TESS_EACCESS,
-                             "%s: must be a directory of this user that nobody else may enter",
-                             path);
+                             "%s: must be a directory that only this user can access", path);
     }
     return TESS_OK;
 }
@@ -157,13 +156,13 @@ find_address(const char *address, bool insecure, struct tsi_connection *connecti
     const bool is_tcp = strncmp(address, "tcp://", 6) == 0;
     if (is_tcp && !insecure) {
         snprintf(connection->address, sizeof connection->address, "%s", address);
-        return tsi_error_set(error, TESS_EACCESS,
-                             "%s: the keys of this scheduler are not known. Give its connection "
-                             "file, which carries them, instead of its address (by default "
-                             "tessera-scheduler writes %s). A scheduler without keys is only used "
-                             "where --insecure says so, or in a program TESSERA_INSECURE=1 or the "
-                             "option `insecure` of its session",
-                             address, path[0] != '\0' ? path : "scheduler.json");
+        return tsi_error_set(
+            error, TESS_EACCESS,
+            "%s: the keys of this scheduler are not known. Give its connection "
+            "file, which carries them, instead of its address (by default "
+            "tessera-scheduler writes %s). To use a scheduler without keys, pass --insecure, or in "
+            "a program set TESSERA_INSECURE=1 or the session option `insecure`",
+            address, path[0] != '\0' ? path : "scheduler.json");
     }
     connection->insecure = is_tcp;
     tsi_address_reach(address, connection->address, sizeof connection->address);

@@ -303,7 +303,7 @@ take_segment(struct tsi_fetcher *fetcher, struct tsi_source *source, struct tsi_
         return;
     }
     if (!fits || count != tsi_source_next_bytes(source, fetch)) {
-        fail(fetcher, source, fetch, "the peer sent another chunk than was asked for");
+        fail(fetcher, source, fetch, "the peer sent the wrong chunk");
         return;
     }
     if (tsi_checksum(count > 0 ? zmq_msg_data(payload) : "", count) != message->segment.checksum) {

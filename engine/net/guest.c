@@ -135,8 +135,7 @@ tsi_guest_wait(struct tsi_guest *guest, int fd, uint64_t until_ns)
     }
     if (guest->peer == 0 && guest->refusals >= TSI_NET_REFUSALS_SURE) {
         tsi_error_set(&guest->error, TESS_EACCESS,
-                      "the scheduler at %s refuses the connection: give the connection file that "
-                      "it has now",
+                      "the scheduler at %s refuses the connection: use its current connection file",
                       guest->connection.address);
     }
     return items[0].revents != 0;

@@ -52,8 +52,8 @@ tsi_keys_read(const char *path, struct tsi_connection *connection,
         status = tsi_private_file_check(&file, path, error);
     }
     if (status == TESS_OK && !parse(&file, connection, scheduler_secret)) {
-        status =
-            tsi_error_set(error, TESS_EFORMAT, "%s: is no file with the keys of a cluster", path);
+        status = tsi_error_set(error, TESS_EFORMAT, "%s: is not a file with the keys of a cluster",
+                               path);
     }
     connection->has_keys = status == TESS_OK;
     tsi_private_file_free(&file);

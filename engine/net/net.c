@@ -139,10 +139,9 @@ check_address(const struct tsi_net *net, const char *address, struct tsi_error *
 {
     const char *path = tsi_ipc_path(address);
     if (goes_open(net, address)) {
-        return tsi_error_set(
-            error, TESS_EACCESS,
-            "cannot listen at %s: there are no keys, and nothing says that it is --insecure",
-            address);
+        return tsi_error_set(error, TESS_EACCESS,
+                             "cannot listen at %s: there are no keys, and --insecure was not given",
+                             address);
     }
     if (path == NULL && !is_tcp(address)) {
         return tsi_error_set(error, TESS_EINVAL, "cannot listen at %s: neither tcp:// nor ipc://",
@@ -154,7 +153,7 @@ check_address(const struct tsi_net *net, const char *address, struct tsi_error *
             "cannot listen at %s: an abstract name is not protected by a directory", address);
     }
     if (path != NULL && tsi_ipc_is_live(path)) {
-        return tsi_error_set(error, TESS_ECONNECT, "cannot listen at %s: somebody listens there",
+        return tsi_error_set(error, TESS_ECONNECT, "cannot listen at %s: the address is in use",
                              address);
     }
     return TESS_OK;
@@ -213,8 +212,8 @@ listen_at(struct tsi_net *net, enum tsi_net_use use, const char *address, char *
     }
     set_server_rules(net, socket, use, address, &ok);
     if (ok && is_tcp(address) && net->keys.has_keys && !is_guarded(socket)) {
-        tsi_error_set(error, TESS_EACCESS, "cannot listen at %s: the socket would let strangers in",
-                      address);
+        tsi_error_set(error, TESS_EACCESS,
+                      "cannot listen at %s: the socket would accept untrusted peers", address);
         zmq_close(socket);
         errno = EACCES;
         return NULL;

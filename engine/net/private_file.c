@@ -28,7 +28,7 @@ read_open(int opened, struct tsi_private_file *file, const char *path, struct ts
 {
     struct stat info;
     if (fstat(opened, &info) != 0 || !S_ISREG(info.st_mode)) {
-        return tsi_error_set(error, TESS_EIO, "%s: is no file", path);
+        return tsi_error_set(error, TESS_EIO, "%s: is not a regular file", path);
     }
     if (info.st_size > TSI_PRIVATE_FILE_MAX) {
         return tsi_error_set(error, TESS_EFORMAT, "%s: too large for a file of a scheduler", path);
@@ -98,7 +98,7 @@ tsi_private_file_write(const char *path, const char *text, struct tsi_error *err
 {
     char temporary[TSI_PATH_MAX];
     if (!tsi_file_name_is_free(AT_FDCWD, path)) {
-        return tsi_error_set(error, TESS_EIO, "cannot replace %s: it is no file", path);
+        return tsi_error_set(error, TESS_EIO, "cannot replace %s: it is not a regular file", path);
     }
     const int length = snprintf(temporary, sizeof temporary, "%s.%ld", path, (long)getpid());
     if (length < 0 || (size_t)length >= sizeof temporary) {

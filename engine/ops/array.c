@@ -41,7 +41,7 @@ tsi_array_bad_ndim(tess_array *x, int more, const char *name)
     return x->grid.ndim + more <= TESS_NDIM_MAX
                ? NULL
                : tsi_node_fail(x->session, TESS_ESHAPE, name,
-                               "needs %d axes on its way, and an array has at most %d",
+                               "an intermediate result needs %d axes, but an array has at most %d",
                                x->grid.ndim + more, TESS_NDIM_MAX);
 }
 
@@ -273,7 +273,7 @@ tsi_array_splice(struct tsi_builder *builder, tess_array *x, struct tsi_grid *gr
                  int count, const struct tsi_grid *middle)
 {
     if (grid->ndim - count + middle->ndim > TESS_NDIM_MAX) {
-        tsi_builder_fail(builder, x, TESS_ESHAPE, "this takes more than %d axes", TESS_NDIM_MAX);
+        tsi_builder_fail(builder, x, TESS_ESHAPE, "this needs more than %d axes", TESS_NDIM_MAX);
     }
     if (!tsi_builder_ok(builder, x)) {
         return false;

@@ -148,7 +148,7 @@ bool
 tsi_builder_dtype(struct tsi_builder *builder, tess_dtype dtype)
 {
     if (!tsi_dtype_is_valid((int)dtype)) {
-        tsi_builder_fail(builder, NULL, TESS_EDTYPE, "%d is no dtype", (int)dtype);
+        tsi_builder_fail(builder, NULL, TESS_EDTYPE, "%d is not a valid dtype", (int)dtype);
     }
     return builder->failed == NULL;
 }
@@ -199,7 +199,7 @@ tsi_builder_chunks(struct tsi_builder *builder, const int64_t *sizes, int64_t co
     int64_t size = 0;
     for (int64_t i = 0; i < count && builder->failed == NULL; i++) {
         if (!tsi_add_i64(size, sizes[i], &size)) {
-            fail(builder, TESS_EOVERFLOW, "the size of an axis does not fit 64 bits");
+            fail(builder, TESS_EOVERFLOW, "the size of an axis does not fit in 64 bits");
         }
     }
     const tess_status status =

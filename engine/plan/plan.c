@@ -85,13 +85,12 @@ emit_leaf(struct tsi_plan_builder *builder, struct tess_array *array, int *op)
     }
     if (array->kind == TSI_NODE_FORGOTTEN) {
         return tsi_error_set(builder->error, TESS_EINVAL,
-                             "%s: the array was given back by tess_release(), and so was what it "
-                             "was made of",
+                             "%s: the array was released by tess_release(), and so were its inputs",
                              array->name);
     }
     if (array->kind == TSI_NODE_ATTACHED) {
         return tsi_error_set(builder->error, TESS_EINVAL,
-                             "%s: the array was given back by tess_release()", array->name);
+                             "%s: the array was released by tess_release()", array->name);
     }
     if (array->kind == TSI_NODE_FILE) {
         return emit_file(builder, array, op);

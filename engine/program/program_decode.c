@@ -360,7 +360,7 @@ decode(struct decoder *decoder)
     }
     if (decoder->format < TSI_PROGRAM_FORMAT_OLDEST || decoder->format > TSI_PROGRAM_FORMAT) {
         return tsi_error_set(decoder->error, TESS_EVERSION,
-                             "a program of format %llu; this version knows formats %d to %d",
+                             "a program of format %llu; this version reads formats %d to %d",
                              (unsigned long long)decoder->format, TSI_PROGRAM_FORMAT_OLDEST,
                              TSI_PROGRAM_FORMAT);
     }

@@ -291,8 +291,9 @@ tsi_program_encode(const struct tsi_program *program, unsigned char **bytes, siz
     }
     if (out.count > TSI_PROGRAM_BYTES_MAX) {
         tsi_free(out.bytes);
-        return tsi_error_set(error, TESS_ELIMIT, "the program takes %zu bytes, at most %zu travel",
-                             out.count, TSI_PROGRAM_BYTES_MAX);
+        return tsi_error_set(error, TESS_ELIMIT,
+                             "the program takes %zu bytes, at most %zu can be sent", out.count,
+                             TSI_PROGRAM_BYTES_MAX);
     }
     *bytes = out.bytes;
     *count = out.count;

@@ -37,7 +37,7 @@ static tess_ticket *
 submit(struct tess_session *session, uint64_t id, struct tsi_order order, tess_value value)
 {
     if (order.name == NULL || !tsi_order_is_name(order.name, strlen(order.name) + 1)) {
-        return tsi_ticket_failed(TESS_EINVAL, "a name has 1 to %d bytes", TSI_ORDER_NAME_MAX);
+        return tsi_ticket_failed(TESS_EINVAL, "a name must have 1 to %d bytes", TSI_ORDER_NAME_MAX);
     }
     tess_ticket *failed = open_caller(session, order.name);
     return failed != NULL || session == NULL
@@ -84,7 +84,7 @@ tess_ticket_attach(tess_session *session, const char *id)
 {
     uint64_t number;
     if (id == NULL || !tsi_detached_parse_id(id, &number)) {
-        return tsi_ticket_failed(TESS_EINVAL, "attach: '%.40s' is no name of a task",
+        return tsi_ticket_failed(TESS_EINVAL, "attach: '%.40s' is not the name of a task",
                                  id != NULL ? id : "NULL");
     }
     tess_ticket *failed = open_caller(session, "attach");

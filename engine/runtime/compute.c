@@ -363,7 +363,7 @@ tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save
         return tsi_compute_fail(x->session, TESS_EIO, "save_npy", text);
     }
     if (!tsi_file_name_is_free(AT_FDCWD, whole)) {
-        snprintf(text, sizeof text, "cannot replace %.700s: it is no file", path);
+        snprintf(text, sizeof text, "cannot replace %.700s: it is not a regular file", path);
         return tsi_compute_fail(x->session, TESS_EIO, "save_npy", text);
     }
     snprintf(temporary, sizeof temporary, "%s.%ld-%llx%s", whole, (long)getpid(),

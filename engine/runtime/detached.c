@@ -58,7 +58,7 @@ find_ties(const struct tsi_program *program)
             return "it reads memory of this process, which may be gone";
         }
         if (program->ops[i].work == TSI_WORK_KEPT) {
-            return "it uses chunks that are kept for this session, which may be gone";
+            return "it uses chunks that are persisted for this session, which may be gone";
         }
     }
     return NULL;
@@ -110,7 +110,7 @@ make_array(struct tess_session *session, const struct tess_future *future, uint6
 {
     const struct tsi_program *program = future->plan.program;
     if (program->target_count == 0 || program->targets[0].mode != TSI_TARGET_KEEP) {
-        return tsi_node_fail(session, TESS_EINVAL, "attach", "the compute keeps no array");
+        return tsi_node_fail(session, TESS_EINVAL, "attach", "the compute persists no array");
     }
     const struct tsi_chunk_op *op = &program->ops[program->targets[0].op];
     const struct tess_array draft = {.kind = TSI_NODE_ATTACHED,
@@ -203,7 +203,7 @@ tess_array *(tess_attach)(tess_session *session, const char *id)
     }
     if (!parse_name(id, &token, &alphabet)) {
         return tsi_owner_give(tsi_node_fail(session, TESS_EINVAL, "attach",
-                                            "'%.40s' is no name of a detached compute",
+                                            "'%.40s' is not the name of a detached compute",
                                             id != NULL ? id : "NULL"));
     }
     struct tess_array *stored = tsi_detached_find(session, token);

@@ -85,11 +85,12 @@ read_options(const tess_worker_options *given, struct tsi_worker_options *out,
         .is_hosted = true,
     };
     if (given->struct_bytes < sizeof *given) {
-        return tsi_error_set(error, TESS_EINVAL, "options start from TESS_WORKER_OPTIONS_INIT");
+        return tsi_error_set(error, TESS_EINVAL,
+                             "the options must be initialized with TESS_WORKER_OPTIONS_INIT");
     }
     const char *unfit = copy_fields(given, out);
     if (unfit != NULL) {
-        return tsi_error_set(error, TESS_EINVAL, "the option %s is beyond its bounds", unfit);
+        return tsi_error_set(error, TESS_EINVAL, "the option %s is out of range", unfit);
     }
     tess_status status = TESS_OK;
     for (int i = 0; i < out->allow_url_count && status == TESS_OK; i++) {

@@ -212,7 +212,7 @@ put_aside(struct tess_future *future, int index, uint64_t limit, struct tsi_erro
     void *aside = fits ? tsi_alloc(bytes) : NULL;
     if (aside == NULL) {
         return tsi_error_set(error, fits ? TESS_ENOMEM : TESS_EMEMLIMIT,
-                             "%s is written over memory that it is made of, which takes another "
+                             "%s overwrites memory that it reads, which takes another "
                              "%" PRIu64 " bytes: %s",
                              place_of(future, index, place), bytes,
                              fits ? "out of memory" : "more than the memory limit");

@@ -31,8 +31,8 @@ check(struct tess_array *const *arrays, int count)
         if (is_kept(arrays[i]) && backend->has_lost != NULL &&
             backend->has_lost(backend, tsi_half_stored(arrays[i])->kept_job)) {
             return tsi_compute_fail(arrays[i]->session, TESS_ELOST, "persist",
-                                    "the scheduler that kept the array is gone, and its chunks are "
-                                    "lost; give it back by tess_release() first");
+                                    "the scheduler that held the persisted array is gone, and its "
+                                    "chunks are lost; release it with tess_release() first");
         }
     }
     return status;

@@ -91,7 +91,8 @@ tess_session_cluster(tess_session *session, const char **json)
         return session->status;
     }
     if (session->is_local) {
-        return tsi_compute_fail(session, TESS_EINVAL, "cluster", "an embedded session has none");
+        return tsi_compute_fail(session, TESS_EINVAL, "cluster",
+                                "it is not available in an embedded session");
     }
     const tess_status status =
         ask(session, "cluster", (struct tsi_question){.what = TSI_ASK_STATUS}, &answer);

@@ -272,7 +272,7 @@ fail_refused(const struct tsi_remote *remote, struct tsi_error *error)
                          remote->connection.insecure
                              ? "connections without keys: give its connection file, which has them"
                              : "the keys of this connection file: they are not those of its "
-                               "cluster, or not any more; take the file that it has now");
+                               "cluster, or they are out of date; use its current connection file");
 }
 
 static tess_status

@@ -175,7 +175,7 @@ give_up(struct tsi_remote *remote, uint64_t now)
     char why[TSI_ERROR_TEXT_MAX / 2];
     snprintf(why, sizeof why, "%s, and %s within %.1f seconds", remote->parted_why,
              atomic_load(&remote->refusals) > 0
-                 ? "the one that is there now has taken no keys of this session"
+                 ? "the scheduler that is there now rejects the keys of this session"
                  : "it did not come back",
              (double)(now - remote->parted_ns) / (double)TSI_SECOND);
     tsi_remote_close_sockets(remote, 0);
@@ -256,7 +256,7 @@ bool
 tsi_remote_welcomed(struct tsi_remote *remote, const struct tsi_message *message)
 {
     if (message->epoch < remote->epoch_obeyed) {
-        tsi_remote_part(remote, "an older scheduler has its place");
+        tsi_remote_part(remote, "an older scheduler has replaced it");
         return false;
     }
     remote->peer = message->welcome.peer;

@@ -23,7 +23,7 @@ tsi_dataset_name(char out[TSI_PATH_MAX], const char *name, struct tsi_error *err
     out[0] = '\0';
     name = name != NULL ? name : "";
     if (strlen(name) >= TSI_PATH_MAX || tsi_url_has_dots(name)) {
-        return tsi_error_set(error, TESS_EINVAL, "'%.200s' is no name in a store", name);
+        return tsi_error_set(error, TESS_EINVAL, "'%.200s' is not a valid name in a store", name);
     }
     for (; *name != '\0'; name++) {
         if (*name != '/' || (length > 0 && name[1] != '/' && name[1] != '\0')) {
@@ -69,8 +69,9 @@ tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX], const
     }
     if (server->attempts < 0 || server->attempts > TSI_OBJECTS_ATTEMPTS_MAX ||
         server->timeout_ms < 0) {
-        return tsi_error_set(error, TESS_EINVAL, "%d attempts with a timeout of %d ms cannot be",
-                             server->attempts, server->timeout_ms);
+        return tsi_error_set(error, TESS_EINVAL,
+                             "%d attempts with a timeout of %d ms are not valid", server->attempts,
+                             server->timeout_ms);
     }
     text += strstr(text, FILE_SCHEME "/") == text ? strlen(FILE_SCHEME) : 0;
     tess_status status = tsi_bucket_choose(text, s3, s3_profile, &location->choice, error);

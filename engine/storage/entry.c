@@ -108,7 +108,7 @@ tsi_entry_check_flat(struct tsi_entry *entry, uint64_t end)
                                          tess_dtype_bytes(told->dtype));
     if (needed > end || entry->file.offset < 0) {
         tsi_error_set(&entry->refusal, TESS_EFORMAT,
-                      "it is cut off: its elements end at byte %" PRIu64 " of %" PRIu64, needed,
+                      "it is truncated: its elements end at byte %" PRIu64 " of %" PRIu64, needed,
                       end);
     }
 }

@@ -118,7 +118,7 @@ tsi_json_parse(struct tsi_span text, const char *name, json_t **value, struct ts
 {
     if (text.bytes > 1 && (text.data[0] >= 0xFE || (text.data[0] == 0) != (text.data[1] == 0))) {
         *value = NULL;
-        return tsi_error_set(error, TESS_EFORMAT, "%s is no JSON in UTF-8, but perhaps in UTF-16",
+        return tsi_error_set(error, TESS_EFORMAT, "%s is not JSON in UTF-8; it may be in UTF-16",
                              name);
     }
     // At worst three bytes become eight.
@@ -141,8 +141,8 @@ tsi_json_parse(struct tsi_span text, const char *name, json_t **value, struct ts
     *value = json_loadb(strict, (size_t)(end - strict), JSON_ALLOW_NUL, &failure);
     tsi_free(strict);
     return *value != NULL ? TESS_OK
-                          : tsi_error_set(error, TESS_EFORMAT, "%s is no JSON: line %d: %s", name,
-                                          failure.line, failure.text);
+                          : tsi_error_set(error, TESS_EFORMAT, "%s is not valid JSON: line %d: %s",
+                                          name, failure.line, failure.text);
 }
 
 const char *

@@ -191,7 +191,8 @@ check_inside(const struct tsi_ranges *ranges, uint64_t offset, size_t bytes,
     return is_inside(ranges, offset, bytes)
                ? TESS_OK
                : tsi_error_set(error, TESS_EFORMAT,
-                               "damaged: it has %" PRId64 " bytes, but %zu are wanted at %" PRIu64,
+                               "damaged: it has %" PRId64
+                               " bytes, but %zu are requested at %" PRIu64,
                                (int64_t)ranges->file.info.st_size, bytes, offset);
 }
 

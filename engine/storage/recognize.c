@@ -65,11 +65,11 @@ guess_other(struct tsi_ranges *ranges)
     static const char *const others[][2] = {
         {"\x1f\x8b", ": it is compressed by gzip, and has to be unpacked"},
         {"BZh", ": it is compressed by bzip2, and has to be unpacked"},
-        {"\x0e\x03\x13\x01", ": it is one of HDF4"},
-        {"\x89HDF", ": it was one of HDF5 before it was copied as text"},
-        {"GRIB", ": it is one of GRIB"},
-        {"version ", ": it looks like a pointer of Git LFS"},
-        {"<", ": it looks like a web page, as a download that fails leaves one"},
+        {"\x0e\x03\x13\x01", ": it is an HDF4 file"},
+        {"\x89HDF", ": it is an HDF5 file that was damaged by being copied as text"},
+        {"GRIB", ": it is a GRIB file"},
+        {"version ", ": it looks like a Git LFS pointer"},
+        {"<", ": it looks like a web page, perhaps from a failed download"},
         {"{", ": it looks like JSON; Zarr is opened by its directory"},
     };
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
@@ -154,7 +154,7 @@ recognize_file(struct tess_dataset *dataset, const struct tsi_objects *objects,
     }
     return status != TESS_OK || tsi_dataset_is_netcdf(dataset)
                ? status
-               : tsi_error_set(error, TESS_EFORMAT, "%s is no file of HDF5, NetCDF, NPY or zip%s",
+               : tsi_error_set(error, TESS_EFORMAT, "%s is not an HDF5, NetCDF, NPY or zip file%s",
                                ranges.file.name, guess_other(&ranges));
 }
 

@@ -287,7 +287,8 @@ submit(struct tsi_caller *caller, uint64_t id, const struct tsi_order *order,
     struct tsi_error error;
     if (channel->notes.count - channel->acked > BACKLOG_BYTES_MAX &&
         !tsi_channel_sync(channel, patience_ns)) {
-        return tsi_ticket_failed(TESS_ECONNECT, "%s: the scheduler takes no calls", order->name);
+        return tsi_ticket_failed(TESS_ECONNECT, "%s: the scheduler does not accept calls",
+                                 order->name);
     }
     if (!takes && tsi_delivery_is_hopeless(caller)) {
         return tsi_ticket_failed(TESS_ECONNECT, "%s: " TSI_NO_SCHEDULER, order->name);

@@ -12,7 +12,7 @@
 #include "engine/base/map.h"
 #include "engine/task/channel.h"
 
-#define TSI_NO_SCHEDULER "the scheduler does not answer, and no other has come"
+#define TSI_NO_SCHEDULER "the scheduler does not answer, and no other scheduler has replaced it"
 
 struct tsi_caller_config {
     const char *place;

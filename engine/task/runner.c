@@ -262,10 +262,10 @@ tsi_runner_check(const tess_offer *offers, size_t count, struct tsi_error *error
         const tess_offer *offer = &offers[i];
         const char *name = offer->name != NULL ? offer->name : "";
         const char *flaw = !tsi_order_is_name(name, strlen(name) + 1) ? "an empty or too long name"
-                           : find_offer(offers, i, name) != NULL      ? "the name of another"
+                           : find_offer(offers, i, name) != NULL      ? "the name of another task"
                            : offer->run == NULL                       ? "no function"
                            : offer->rate == 0 || offer->rate >= 1e-9  ? NULL
-                                                                      : "a rate that cannot be";
+                                                                      : "an invalid rate";
         if (flaw != NULL) {
             return tsi_error_set(error, TESS_EINVAL, "the task \"%s\" has %s", name, flaw);
         }

@@ -94,7 +94,7 @@ tsi_py_dtype(PyObject *object, void *dtype)
         }
     }
     if (PyErr_Occurred() == NULL) {
-        PyErr_Format(PyExc_TypeError, "%S is no element type of Tessera", object);
+        PyErr_Format(PyExc_TypeError, "%S is not a dtype that Tessera supports", object);
     }
     return 0;
 }
@@ -103,7 +103,7 @@ int
 tsi_py_home(PyObject *object, void *home)
 {
     if (Py_TYPE(object) != tsi_py_session_type) {
-        PyErr_Format(PyExc_TypeError, "%R is no session", object);
+        PyErr_Format(PyExc_TypeError, "%R is not a session", object);
         return 0;
     }
     *(struct tsi_py_session **)home = (struct tsi_py_session *)object;
@@ -114,11 +114,11 @@ int
 tsi_py_bare_handle(PyObject *object, void *array)
 {
     if (!PyObject_TypeCheck(object, tsi_py_array_type)) {
-        PyErr_Format(PyExc_TypeError, "%R is no array of Tessera", object);
+        PyErr_Format(PyExc_TypeError, "%R is not a Tessera array", object);
         return 0;
     }
     if (((struct tsi_py_array *)object)->home == NULL) {
-        PyErr_SetString(PyExc_ValueError, "an array that nobody made, or that was given up");
+        PyErr_SetString(PyExc_ValueError, "the array is not initialized, or has been freed");
         return 0;
     }
     *(struct tsi_py_array **)array = (struct tsi_py_array *)object;

@@ -30,8 +30,8 @@ tsi_py_may_wait_for(const struct tsi_py_session *home)
 {
     if (calls_back > 0 && !home->is_inner) {
         PyErr_SetString(PyExc_RuntimeError,
-                        "a function on chunks cannot use arrays of Tessera that were made outside: "
-                        "it would wait for itself; give them to it as arguments");
+                        "a function on chunks cannot use Tessera arrays that were created outside "
+                        "it, since it would wait for itself; pass them as arguments");
         return false;
     }
     return true;

@@ -93,7 +93,8 @@ read_operand(PyObject *object, struct operand *operand)
         return true;
     }
     if (!PyLong_Check(object)) {
-        PyErr_Format(PyExc_TypeError, "%R is no operand: neither an array nor a number", object);
+        PyErr_Format(PyExc_TypeError,
+                     "%R is not a valid operand: it is neither an array nor a number", object);
         return false;
     }
     int overflow = 0;

@@ -63,7 +63,7 @@ ERRORS: dict[str, type[Exception]] = {
 NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
     ("TESS_EIO", ": No such file or directory", FileNotFoundError),
     ("TESS_EIO", f": {os.strerror(errno.ENOENT)}", FileNotFoundError),
-    ("TESS_EIO", ": a link leads nowhere", FileNotFoundError),
+    ("TESS_EIO", ": a symbolic link is broken", FileNotFoundError),
     ("TESS_EIO", "the array is gone", FileNotFoundError),
     ("TESS_EIO", "the file is gone", FileNotFoundError),
     ("TESS_EIO", "answered 404 NoSuchBucket", FileNotFoundError),

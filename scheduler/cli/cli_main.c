@@ -22,7 +22,7 @@ static const char help[] =
     "Look at a Tessera cluster, stop its work, or start one.\n"
     "\n"
     "  status    workers, jobs and tasks, what they wait for, and the link of the page\n"
-    "  top       the same, again and again, until q is pressed\n"
+    "  top       the status, refreshed until q is pressed\n"
     "  failures  the latest failures of jobs and tasks, with their tracebacks\n"
     "  profile   where the time of a job went, by operation\n"
     "  trace     the tasks of a job in time, as JSON that Perfetto opens\n"

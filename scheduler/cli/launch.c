@@ -90,7 +90,7 @@ await_workers(struct tsi_launch *launch)
     }
     tsi_guest_fini(&guest);
     if (missing > 0 && tsi_clock_ns() >= until_ns) {
-        fprintf(stderr, "tessera launch: %ld workers have not come; do all hosts see %s?\n",
+        fprintf(stderr, "tessera launch: %ld workers have not connected; can all hosts see %s?\n",
                 missing, launch->file);
     }
     return missing <= 0;
@@ -143,8 +143,8 @@ count_others(const struct tsi_launch *launch, struct watch *watch, uint64_t now_
         }
         const enum tsi_launch_seat seat = tsi_launch_seat_of(launch, rank);
         if (seat == TSI_SEAT_FREE && is_late) {
-            fprintf(stderr, "tessera launch: rank %ld has not come; does its host see %s?\n", rank,
-                    launch->file);
+            fprintf(stderr, "tessera launch: rank %ld has not connected; can its host see %s?\n",
+                    rank, launch->file);
         }
         if (seat == TSI_SEAT_ABANDONED || (seat == TSI_SEAT_FREE && is_late)) {
             tsi_launch_set_mark(launch, "ended", rank, true);

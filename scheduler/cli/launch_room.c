@@ -216,8 +216,8 @@ tsi_launch_open_room(struct tsi_launch *launch)
                     : errno;
     }
     if (error != 0) {
-        fprintf(stderr, "tessera launch: %s: %s; --scheduler-file names another place\n",
-                launch->file, error == EBUSY ? "belongs to a cluster that runs" : strerror(error));
+        fprintf(stderr, "tessera launch: %s: %s; use --scheduler-file to choose another file\n",
+                launch->file, error == EBUSY ? "belongs to a running cluster" : strerror(error));
     }
     return error == 0;
 }

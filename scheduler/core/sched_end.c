@@ -82,7 +82,7 @@ static void
 lose_input(struct tsi_sched *sched, struct tsi_sched_job *user, uint32_t op,
            const struct tsi_sched_job *job)
 {
-    static const char gone[] = "an input kept by job";
+    static const char gone[] = "an input persisted by job";
     if (job->has_changed && tsi_sched_job_is_done(user)) {
         tsi_sched_lineage_unlink(sched, user, op);
         return;

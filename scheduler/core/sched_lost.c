@@ -155,7 +155,7 @@ count_drop(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
         char place[TSI_ERROR_TEXT_MAX / 2];
         tsi_sched_job_place(job, task, place, sizeof place);
         tsi_sched_job_doom(sched, job, TESS_EMEMLIMIT,
-                           "%s: its chunk was lost %u times, by workers that had no room for it",
+                           "%s: its chunk was lost %u times, by workers that had no memory for it",
                            place, (unsigned)trouble.drops);
     }
 }

@@ -71,16 +71,16 @@ join_kept(struct tsi_sched *sched, struct tsi_sched_job *job, int i)
     }
     if (maker == NULL || (maker->client != job->client && maker->client != TSI_SCHED_COMMONS) ||
         maker->released) {
-        tsi_sched_job_doom(sched, job, TESS_EINVAL,
-                           "an input is kept by job %llu, which is no job "
-                           "of this client that keeps anything",
-                           (unsigned long long)op->kept.job);
+        tsi_sched_job_doom(
+            sched, job, TESS_EINVAL,
+            "an input refers to job %llu, which has persisted nothing for this client",
+            (unsigned long long)op->kept.job);
         return;
     }
     const int made = tsi_sched_job_kept_op(maker, op->kept.base);
     if (made < 0 || maker->ops[made].count != op->task_count || maker->ops[made].is_released) {
         tsi_sched_job_doom(sched, job, TESS_EINVAL,
-                           "an input of %u chunks from task %u on is not what job %u keeps",
+                           "an input of %u chunks from task %u on is not what job %u has persisted",
                            op->task_count, op->kept.base, maker->id);
         return;
     }

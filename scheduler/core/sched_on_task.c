@@ -398,7 +398,7 @@ on_fetch_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32
         tsi_sched_job_place(job, task, place, sizeof place);
         tsi_sched_job_doom(sched, job, TESS_ELOST,
                            "%s: a chunk was lost with its worker, and came from the memory of a "
-                           "program that serves it no more",
+                           "program that no longer serves it",
                            place);
         return;
     }

@@ -65,7 +65,7 @@ suspect(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 static void
 lose_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
-    static const char text[] = "gave no sign of life";
+    static const char text[] = "sent no heartbeat";
     // There is room: it was made when the worker joined.
     sched->drops.items[sched->drops.count++] = (struct tsi_sched_drop){worker->peer, text};
     sched->workers_lost++;

@@ -54,8 +54,8 @@ tsi_sched_replay_input(struct tsi_sched *sched, struct tsi_sched_job *job, uint3
 {
     if (job->ops[op].kept_slot == TSI_SLOT_NONE) {
         tsi_sched_job_doom(sched, job, TESS_ELOST,
-                           "a chunk was lost, and the array that it was made from, kept by job "
-                           "%llu, was given back or has changed",
+                           "a chunk was lost, and the array that it was made from, persisted by "
+                           "job %llu, was released or has changed",
                            (unsigned long long)job->program->ops[op].kept.job);
         return false;
     }

@@ -49,11 +49,10 @@ waits(const struct tsi_sched_job *job)
 const char *
 tsi_sched_result_text(tess_status why)
 {
-    return why == TESS_ETIMEOUT
-               ? "nobody came for the result of this compute in the time that the scheduler keeps "
-                 "results (--result-lease)"
-               : "the result of this compute was given up: those that nobody came for took more "
-                 "than the scheduler keeps (--result-limit)";
+    return why == TESS_ETIMEOUT ? "no session attached to the result of this compute before it "
+                                  "expired (--result-lease)"
+                                : "the result of this compute was discarded because unclaimed "
+                                  "results exceeded the scheduler's limit (--result-limit)";
 }
 
 bool

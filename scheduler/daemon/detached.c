@@ -28,7 +28,7 @@ tell_end(struct tsi_loop *loop, const struct tsi_member *member, uint64_t token,
 {
     if (status == TESS_OK) {
         status = TESS_EINVAL;
-        text = "the result of this compute was given back by tess_release()";
+        text = "the result of this compute was released by tess_release()";
     } else if ((status == TESS_ETIMEOUT || status == TESS_ELIMIT) && text == NULL) {
         text = tsi_sched_result_text(status);
     }
@@ -70,7 +70,7 @@ tsi_detached_is_taken(struct tsi_loop *loop, const struct tsi_member *member,
         return false;
     }
     tsi_loop_refuse_job(loop, member->peer, job->token, TESS_EACCESS,
-                        "another session has attached to this compute, and still is there");
+                        "another session is still attached to this compute");
     return true;
 }
 
@@ -120,7 +120,7 @@ tsi_detached_is_too_large(struct tsi_loop *loop, const struct tsi_member *member
     }
     snprintf(text, sizeof text,
              "the result of the detached compute has %llu bytes, and the scheduler keeps at most "
-             "%llu of those that nobody has (--result-limit)",
+             "%llu bytes of unclaimed results (--result-limit)",
              (unsigned long long)bytes, (unsigned long long)most);
     tsi_loop_refuse_job(loop, member->peer, submit->submit.token, TESS_ELIMIT, text);
     return true;

@@ -62,7 +62,7 @@ tell_end(const struct tsi_loop *loop)
     } else if (loop->restored.end == TSI_JOURNAL_CORRUPT) {
         tsi_log(TSI_LOG_ERROR, "journal damaged",
                 "file=%s the record at byte %zu is damaged: it and the %" PRIu64
-                " bytes behind it are not believed; the file is kept as %s.damaged",
+                " bytes after it are ignored; the file is kept as %s.damaged",
                 loop->journal.path, loop->restored.trusted, left, loop->journal.path);
     }
 }
@@ -362,7 +362,7 @@ tsi_journal_admit(struct tsi_loop *loop)
         }
     }
     if (flush(loop, true, &error) != TESS_OK) {
-        tsi_error_prefix(&error, "the scheduler cannot take the job down");
+        tsi_error_prefix(&error, "the scheduler cannot record the job in its journal");
         refuse_pending(loop, &error);
         return;
     }

@@ -64,7 +64,7 @@ map(struct tsi_journal_file *file, struct tsi_error *error)
         return fail(file, "look at it", error);
     }
     if (!S_ISREG(info.st_mode)) {
-        return tsi_error_set(error, TESS_EIO, "the journal %s: is no file", file->path);
+        return tsi_error_set(error, TESS_EIO, "the journal %s: is not a regular file", file->path);
     }
     file->found_bytes = (size_t)info.st_size;
     if (file->found_bytes == 0) {
@@ -185,7 +185,7 @@ tess_status
 tsi_journal_file_sync(struct tsi_journal_file *file, struct tsi_error *error)
 {
     if (file->dirty && fdatasync(file->file) != 0) {
-        return fail(file, "bring it to the disk", error);
+        return fail(file, "sync it to disk", error);
     }
     file->dirty = false;
     return TESS_OK;

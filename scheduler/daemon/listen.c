@@ -85,7 +85,7 @@ warn_of_loopback(const char *wanted, const char *bound)
     if (!is_meant && all.count > 0 &&
         tsi_interface_is_loopback((const struct sockaddr *)&all.items[0].socket)) {
         tsi_log(TSI_LOG_WARNING, "only this host",
-                "here %s stands for %s, which other hosts cannot reach: give --host an address or "
+                "here %s resolves to %s, which other hosts cannot reach: give --host an address or "
                 "--interface",
                 host, bound);
     }

@@ -64,17 +64,17 @@ write_pid(struct tsi_loop *loop, struct tsi_error *error)
     // It is removed at the end.
     if (!tsi_file_name_is_free(AT_FDCWD, path)) {
         return tsi_error_set(error, TESS_EIO,
-                             "cannot write the process number to %s: it is no file", path);
+                             "cannot write the process ID to %s: it is not a regular file", path);
     }
     FILE *file = fopen(path, "we");
     if (file == NULL) {
-        return tsi_error_set(error, TESS_EIO, "cannot write the process number to %s: %s", path,
+        return tsi_error_set(error, TESS_EIO, "cannot write the process ID to %s: %s", path,
                              strerror(errno));
     }
     loop->has_pid_file = true;
     const bool ok = fprintf(file, "%ld\n", (long)getpid()) > 0;
     if (fclose(file) != 0 || !ok) {
-        return tsi_error_set(error, TESS_EIO, "cannot write the process number to %s", path);
+        return tsi_error_set(error, TESS_EIO, "cannot write the process ID to %s", path);
     }
     return TESS_OK;
 }

@@ -92,10 +92,11 @@ tell_past(struct tsi_loop *loop, const struct tsi_member *member, uint64_t token
             continue;
         }
         const bool is_lost = past->status == TESS_OK && past->kept;
-        refuse_job(loop, member, token, is_lost ? TESS_ELOST : past->status,
-                   is_lost ? "compute: the chunks that the job kept were given back, since its "
-                             "client did not come back in time"
-                           : tess_status_text(past->status));
+        refuse_job(
+            loop, member, token, is_lost ? TESS_ELOST : past->status,
+            is_lost ? "compute: the chunks that the job had persisted were released, because its "
+                      "client did not come back in time"
+                    : tess_status_text(past->status));
         return;
     }
     refuse_job(loop, member, token, TESS_ECONNECT,

@@ -411,9 +411,9 @@ act(struct tsi_loop *loop, const struct tsi_sched_action *action)
                         tess_status_name(action->program.status), job->number);
             }
             if (job->is_shared) {
-                tsi_detached_note_end(job, action->program.status,
-                                      "chunks of the array were lost with a worker, and what they "
-                                      "were made of is gone");
+                tsi_detached_note_end(
+                    job, action->program.status,
+                    "chunks of the array were lost with a worker, and their inputs are gone");
             }
             send_gone(loop, job, action);
             tsi_journal_note_dropped(loop, job, action->program.status);

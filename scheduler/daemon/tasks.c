@@ -40,7 +40,7 @@ tsi_tasks_close(struct tsi_tasks *tasks)
 static void
 send_away(struct tsi_loop *loop, struct tsi_member *guest)
 {
-    guest->leaves_by = "its notes are malformed, or there is no memory for them";
+    guest->leaves_by = "its messages are malformed, or there is no memory for them";
     loop->next_heartbeat_ns = 0; // probe soon
 }
 

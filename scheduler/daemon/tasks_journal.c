@@ -75,7 +75,7 @@ replay(struct tsi_tasks *tasks, struct tsi_error *error)
     const size_t end = tasks->file.found_bytes;
     size_t at = sizeof magic;
     if (end > 0 && (end < sizeof magic || memcmp(bytes, magic, sizeof magic) != 0)) {
-        return tsi_error_set(error, TESS_EFORMAT, "%s is no journal of tasks of version 1",
+        return tsi_error_set(error, TESS_EFORMAT, "%s is not a task journal of version 1",
                              tasks->path);
     }
     while (at + BLOCK_HEAD <= end) {

@@ -25,9 +25,9 @@ static const struct metric worker_metrics[] = {
     {"worker_fetched_bytes_total", "counter", "Chunks that came from other processes."},
     {"worker_tasks_total", "counter", "Tasks of arrays that it has run."},
     {"worker_kernel_seconds_total", "counter", "Time of its threads in these tasks."},
-    {"worker_memory_wait_seconds_total", "counter", "Time of its threads without room."},
-    {"worker_network_wait_seconds_total", "counter", "Time of its threads without inputs."},
-    {"worker_disk_wait_seconds_total", "counter", "Time of its threads behind the disk."},
+    {"worker_memory_wait_seconds_total", "counter", "Time that its threads waited for memory."},
+    {"worker_network_wait_seconds_total", "counter", "Time that its threads waited for inputs."},
+    {"worker_disk_wait_seconds_total", "counter", "Time that its threads waited for the disk."},
 };
 enum { WORKER_METRICS = sizeof worker_metrics / sizeof *worker_metrics };
 
@@ -82,7 +82,7 @@ write_cluster(const struct tsi_loop *loop, struct tsi_text *out)
     } rows[] = {
         {{"uptime_seconds", "gauge", "Time since the scheduler started."},
          (tsi_clock_ns() - watch->start_ns) / TSI_SECOND},
-        {{"workers", "gauge", "Workers that are there."}, (uint64_t)stats.workers},
+        {{"workers", "gauge", "Workers that are connected."}, (uint64_t)stats.workers},
         {{"workers_lost_total", "counter", "Workers that died or fell silent."},
          stats.workers_lost},
         {{"clients", "gauge", "Sessions that are open."},

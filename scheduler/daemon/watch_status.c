@@ -153,7 +153,7 @@ static const char *
 explain_wait(const struct tsi_loop *loop, uint32_t job, const char *otherwise)
 {
     static const char *const texts[TSI_STALL_CAUSES] = {
-        "memory: a worker has no room for its next task", "network: inputs are on their way",
+        "memory: a worker has too little for its next task", "network: inputs are on their way",
         "disk: chunks are spilled or read back"};
     for (size_t i = 0; i < loop->members.count; i++) {
         const struct tsi_stall *stall = &loop->members.items[i]->watched.vitals.stall;

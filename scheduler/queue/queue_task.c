@@ -124,7 +124,8 @@ keep_result(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_not
     struct tsi_value_summary summary = {0};
     if (result.number == TESS_OK &&
         (!tsi_value_check(result.bytes, result.count, &summary) || summary.tickets > 0)) {
-        result = tsi_note_failure(0, TESS_EINVAL, "the result is malformed, or has a ticket in it");
+        result = tsi_note_failure(0, TESS_EINVAL,
+                                  "the result is malformed, or contains a ticket of another task");
         summary.kept = 0;
     }
     task->status =

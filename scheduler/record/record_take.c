@@ -24,7 +24,7 @@ tsi_record_open(struct tsi_record_reader *reader, const unsigned char *bytes, si
     const bool is_version = is_ours && tsi_load_u32(bytes + 8) == TSI_RECORD_VERSION;
     tsi_free(head.bytes);
     if (!is_ours) {
-        return tsi_error_set(error, TESS_EFORMAT, "this is no recording");
+        return tsi_error_set(error, TESS_EFORMAT, "this is not a recording");
     }
     if (!is_version) {
         return tsi_error_set(error, TESS_EVERSION, "a recording of version %u, not %d",

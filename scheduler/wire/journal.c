@@ -221,7 +221,7 @@ check_head(const unsigned char *bytes, size_t count, struct tsi_error *error)
 {
     const size_t compared = count < sizeof magic ? count : sizeof magic;
     if (memcmp(bytes, magic, compared) != 0) {
-        return tsi_error_set(error, TESS_EFORMAT, "is no journal of a scheduler");
+        return tsi_error_set(error, TESS_EFORMAT, "is not a scheduler's journal");
     }
     if (count >= TSI_JOURNAL_HEAD && tsi_load_u32(bytes + sizeof magic) != TSI_JOURNAL_VERSION) {
         return tsi_error_set(error, TESS_EVERSION,

@@ -511,7 +511,7 @@ tsi_message_decode(const unsigned char *frame, size_t count, struct tsi_arena *s
     tsi_arena_reset(scratch);
     *message = (struct tsi_message){.type = TSI_MESSAGE_NONE};
     if (count < TSI_FORMAT_HEADER) {
-        return tsi_error_set(error, TESS_EPROTOCOL, "a frame of %zu bytes is no message", count);
+        return tsi_error_set(error, TESS_EPROTOCOL, "a frame of %zu bytes is not a message", count);
     }
     struct tsi_take take = {.at = frame, .end = frame + count, .scratch = scratch};
     const bool is_ours =
@@ -522,7 +522,7 @@ tsi_message_decode(const unsigned char *frame, size_t count, struct tsi_arena *s
     message->peer = tsi_take_u32(&take);
     const uint32_t length = tsi_take_u32(&take);
     if (!is_ours || length != tsi_take_left(&take)) {
-        return tsi_error_set(error, TESS_EPROTOCOL, "a frame of %zu bytes is no message", count);
+        return tsi_error_set(error, TESS_EPROTOCOL, "a frame of %zu bytes is not a message", count);
     }
     message->type = type;
     if (version != TSI_WIRE_VERSION) {

@@ -69,11 +69,11 @@ find_flaw(const tess_value *value)
     case TESS_VALUE_KEPT:
         return tess_dtype_bytes(value->dtype) == 0 ? "an array has no dtype"
                : has_shape(value)                  ? NULL
-                                                   : "an array has a shape that cannot be";
+                                                   : "an array has an invalid shape";
     case TESS_VALUE_TICKET:
-        return value->integer != 0 ? NULL : "a ticket is that of a call that could not be made";
+        return value->integer != 0 ? NULL : "a ticket belongs to a call that could not be made";
     default:
-        return form_of(value->kind) != FORM_BAD ? NULL : "a value is of no kind";
+        return form_of(value->kind) != FORM_BAD ? NULL : "a value has an unknown kind";
     }
 }
 

@@ -328,7 +328,7 @@ Test(apply, wrong_declarations_are_refused_at_once, .init = set_up)
     const tess_apply nameless = {.function = "a\nb"};
     const tess_apply listless = {.function = "shift", .arguments.real_count = 1};
     const tess_halo halos[] = {{.before = 1}, {.after = -1}};
-    EXPECT_ERROR(tess_map_blocks(NULL, &x, 1), TESS_EINVAL, "is declared with");
+    EXPECT_ERROR(tess_map_blocks(NULL, &x, 1), TESS_EINVAL, "must be declared with");
     EXPECT_ERROR(tess_map_blocks(&nameless, &x, 1), TESS_EINVAL, "one line");
     EXPECT_ERROR(tess_map_blocks(&listless, &x, 1), TESS_EINVAL, "arguments is NULL");
     EXPECT_ERROR(tess_map_blocks(&plain, fine, 2), TESS_ECHUNKS, "has 2 chunks on axis 1");
@@ -338,7 +338,7 @@ Test(apply, wrong_declarations_are_refused_at_once, .init = set_up)
     EXPECT_ERROR(tess_from_function(s, &plain), TESS_EDTYPE, "no dtype");
     EXPECT_ERROR(tess_map_overlap(&plain, &x, 1, NULL), TESS_EINVAL, "halos are NULL");
     EXPECT_ERROR(tess_map_overlap(&plain, &x, 1, halos), TESS_EINVAL, "axis 1: a halo");
-    EXPECT_ERROR(tess_apply_gufunc(&plain, "(i)->(i", &x, 1), TESS_EINVAL, "no signature");
+    EXPECT_ERROR(tess_apply_gufunc(&plain, "(i)->(i", &x, 1), TESS_EINVAL, "not a signature");
     EXPECT_ERROR(tess_apply_gufunc(&plain, "(i)->(j)", &x, 1), TESS_EINVAL, "dimension j");
     EXPECT_ERROR(tess_apply_gufunc(&plain, "(i,i)->()", &x, 1), TESS_ESHAPE, "has size 3");
     EXPECT_ERROR(tess_apply_gufunc(&plain, "(i,j,k)->()", &x, 1), TESS_ESHAPE, "2 axes and 3 core");

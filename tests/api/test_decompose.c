@@ -137,7 +137,7 @@ Test(decompose, every_result_of_a_wrong_call_is_the_failed_array)
     cr_assert_eq(tess_lstsq(vector, vector, NULL, &f[0], &f[1], &f[2], &f[3]), TESS_ESHAPE);
     tess_array *matrix = tess_outer(vector, vector);
     cr_assert_eq(tess_svd_compressed(matrix, 2, vector, 0, &f[0], &f[1], &f[2]), TESS_ESHAPE);
-    expect_refusal(tess_matrix_norm(matrix, (tess_norm)8), TESS_EINVAL, "8 is no norm");
+    expect_refusal(tess_matrix_norm(matrix, (tess_norm)8), TESS_EINVAL, "8 is not a valid norm");
     expect_refusal(tess_matrix_power(vector, 2), TESS_ESHAPE, "matrix_power");
     expect_refusal(tess_det(vector), TESS_ESHAPE, "det");
     tess_session_close(session);

@@ -44,7 +44,7 @@ Test(fft, wrong_arguments_are_refused)
     expect_refusal(tess_fft(z, 0, 0, TESS_FFT_ORTHO), TESS_EINVAL, "fft: a transform of 0");
     expect_refusal(tess_fft(z, INT64_MAX, 0, TESS_FFT_ORTHO), TESS_EINVAL, "a transform of");
     expect_refusal(tess_ifft(z, 4, 1, TESS_FFT_ORTHO), TESS_EAXIS, "ifft");
-    expect_refusal(tess_hfft(z, 4, 0, (tess_fft_norm)3), TESS_EINVAL, "3 is no norm");
+    expect_refusal(tess_hfft(z, 4, 0, (tess_fft_norm)3), TESS_EINVAL, "3 is not a valid norm");
     expect_refusal(tess_ihfft(z, 4, 0, TESS_FFT_ORTHO), TESS_EDTYPE, "complex64");
     expect_refusal(tess_irfftn(z, TESS_SHAPE(1, 2), TESS_ORDER(0), TESS_FFT_ORTHO), TESS_EINVAL,
                    "2 lengths for 1 axes");

@@ -104,10 +104,10 @@ Test(getitem, a_wrong_key_is_refused)
     expect_refused((tess_indices){.count = 99}, TESS_EINDEX, "too many");
     expect_refused(TESS_INDEX(TESS_BY(5)), TESS_EINVAL, "names none");
     expect_refused(TESS_INDEX(TESS_AT(3), TESS_BY(ROWS)), TESS_EINDEX, "etitem: ");
-    expect_refused(TESS_INDEX(TESS_BY(MASK)), TESS_EINDEX, "does not fit");
-    expect_refused(TESS_INDEX(TESS_BY(MASK), TESS_BY(ROWS)), TESS_EINDEX, "does not fit");
+    expect_refused(TESS_INDEX(TESS_BY(MASK)), TESS_EINDEX, "does not match");
+    expect_refused(TESS_INDEX(TESS_BY(MASK), TESS_BY(ROWS)), TESS_EINDEX, "does not match");
     EXPECT_ERROR(tess_getitem(x, rows, NULL, 1, TESS_POINTS_NUMPY), TESS_EINVAL, "names none");
-    EXPECT_ERROR(tess_getitem(x, rows, arrays, 1, 7), TESS_EINVAL, "no order");
+    EXPECT_ERROR(tess_getitem(x, rows, arrays, 1, 7), TESS_EINVAL, "not a valid order");
     EXPECT_ERROR(tess_setitem(x, rows, arrays, 1, x, TESS_POINTS_NUMPY), TESS_ESHAPE, "setitem: ");
     EXPECT_ERROR(tess_setitem(x, rows, arrays, 1, NULL, TESS_POINTS_NUMPY), TESS_EINVAL, "is NULL");
     arrays[ROWS] = tess_zeros(s, TESS_SHAPE(3), TESS_CHUNKS_NONE, TESS_I64);

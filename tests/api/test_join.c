@@ -110,10 +110,10 @@ Test(join, what_cannot_be_is_refused)
     EXPECT_ERROR(tess_concatenate(parts + 1, 2, 0), TESS_EOVERFLOW, "does not fit");
     EXPECT_ERROR(tess_roll(huge, 2, 0), TESS_ELIMIT, "uneven sizes");
     EXPECT_ERROR(tess_stack(parts, 1, 3), TESS_EAXIS, "stack: ");
-    EXPECT_ERROR(tess_reshape(x, TESS_SHAPE(5, -1)), TESS_ESHAPE, "no array of (5, -1)");
+    EXPECT_ERROR(tess_reshape(x, TESS_SHAPE(5, -1)), TESS_ESHAPE, "cannot be reshaped to (5, -1)");
     EXPECT_ERROR(tess_reshape(x, (tess_shape){.ndim = 17}), TESS_ESHAPE, "17 axes");
     EXPECT_ERROR(tess_reshape_chunks(x, TESS_SHAPE(12), TESS_CHUNKS(3)), TESS_ECHUNKS,
-                 "other numbers");
+                 "same numbers");
     EXPECT_ERROR(tess_repeat(huge, 2, 0), TESS_EOVERFLOW, "repeated 2 times");
     EXPECT_ERROR(tess_tile(x, TESS_SHAPE(-1, 2)), TESS_EINVAL, "repeated -1 times");
     EXPECT_ERROR(tess_diagonal(huge, 0, 0, 1), TESS_EAXIS, "diagonal: ");
@@ -121,6 +121,6 @@ Test(join, what_cannot_be_is_refused)
     EXPECT_ERROR(tess_pad(x, TESS_AXIS(2), 1, 1, TESS_PAD_EDGE), TESS_EAXIS, "pad: ");
     EXPECT_ERROR(tess_pad(x, TESS_AXIS(0), INT64_MAX, 1, TESS_PAD_EDGE), TESS_EOVERFLOW, "pad: ");
     EXPECT_ERROR(tess_pad_values(x, TESS_AXIS(0), 1, 1, TESS_PAD_WRAP, x, x), TESS_EINVAL,
-                 "no mode");
+                 "not a valid mode");
     tess_session_close(s);
 }

@@ -249,20 +249,20 @@ Test(api_move, what_is_not_there_is_named)
     tess_session *s = open_embedded(1);
     tess_array *x = tess_zeros(s, TESS_SHAPE(2, 3), TESS_CHUNKS_AUTO, TESS_F32);
     EXPECT_ERROR(tess_moveaxis(x, TESS_ORDER(2), TESS_ORDER(0)), TESS_EAXIS,
-                 "moveaxis: (2, 3): axis 2 of an array of 2 axes");
+                 "moveaxis: (2, 3): axis 2 is out of bounds for an array of 2 axes");
     EXPECT_ERROR(tess_moveaxis(x, TESS_ORDER(0, -2), TESS_ORDER(0, 1)), TESS_EAXIS,
                  "axis -2 is named twice");
     EXPECT_ERROR(tess_moveaxis(x, TESS_ORDER(0, 1), TESS_ORDER(0)), TESS_EAXIS, "1 destinations");
     EXPECT_ERROR(tess_moveaxis(x, TESS_REVERSED, TESS_REVERSED), TESS_EAXIS, "moveaxis: (2, 3)");
     EXPECT_ERROR(tess_swapaxes(x, 0, -3), TESS_EAXIS, "swapaxes: (2, 3): axis -3");
     EXPECT_ERROR(tess_flip(x, TESS_AXIS(2)), TESS_EAXIS, "flip: (2, 3): axis 2");
-    EXPECT_ERROR(tess_flip(x, TESS_AXIS(99)), TESS_EINVAL, "no array can have");
+    EXPECT_ERROR(tess_flip(x, TESS_AXIS(99)), TESS_EINVAL, "an axis that is out of range");
     EXPECT_ERROR(tess_fliplr(tess_scalar(s, 1)), TESS_EAXIS, "fliplr: (): axis 1");
     EXPECT_ERROR(tess_rot90(x, 1, 0, -2), TESS_EAXIS, "rot90: (2, 3): axis -2 is named twice");
     EXPECT_ERROR(tess_squeeze(x, TESS_AXIS(1)), TESS_ESHAPE,
                  "squeeze: (2, 3): axis 1 has 3 elements, not one");
     EXPECT_ERROR(tess_expand_dims(x, TESS_AXIS(3)), TESS_EAXIS,
-                 "expand_dims: (2, 3): axis 3 of an array of 3 axes");
+                 "expand_dims: (2, 3): axis 3 is out of bounds for an array of 3 axes");
     EXPECT_ERROR(tess_expand_dims(x, TESS_AXIS(3) | TESS_AXIS(-1)), TESS_EAXIS, "named twice");
     EXPECT_ERROR(tess_expand_dims(x, TESS_AXES_ALL), TESS_ESHAPE, "more than 16 axes");
     cr_assert_eq(tess_array_status(tess_flip(NULL, TESS_AXES_ALL)), TESS_EINVAL);

@@ -121,15 +121,16 @@ Test(api_places, what_is_wrong_is_named)
 {
     tess_session *s = open_embedded(1);
     tess_array *x = tess_zeros(s, TESS_SHAPE(3), TESS_CHUNKS_AUTO, TESS_F32);
-    EXPECT_ERROR(tess_tril(x, 0), TESS_EAXIS, "tril: (3,): a matrix has two axes");
+    EXPECT_ERROR(tess_tril(x, 0), TESS_EAXIS, "tril: (3,): a matrix must have two axes");
     EXPECT_ERROR(tess_triu(tess_scalar(s, 1), 0), TESS_EAXIS, "triu: ()");
     EXPECT_ERROR(tess_diff(x, -1, 0), TESS_EINVAL, "diff: (3,): -1 times");
     EXPECT_ERROR(tess_diff(x, 1, 1), TESS_EAXIS, "diff: (3,): axis 1");
     EXPECT_ERROR(tess_index_grid(s, TESS_SHAPE(3), 1, TESS_CHUNKS_AUTO, TESS_I64), TESS_EAXIS,
-                 "index_grid: axis 1 of an array of 1 axes");
+                 "index_grid: axis 1 is out of bounds for an array of 1 axes");
     EXPECT_ERROR(tess_index_grid(s, TESS_SHAPE(-3), 0, TESS_CHUNKS_AUTO, TESS_I64), TESS_ESHAPE,
                  "index_grid");
     EXPECT_ERROR(tess_tri(s, 3, 3, 0, TESS_CHUNKS(1, 2, 3), TESS_I64), TESS_ECHUNKS, "tri");
-    EXPECT_ERROR(tess_tri(s, 3, 3, 0, TESS_CHUNKS_AUTO, TESS_NONE), TESS_EDTYPE, "no dtype");
+    EXPECT_ERROR(tess_tri(s, 3, 3, 0, TESS_CHUNKS_AUTO, TESS_NONE), TESS_EDTYPE,
+                 "not a valid dtype");
     tess_session_close(s);
 }

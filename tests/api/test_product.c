@@ -59,7 +59,8 @@ Test(product, filters_of_a_parabola_give_its_derivative)
     expect_close("filter", tess_slice(tess_filter(y, weights, TESS_PAD_WRAP, NULL), inside),
                  tess_slice(slope, inside), 0);
     expect_close("interp", tess_interp(x, y, tess_add(y, y), NULL, NULL), slope, 0);
-    expect_refusal(tess_convolve(y, weights, (tess_convolve_mode)3), TESS_EINVAL, "3 is no mode");
+    expect_refusal(tess_convolve(y, weights, (tess_convolve_mode)3), TESS_EINVAL,
+                   "3 is not a valid mode");
     expect_refusal(tess_gradient(y, NULL, 1, 1), TESS_EAXIS, "gradient");
     tess_session_close(session);
 }

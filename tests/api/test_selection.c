@@ -110,7 +110,7 @@ Test(selection, indices_are_found_and_what_cannot_be_is_refused)
     EXPECT_NUMBERS(found[1], 2, 3);
     EXPECT_NUMBERS(tess_argwhere(x), 0, 2, 1, 3);
     cr_assert_eq(tess_nonzero(x, found, 3), TESS_ESHAPE);
-    EXPECT_ERROR(found[2], TESS_ESHAPE, "room for 3");
+    EXPECT_ERROR(found[2], TESS_ESHAPE, "the output has 3");
     EXPECT_ERROR(tess_compress(x, line, 0), TESS_EINDEX, "a mask of (4,)");
     EXPECT_ERROR(tess_compress(x, line, 2), TESS_EAXIS, "compress: ");
     EXPECT_ERROR(tess_assign_mask(x, x, line, 0), TESS_ESHAPE, "(4,) does not fit (2,)");

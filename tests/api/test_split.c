@@ -167,18 +167,19 @@ Test(api_split, a_wrong_call_makes_all_results_fail)
     tess_array *x = tess_zeros(s, TESS_SHAPE(2, 7), TESS_CHUNKS_AUTO, TESS_F32);
     tess_array *parts[3] = {NULL};
     EXPECT_NONE(tess_split(x, 1, 3, parts), parts, 3, TESS_ESHAPE,
-                "split: (2, 7): axis 1 has 7 elements, which are no 3 equal parts");
+                "split: (2, 7): axis 1 has 7 elements, which cannot be divided into 3 equal parts");
     EXPECT_NONE(tess_array_split(x, 2, 3, parts), parts, 3, TESS_EAXIS,
-                "array_split: (2, 7): axis 2 of an array of 2 axes");
+                "array_split: (2, 7): axis 2 is out of bounds for an array of 2 axes");
     cr_assert_eq(tess_split(x, 1, 0, parts), TESS_EINVAL);
     cr_assert(strstr(tess_session_error(s), "into 0 parts") != NULL);
-    EXPECT_NONE(tess_split_at(x, 1, NULL, 2, parts), parts, 3, TESS_EINVAL, "no places");
+    EXPECT_NONE(tess_split_at(x, 1, NULL, 2, parts), parts, 3, TESS_EINVAL,
+                "list of indices is NULL");
     cr_assert_eq(tess_split(NULL, 0, 2, parts), TESS_EINVAL);
     tess_array *const unlike[] = {x, tess_zeros(s, TESS_SHAPE(3, 7), TESS_CHUNKS_AUTO, TESS_F32)};
     EXPECT_NONE(tess_broadcast_arrays(unlike, 2, parts), parts, 2, TESS_ESHAPE,
                 "broadcast_arrays: sizes 2 and 3 on axis -2 do not broadcast");
     EXPECT_NONE(tess_meshgrid(unlike, 2, parts), parts, 2, TESS_ESHAPE,
-                "meshgrid: (2, 7): coordinates have one axis");
+                "meshgrid: (2, 7): coordinates must have one axis");
     tess_array *many[17];
     for (int i = 0; i < 17; i++) {
         many[i] = tess_arange(s, 0, 2, 1, TESS_CHUNKS_AUTO, TESS_I8);

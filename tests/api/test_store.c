@@ -247,7 +247,7 @@ Test(store, raw_files_and_stacks_have_their_elements_and_refuse_what_cannot_be)
         TESS_EFORMAT, "at least");
     fails(tess_open_raw(session, at("raw"), TESS_U8, TESS_SHAPE(1), 0, false, (int[]){1}, any),
           TESS_EAXIS, "order");
-    fails(tess_open(session, at("raw"), NULL, NULL), TESS_EFORMAT, "no file of HDF5");
+    fails(tess_open(session, at("raw"), NULL, NULL), TESS_EFORMAT, "not an HDF5");
     fails(tess_open(session, at("none"), NULL, NULL), TESS_EIO, "test_store.c");
     fails(tess_open(session, NULL, NULL, NULL), TESS_EINVAL, "location");
     fails(tess_open(session, room, NULL, &(tess_open_options){0}), TESS_EINVAL, "struct_bytes");

@@ -127,13 +127,13 @@ one_of_two_gets_it(uint64_t digest)
         }
         for (int i = 0; i < RIVALS; i++) {
             if (tess_array_status(rivals[i].array) != TESS_OK) {
-                expect_failed(rivals[i].array, TESS_EACCESS, "another session has attached");
+                expect_failed(rivals[i].array, TESS_EACCESS, "another session is still attached");
                 continue;
             }
             test_check(winner < 0, "round %d: both have it", round);
             winner = i;
         }
-        test_check(winner >= 0, "round %d: nobody has it", round);
+        test_check(winner >= 0, "round %d: no worker has it", round);
         test_check(test_digest(rivals[winner].array) == digest, "round %d: other bits", round);
         const int left = test_log_count("scheduler.log", "client left");
         for (int i = 0; i < RIVALS; i++) {
@@ -173,12 +173,12 @@ who_comes_back_too_late_is_refused(uint64_t digest)
     const int code = test_wait(client, 30000);
     test_check(code == EXIT_SUCCESS, "the client that came back ended with %d", code);
     test_check(test_log_count("away.log", "status TESS_EACCESS") == 1 &&
-                   test_log_count("away.log", "another session has attached") >= 1,
+                   test_log_count("away.log", "another session is still attached") >= 1,
                "it did not hear why");
     test_check(test_log_count("scheduler.log", "job claimed") == claimed, "it claimed the compute");
     test_check(test_digest(x) == digest, "the one that has attached has other bits");
     tess_session *third = test_session(&cluster);
-    expect_failed(tess_attach(third, id), TESS_EACCESS, "another session has attached");
+    expect_failed(tess_attach(third, id), TESS_EACCESS, "another session is still attached");
     tess_session_close(third);
     tess_release(x);
     tess_session_close(session);

@@ -157,10 +157,10 @@ clients_go_and_others_come(uint64_t digest)
     test_check(tess_compute(sum, sums, sizeof sums) == TESS_OK, "%s", tess_session_error(other));
     test_check(tess_session_report(other).tasks < 600, "the result was computed again");
     tess_release(x);
-    test_check(tess_compute(sum, sums, sizeof sums) == TESS_EINVAL, "it was given back");
+    test_check(tess_compute(sum, sums, sizeof sums) == TESS_EINVAL, "it was released");
     test_check(strstr(tess_session_error(other), "tess_release") != NULL, "%s",
                tess_session_error(other));
-    expect_failed(tess_attach(other, id[0]), TESS_EINVAL, "given back");
+    expect_failed(tess_attach(other, id[0]), TESS_EINVAL, "released");
     expect_result(tess_attach(other, id[1]), digest, "the second session that attaches");
     tess_release(tess_attach(other, id[1]));
 
@@ -168,7 +168,8 @@ clients_go_and_others_come(uint64_t digest)
     static const char *const bad[] = {
         "", "x", "0123456789abcde", "0123456789abcdef0", "0123456789ABCDEF", "0123456789abcde\n"};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        expect_failed(tess_attach(other, bad[i]), TESS_EINVAL, "no name of a detached compute");
+        expect_failed(tess_attach(other, bad[i]), TESS_EINVAL,
+                      "not the name of a detached compute");
     }
     test_check(tess_array_status(tess_attach(other, NULL)) == TESS_EINVAL, "NULL");
     tess_session_close(other);
@@ -232,7 +233,7 @@ given_back_while_it_is_read(void)
         test_sleep_ms(10);
         other = tess_attach(second, id);
     }
-    expect_failed(other, TESS_EINVAL, "given back");
+    expect_failed(other, TESS_EINVAL, "released");
     test_check(tess_future_wait(future, 0) == TESS_RUNNING, "who reads it goes on");
     tess_future_cancel(future);
     tess_future_free(future);
@@ -285,7 +286,7 @@ failures_are_told(void)
     tess_array *kept = tess_ones(session, TESS_SHAPE(3), TESS_CHUNKS(1), TESS_F64);
     test_check(tess_persist(kept) == TESS_OK, "%s", tess_session_error(session));
     test_check(tess_detach(tess_negative(kept), id) == TESS_EINVAL &&
-                   strstr(tess_session_error(session), "kept for this session") != NULL,
+                   strstr(tess_session_error(session), "persisted for this session") != NULL,
                "%s", tess_session_error(session));
     tess_session_close(session);
     test_cluster_stop(&cluster);
@@ -343,7 +344,7 @@ scheduler_dies(uint64_t digest)
     test_log_wait("scheduler.log", "jobs go on", gone_on + 1, 9000);
     expect_result(x, digest, "the scheduler was killed again");
     tess_release(x);
-    expect_failed(tess_attach(session, id), TESS_EINVAL, "given back");
+    expect_failed(tess_attach(session, id), TESS_EINVAL, "released");
     tess_session_close(session);
     test_cluster_stop(&cluster);
 }

@@ -67,7 +67,7 @@ fail_in_all_ways(void)
     wrong[0].threads = -1;
     expect(wrong[0], TESS_EINVAL, "threads");
     wrong[1].memory_limit_bytes = 1000;
-    expect(wrong[1], TESS_EMEMLIMIT, "too little");
+    expect(wrong[1], TESS_EMEMLIMIT, "too small");
     wrong[2].allow_urls = (const char *const[]){"nothing://", NULL};
     expect(wrong[2], TESS_EINVAL, "address");
     wrong[3].spill_directory = options.scheduler;

@@ -253,7 +253,8 @@ foreign_files_are_left_alone(void)
                                 NULL};
     test_check(test_wait(test_start("foreign.log", argv), 5000) == EXIT_FAILURE,
                "a scheduler starts with a file that is no journal");
-    test_check(test_log_count("foreign.log", "is no journal") == 1, "it does not say why");
+    test_check(test_log_count("foreign.log", "is not a scheduler's journal") == 1,
+               "it does not say why");
     file = fopen(path, "r");
     test_check(file != NULL && fread(back, 1, sizeof back, file) == sizeof text - 1 &&
                    memcmp(back, text, sizeof text - 1) == 0,

@@ -131,7 +131,7 @@ bad_keys_are_refused(void)
                keys);
     test_check(chmod(keys, 0600) == 0, "chmod");
     test_check(test_wait(test_start("bad.log", argv), 5000) == EXIT_FAILURE, "damaged keys");
-    test_check(test_log_count("bad.log", "is no file with the keys of a cluster") == 1 &&
+    test_check(test_log_count("bad.log", "is not a file with the keys of a cluster") == 1 &&
                    test_log_count("bad.log", "--new-keys") == 1,
                "it does not say what is wrong");
     test_check(chmod(keys, 0644) == 0, "chmod");

@@ -63,7 +63,7 @@ limit_too_small(void)
     const pid_t worker = test_start("little.log", argv);
     const int code = test_wait(worker, 5000);
     test_check(code == 1, "a worker of 6 MB ended with %d", code);
-    test_check(test_log_count("little.log", "is too little: a worker with 1 threads needs") == 1,
+    test_check(test_log_count("little.log", "is too small: a worker with 1 threads needs") == 1,
                "it does not tell why");
 }
 

@@ -78,7 +78,7 @@ check_loading(const char *halve)
     test_check(tess_module_load(test_program("../tests/blas_that_exits.so"), message,
                                 sizeof message) == TESS_EFORMAT,
                "%s", message);
-    expect_words(message, (const char *[]){"is no module", NULL});
+    expect_words(message, (const char *[]){"is not a module", NULL});
     test_check(tess_module_load(halve, message, sizeof message) == TESS_OK, "%s", message);
     tess_session *session = tess_session_open("embedded");
     expect_halves(session);

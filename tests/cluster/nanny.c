@@ -180,16 +180,16 @@ message_tells_of_the_unreachable(void)
     test_scheduler_start(&cluster, flags);
     start_compute(&compute, &cluster, 6000);
     for (int i = 0; i < TRIES && goes_on(&compute); i++) {
-        const int lost = test_log_count("scheduler.log", "no sign of life");
+        const int lost = test_log_count("scheduler.log", "no heartbeat");
         const pid_t nanny = start_watched(&cluster);
         const pid_t child = child_of(nanny);
         await_product(child, compute.future);
         test_signal(child, SIGSTOP);
-        test_log_wait("scheduler.log", "no sign of life", lost + 1, 8000);
+        test_log_wait("scheduler.log", "no heartbeat", lost + 1, 8000);
         test_signal(child, SIGKILL);
         test_check(test_wait(nanny, 5000) == 128 + SIGKILL, "the nanny hides the signal");
     }
-    expect_lost(&compute, "watched (gave no sign of life");
+    expect_lost(&compute, "watched (sent no heartbeat");
     test_cluster_stop(&cluster);
 }
 
@@ -267,7 +267,7 @@ message_tells_of_want_of_memory(void)
     struct test_group group;
     char path[TEST_PATH_MAX + 16];
     if (test_is_sanitized() || !test_group_make(&group, 30L << 20)) {
-        puts("nanny: no control group can be made, so nobody is killed for want of memory");
+        puts("nanny: no control group can be made, so nobody is out-of-memory killer");
         return;
     }
     snprintf(path, sizeof path, "%s/cgroup.procs", group.path);
@@ -282,7 +282,7 @@ message_tells_of_want_of_memory(void)
         test_check(test_wait(nanny, 15000) == 128 + SIGKILL, "the worker was not killed");
     }
     test_check(test_group_kills(&group) >= 3, "the system killed %ld", test_group_kills(&group));
-    expect_lost(&compute, "killed for want of memory");
+    expect_lost(&compute, "out-of-memory killer");
     test_cluster_stop(&cluster);
     rmdir(group.path);
 }
@@ -408,7 +408,7 @@ main(void)
     message_tells_how_workers_died();
     message_tells_of_the_unreachable();
     message_tells_of_a_cut_link(true, "its connection broke");
-    message_tells_of_a_cut_link(false, "gave no sign of life");
+    message_tells_of_a_cut_link(false, "sent no heartbeat");
     message_tells_of_exit_status();
     message_tells_of_want_of_memory();
     signals_pass_through();

@@ -16,9 +16,9 @@ struct mistake {
 };
 
 static const struct mistake mistakes[] = {
-    {"answer", "a stranger's key was not refused; not starting"},
-    {"domain", "a stranger's key was not refused; not starting"},
-    {"socket", "the socket would let strangers in"},
+    {"answer", "an untrusted key was not refused; not starting"},
+    {"domain", "an untrusted key was not refused; not starting"},
+    {"socket", "the socket would accept untrusted peers"},
 };
 
 enum { MISTAKES = sizeof mistakes / sizeof *mistakes };

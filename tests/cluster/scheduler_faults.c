@@ -31,7 +31,7 @@ scheduler_stops_and_goes_on(void)
 {
     static const char *const flags[] = {"--worker-ttl", "1500ms", NULL};
     struct test_cluster cluster;
-    const int lost = test_log_count("scheduler.log", "no sign of life");
+    const int lost = test_log_count("scheduler.log", "no heartbeat");
     test_cluster_start_with(&cluster, flags, 2, NULL);
     const uint64_t tasks = tasks_undisturbed(&cluster);
     struct test_run run = test_run_start(&cluster);
@@ -48,7 +48,7 @@ scheduler_stops_and_goes_on(void)
     test_run_end(&run, "the scheduler was stopped");
     test_cluster_stop(&cluster);
     test_check(test_log_count("scheduler.log", "workers_lost=0") == 1, "workers were lost");
-    test_check(test_log_count("scheduler.log", "no sign of life") == lost,
+    test_check(test_log_count("scheduler.log", "no heartbeat") == lost,
                "a scheduler that was stopped lost its workers");
 }
 

@@ -88,7 +88,7 @@ fail_in_all_ways(tess_session *session)
     expect(tess_call(embedded, "add", NULL, 0), TESS_EINVAL, "need a scheduler");
     tess_session_close(embedded);
     expect(tess_call(NULL, "add", NULL, 0), TESS_EINVAL, "NULL");
-    expect(tess_call(session, "", NULL, 0), TESS_EINVAL, "a name has");
+    expect(tess_call(session, "", NULL, 0), TESS_EINVAL, "a name must have");
     expect(tess_call(session, "add", NULL, 1), TESS_EINVAL, "points to NULL");
     expect(tess_call(session, "add", &text, 1), TESS_EINVAL, "add: argument 0");
     expect(tess_ticket_attach(session, "0123456789abcdef"), TESS_ELOST, "does not know");

@@ -107,7 +107,7 @@ joins "moved:$port"
 ends_all
 listens --host machine --port 0
 is_at "tcp://127.0.1.1:$port"
-grep -q 'machine stands for tcp://127.0.1.1:' scheduler.log || fail "nobody is warned"
+grep -q 'machine resolves to tcp://127.0.1.1:' scheduler.log || fail "nobody is warned"
 kill "$scheduler"
 ends "$scheduler" 0
 runs 1 "$bin/tessera-scheduler" --host elsewhere --port 0

@@ -58,7 +58,7 @@ mkfifo "$room/pipe"
 runs 1 "$bin/tessera-scheduler" --scheduler-file "$room/pipe"
 says "cannot replace $room/pipe"
 runs 1 "$bin/tessera-scheduler" --pid-file "$room/pipe" --scheduler-file "$room/x.json"
-says "$room/pipe: it is no file"
+says "$room/pipe: it is not a regular file"
 [ -p "$room/pipe" ] || fail "a pipe was replaced by a file"
 runs 1 "$bin/tessera-scheduler" --host 203.0.113.77 --scheduler-file "$room/x.json"
 says "203.0.113.77"
@@ -66,7 +66,7 @@ runs 1 "$bin/tessera-worker" --local-directory "$room/pipe/none"
 says "cannot work in $room/pipe/none"
 mkdir -m 755 "$room/open" "$room/open/tessera"
 XDG_RUNTIME_DIR=$room/open runs 1 "$bin/tessera-scheduler"
-says "nobody else may enter"
+says "only this user can access"
 
 # No scheduler within the time.
 runs 3 "$bin/tessera-worker" --scheduler-file "$room/none.json" --death-timeout 300ms

@@ -36,7 +36,7 @@ worker_stops_and_goes_on(void)
     test_check(test_wait_progress(run.future, 30), "the compute ended too early");
     test_signal(cluster.workers[0], SIGSTOP);
     test_run_end(&run, "a worker was stopped");
-    test_log_wait("scheduler.log", "no sign of life", 1, 5000);
+    test_log_wait("scheduler.log", "no heartbeat", 1, 5000);
     test_signal(cluster.workers[0], SIGCONT);
     test_workers_await(&cluster, 3); // two, and one again
     run = test_run_start(&cluster);

@@ -37,7 +37,6 @@ install_and_run()
         --config-settings build-dir="$room/build" \
         --config-settings cmake.define.CMAKE_C_COMPILER_LAUNCHER="$room/compile" "$@"
     "$python" "$source/examples/normal_mean.py"
-    "$python" "$source/tests/python/installed.py"
     for program in tessera tessera-scheduler tessera-store tessera-worker; do
         "$room/env/bin/$program" --version
     done
@@ -51,6 +50,7 @@ tar -xzf tessera_array-*.tar.gz -C sdist --strip-components 1
 test ! -e sdist/build
 
 install_and_run ./sdist
+"$python" "$source/tests/python/installed.py"
 install_and_run --editable ./sdist
 echo "EDITED = True" >>sdist/python/tessera/config.py
 "$python" -c 'from tessera.config import EDITED'

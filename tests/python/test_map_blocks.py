@@ -173,7 +173,7 @@ def test_core_dimensions_are_whole(x):
     check(da.apply_along_axis(np.diag, 0, x), np.apply_along_axis(np.diag, 0, DATA))
     for signature, words in [
         ("(i)->()", "multiple chunks"),
-        ("i", "no signature"),
+        ("i", "not a signature"),
         ("()->(k)", "dimension k"),
     ]:
         with pytest.raises(ValueError, match=words):

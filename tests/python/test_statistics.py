@@ -236,7 +236,7 @@ def test_weighted_means_and_covariances(dtype):
     ("call", "error", "words"),
     [
         (lambda x: da.percentile(x, 101), ValueError, r"\[0, 100\]"),
-        (lambda x: da.quantile(x, x[0] * 2).compute(), ValueError, "share of 2"),
+        (lambda x: da.quantile(x, x[0] * 2).compute(), ValueError, "the quantile 2"),
         (lambda x: da.quantile(x, 0, method="best"), ValueError, "method must be one of"),
         (lambda x: da.quantile(x, 0, weights=x), ValueError, "inverted_cdf"),
         (lambda x: da.quantile(x[:0], 0, method="lower"), ValueError, "no element"),
@@ -259,7 +259,7 @@ def test_weighted_means_and_covariances(dtype):
         (lambda x: da.groupby(x, x[0], "sum"), ValueError, r"\(4,\), not \(3,\)"),
         (lambda x: da.groupby(x, x, "mode"), ValueError, "func must be one of"),
         (lambda x: x.min(where=x > 0), ValueError, "needs `initial`"),
-        (lambda x: x.mean(initial=1), ValueError, "no `initial`"),
+        (lambda x: x.mean(initial=1), ValueError, "not accept `initial`"),
         (lambda x: x.sum(initial=x), ValueError, "2 axes"),
         (lambda x: x.sum(where=x.T > 0), ValueError, "sum"),
         (lambda x: x.argmin(initial=0), ValueError, "argmin: takes no"),

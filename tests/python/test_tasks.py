@@ -199,7 +199,7 @@ def test_tasks_and_results_outlive_their_caller(cluster, tmp_path):
     assert get(tasks.AsyncResult(name)) == get(tasks.AsyncResult(name)) == 42
     tasks.AsyncResult(name).forget()
     until(lambda: tasks.AsyncResult(name).get(PATIENCE, propagate=False) != 42)
-    with pytest.raises(ValueError, match="no name of a task"):
+    with pytest.raises(ValueError, match="not the name of a task"):
         tasks.AsyncResult("nonsense")
 
 

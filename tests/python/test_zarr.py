@@ -286,7 +286,7 @@ def test_what_is_gone_is_not_taken_for_fill(tmp_path):
     x = da.to_zarr(A, tmp_path / "a", return_stored=True)
     shutil.rmtree(tmp_path / "a/c/0")
     (tmp_path / "a/c/0").symlink_to(tmp_path / "unmounted")
-    with pytest.raises(OSError, match="c/0/0: a link leads nowhere"):
+    with pytest.raises(OSError, match="c/0/0: a symbolic link is broken"):
         x.compute()
     shutil.rmtree(tmp_path / "a")
     with pytest.raises(OSError, match="No such file"):
@@ -302,7 +302,7 @@ def regular(*sizes):
     [
         ({"novel": {}}, "field 'novel'"),
         ({"codecs": ["bytes", "zfp"]}, "codec 'zfp'"),
-        ({"codecs": ["zstd", "bytes"]}, "'zstd' is not supported at this place"),
+        ({"codecs": ["zstd", "bytes"]}, "'zstd' is not supported at this position"),
         ({"codecs": ["bytes", {"name": "zstd", "configuration": {"dict": 1}}]}, "'dict'"),
         ({"codecs": []}, "'bytes' is missing"),
         ({"storage_transformers": [{"name": "mix"}]}, "'mix'"),
@@ -330,9 +330,9 @@ def test_what_is_not_known_is_refused_by_name(tmp_path, fields, words):
     [
         (A, "g/a", {}, "an array '/g/a' already"),
         (A, "g", {"overwrite": True}, "a group '/g' already"),
-        (A, "g/a/b", {}, "no group"),
-        (A, "b", {"zarr_format": 2}, "no group of format 2"),
-        (A, "../b", {}, "no name"),
+        (A, "g/a/b", {}, "not a group"),
+        (A, "b", {"zarr_format": 2}, "not a group of format 2"),
+        (A, "../b", {}, "not a valid name"),
         (A, "b", {"append_axis": 0}, "no array"),
         (A, "g/a", {"append_axis": 2}, "no axis 2"),
         (A.T, "g/a", {"append_axis": 0}, "does not fit"),

@@ -163,7 +163,7 @@ fail_as_told(void)
     forget_counts();
     require(tsi_fetcher_start(fetcher, test_transfer_key(3, 100), PEER, 99, NULL), "start");
     run_until(1);
-    require(failed == 1 && strstr(why, "another chunk") != NULL, "another size");
+    require(failed == 1 && strstr(why, "the wrong chunk") != NULL, "another size");
 
     forget_counts();
     tsi_memory_fail_after(0);

@@ -247,7 +247,7 @@ Test(graph_chunks, wrong_chunks)
     const int64_t sizes[] = {3, 3, 2};
     const int64_t negative[] = {8, -1};
     EXPECT_FAILED(zeros(shape, TESS_CHUNKS(3)), TESS_ECHUNKS, "zeros: (7, 6) in chunks of (3,)",
-                  "1 axes of chunks for 2 axes");
+                  "chunks are given for 1 axes, but the array has 2");
     EXPECT_FAILED(zeros(shape, TESS_CHUNKS(3, 3, 3)), TESS_ECHUNKS, "(3, 3, 3)");
     EXPECT_FAILED(zeros(shape, tess_chunks_list(TESS_CHUNKS(3, 3), 2, sizes, 3)), TESS_ECHUNKS,
                   "zeros: (7, 6): chunks of 17 axes", "tess_chunks_list");

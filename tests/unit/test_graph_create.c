@@ -111,7 +111,7 @@ Test(graph_create, arange_refuses)
     EXPECT_FAILED(arange(0, INFINITY, 1, TESS_F64), TESS_EOVERFLOW, "arange: from 0 to inf");
     EXPECT_FAILED(arange(0, 1e30, 1, TESS_F64), TESS_EOVERFLOW, "arange: ");
     EXPECT_FAILED(arange(0, 9e18, 1, TESS_F64), TESS_EOVERFLOW, "arange: (9000");
-    EXPECT_FAILED(arange(0, 5, 1, TESS_NONE), TESS_EDTYPE, "arange: 0 is no dtype");
+    EXPECT_FAILED(arange(0, 5, 1, TESS_NONE), TESS_EDTYPE, "arange: 0 is not a valid dtype");
     EXPECT_FAILED(tess_arange(&session, 0, 5, 1, TESS_CHUNKS(1, 1), TESS_F64), TESS_ECHUNKS,
                   "arange: (5,) in chunks of (1, 1)");
 }
@@ -194,7 +194,7 @@ Test(graph_create, memory_refuses)
     cr_assert_eq(tess_from_memory(&session, data, TESS_F64, TESS_SHAPE(1, 1), far, chunks)->status,
                  TESS_OK, "strides of one element do not matter");
     EXPECT_FAILED(tess_from_memory(&session, data, TESS_NONE, TESS_SHAPE(2), NULL, chunks),
-                  TESS_EDTYPE, "from_memory: 0 is no dtype");
+                  TESS_EDTYPE, "from_memory: 0 is not a valid dtype");
     tess_shape many = {.ndim = 17};
     EXPECT_FAILED(tess_from_memory(&session, data, TESS_F64, many, far, chunks), TESS_ESHAPE,
                   "17 axes");
@@ -282,7 +282,7 @@ Test(graph_create, wrong_dtypes)
     EXPECT_FAILED(tess_ones(&session, shape, TESS_CHUNKS(1), TESS_DTYPE_COUNT), TESS_EDTYPE,
                   "ones: 12");
     EXPECT_FAILED(tess_full(&session, shape, TESS_CHUNKS(1), (tess_dtype)-1, 1.0), TESS_EDTYPE,
-                  "full: -1 is no dtype");
+                  "full: -1 is not a valid dtype");
     EXPECT_FAILED(tess_full_int(&session, shape, TESS_CHUNKS(1), (tess_dtype)77, 1), TESS_EDTYPE,
                   "full_int: 77");
     EXPECT_FAILED(tess_eye(&session, 1, 1, 0, TESS_CHUNKS_NONE, (tess_dtype)77), TESS_EDTYPE,

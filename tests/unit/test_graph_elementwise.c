@@ -378,8 +378,8 @@ Test(graph_elementwise, casts)
     cr_assert_eq(tess_cast(nan, TESS_BOOL)->constant.bits, 1);
     tess_array *x = ones(TESS_I32);
     cr_assert(tess_cast(x, TESS_I32) == x);
-    EXPECT_FAILED(tess_cast(x, TESS_NONE), TESS_EDTYPE, "cast: (2, 3)", "0 is no dtype");
-    EXPECT_FAILED(tess_cast(x, (tess_dtype)99), TESS_EDTYPE, "99 is no dtype");
+    EXPECT_FAILED(tess_cast(x, TESS_NONE), TESS_EDTYPE, "cast: (2, 3)", "0 is not a valid dtype");
+    EXPECT_FAILED(tess_cast(x, (tess_dtype)99), TESS_EDTYPE, "99 is not a valid dtype");
     tess_array *large = tess_zeros(&session, TESS_SHAPE(INT64_MAX), TESS_CHUNKS_NONE, TESS_BOOL);
     EXPECT_FAILED(tess_cast(large, TESS_F64), TESS_EOVERFLOW, "cast: (9223372036854775807,)");
     EXPECT_FAILED(tess_add(large, tess_scalar(&session, 1)), TESS_EOVERFLOW,

@@ -114,9 +114,9 @@ Test(graph_random, integer_ranges)
     EXPECT_FAILED(tess_random_integers(&session, shape, chunks, TESS_U64, -1, 5), TESS_EDTYPE,
                   "uint64");
     EXPECT_FAILED(tess_random_integers(&session, shape, chunks, TESS_F64, 0, 5), TESS_EDTYPE,
-                  "float64 is no integer type");
+                  "float64 is not an integer type");
     EXPECT_FAILED(tess_random_integers(&session, shape, chunks, TESS_BOOL, 0, 2), TESS_EDTYPE,
-                  "bool is no integer type");
+                  "bool is not an integer type");
     EXPECT_FAILED(tess_random_integers(&session, shape, chunks, TESS_NONE, 0, 2), TESS_EDTYPE, "0");
     EXPECT_FAILED(tess_random_integers(&session, shape, chunks, TESS_I8, 5, 5), TESS_EINVAL,
                   "random_integers: (3,)", "from 5 to below 5");
@@ -141,7 +141,7 @@ Test(graph_random, refuses)
     EXPECT_FAILED(tess_random_standard_normal(&session, shape, chunks, TESS_I32), TESS_EDTYPE,
                   "random_standard_normal: (3,): not defined for int32");
     EXPECT_FAILED(tess_random_standard_normal(&session, shape, chunks, TESS_NONE), TESS_EDTYPE,
-                  "random_standard_normal: 0 is no dtype");
+                  "random_standard_normal: 0 is not a valid dtype");
     tess_shape many = {.ndim = 99};
     EXPECT_FAILED(tess_random_normal(&session, many, chunks, 0, -1), TESS_EINVAL, "random_normal");
     EXPECT_FAILED(tess_random_normal(&session, many, chunks, 0, 1), TESS_ESHAPE, "99 axes");

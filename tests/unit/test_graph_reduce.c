@@ -139,7 +139,8 @@ Test(graph_reduce, dtypes)
 Test(graph_reduce, nothing_to_fold)
 {
     tess_array *x = tess_zeros(&session, TESS_SHAPE(0, 3), TESS_CHUNKS_NONE, TESS_F64);
-    EXPECT_FAILED(tess_min(x, TESS_AXIS(0)), TESS_ESHAPE, "min: (0, 3): there is nothing to fold");
+    EXPECT_FAILED(tess_min(x, TESS_AXIS(0)), TESS_ESHAPE,
+                  "min: (0, 3): there is nothing to reduce");
     EXPECT_FAILED(tess_max(x, TESS_AXES_ALL), TESS_ESHAPE, "max: (0, 3)");
     EXPECT_FAILED(tess_argmin(x, TESS_AXIS(0) | TESS_KEEPDIMS), TESS_ESHAPE, "argmin: (0, 3)");
     EXPECT_FAILED(tess_argmax(x, TESS_AXES_ALL), TESS_ESHAPE, "argmax: (0, 3)");

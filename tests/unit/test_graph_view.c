@@ -546,7 +546,7 @@ Test(graph_view, wrong_slices)
     EXPECT_FAILED(tess_slice(x, TESS_INDEX(TESS_AT(0), TESS_AT(0), TESS_AT(0))), TESS_EAXIS,
                   "slice: (10, 6)", "2 axes");
     EXPECT_FAILED(tess_slice(x, TESS_INDEX(((tess_index){7, 0, 0, 0}))), TESS_EINVAL,
-                  "slice: (10, 6)", "7 is no kind");
+                  "slice: (10, 6)", "7 is not a valid kind");
     tess_indices indices = {.count = -1};
     EXPECT_FAILED(tess_slice(x, indices), TESS_EINVAL, "slice: (10, 6)", "-1 indices");
     indices.count = 2 * TESS_NDIM_MAX + 1;

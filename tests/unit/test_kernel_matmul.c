@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "engine/kernel/kernel.h"
+#include "engine/kernel/matmul.h"
 #include "tests/support/eval_value.h"
 #include "tests/support/kernel_case.h"
 

@@ -113,9 +113,9 @@ Test(npy_map, a_file_that_is_no_npy_file_is_an_error)
 Test(npy_map, a_file_cut_in_its_header_is_an_error)
 {
     put_file("\x93NUMPY\x01\x00\xFF\x00{'descr': ", 21);
-    assert_fails(TESS_EFORMAT, "cut off");
+    assert_fails(TESS_EFORMAT, "truncated");
     put_file("\x93NUMPY\x01\x00", 8);
-    assert_fails(TESS_EFORMAT, "cut off");
+    assert_fails(TESS_EFORMAT, "truncated");
 }
 
 Test(npy_map, a_header_without_dtype_is_an_error)

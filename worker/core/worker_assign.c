@@ -179,7 +179,8 @@ assign(struct tsi_worker *worker, const struct tsi_assignment *item, struct plac
     }
     if (added == NO_PLACE) {
         const tsi_key key = tsi_vec_last(&task->inputs).chunk->key;
-        tsi_worker_task_input_lost(worker, task, key, TSI_PEER_NONE, TESS_ELOST, "nobody has it");
+        tsi_worker_task_input_lost(worker, task, key, TSI_PEER_NONE, TESS_ELOST,
+                                   "no worker has it");
     } else if (added == NO_MEMORY) {
         tsi_worker_task_withdraw(worker, task);
         tsi_worker_task_end(worker, task, TSI_ATTEMPT_REFUSED, TESS_ENOMEM, NULL);

@@ -123,7 +123,7 @@ describe(const siginfo_t *info, bool memory_was_short, char *out, size_t bytes)
     }
     snprintf(out, bytes, "its process was killed by signal %d, %s%s", info->si_status,
              strsignal(info->si_status),
-             memory_was_short ? "; the kernel killed for want of memory while it ran" : "");
+             memory_was_short ? "; the kernel's out-of-memory killer was active while it ran" : "");
 }
 
 // Whether the exit status is one that the worker gives itself, after a line in its log.

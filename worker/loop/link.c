@@ -205,7 +205,7 @@ tsi_link_watch_grace(struct tsi_worker_loop *loop, uint64_t now)
 {
     if (loop->keep_until_ns != 0 && now > loop->keep_until_ns) {
         struct tsi_worker_event event = {.kind = TSI_WORKER_RESET};
-        tsi_log(TSI_LOG_INFO, "chunks dropped", "no scheduler came back for them");
+        tsi_log(TSI_LOG_INFO, "chunks dropped", "no scheduler reconnected to claim them");
         loop->keep_until_ns = 0;
         tsi_worker_loop_event(loop, &event);
     }

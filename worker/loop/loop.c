@@ -137,7 +137,7 @@ tell_refused(struct tsi_worker_loop *loop)
 {
     loop->told_waiting = true;
     tsi_log(TSI_LOG_WARNING, "refused",
-            "the scheduler at %s does not take %s: give the connection file that it has now",
+            "the scheduler at %s does not take %s: use its current connection file",
             loop->connection.address,
             loop->connection.insecure ? "connections without keys" : "the keys of this worker");
 }
@@ -270,7 +270,7 @@ watch_drain(struct tsi_worker_loop *loop, uint64_t now)
         loop->drain_left = left;
         loop->drain_until_ns = now + DRAIN_PATIENCE_NS;
     } else if (now > loop->drain_until_ns) {
-        tsi_log(TSI_LOG_WARNING, "drain given up", "nobody takes the %zu chunks that are left",
+        tsi_log(TSI_LOG_WARNING, "drain given up", "no worker accepts the %zu chunks that are left",
                 stats.chunks);
         loop->stopping = true;
     }

@@ -109,12 +109,12 @@ check_lent(struct tsi_worker_loop *loop, struct tsi_attempt_slot *slot)
             continue;
         }
         tsi_log(TSI_LOG_ERROR, "memory was taken back",
-                "a chunk that another process lent is gone");
+                "a chunk that another process shared is gone");
         loop->heard_ns = 0;
         tsi_buf_unref(slot->output);
         slot->output = NULL;
         tsi_error_set(&slot->error, TESS_EIO,
-                      "an input was taken back by the process that lent it");
+                      "an input was withdrawn by the process that shared it");
         return;
     }
 }

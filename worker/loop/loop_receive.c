@@ -82,7 +82,7 @@ tsi_worker_loop_lookup(void *context, tsi_key key, const char **text)
     uint64_t bytes;
     struct tsi_buf *chunk = tsi_worker_chunk(loop->core, key, &bytes);
     if (chunk != NULL && !tsi_buf_is_sound(chunk)) {
-        *text = "the process that lent this chunk has taken it back";
+        *text = "the process that shared this chunk has withdrawn it";
         return NULL;
     }
     if (chunk != NULL) {

@@ -120,7 +120,7 @@ fail_small(const struct tsi_room *room, uint64_t limit, int threads, struct tsi_
     char limit_text[TSI_BYTES_TEXT_MAX];
     return tsi_error_set(
         error, TESS_EMEMLIMIT,
-        "a memory limit of %s is too little: a worker with %d threads needs %s",
+        "a memory limit of %s is too small: a worker with %d threads needs %s",
         tsi_text_bytes(limit_text, limit), threads,
         tsi_text_bytes(least_text, reserve_of(room, limit) + CHUNK_BYTES_MIN * 33 / 32));
 }

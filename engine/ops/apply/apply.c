@@ -91,7 +91,7 @@ make_results(struct tsi_builder *builder, const tess_apply *declared, tess_array
         tsi_builder_ok(
             builder,
             tsi_node_fail(builder->session, TESS_EINVAL, builder->name,
-                          "a function is declared with at most %d inputs and 1 to %d results",
+                          "a function must be declared with at most %d inputs and 1 to %d results",
                           TESS_INPUTS_MAX, TESS_RESULTS_MAX));
     }
     struct tsi_apply *apply = tsi_builder_alloc(builder, 1, sizeof *apply);

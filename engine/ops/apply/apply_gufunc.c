@@ -23,7 +23,7 @@ form_gufunc(struct tsi_apply *apply, const void *context)
     }
     if (all.count != call->input_count + call->result_count) {
         return tsi_node_fail(apply->session, TESS_EINVAL, call->name,
-                             "\"%s\" is no signature of %d results", gufunc->signature,
+                             "\"%s\" is not a signature with %d results", gufunc->signature,
                              call->result_count);
     }
     const tess_gufunc_operand *results = &all.operand[call->input_count];

@@ -36,11 +36,11 @@ static const char *
 find_mistake(const tess_reducer *reducer, tess_axes axes, uint32_t folded, int split_count)
 {
     if (reducer == NULL || reducer->chunk.function == NULL || reducer->aggregate.function == NULL) {
-        return "needs a function for chunks and one to aggregate";
+        return "a chunk function and an aggregate function are required";
     }
     if (reducer->chunk.result_count > 1 || reducer->combine.result_count > 1 ||
         reducer->aggregate.result_count > 1) {
-        return "each of its functions has one result";
+        return "each of its functions must have one result";
     }
     if (split_count != 0 && reducer->combine.function == NULL) {
         return "split_every needs a function to combine";
@@ -49,9 +49,9 @@ find_mistake(const tess_reducer *reducer, tess_axes axes, uint32_t folded, int s
         return "a state or the result has a negative size";
     }
     if (reducer->result_size > 1 && (axes & TESS_KEEPDIMS) == 0) {
-        return "a result of several elements needs its axis kept";
+        return "a result of several elements requires keepdims";
     }
-    return folded == 0 ? "there is no axis to fold" : NULL;
+    return folded == 0 ? "there is no axis to reduce" : NULL;
 }
 
 static tess_array *
@@ -61,7 +61,7 @@ group(struct tsi_builder *builder, tess_array *x, uint32_t axes, const int64_t *
     const int ndim = __builtin_popcount(axes);
     if (split_every == NULL || (count != 1 && count != ndim)) {
         return tsi_builder_fail(builder, x, TESS_EINVAL,
-                                "split_every is one number, or one for each of %d axes", ndim);
+                                "split_every must be one number, or one for each of %d axes", ndim);
     }
     struct tsi_grid grid = x->grid;
     for (int k = 0; k < ndim; k++, axes &= axes - 1) {

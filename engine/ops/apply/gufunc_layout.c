@@ -124,7 +124,7 @@ read_signature(struct layout *layout, const char *text, int count)
                          signature->operand_count > count && is_at_end(signature);
     return is_good ||
            FAIL(layout, TESS_EINVAL,
-                "\"%s\" is no signature such as \"(i,j),(j)->(i)\" for %d inputs", text, count);
+                "\"%s\" is not a signature such as \"(i,j),(j)->(i)\" for %d inputs", text, count);
 }
 
 static bool
@@ -154,7 +154,8 @@ find_kept(struct layout *layout)
         kept = signature->core[kept].ndim == 0 && core->ndim > 0 ? i : kept;
         if (core->ndim > 0 && (i >= signature->input_count ||
                                memcmp(core, &signature->core[kept], sizeof *core) != 0)) {
-            FAIL(layout, TESS_EINVAL, "keepdims needs equal core dimensions, and results without");
+            FAIL(layout, TESS_EINVAL,
+                 "keepdims requires inputs with equal core dimensions and results with none");
         }
     }
     return kept;
@@ -167,7 +168,8 @@ find_core_axes(struct layout *layout)
     const struct signature *signature = &layout->signature;
     const tess_gufunc_options *options = &layout->options;
     if (options->axis != NULL && (options->axes != NULL || signature->count > 1)) {
-        return FAIL(layout, TESS_EINVAL, "axis is for one core dimension, and in place of axes");
+        return FAIL(layout, TESS_EINVAL,
+                    "axis requires a single core dimension and cannot be combined with axes");
     }
     bool fits = options->axes == NULL || options->axes_count == signature->input_count ||
                 options->axes_count == signature->operand_count;
@@ -334,10 +336,9 @@ take_result(struct layout *layout, int number)
         const int name = signature->core[number].dimension[a];
         const int64_t size = layout->options.keepdims ? 1 : signature->dimension[name].size;
         if (size < 0) {
-            return FAIL(
-                layout, TESS_EINVAL,
-                "no input has the core dimension %.*s, so output_sizes has to tell its size",
-                (int)signature->dimension[name].length, signature->dimension[name].name);
+            return FAIL(layout, TESS_EINVAL,
+                        "no input has the core dimension %.*s, so output_sizes must give its size",
+                        (int)signature->dimension[name].length, signature->dimension[name].name);
         }
         grid.axis[grid.ndim++] = tsi_axis_regular(size, TESS_WHOLE_AXIS);
     }
@@ -352,7 +353,7 @@ lay_out(struct layout *layout, const char *text, tess_array *const *inputs, int 
         const tess_gufunc_options *options)
 {
     if (options != NULL && options->struct_bytes < sizeof *options) {
-        return FAIL(layout, TESS_EINVAL, "`struct_bytes` of the options is not their size");
+        return FAIL(layout, TESS_EINVAL, "`struct_bytes` must be the size of the options");
     }
     layout->options = options != NULL ? *options : layout->options;
     count = inputs != NULL ? count : 0;

@@ -40,9 +40,10 @@ TSI_BUILD(arange, double start, double stop, double step, tess_chunks chunks, te
     }
     const double count = ceil((stop - start) / step);
     if (isnan(count) || count >= 0x1p63) {
-        return tsi_builder_fail(builder, NULL, TESS_EOVERFLOW,
-                                "from %g to %g in steps of %g: more elements than fit 64 bits",
-                                start, stop, step);
+        return tsi_builder_fail(
+            builder, NULL, TESS_EOVERFLOW,
+            "from %g to %g in steps of %g: the number of elements does not fit in 64 bits", start,
+            stop, step);
     }
     const struct tsi_source_params params = {
         .a = start,
@@ -88,9 +89,10 @@ TSI_BUILD(arange_of, tess_number start, tess_number stop, tess_number step, tess
                                 tsi_number_real(step), chunks, dtype);
     }
     if (count > INT64_MAX) {
-        return tsi_builder_fail(builder, NULL, TESS_EOVERFLOW,
-                                "from %g to %g in steps of %g: more elements than fit 64 bits",
-                                (double)first, tsi_number_real(stop), (double)stride);
+        return tsi_builder_fail(
+            builder, NULL, TESS_EOVERFLOW,
+            "from %g to %g in steps of %g: the number of elements does not fit in 64 bits",
+            (double)first, tsi_number_real(stop), (double)stride);
     }
     const struct tsi_source_params params = {
         .a = (double)first, .b = (double)stride, .ia = (int64_t)first, .ib = (int64_t)stride};

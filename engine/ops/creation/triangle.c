@@ -37,7 +37,8 @@ TSI_BUILD(index_grid, tess_shape shape, int axis, tess_chunks chunks, tess_dtype
 {
     struct tess_array draft = {.dtype = dtype, .source = {.source = TSI_SOURCE_ARANGE}};
     if (!choose_grid(builder, shape, chunks, &draft) || axis >= shape.ndim || axis < -shape.ndim) {
-        return tsi_builder_fail(builder, NULL, TESS_EAXIS, "axis %d of an array of %d axes", axis,
+        return tsi_builder_fail(builder, NULL, TESS_EAXIS,
+                                "axis %d is out of bounds for an array of %d axes", axis,
                                 shape.ndim);
     }
     const bool is_real = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT || dtype == TESS_BOOL;
@@ -83,7 +84,7 @@ static tess_array *
 triangle(struct tsi_builder *builder, tess_array *x, int64_t k, bool keeps_low)
 {
     if (x->grid.ndim < 2) {
-        return tsi_builder_fail(builder, x, TESS_EAXIS, "a matrix has two axes");
+        return tsi_builder_fail(builder, x, TESS_EAXIS, "a matrix must have two axes");
     }
     tess_array *zero =
         tess_zeros(x->session, TESS_SCALAR_SHAPE, TESS_CHUNKS_NONE, tsi_dtype_part(x->dtype));

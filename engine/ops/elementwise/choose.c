@@ -59,14 +59,14 @@ settle_index(tess_array *index, int count, tess_choose_mode mode)
     switch (mode) {
     case TESS_CHOOSE_RAISE:
         return tsi_require(index, tess_less(tess_cast(index, TESS_U64), beyond),
-                           "an index names none of the choices");
+                           "an index is out of range for the choices");
     case TESS_CHOOSE_WRAP:
         return tess_remainder(index->dtype == TESS_U64 ? index : tess_cast(index, TESS_I64),
                               beyond);
     case TESS_CHOOSE_CLIP:
         return index;
     }
-    return tsi_node_fail(session, TESS_EINVAL, "choose", "%d is no mode", (int)mode);
+    return tsi_node_fail(session, TESS_EINVAL, "choose", "%d is not a valid mode", (int)mode);
 }
 
 TSI_BUILD(choose, tess_array *index, tess_array *const *choices, int count, tess_choose_mode mode)

@@ -21,7 +21,7 @@ bad_length(tess_session *session, int64_t length)
     return length >= 1 && length <= LENGTH_MAX
                ? NULL
                : tsi_node_fail(session, TESS_EINVAL, session->operation,
-                               "a transform of %" PRId64 " elements; there may be 1 to 2^48",
+                               "a transform of %" PRId64 " elements; the length must be 1 to 2^48",
                                length);
 }
 
@@ -42,7 +42,7 @@ along_axis(tess_array *x, int64_t length, int axis, tess_fft_norm norm, int kind
     };
     const bool takes_reals = fft.is_real && !fft.is_inverse;
     if (takes_reals && tsi_complex_is(x)) {
-        return TSI_ARRAY_FAIL(x, TESS_EDTYPE, "of real numbers, not of %s",
+        return TSI_ARRAY_FAIL(x, TESS_EDTYPE, "the input must be real, not %s",
                               tess_dtype_name(x->dtype));
     }
     if (length == TESS_FFT_OWN_LENGTH) {
@@ -70,7 +70,7 @@ transform(tess_array *x, tess_shape lengths, tess_order axes, tess_fft_norm norm
 {
     const int count = axes.ndim;
     if ((unsigned)norm > TESS_FFT_FORWARD) {
-        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is no norm", (int)norm);
+        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is not a valid norm", (int)norm);
     }
     if (count < ((kind & REAL) != 0 ? 1 : 0) || count > TESS_NDIM_MAX ||
         (lengths.ndim != 0 && lengths.ndim != count)) {

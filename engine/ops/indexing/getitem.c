@@ -131,7 +131,8 @@ prepare(struct tsi_builder *builder, tess_array *x, const tess_indices *indices,
         tess_array *const *arrays, tess_points_order order, struct key *key)
 {
     if ((unsigned)order > TESS_POINTS_IN_PLACE) {
-        return tsi_builder_fail(builder, x, TESS_EINVAL, "%d is no order of points", (int)order);
+        return tsi_builder_fail(builder, x, TESS_EINVAL, "%d is not a valid order of points",
+                                (int)order);
     }
     const int left = check_key(builder, x, indices, arrays);
     tess_array *part = left >= 0 ? split_key(x, indices, arrays, left, key) : builder->failed;
@@ -171,7 +172,8 @@ find_points(struct tsi_builder *builder, tess_array *part, const struct key *key
         for (int a = 0; a < array->grid.ndim; a++, count++) {
             const int64_t size = array->grid.axis[a].size;
             if (size != 0 && size != part->grid.axis[key->first + count].size) {
-                tsi_builder_fail(builder, array, TESS_EINDEX, "this mask does not fit its axes");
+                tsi_builder_fail(builder, array, TESS_EINDEX,
+                                 "the mask does not match the axes that it indexes");
                 return 0;
             }
         }

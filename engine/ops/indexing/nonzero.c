@@ -26,10 +26,11 @@ tess_status(tess_nonzero)(tess_array *x, tess_array **results, int count)
     struct tsi_builder builder;
     count = results != NULL ? count : 0;
     if (tsi_builder_begin(&builder, &x, 1, "nonzero") && (count != x->grid.ndim || count == 0)) {
-        tsi_builder_ok(&builder,
-                       TSI_ARRAY_FAIL(x, TESS_ESHAPE,
-                                      "one result for each of %d axes, and there is room for %d",
-                                      x->grid.ndim, count));
+        tsi_builder_ok(
+            &builder,
+            TSI_ARRAY_FAIL(x, TESS_ESHAPE,
+                           "there is one result for each of %d axes, but the output has %d",
+                           x->grid.ndim, count));
     }
     for (int a = 0; a < count && builder.failed == NULL; a++) {
         results[a] = nonzero_on(x, a);

@@ -25,7 +25,7 @@ tsi_points_check(struct tsi_builder *builder, tess_array *x, tess_array *const *
     for (int64_t i = 0; i < count; i++) {
         const enum tsi_dtype_kind kind = tsi_dtype_kind(indices[i]->dtype);
         if (kind != TSI_KIND_SIGNED && kind != TSI_KIND_UNSIGNED) {
-            tsi_builder_fail(builder, x, TESS_EDTYPE, "indices are integers, not %s",
+            tsi_builder_fail(builder, x, TESS_EDTYPE, "indices must be integers, not %s",
                              tess_dtype_name(indices[i]->dtype));
         }
     }

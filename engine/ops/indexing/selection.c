@@ -206,7 +206,7 @@ reduce_where(tess_array *all, tess_array *where, tess_statistic statistic, tess_
     tess_array *initial =
         tess_scalar(all->session, statistic == TESS_STATISTIC_MIN ? INFINITY : lowest);
     return tsi_require(tess_reduce_where(all, axes, statistic, where, initial, false, 0),
-                       tess_any(where, axes), "nothing is selected, so there is nothing to fold");
+                       tess_any(where, axes), "nothing is selected, so there is nothing to reduce");
 }
 
 static tess_array *
@@ -256,7 +256,8 @@ check_mask(struct tsi_builder *builder, tess_array *x, tess_array *mask, int *ax
     }
     if (!fits) {
         char text[TSI_OPERANDS_TEXT_MAX];
-        tsi_builder_fail(builder, x, TESS_EINDEX, "a mask of %s does not fit from axis %d on",
+        tsi_builder_fail(builder, x, TESS_EINDEX,
+                         "a mask of %s does not match the shape starting at axis %d",
                          tsi_broadcast_text(text, &mask, 1), *axis);
     }
     return fits;
@@ -329,7 +330,7 @@ tess_array *(tess_assign_mask)(tess_array *x, tess_array *mask, tess_array *valu
 TSI_BUILD(repeat_each, tess_array *x, tess_array *times, int axis)
 {
     if (tsi_dtype_kind(tsi_dtype_part(times->dtype)) == TSI_KIND_FLOAT) {
-        return tsi_builder_fail(builder, x, TESS_EDTYPE, "numbers of times are integers, not %s",
+        return tsi_builder_fail(builder, x, TESS_EDTYPE, "repeat counts must be integers, not %s",
                                 tess_dtype_name(times->dtype));
     }
     return spread(

@@ -75,8 +75,9 @@ along(struct tsi_builder *builder, tess_array *x, tess_array *indices, tess_arra
         return builder->failed;
     }
     if (values != NULL && repeated != x) {
-        return tsi_builder_fail(builder, x, TESS_ESHAPE,
-                                "the indices have other lines than the array");
+        return tsi_builder_fail(
+            builder, x, TESS_ESHAPE,
+            "the shape of the indices does not match the array on the other axes");
     }
     return by_lines(builder, repeated, indices, values, axis);
 }

@@ -20,7 +20,7 @@ tess_value_keep(tess_array *x, tess_value *value)
     tess_status status = value != NULL ? tsi_compute_check("value_keep", x) : TESS_EINVAL;
     if (status == TESS_OK && x->session->is_local) {
         return tsi_compute_fail(x->session, TESS_EINVAL, "value_keep",
-                                "no other program reaches the chunks of an embedded session");
+                                "other programs cannot access the chunks of an embedded session");
     }
     if (status == TESS_OK && !tsi_half_stored(x)->is_borrowed) {
         status = tsi_compute_persist_alone(x);
@@ -121,7 +121,7 @@ static tess_array *
 from_value(tess_session *session, const tess_value *value, const char *call)
 {
     if (value == NULL || (value->kind != TESS_VALUE_KEPT && value->kind != TESS_VALUE_ARRAY)) {
-        return tsi_node_fail(session, TESS_EINVAL, call, "the value is no array");
+        return tsi_node_fail(session, TESS_EINVAL, call, "the value is not an array");
     }
     return value->kind == TESS_VALUE_KEPT
                ? tsi_detached_as(borrow(session, (uint64_t)value->integer), value->dtype,
@@ -150,7 +150,8 @@ await_array(tess_session *session, tess_ticket *ticket, const char *name, int64_
     tess_array *array =
         status == TESS_OK ? from_value(session, tess_ticket_result(ticket), call)
         : status == TESS_ECANCELLED
-            ? tsi_node_fail(session, TESS_ETIMEOUT, call, "nothing came under \"%s\" in time", name)
+            ? tsi_node_fail(session, TESS_ETIMEOUT, call,
+                            "nothing was received under \"%s\" before the timeout", name)
             : tsi_node_fail(session, status, call, "%s", tess_ticket_error(ticket));
     tess_ticket_free(ticket);
     return array;

@@ -62,7 +62,7 @@ tsi_store_options(void *own, size_t bytes, const void *given, struct tsi_error *
     }
     const size_t given_bytes = *(const size_t *)given;
     if (given_bytes < sizeof given_bytes) {
-        return tsi_error_set(error, TESS_EINVAL, "`struct_bytes` of the options is not their size");
+        return tsi_error_set(error, TESS_EINVAL, "`struct_bytes` must be the size of the options");
     }
     memcpy(own, given, given_bytes < bytes ? given_bytes : bytes);
     return TESS_OK;

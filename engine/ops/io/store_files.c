@@ -33,14 +33,15 @@ check_raw(const struct tsi_flat *flat, int64_t offset, const int *order, struct 
         is_shape = flat->shape.size[a] >= 0;
     }
     if (!is_shape) {
-        return tsi_error_set(error, TESS_ESHAPE, "a shape has up to %d sizes, none negative",
+        return tsi_error_set(error, TESS_ESHAPE,
+                             "a shape must have at most %d sizes, none of them negative",
                              TESS_NDIM_MAX);
     }
     if (tess_dtype_bytes(flat->dtype) == 0) {
-        return tsi_error_set(error, TESS_EDTYPE, "%d is no dtype", (int)flat->dtype);
+        return tsi_error_set(error, TESS_EDTYPE, "%d is not a valid dtype", (int)flat->dtype);
     }
     if (order != NULL && !tsi_flat_is_order(flat->shape.ndim, order)) {
-        return tsi_error_set(error, TESS_EAXIS, "the order does not have each of %d axes once",
+        return tsi_error_set(error, TESS_EAXIS, "the order must name each of the %d axes once",
                              flat->shape.ndim);
     }
     return offset >= 0 ? TESS_OK : tsi_error_set(error, TESS_EINVAL, "the offset is negative");
@@ -59,8 +60,8 @@ measure_raw(const struct tsi_flat *flat, const int *order, struct tsi_flat_file 
     const uint64_t end = tsi_flat_end(raw, shape->ndim, shape->size, tess_dtype_bytes(flat->dtype));
     tess_status status = tsi_disk_open((struct tsi_access){0}, raw->path, &file, error);
     if (status == TESS_OK && (S_ISDIR(file.info.st_mode) || end > (uint64_t)file.info.st_size)) {
-        status = tsi_error_set(error, TESS_EFORMAT, "%s is no file of at least %" PRIu64 " bytes",
-                               raw->path, end);
+        status = tsi_error_set(error, TESS_EFORMAT,
+                               "%s is not a file of at least %" PRIu64 " bytes", raw->path, end);
     }
     raw->state = tsi_disk_state(&file);
     tsi_disk_close(&file);

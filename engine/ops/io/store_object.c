@@ -113,10 +113,12 @@ tess_status(tess_dataset_read)(tess_session *session, const tess_dataset *datase
         *object = NULL;
     }
     if (dataset == NULL || key == NULL || object == NULL) {
-        status = tsi_error_set(&error, TESS_EINVAL, "the dataset, the key or the place is NULL");
+        status = tsi_error_set(&error, TESS_EINVAL,
+                               "the dataset, the key or the output pointer is NULL");
     } else if (offset < -1 || offset > INT64_MAX - OBJECT_BYTES_MAX || bytes < -1 || bytes == 0 ||
                bytes > OBJECT_BYTES_MAX) {
-        status = tsi_error_set(&error, TESS_EINVAL, "%lld bytes at %lld are no range of an object",
+        status = tsi_error_set(&error, TESS_EINVAL,
+                               "%lld bytes at %lld are not a valid range of an object",
                                (long long)bytes, (long long)offset);
     } else {
         tsi_store_watch(session);

@@ -156,8 +156,9 @@ tess_status(tess_dataset_open)(tess_session *session, const char *location,
     tess_open_options own = {0};
     struct tsi_error error;
     const tess_status status =
-        dataset != NULL ? open_dataset(session, location, options, &own, dataset, &error)
-                        : tsi_error_set(&error, TESS_EINVAL, "the place for the dataset is NULL");
+        dataset != NULL
+            ? open_dataset(session, location, options, &own, dataset, &error)
+            : tsi_error_set(&error, TESS_EINVAL, "the output pointer for the dataset is NULL");
     return tsi_store_report(session, "open", status, &error);
 }
 
@@ -169,7 +170,8 @@ tess_status(tess_dataset_describe)(tess_session *session, const tess_dataset *da
     const tess_status status =
         dataset != NULL && entry != NULL
             ? describe(session, dataset, name, &found, &error)
-            : tsi_error_set(&error, TESS_EINVAL, "the dataset or the place for the entry is NULL");
+            : tsi_error_set(&error, TESS_EINVAL,
+                            "the dataset or the output pointer for the entry is NULL");
     if (status != TESS_OK) {
         tess_entry_free((tess_entry *)found);
         found = NULL;

@@ -260,7 +260,7 @@ tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
     status = status == TESS_OK ? tsi_storing_commit(storing, &error) : status;
     storing->is_committed = true;
     if (status != TESS_OK && storing->keeps_scratch) {
-        tsi_error_prefix(&error, "the new array is kept as '%s'", storing->fresh);
+        tsi_error_prefix(&error, "the new array was left in '%s'", storing->fresh);
     }
     return tsi_store_report(session, "store", in_store(storing, status, &error), &error);
 }

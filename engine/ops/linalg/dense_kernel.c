@@ -259,7 +259,7 @@ tsi_dense_fail_infinite(tess_task *task)
 tess_status
 tsi_dense_converged(tess_task *task, int info)
 {
-    return info == 0 ? TESS_OK
-                     : task->fail(task, TESS_EINVAL,
-                                  "the matrix is one on which LAPACK does not converge");
+    return info == 0
+               ? TESS_OK
+               : task->fail(task, TESS_EINVAL, "the matrix is such that LAPACK does not converge");
 }

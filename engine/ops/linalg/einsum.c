@@ -98,8 +98,9 @@ read_output(struct sum *sum, const char *at)
     }
     at = has_arrow ? read_word(at + 2, &word) : at;
     if (*at != '\0') {
-        return fail_subscripts(sum, *at == ',' ? "more terms than operands"
-                                               : "a term is up to 16 letters and one \"...\"");
+        return fail_subscripts(sum, *at == ','
+                                        ? "more terms than operands"
+                                        : "a term must have at most 16 letters and one \"...\"");
     }
     if (!spell_out(&word, hidden, sum->output)) {
         return fail_subscripts(sum, "the result lacks the \"...\" of the operands");
@@ -111,7 +112,7 @@ read_output(struct sum *sum, const char *at)
     }
     for (const char *label = sum->output; *label != '\0'; label++) {
         if (sum->uses[(int)*label] == 0 || tsi_term_has(label + 1, *label)) {
-            return fail_subscripts(sum, "an axis of the result is there twice, or in no operand");
+            return fail_subscripts(sum, "an output subscript is repeated or appears in no operand");
         }
     }
     return NULL;
@@ -252,7 +253,7 @@ TSI_BUILD(einsum_ordered, const char *subscripts, tess_array *const *operands, i
     }
     tess_array *bad = is_path(path, path_count, count)
                           ? read_subscripts(&sum)
-                          : fail_subscripts(&sum, "a step of the path names no two operands");
+                          : fail_subscripts(&sum, "a step of the path does not name two operands");
     if (bad != NULL) {
         return bad;
     }

@@ -137,7 +137,7 @@ static tess_status
 fail_converge(tess_task *task)
 {
     return task->fail(task, TESS_EINVAL,
-                      "the matrix is one on which Jacobi's method does not converge");
+                      "the matrix is such that Jacobi's method does not converge");
 }
 
 static int64_t

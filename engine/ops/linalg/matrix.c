@@ -21,7 +21,7 @@ tsi_matrix_any(tess_array *x)
 {
     return x->grid.ndim >= 2
                ? tess_cast(x, tsi_array_floating(x->dtype))
-               : tsi_array_fail_shapes(x, NULL, "the matrix is one of fewer than two axes");
+               : tsi_array_fail_shapes(x, NULL, "the matrix is an array with fewer than two axes");
 }
 
 tess_array *

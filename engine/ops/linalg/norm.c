@@ -70,7 +70,9 @@ matrix_norm(tess_array *x, tess_norm norm)
     case TESS_NORM_SINGULAR_MIN:
         return tess_min(tess_svdvals(x), last);
     }
-    return x->status != TESS_OK ? x : TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is no norm", (int)norm);
+    return x->status != TESS_OK
+               ? x
+               : TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is not a valid norm", (int)norm);
 }
 
 TSI_BUILD(matrix_norm, tess_array *x, tess_norm norm)

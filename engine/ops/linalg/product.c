@@ -13,7 +13,7 @@ tensordot(tess_array *x, tess_array *y, tess_order x_axes, tess_order y_axes)
     const int count = x_axes.ndim;
     if (x->status != TESS_OK || y->status != TESS_OK || count != y_axes.ndim || count < 0 ||
         count > TESS_NDIM_MAX) {
-        return tsi_array_fail_shapes(x, y, "not as many axes of one as of the other");
+        return tsi_array_fail_shapes(x, y, "the two lists of axes differ in length");
     }
     int found[2][TESS_NDIM_MAX];
     tess_array *bad = tsi_axes_find(x, tsi_array_operation(x), x_axes.axis, count, found[0]);
@@ -138,7 +138,7 @@ static tess_array *
 cross(tess_array *x, tess_array *y, int axis)
 {
     if (tsi_array_size(x, -1) != 3 || tsi_array_size(y, -1) != 3) {
-        return tsi_array_fail_shapes(x, y, "vectors have three elements");
+        return tsi_array_fail_shapes(x, y, "the vectors must have three elements");
     }
     tess_array *parts[3];
     for (int i = 0; i < 3; i++) {

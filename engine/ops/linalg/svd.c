@@ -127,7 +127,7 @@ find_range(tess_array *x, int64_t k, tess_array *probes, int iterations)
         return TSI_ARRAY_FAIL(
             x, TESS_EINVAL,
             "%" PRId64
-            " values by %d iterations; neither is negative, and there may be %d iterations",
+            " values by %d iterations; neither may be negative, and the limit is %d iterations",
             k, iterations, TSI_MATRIX_STEPS_MAX);
     }
     k = tsi_number_smaller(k, tsi_matrix_shorter(x));

@@ -27,7 +27,7 @@ join_cuts(struct tsi_builder *builder, tess_array *const *arrays, int count, int
     }
     if (size > INT64_MAX) {
         tsi_builder_fail(builder, arrays[0], TESS_EOVERFLOW,
-                         "the joined axis does not fit 64 bits");
+                         "the joined axis does not fit in 64 bits");
     } else if (is_regular) {
         return tsi_axis_regular((int64_t)size, step);
     } else if (chunks > TSI_AXIS_BOUNDS_MAX) {

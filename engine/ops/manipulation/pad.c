@@ -174,7 +174,7 @@ pad(struct padding *padding, tess_array *x, tess_axes axes, int least, int most)
                                 smallest);
     }
     if ((int)padding->mode < least || (int)padding->mode > most) {
-        return tsi_builder_fail(builder, x, TESS_EINVAL, "%d is no mode of this function",
+        return tsi_builder_fail(builder, x, TESS_EINVAL, "%d is not a valid mode for this function",
                                 (int)padding->mode);
     }
     uint32_t set = 0;

@@ -233,8 +233,8 @@ check_shape(struct tsi_builder *builder, tess_array *x, tess_shape *shape)
     }
     if (known == INT64_MAX || (open < 0 ? known != count : known == 0 || count % known != 0)) {
         char text[TSI_SHAPE_TEXT_MAX];
-        tsi_builder_fail(builder, x, TESS_ESHAPE, "%" PRId64 " elements are no array of %s", count,
-                         tsi_text_shape(text, shape->ndim, shape->size));
+        tsi_builder_fail(builder, x, TESS_ESHAPE, "%" PRId64 " elements cannot be reshaped to %s",
+                         count, tsi_text_shape(text, shape->ndim, shape->size));
         return false;
     }
     if (open >= 0) {
@@ -293,8 +293,9 @@ reshape_chunks(struct tsi_builder *builder, tess_array *x, tess_array *model)
     const struct tsi_axis to = line_up(builder, x, &model->grid);
     return tsi_axis_equal(&from, &to)
                ? tsi_array_regrid(builder, x, &model->grid)
-               : tsi_builder_fail(builder, x, TESS_ECHUNKS,
-                                  "the new chunks have other numbers of elements than the old");
+               : tsi_builder_fail(
+                     builder, x, TESS_ECHUNKS,
+                     "the new chunks must have the same numbers of elements as the old ones");
 }
 
 TSI_BUILD(reshape_chunks, tess_array *x, tess_shape shape, tess_chunks chunks)

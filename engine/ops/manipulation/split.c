@@ -21,8 +21,8 @@ split(tess_array *x, int axis, int64_t count, const char *name, bool must_be_equ
             tsi_builder_fail(&builder, x, TESS_EINVAL, "into %" PRId64 " parts", count);
         } else if (must_be_equal && size % count != 0) {
             tsi_builder_fail(&builder, x, TESS_ESHAPE,
-                             "axis %d has %" PRId64 " elements, which are no %" PRId64
-                             " equal parts",
+                             "axis %d has %" PRId64
+                             " elements, which cannot be divided into %" PRId64 " equal parts",
                              axis, size, count);
         }
         for (int64_t i = 0, start = 0; i < count; i++) {
@@ -58,7 +58,8 @@ tess_status(tess_split_at)(tess_array *x, int axis, const int64_t *places, int64
     const bool has_list = count == 0 || (count > 0 && places != NULL);
     if (tsi_builder_begin(&builder, &x, 1, "split_at") && tsi_builder_axis(&builder, x, &axis) &&
         !has_list) {
-        tsi_builder_fail(&builder, NULL, TESS_EINVAL, "no places, or fewer than 0");
+        tsi_builder_fail(&builder, NULL, TESS_EINVAL,
+                         "the list of indices is NULL, or its length is negative");
     }
     for (int64_t i = 0; i <= count && has_list && builder.failed == NULL; i++) {
         const int64_t size = x->grid.axis[axis].size;
@@ -96,14 +97,14 @@ grid_of_points(struct tsi_builder *builder, tess_array *const *axes, int count,
     uint32_t whole = 0;
     tess_dtype widest = axes[0]->dtype;
     if (count > TESS_NDIM_MAX) {
-        tsi_builder_fail(builder, NULL, TESS_ESHAPE, "%d axes of coordinates; %d are possible",
+        tsi_builder_fail(builder, NULL, TESS_ESHAPE, "%d axes of coordinates; the limit is %d",
                          count, TESS_NDIM_MAX);
         return;
     }
     for (int i = 0; i < count; i++) {
         tess_array *x = axes[i];
         if (x->grid.ndim > 1) {
-            tsi_builder_fail(builder, x, TESS_ESHAPE, "coordinates have one axis");
+            tsi_builder_fail(builder, x, TESS_ESHAPE, "coordinates must have one axis");
         }
         grid->axis[grid->ndim++] =
             x->grid.ndim == 1 ? x->grid.axis[0] : tsi_axis_regular(1, TESS_WHOLE_AXIS);

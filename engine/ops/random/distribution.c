@@ -154,7 +154,7 @@ TSI_BUILD(random_draw, tess_shape shape, tess_chunks chunks, const char *distrib
     }
     if (found == TSI_DISTRIBUTION_COUNT) {
         return tsi_node_fail(builder->session, TESS_EINVAL, builder->name,
-                             "no distribution is called %.40s",
+                             "there is no distribution named %.40s",
                              distribution != NULL ? distribution : "NULL");
     }
     struct tsi_drawing drawing;

@@ -20,7 +20,7 @@ find_grid(const struct tsi_drawing *drawing, const tess_chunks *chunks, tess_arr
         char text[TSI_OPERANDS_TEXT_MAX];
         return tsi_node_fail(
             drawing->session, TESS_ESHAPE, drawing->name,
-            "%s: wanted are a shape of fewer than %d axes and a vector with elements",
+            "%s: the shape must have fewer than %d axes, and the vector must not be empty",
             tsi_broadcast_text(text, (tess_array *[]){drawing->uniform, like}, 2), TESS_NDIM_MAX);
     }
     uint32_t automatic = 0;

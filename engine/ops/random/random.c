@@ -90,7 +90,7 @@ TSI_BUILD(random_integers, tess_shape shape, tess_chunks chunks, tess_dtype dtyp
         return builder->failed;
     }
     if (tsi_dtype_kind(dtype) != TSI_KIND_SIGNED && tsi_dtype_kind(dtype) != TSI_KIND_UNSIGNED) {
-        return REFUSE(TESS_EDTYPE, "%s is no integer type", tess_dtype_name(dtype));
+        return REFUSE(TESS_EDTYPE, "%s is not an integer type", tess_dtype_name(dtype));
     }
     if (high <= low) {
         return REFUSE(TESS_EINVAL, "no integers from %" PRId64 " to below %" PRId64, low, high);

@@ -142,7 +142,7 @@ bad_initial(tess_array *x, tess_statistic statistic, const tess_array *where,
                                    "`where` may leave no element, so it needs `initial`");
     }
     if (rows[statistic].fold == NULL) {
-        return tsi_node_fail(x->session, TESS_EINVAL, name, "takes no `initial`");
+        return tsi_node_fail(x->session, TESS_EINVAL, name, "does not accept `initial`");
     }
     return initial->grid.ndim == 0
                ? NULL
@@ -188,7 +188,7 @@ TSI_BUILD(reduce_where, tess_array *x, tess_axes axes, tess_statistic statistic,
           tess_array *initial, bool skip_nan, double ddof)
 {
     if ((unsigned)statistic > TESS_STATISTIC_MEDIAN || rows[statistic].name == NULL) {
-        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is none of its statistics", (int)statistic);
+        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is not a supported statistic", (int)statistic);
     }
     tsi_builder_rename(builder, rows[statistic].name);
     return reduce_where((struct selection){.x = x, .mask = where, .axes = axes}, statistic, initial,

@@ -87,7 +87,8 @@ correlate(tess_array *x, tess_array *weights, tess_convolve_mode mode, bool lean
                           mode == TESS_CONVOLVE_SAME ? reach - middle : before, TESS_PAD_CONSTANT);
         const int64_t size = tsi_array_size(padded, a) - reach;
         if (size < 1) {
-            return tsi_array_fail_shapes(padded, weights, "neither covers the other");
+            return tsi_array_fail_shapes(
+                padded, weights, "one array must be at least as large as the other on every axis");
         }
         if (size != grid.axis[a].size) {
             grid.axis[a] = tsi_axis_regular(size, tsi_axis_chunk_size_max(&grid.axis[a]));
@@ -107,10 +108,11 @@ static tess_array *
 convolve(tess_array *x, tess_array *y, tess_convolve_mode mode, bool is_correlation)
 {
     if ((unsigned)mode > TESS_CONVOLVE_VALID) {
-        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is no mode", (int)mode);
+        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is not a valid mode", (int)mode);
     }
     if (x->grid.ndim != y->grid.ndim || tess_array_count(x) == 0 || tess_array_count(y) == 0) {
-        return tsi_array_fail_shapes(x, y, "both have as many axes, and neither is empty");
+        return tsi_array_fail_shapes(
+            x, y, "both arrays must have the same number of axes, and neither may be empty");
     }
     y = is_correlation ? flipped(tsi_array_conj(y)) : y;
     return tess_array_count(x) >= tess_array_count(y)
@@ -131,8 +133,8 @@ TSI_BUILD(correlate, tess_array *x, tess_array *y, tess_convolve_mode mode)
 TSI_BUILD(filter, tess_array *x, tess_array *weights, tess_pad_mode mode, tess_array *value)
 {
     if (x->grid.ndim != weights->grid.ndim || tess_array_count(weights) == 0) {
-        return tsi_array_fail_shapes(x, weights,
-                                     "the weights have as many axes, and are not empty");
+        return tsi_array_fail_shapes(
+            x, weights, "the weights must have as many axes as the array, and must not be empty");
     }
     tess_array *padded = tess_cast(x, tess_dtype_promote(x->dtype, weights->dtype));
     if (tess_array_count(x) == 0) {

@@ -59,7 +59,7 @@ widths_of(tess_array *x, tess_array *spacing, int axis)
     }
     if (spacing->grid.ndim != 1 || tess_array_count(spacing) != tsi_array_size(x, axis)) {
         return tsi_array_fail_shapes(x, spacing,
-                                     "there is one coordinate for each element of the axis");
+                                     "there must be one coordinate for each element of the axis");
     }
     // Large integers, as times are, have exact differences.
     const bool is_integer = tsi_dtype_kind(tsi_dtype_part(spacing->dtype)) != TSI_KIND_FLOAT;
@@ -75,7 +75,8 @@ TSI_BUILD(gradient, tess_array *x, tess_array *spacing, int axis, int order)
 
     const int64_t n = tsi_array_size(x, axis);
     if (order != 1 && order != 2) {
-        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "the order at the edges is 1 or 2, not %d", order);
+        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "the order at the edges must be 1 or 2, not %d",
+                              order);
     }
     if (n <= order) {
         return tsi_array_fail_shapes(x, NULL,

@@ -69,8 +69,9 @@ checked_values(tess_array *places, tess_array *values)
 {
     if (places->grid.ndim != 1 || values->grid.ndim != 1 ||
         tess_array_count(places) != tess_array_count(values) || tess_array_count(places) == 0) {
-        return tsi_array_fail_shapes(places, values,
-                                     "places and values are one axis of the same size, not 0");
+        return tsi_array_fail_shapes(
+            places, values,
+            "the coordinates and the values must be one-dimensional, of equal size and not empty");
     }
     return tess_cast(values, tess_dtype_promote(values->dtype, TESS_F64));
 }
@@ -111,8 +112,9 @@ static tess_array *
 with_period(tess_array *x, tess_array *places, tess_array *values, double period)
 {
     if (values->status != TESS_OK || period == 0) {
-        return values->status != TESS_OK ? values
-                                         : TSI_ARRAY_FAIL(values, TESS_EINVAL, "a period of 0");
+        return values->status != TESS_OK
+                   ? values
+                   : TSI_ARRAY_FAIL(values, TESS_EINVAL, "the period must not be 0");
     }
     tess_array *length = tsi_array_number(values, fabs(period));
     places = tess_remainder(places, length);

@@ -41,7 +41,7 @@ find_ranks(tess_array *x, struct options *options)
 {
     const int64_t length = x->grid.axis[options->axis].size;
     if (options->kth_count < 0 || (options->kth == NULL && options->kth_count > 0)) {
-        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "there is no list of %" PRId64 " places",
+        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "there is no list of %" PRId64 " indices",
                               options->kth_count);
     }
     options->from = length;
@@ -50,7 +50,7 @@ find_ranks(tess_array *x, struct options *options)
         const int64_t rank = options->kth[i] < 0 ? options->kth[i] + length : options->kth[i];
         if (rank < 0 || rank >= length) {
             return TSI_ARRAY_FAIL(x, TESS_EINDEX,
-                                  "axis %d of size %" PRId64 " has no place %" PRId64,
+                                  "axis %d of size %" PRId64 " has no index %" PRId64,
                                   options->axis, length, options->kth[i]);
         }
         options->from = rank < options->from ? rank : options->from;

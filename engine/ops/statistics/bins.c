@@ -24,7 +24,7 @@ find_end(tess_array *x, tess_array *given, bool is_high)
     if (given != NULL) {
         return given->grid.ndim == 0
                    ? given
-                   : tsi_array_fail_shapes(given, NULL, "an end of a range has no axes");
+                   : tsi_array_fail_shapes(given, NULL, "the ends of a range must be scalars");
     }
     return tsi_node_count(x) == 0 ? tsi_array_number(x, is_high)
                                   : (is_high ? tess_max : tess_min)(x, ALL);
@@ -139,7 +139,7 @@ static tess_array *
 count_bins(tess_array *x, tess_bin_rule rule, struct range given)
 {
     if ((unsigned)rule > TESS_BINS_SQRT) {
-        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is no rule", (int)rule);
+        return TSI_ARRAY_FAIL(x, TESS_EINVAL, "%d is not a valid rule", (int)rule);
     }
     const struct range range = find_range(x, given, TESS_F64);
     tess_array *within = range.low->status == TESS_OK ? tess_cast(x, TESS_F64) : range.low;

@@ -239,7 +239,7 @@ static tess_array *
 bad_labels(tess_array *x, tess_array *labels, int named, int *axis)
 {
     if (tsi_dtype_kind(labels->dtype) == TSI_KIND_FLOAT) {
-        return tsi_node_fail(x->session, TESS_EDTYPE, "groupby", "labels are integers, not %s",
+        return tsi_node_fail(x->session, TESS_EDTYPE, "groupby", "labels must be integers, not %s",
                              tess_dtype_name(labels->dtype));
     }
     tess_array *bad = tsi_axes_find(x, "groupby", &named, 1, axis);
@@ -293,7 +293,7 @@ static tess_array *
 groupby(tess_array *x, struct grouping by, tess_statistic statistic)
 {
     if ((unsigned)statistic > TESS_STATISTIC_MEDIAN) {
-        return tsi_node_fail(x->session, TESS_EINVAL, "groupby", "%d is no statistic",
+        return tsi_node_fail(x->session, TESS_EINVAL, "groupby", "%d is not a valid statistic",
                              (int)statistic);
     }
     tess_array *bad = settle(x, &by);
@@ -348,7 +348,8 @@ static tess_array *
 quantile(tess_array *x, struct grouping by, double q)
 {
     if (!(q >= 0 && q <= 1)) {
-        return tsi_node_fail(x->session, TESS_EINVAL, "groupby", "q is from 0 to 1, not %g", q);
+        return tsi_node_fail(x->session, TESS_EINVAL, "groupby", "q must be from 0 to 1, not %g",
+                             q);
     }
     tess_array *bad = tsi_array_bad_complex(x, "groupby");
     bad = bad != NULL ? bad : settle(x, &by);

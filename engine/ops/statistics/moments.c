@@ -127,7 +127,7 @@ static tess_array *
 bad_observations(tess_array *x, tess_array *frequencies, tess_array *weights)
 {
     if (x->grid.ndim != 2) {
-        return tsi_node_fail(x->session, TESS_ESHAPE, "cov", "a matrix has two axes, not %d",
+        return tsi_node_fail(x->session, TESS_ESHAPE, "cov", "a matrix must have two axes, not %d",
                              x->grid.ndim);
     }
     const struct tsi_grid row = tsi_chunking_part(&x->grid, tsi_chunking_axes(1, 1));

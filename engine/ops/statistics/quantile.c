@@ -74,7 +74,7 @@ quantile(tess_array *x, tess_array *q, const struct options *options)
         return bad;
     }
     if ((unsigned)options->method > TESS_QUANTILE_CLOSEST_OBSERVATION) {
-        return tsi_node_fail(x->session, TESS_EINVAL, name, "%d is no method",
+        return tsi_node_fail(x->session, TESS_EINVAL, name, "%d is not a valid method",
                              (int)options->method);
     }
     struct tsi_grid grid = q->grid;
@@ -90,7 +90,7 @@ quantile(tess_array *x, tess_array *q, const struct options *options)
     }
     const tess_dtype dtype = tsi_ranks_dtype(x, options->method);
     if (tsi_dtype_kind(dtype) != TSI_KIND_FLOAT && tsi_grid_element_count(&grid) != 0) {
-        return tsi_node_fail(x->session, TESS_ESHAPE, name, "there is no element to take");
+        return tsi_node_fail(x->session, TESS_ESHAPE, name, "the array has no elements");
     }
     return tsi_array_full(x, &grid, dtype, NAN);
 }

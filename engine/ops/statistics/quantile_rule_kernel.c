@@ -75,8 +75,8 @@ check_shares(tess_task *task, const tess_box *shares)
     for (int64_t i = 0; i < shares->count; i++) {
         const double share = ((const double *)shares->data)[i];
         if (!(share >= 0 && share <= 1)) {
-            return task->fail(task, TESS_EINVAL, "a share of %g is not from 0 to 1 (0 to 100 %%)",
-                              share);
+            return task->fail(task, TESS_EINVAL,
+                              "the quantile %g is not in the range 0 to 1 (0 to 100 %%)", share);
         }
     }
     return TESS_OK;

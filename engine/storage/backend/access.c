@@ -34,7 +34,7 @@ tsi_access_check(struct tsi_access access, const char *name, const char *resolve
         }
     }
     return tsi_error_set(error, TESS_EACCESS,
-                         "%s is outside the directories that files may be in here", name);
+                         "%s is outside the directories that this process is allowed to use", name);
 }
 
 char *

@@ -52,7 +52,7 @@ check_range(struct tsi_answer *answer, const char *range)
 {
     struct tsi_get *get = answer->get;
     if (!tsi_answer_asks_range(answer) || range == NULL || strncmp(range, "bytes ", 6) != 0) {
-        refuse(answer, TESS_RUNNING, "the server sent another range than was asked for");
+        refuse(answer, TESS_RUNNING, "the server sent the wrong range");
         return;
     }
     char *rest = NULL;
@@ -68,7 +68,7 @@ check_range(struct tsi_answer *answer, const char *range)
                (get->offset >= 0 || first == 0)) {
         refuse(answer, TESS_EFORMAT, TOO_SHORT);
     } else if (!is_placed || end - first != get->bytes) {
-        refuse(answer, TESS_RUNNING, "the server sent another range than was asked for");
+        refuse(answer, TESS_RUNNING, "the server sent the wrong range");
     }
 }
 
@@ -303,7 +303,7 @@ tsi_answer_end(struct tsi_answer *answer, const char *trouble, struct tsi_error 
     if (answer->is_counting && answer->seen_bytes > 0) {
         answer->plan.object_bytes = answer->seen_bytes;
         answer->has_new_plan = true;
-        return tsi_error_set(error, TESS_RUNNING, "the server tells neither ranges nor sizes");
+        return tsi_error_set(error, TESS_RUNNING, "the server reports neither ranges nor sizes");
     }
     if (answer->code == WHOLE && answer->plan.object_bytes != 0 &&
         answer->plan.object_bytes != answer->seen_bytes) {

@@ -77,7 +77,8 @@ tsi_disk_find(struct tsi_access access, int directory, const char *name, struct 
     }
     if (file->descriptor < 0) {
         return leads_nowhere(directory, name)
-                   ? tsi_error_set(error, TESS_EIO, "cannot open %s: a link leads nowhere", name)
+                   ? tsi_error_set(error, TESS_EIO, "cannot open %s: a symbolic link is broken",
+                                   name)
                    : TESS_OK;
     }
     file->is_open = true;
@@ -151,8 +152,8 @@ tsi_disk_read(const struct tsi_disk_file *file, int64_t offset, size_t bytes, vo
     const int64_t size = file->info.st_size;
     if (offset < 0 || offset > size || bytes > (uint64_t)(size - offset)) {
         return tsi_error_set(error, TESS_EFORMAT,
-                             "%s has %" PRId64 " bytes, but %zu are wanted at %" PRId64, file->name,
-                             size, bytes, offset);
+                             "%s has %" PRId64 " bytes, but %zu are requested at %" PRId64,
+                             file->name, size, bytes, offset);
     }
     return tsi_npy_file_read(file->descriptor, file->name, offset, out, bytes, error);
 }

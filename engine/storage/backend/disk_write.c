@@ -141,7 +141,8 @@ put_file(const struct way *way, const char *name, struct tsi_span content, struc
 {
     char temporary[TSI_PATH_MAX];
     if (!tsi_file_name_is_free(way->directory, name)) {
-        return tsi_error_set(error, TESS_EIO, "cannot write %s: it is no file", way->key);
+        return tsi_error_set(error, TESS_EIO, "cannot write %s: it is not a regular file",
+                             way->key);
     }
     if (content.data == NULL) {
         const bool is_gone =
@@ -156,7 +157,7 @@ put_file(const struct way *way, const char *name, struct tsi_span content, struc
     if (status == TESS_OK &&
         (!tsi_disk_rename(way->directory, temporary, name, !way->is_new) || !settle_names(way))) {
         status = way->is_new && errno == EEXIST
-                     ? tsi_error_set(error, TESS_RUNNING, "there is %s already", way->key)
+                     ? tsi_error_set(error, TESS_RUNNING, "%s already exists", way->key)
                      : tsi_npy_file_failed(error, "write", way->key);
     }
     if (status != TESS_OK) {

@@ -157,5 +157,5 @@ tsi_listing_parse(struct tsi_listing *page, struct tsi_span body, const char *pr
     return is_good && (!parser.is_truncated || page->token != NULL)
                ? TESS_OK
                : tsi_error_set(error, TESS_EFORMAT,
-                               "listing: the answer is no page of ListObjectsV2");
+                               "listing: the response is not a page of ListObjectsV2");
 }

@@ -11,7 +11,7 @@
 #include "engine/storage/backend/disk.h"
 #include "engine/storage/lock.h"
 
-#define NOT_ALLOWED "the address is none of those that --allow-url permits here"
+#define NOT_ALLOWED "the address is not one that --allow-url permits here"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 // Under TSI_LOCK_URLS.
@@ -98,10 +98,11 @@ tsi_url_check_form(const char *url, struct tsi_error *error)
     for (size_t i = 0; i < sizeof refused / sizeof refused[0] && !is_bucket; i++) {
         is_plain &= strcasestr(host, refused[i]) == NULL;
     }
-    return is_plain ? TESS_OK
-                    : tsi_error_set(
-                          error, TESS_EINVAL,
-                          "an address has a host and a path, but no user, query, space or '..'");
+    return is_plain
+               ? TESS_OK
+               : tsi_error_set(
+                     error, TESS_EINVAL,
+                     "an address must have a host and a path, and no user, query, space or '..'");
 }
 
 void

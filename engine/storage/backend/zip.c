@@ -46,7 +46,7 @@ number_at(const unsigned char *bytes, size_t width)
 static tess_status
 fail_damaged(const struct tsi_disk_file *file, struct tsi_error *error)
 {
-    return tsi_error_set(error, TESS_EFORMAT, "%s is a damaged zip file, or is cut short",
+    return tsi_error_set(error, TESS_EFORMAT, "%s is a damaged zip file, or is truncated",
                          file->name);
 }
 

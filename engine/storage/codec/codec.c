@@ -111,7 +111,7 @@ tsi_codecs_measure(struct tsi_codecs *codecs, uint64_t bytes, struct tsi_error *
     for (int i = 0;; i++) {
         if (bytes > TSI_CODEC_BYTES_MAX) {
             return tsi_error_set(error, TESS_ELIMIT,
-                                 "a chunk has %" PRIu64 " bytes; less than 2 GiB are possible",
+                                 "a chunk has %" PRIu64 " bytes; it must be smaller than 2 GiB",
                                  bytes);
         }
         codecs->bytes[i] = bytes;
@@ -125,7 +125,7 @@ tsi_codecs_measure(struct tsi_codecs *codecs, uint64_t bytes, struct tsi_error *
         bytes = coded_bytes(codec, bytes, are_numbers);
         if (bytes == 0) {
             return tsi_error_set(error, TESS_EFORMAT,
-                                 "the codec '%s' does not fit what stands before it",
+                                 "the codec '%s' cannot follow the codec before it",
                                  kinds[codec->kind].name);
         }
         codecs->exact_count +=

@@ -55,8 +55,8 @@ check_dataset(struct tsi_hdf5_array *array, struct tsi_access access, struct tsi
     }
     if (is_elsewhere && access.allowed != NULL) {
         return tsi_error_set(error, TESS_EACCESS,
-                             "its elements are in other files, which cannot be held against the "
-                             "directories that files may be in here");
+                             "its elements are in other files, which cannot be checked against the "
+                             "directories that this process is allowed to use");
     }
     int64_t size[H5S_MAX_RANK] = {0};
     uint32_t unlimited = 0;
@@ -256,9 +256,10 @@ try_read(struct tsi_hdf5_array *array, const struct slab *slab, unsigned char *o
     if (status != TESS_OK) {
         return status;
     }
-    status = !slab->is_for_library && is_lost(array, slab)
-                 ? tsi_error_set(error, TESS_EFORMAT, "damaged: the index has it at a wrong place")
-                 : read_elements(array, slab, out, error);
+    status =
+        !slab->is_for_library && is_lost(array, slab)
+            ? tsi_error_set(error, TESS_EFORMAT, "damaged: the index gives a wrong offset for it")
+            : read_elements(array, slab, out, error);
     return tsi_hdf5_leave(status, error);
 }
 

@@ -79,7 +79,7 @@ read_factor(const struct tsi_entry *entry, const char *name, bool *is_there, dou
     *is_there = value != NULL;
     if (value != NULL &&
         !tsi_json_real(json_array_size(value) == 1 ? json_array_get(value, 0) : value, real)) {
-        return tsi_error_set(error, TESS_EFORMAT, "the attribute '%s' is no number", name);
+        return tsi_error_set(error, TESS_EFORMAT, "the attribute '%s' is not a number", name);
     }
     return TESS_OK;
 }
@@ -227,7 +227,7 @@ add_attributes(struct tsi_cf_copy *copy, const char *text, struct tsi_error *err
                            "the option 'attributes'", &values[i], error);
     }
     if (status == TESS_OK && !json_is_object(values[1])) {
-        status = tsi_error_set(error, TESS_EINVAL, "the option 'attributes' is no object");
+        status = tsi_error_set(error, TESS_EINVAL, "the option 'attributes' is not a JSON object");
     } else if (status == TESS_OK) {
         const bool is_merged = json_object_update(values[0], values[1]) == 0;
         copy->attributes = is_merged ? tsi_json_print(&copy->arena, values[0]) : NULL;
@@ -247,7 +247,7 @@ check_like(const struct tsi_entry *entry, const struct tsi_zarr_draft *draft,
 {
     struct tsi_cf cf;
     if (entry->told.is_group || entry->told.refusal != NULL) {
-        return tsi_error_set(error, TESS_EINVAL, "`like` is no array that can be read");
+        return tsi_error_set(error, TESS_EINVAL, "`like` is not an array that can be read");
     }
     if (options->dimensions == NULL && draft->shape.ndim != entry->told.shape.ndim) {
         return tsi_error_set(error, TESS_ESHAPE,

@@ -149,7 +149,7 @@ read_descr(struct reader *reader)
         return tsi_error_set(reader->error, TESS_EDTYPE, "NPY elements with fields have no dtype");
     }
     if (!read_string(reader, &descr)) {
-        return malformed(reader, "descr is no string");
+        return malformed(reader, "descr is not a string");
     }
     char text[40];
     bool is_big_endian = false;
@@ -193,12 +193,12 @@ read_size(struct reader *reader, int64_t *size)
     for (; reader->at < reader->end && is_digit(*reader->at); reader->at++) {
         if (!tsi_mul_i64(value, 10, &value) || !tsi_add_i64(value, *reader->at - '0', &value)) {
             return tsi_error_set(reader->error, TESS_EOVERFLOW,
-                                 "NPY header: a size does not fit 64 bits");
+                                 "NPY header: a size does not fit in 64 bits");
         }
     }
     const size_t digits = (size_t)(reader->at - first);
     if (digits == 0 || (*first == '0' && digits > 1)) {
-        return malformed(reader, "a size is no whole number from 0 on");
+        return malformed(reader, "a size is not a non-negative integer");
     }
     if (reader->at < reader->end && *reader->at == 'L') {
         reader->at++;
@@ -212,12 +212,12 @@ read_shape(struct reader *reader)
 {
     tess_shape shape = {0};
     if (!take(reader, '(')) {
-        return malformed(reader, "shape is no tuple");
+        return malformed(reader, "shape is not a tuple");
     }
     bool comma = true;
     while (!take(reader, ')')) {
         if (!comma) {
-            return malformed(reader, "shape is no tuple of whole numbers");
+            return malformed(reader, "shape is not a tuple of integers");
         }
         if (shape.ndim == TESS_NDIM_MAX) {
             return tsi_error_set(reader->error, TESS_ESHAPE, "NPY header: more than %d axes",
@@ -256,12 +256,12 @@ read_pair(struct reader *reader, unsigned *seen)
 {
     struct piece name = {0};
     if (!read_string(reader, &name) || !take(reader, ':')) {
-        return malformed(reader, "no key where one must be");
+        return malformed(reader, "a key is expected");
     }
     for (unsigned i = 0; i < KEY_COUNT; i++) {
         if (piece_is(name, keys[i].name)) {
             if ((*seen >> i & 1) != 0) {
-                return malformed(reader, "a key is there twice");
+                return malformed(reader, "a key is repeated");
             }
             *seen |= 1u << i;
             return keys[i].read(reader);
@@ -276,7 +276,7 @@ read_dict(struct reader *reader)
     unsigned seen = 0;
     bool comma = true;
     if (!take(reader, '{')) {
-        return malformed(reader, "it is no dict");
+        return malformed(reader, "it is not a dict");
     }
     while (!take(reader, '}')) {
         if (!comma) {
@@ -329,7 +329,7 @@ find_literal(const unsigned char *bytes, size_t count, size_t *start, size_t *li
     }
     const size_t length_bytes = major == 1 ? 2 : 4;
     if (count < PREFIX_BYTES + length_bytes) {
-        return tsi_error_set(error, TESS_EFORMAT, "NPY header is cut off");
+        return tsi_error_set(error, TESS_EFORMAT, "NPY header is truncated");
     }
     size_t length = 0;
     for (size_t i = length_bytes; i-- > 0;) {
@@ -363,7 +363,7 @@ tsi_npy_parse(const unsigned char *bytes, size_t count, struct tsi_npy_header *h
         return status;
     }
     if (literal_bytes > count - start) {
-        return tsi_error_set(error, TESS_EFORMAT, "NPY header is cut off");
+        return tsi_error_set(error, TESS_EFORMAT, "NPY header is truncated");
     }
 
     struct tsi_npy_header found = {.data_offset = (int64_t)(start + literal_bytes)};

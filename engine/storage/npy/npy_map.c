@@ -198,7 +198,7 @@ tsi_npy_map_check(const struct tsi_npy_map *map, struct tsi_error *error)
         return tsi_error_set(error, TESS_EFORMAT, "%s has changed while it was read", map->path);
     }
     if (!tsi_guard_is_whole(map->guarded)) {
-        return tsi_error_set(error, TESS_EIO, "cannot read %s: a page of it is not to be had",
+        return tsi_error_set(error, TESS_EIO, "cannot read %s: a page of it is unreadable",
                              map->path);
     }
     return TESS_OK;

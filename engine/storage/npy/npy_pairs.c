@@ -42,7 +42,7 @@ write_header(int file, const char *path, const struct tsi_npy_header *header,
     const size_t wanted = (size_t)header->data_offset;
     const size_t made = tsi_npy_format_header(header->dtype, &header->shape, bytes, sizeof bytes);
     if (made == 0 || made > wanted || wanted > sizeof bytes) {
-        return tsi_error_set(error, TESS_EIO, "%s: there is no room for its header", path);
+        return tsi_error_set(error, TESS_EIO, "%s: its header does not fit", path);
     }
     const size_t literal_bytes = wanted - TSI_NPY_PREFIX_BYTES + 2;
     memset(bytes + made - 1, ' ', wanted - made);

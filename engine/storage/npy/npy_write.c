@@ -364,7 +364,8 @@ check_name(const struct tsi_npy_target *target, struct tsi_error *error)
 {
     return tsi_file_name_is_free(directory_of(target), name_of(target, target->path))
                ? TESS_OK
-               : tsi_error_set(error, TESS_EIO, "cannot replace %s: it is no file", target->path);
+               : tsi_error_set(error, TESS_EIO, "cannot replace %s: it is not a regular file",
+                               target->path);
 }
 
 tess_status

@@ -90,7 +90,7 @@ open_on_disk(struct tess_storing *storing, bool makes, struct tsi_error *error)
         return stand_in_for_zip(storing, error);
     }
     if (is_there && !S_ISDIR(info.st_mode)) {
-        return tsi_error_set(error, TESS_EIO, "%s is no directory", storing->root);
+        return tsi_error_set(error, TESS_EIO, "%s is not a directory", storing->root);
     }
     const tess_status status = climb_to_root(storing, error);
     storing->has_made_root = makes && stat(storing->root, &info) != 0;
@@ -104,10 +104,10 @@ tsi_storing_open(struct tess_storing *storing, const char *location, const char 
                  const tess_store_options *options, bool makes, struct tsi_error *error)
 {
     if ((unsigned)options->mode > TESS_STORE_APPEND) {
-        return tsi_error_set(error, TESS_EINVAL, "%d is no mode", (int)options->mode);
+        return tsi_error_set(error, TESS_EINVAL, "%d is not a valid mode", (int)options->mode);
     }
     if (options->format != 0 && options->format != 2 && options->format != 3) {
-        return tsi_error_set(error, TESS_EINVAL, "%d is no format of Zarr", options->format);
+        return tsi_error_set(error, TESS_EINVAL, "%d is not a Zarr format", options->format);
     }
     storing->mode = options->mode;
     storing->pid = getpid();
@@ -220,7 +220,7 @@ prepare_new(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
 {
     const struct tsi_zarr_node *old = &storing->old;
     if (old->format != 0 && (!old->is_array || storing->mode == TESS_STORE_CREATE)) {
-        return tsi_error_set(error, TESS_EINVAL, "there is %s '/%s' already",
+        return tsi_error_set(error, TESS_EINVAL, "%s '/%s' already exists",
                              old->is_array ? "an array" : "a group", storing->name);
     }
     int format = options->format;

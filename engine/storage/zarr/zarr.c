@@ -211,9 +211,10 @@ list_remote(const struct tsi_objects *objects, const struct tsi_zarr_node *root,
     struct tsi_objects inside = *objects;
     struct tsi_error cause;
     inside.prefix = name;
-    tess_status status = tsi_objects_can_list(objects)
-                             ? tsi_objects_list(objects, name, &entry->members, &cause)
-                             : tsi_error_set(&cause, TESS_EFORMAT, "the server is no bucket");
+    tess_status status =
+        tsi_objects_can_list(objects)
+            ? tsi_objects_list(objects, name, &entry->members, &cause)
+            : tsi_error_set(&cause, TESS_EFORMAT, "the server is not an object store");
     tsi_names_sort(&entry->members);
     status = status == TESS_OK ? keep_remote_nodes(&inside, group->format, &entry->members, &cause)
                                : status;

@@ -107,7 +107,7 @@ read_fill(struct tsi_entry *entry, const struct tsi_zarr_node *node)
         strcmp(tsi_json_text(node->document, "fill_value"), "NaT") == 0) {
         layout->fill[0] = (uint64_t)INT64_MIN;
     } else if (!tsi_json_element(value, layout->dtype, layout->fill)) {
-        return tsi_error_set(&entry->refusal, TESS_EFORMAT, "'fill_value' is no %s",
+        return tsi_error_set(&entry->refusal, TESS_EFORMAT, "'fill_value' is not a valid %s",
                              tess_dtype_name(layout->dtype));
     }
     entry->told.fill_value = layout->fill;

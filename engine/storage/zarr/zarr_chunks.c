@@ -78,7 +78,8 @@ check_tree(const char *path, size_t skipped, struct naming naming, struct tsi_er
     const int count = key[0] != '\0' ? count_indices(key, naming.keys) : 0;
     if (count < 0 || (S_ISREG(info.st_mode) && count != naming.index_count)) {
         return tsi_error_set(error, TESS_EINVAL,
-                             "%s is no part of the array and would be deleted; move it away", path);
+                             "%s is not part of the array and would be deleted; move it away",
+                             path);
     }
     struct tsi_arena arena = {0};
     struct tsi_names names = {.arena = &arena};

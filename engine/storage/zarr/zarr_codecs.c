@@ -64,9 +64,9 @@ tsi_zarr_sizes(const json_t *object, const char *key, int ndim, int64_t *size,
         size[a] = json_integer_value(value);
         is_good = json_is_integer(value) && size[a] >= 0 && size[a] <= TSI_RECIPE_SIZE_MAX;
     }
-    return is_good
-               ? TESS_OK
-               : tsi_error_set(error, TESS_EFORMAT, "'%s' is no list of a size for each axis", key);
+    return is_good ? TESS_OK
+                   : tsi_error_set(error, TESS_EFORMAT,
+                                   "'%s' is not a list with one size for each axis", key);
 }
 
 const char *
@@ -215,7 +215,7 @@ add_known(struct chain *chain, const struct known *known)
     refuse_field(chain, tsi_json_unknown(chain->settings, known->fields));
     if (chain->format == 3 &&
         (is_filter == chain->has_bytes || (needs_order && chain->is_transposed))) {
-        refuse(chain, " at this place");
+        refuse(chain, " at this position");
     }
     if (is_filter && codec.kind != TSI_CODEC_PACKBITS) {
         add_filter(chain, codec);
@@ -265,7 +265,7 @@ add_transpose(struct chain *chain)
 {
     struct tsi_layout *layout = chain->layout;
     if (layout == NULL || chain->has_bytes || chain->codecs->count > 0) {
-        refuse(chain, " at this place");
+        refuse(chain, " at this position");
         return;
     }
     int64_t axes[TESS_NDIM_MAX] = {0};
@@ -284,7 +284,7 @@ static void
 add_bytes(struct chain *chain)
 {
     if (chain->has_bytes) {
-        refuse(chain, " at this place");
+        refuse(chain, " at this position");
     }
     refuse_field(chain, tsi_json_unknown(chain->settings, "endian"));
     add_swap(chain,
@@ -352,7 +352,7 @@ tsi_zarr_codecs(const struct tsi_zarr_node *node, bool is_big_endian, struct tsi
                    : read_format_3(&chain, list);
     }
     if (list != NULL && !json_is_null(list) && !json_is_array(list)) {
-        return tsi_error_set(error, TESS_EFORMAT, "'filters' is no list");
+        return tsi_error_set(error, TESS_EFORMAT, "'filters' is not a list");
     }
     add_swap(&chain, is_big_endian);
     for (size_t i = 0; i < json_array_size(list); i++) {

@@ -20,7 +20,7 @@ parse_option(const char *text, const char *name, json_type type, json_t **value,
     const tess_status status = tsi_json_parse(
         (struct tsi_span){(const unsigned char *)text, strlen(text)}, name, value, error);
     if (status == TESS_OK && json_typeof(*value) != type) {
-        return tsi_error_set(error, TESS_EINVAL, "%s is no %s", name,
+        return tsi_error_set(error, TESS_EINVAL, "%s is not a valid %s", name,
                              type == JSON_ARRAY ? "list" : "object");
     }
     return status == TESS_EFORMAT ? TESS_EINVAL : status;

@@ -256,7 +256,8 @@ find_group(const struct tsi_objects *objects, const char *name, bool makes, int 
     tess_status status = tsi_zarr_fetch(objects, name, &group, error);
     *format = *format != 0 ? *format : group.format;
     if (group.format != 0 && (group.is_array || group.format != *format)) {
-        status = tsi_error_set(error, TESS_EINVAL, "'/%s' is no group of format %d", name, *format);
+        status =
+            tsi_error_set(error, TESS_EINVAL, "'/%s' is not a group of format %d", name, *format);
     } else if (status == TESS_OK && group.format == 0 && makes) {
         group.format = *format;
         status = put_new_group(objects, name, &group, error);
@@ -328,11 +329,12 @@ tsi_zarr_consolidate(const struct tsi_objects *objects, const char *name, struct
 {
     struct tsi_zarr_node group = {0};
     if (!tsi_objects_can_list(objects)) {
-        return tsi_error_set(error, TESS_EINVAL, "a server that is no bucket cannot be listed");
+        return tsi_error_set(error, TESS_EINVAL,
+                             "a server that is not an object store cannot be listed");
     }
     tess_status status = tsi_zarr_fetch(objects, name, &group, error);
     if (status == TESS_OK && (group.format == 0 || group.is_array)) {
-        status = tsi_error_set(error, TESS_EINVAL, "it is no group of Zarr");
+        status = tsi_error_set(error, TESS_EINVAL, "it is not a Zarr group");
     }
     const struct change change = {objects, name, group.format, gather_anew, .name = NULL};
     tsi_zarr_node_fini(&group);

@@ -44,7 +44,7 @@ tsi_zarr_set_time_type(struct tsi_zarr_node *node, tess_dtype dtype, const char 
 {
     struct time_type type;
     if (dtype != TESS_I64 || !parse(time_type, &type)) {
-        return tsi_error_set(error, TESS_EDTYPE, "'%.100s' is no time type with a unit for %s",
+        return tsi_error_set(error, TESS_EDTYPE, "'%.100s' is not a time type with a unit for %s",
                              time_type, tess_dtype_name(dtype));
     }
     json_t *name =
