@@ -18,9 +18,11 @@ from tessera.array import (
     _composed,
     _display,
     _extremes,
+    _hdf5,
     _index,
     _join,
     _linalg,
+    _map_blocks,
     _methods,
     _protocol,
     _rechunk,
@@ -35,6 +37,7 @@ from tessera.array import (
     _store,
     _take,
     _zarr,
+    overlap,
 )
 from tessera.array._blocks import Blocks
 from tessera.array._create import zeros_like
@@ -358,8 +361,8 @@ class Array(_core.Array, metaclass=_ArrayType):
     explain = method(_methods.explain)
     flatten = method(_shape.ravel, "flatten")
     item = method(_methods.item)
-    map_blocks = method(_methods.map_blocks)
-    map_overlap = method(_methods.map_overlap)
+    map_blocks = method(_map_blocks._map_blocks, "map_blocks")
+    map_overlap = method(overlap._map_overlap, "map_overlap")
     max = method(_extremes.max)
     mean = method(_reductions.mean)
     min = method(_extremes.min)
@@ -371,7 +374,7 @@ class Array(_core.Array, metaclass=_ArrayType):
     ravel = method(_shape.ravel)
     rechunk = method(_rechunk.rechunk)
     repeat = method(_join.repeat)
-    reshape = method(_methods.reshape)
+    reshape = method(_shape._reshape_method, "reshape")
     round = method(_composed.around, "round")
     searchsorted = method(_sort.searchsorted)
     shuffle = method(_take.shuffle)
@@ -380,10 +383,10 @@ class Array(_core.Array, metaclass=_ArrayType):
     store = method(_store.store)
     sum = method(_reductions.sum)
     swapaxes = method(_shape.swapaxes)
-    take = method(_methods.take)
+    take = method(_take._take_method, "take")
     to_delayed = method(_store.to_delayed)
     to_device = method(_methods.to_device)
-    to_hdf5 = method(_methods.to_hdf5)
+    to_hdf5 = method(_hdf5._to_hdf5, "to_hdf5")
     to_npy = method(_methods.to_npy)
     to_svg = method(_methods.to_svg)
     to_zarr = method(_zarr.to_zarr)

@@ -113,3 +113,18 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
             for path in filter(file.__contains__, new):
                 del file[path]
             raise
+
+
+def _to_hdf5(x: Array, filename: Any, datapath: str, **options: Any) -> None:
+    """Compute the array and write it to an HDF5 file, using h5py.
+
+    Parameters
+    ----------
+    filename : str or path-like
+        The file. It is created if it does not exist.
+    datapath : str
+        The path of the dataset inside the file.
+    **options
+        Options of `tessera.array.to_hdf5`, such as `chunks` and `compression`.
+    """
+    to_hdf5(filename, datapath, x, **options)

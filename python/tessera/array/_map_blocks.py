@@ -340,3 +340,35 @@ def fromfunction(
     dtype = float if dtype is None else dtype
     sizes = normalize_chunks(chunks, shape, dtype=dtype)
     return map_blocks(partial(func, **kwargs), *coordinates(sizes, dtype))
+
+
+def _map_blocks(x: Array, func: Callable[..., Any], *args: Any, **kwargs: Any) -> Array:
+    """Apply a function to each chunk.
+
+    Parameters
+    ----------
+    func : callable
+        Called with each chunk as a NumPy array, followed by `args`.
+    *args
+        More arguments of `func`. For a Tessera array, it receives the matching chunk.
+    **kwargs
+        Options of `tessera.array.map_blocks`, such as `dtype`, `chunks`, `drop_axis` and
+        `new_axis`. Other keywords are passed to `func`. If you omit `dtype`, Tessera infers it by
+        calling `func` on an array of ones.
+
+    Returns
+    -------
+    Array
+        The array whose chunks are the results of `func`.
+
+    Notes
+    -----
+    `tessera.array.map_blocks` describes the options and the differences from Dask.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(6, chunks=3).map_blocks(lambda block: block[::-1]).compute()
+    array([2, 1, 0, 5, 4, 3])
+    """
+    return map_blocks(func, x, *args, **kwargs)

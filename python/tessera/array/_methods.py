@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Methods of Array that are not functions of the module, or that have other parameters there."""
+"""Methods of Array that belong to no family of functions."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -16,12 +15,8 @@ from tessera.array import (
     _compute,
     _convert,
     _display,
-    _hdf5,
-    _map_blocks,
     _select,
     _shape,
-    _take,
-    overlap,
 )
 from tessera.array._adapt import object_rules
 from tessera.array._dtypes import dtype_of
@@ -383,62 +378,6 @@ def conj(
     return FUNCTIONS["conj"](x, out, where=where, dtype=dtype)
 
 
-def reshape(self: Array, *sizes: Any, **options: Any) -> Array:
-    """Return the same elements in a new shape.
-
-    Parameters
-    ----------
-    *sizes : int, or one tuple of int
-        The new shape. One length may be -1, and is then inferred.
-    **options
-        `order`, `merge_chunks` and the other keywords of `tessera.array.reshape`.
-
-    Returns
-    -------
-    Array
-        The reshaped array.
-
-    Notes
-    -----
-    If the chunks are not consecutive runs of elements along the axes that change, the array is
-    rechunked first. Any shape of the right size is allowed, whereas Dask can only merge or split
-    axes.
-
-    Examples
-    --------
-    >>> import tessera.array as da
-    >>> da.arange(6, chunks=3).reshape(2, -1).compute()
-    array([[0, 1, 2],
-           [3, 4, 5]])
-    """
-    return _shape.reshape(self, *(sizes if len(sizes) < 2 else (sizes,)), **options)
-
-
-def take(self: Array, indices: Any, axis: int | None = None, *, mode: str = "raise") -> Array:
-    """Select elements by their indices along an axis.
-
-    Parameters
-    ----------
-    indices : array_like of int
-        The indices, in any shape. They may be a lazy array.
-    axis : int, optional
-        The axis to select along. By default the array is flattened first, as in NumPy.
-    mode : {"raise", "wrap", "clip"}, default "raise"
-        What to do with an index that is out of range: fail, take it modulo the length, or move it
-        to the nearest end.
-
-    Returns
-    -------
-    Array
-        An array in which the axes of `indices` replace `axis`.
-
-    Notes
-    -----
-    Dask does not have this method. The function `tessera.array.take` has the default axis 0.
-    """
-    return _take.take(self, indices, axis, mode=mode)
-
-
 def compress(self: Array, condition: Any, axis: int | None = None) -> Array:
     """Select the slices along an axis for which a condition is true.
 
@@ -459,98 +398,3 @@ def compress(self: Array, condition: Any, axis: int | None = None) -> Array:
     Dask does not have this method.
     """
     return _select.compress(condition, self, axis)
-
-
-def map_blocks(x: Array, func: Callable[..., Any], *args: Any, **kwargs: Any) -> Array:
-    """Apply a function to each chunk.
-
-    Parameters
-    ----------
-    func : callable
-        Called with each chunk as a NumPy array, followed by `args`.
-    *args
-        More arguments of `func`. For a Tessera array, it receives the matching chunk.
-    **kwargs
-        Options of `tessera.array.map_blocks`, such as `dtype`, `chunks`, `drop_axis` and
-        `new_axis`. Other keywords are passed to `func`. If you omit `dtype`, Tessera infers it by
-        calling `func` on an array of ones.
-
-    Returns
-    -------
-    Array
-        The array whose chunks are the results of `func`.
-
-    Notes
-    -----
-    `tessera.array.map_blocks` describes the options and the differences from Dask.
-
-    Examples
-    --------
-    >>> import tessera.array as da
-    >>> da.arange(6, chunks=3).map_blocks(lambda block: block[::-1]).compute()
-    array([2, 1, 0, 5, 4, 3])
-    """
-    return _map_blocks.map_blocks(func, x, *args, **kwargs)
-
-
-def map_overlap(
-    x: Array,
-    func: Callable[..., Any],
-    depth: Any,
-    boundary: Any = None,
-    trim: bool = True,
-    **kwargs: Any,
-) -> Array:
-    """Apply a function to each chunk together with elements of its neighbours.
-
-    Parameters
-    ----------
-    func : callable
-        Called with each extended chunk as a NumPy array.
-    depth : int, tuple or dict
-        How many neighbouring elements to add on each side of a chunk: one number for all axes, a
-        tuple with an entry for each axis, or a dict that maps axes to entries. An entry is a number
-        or a pair `(before, after)`.
-    boundary : str, scalar, tuple or dict, optional
-        What lies beyond the edges of the array, for all axes or for each: "none" or None for
-        nothing, "reflect" for a mirror image that includes the edge element, "periodic" for the
-        other end, "nearest" for the edge element, or a constant.
-    trim : bool, default True
-        Remove the added elements from each result. Pass False if `func` removes them itself, or
-        declare the shape of its results with `chunks`.
-    **kwargs
-        Options of `tessera.array.map_blocks`, such as `dtype`. Other keywords are passed to `func`.
-
-    Returns
-    -------
-    Array
-        The array whose chunks are the trimmed results of `func`.
-
-    Notes
-    -----
-    `tessera.array.map_overlap` describes the differences from Dask.
-
-    Examples
-    --------
-    >>> import numpy as np
-    >>> import tessera.array as da
-    >>> x = da.asarray([1, 4, 9, 16], chunks=2)
-    >>> x.map_overlap(lambda block: block - np.roll(block, 1), depth=1, boundary=0).compute()
-    array([1, 3, 5, 7])
-    """
-    return overlap.map_overlap(func, x, depth=depth, boundary=boundary, trim=trim, **kwargs)
-
-
-def to_hdf5(x: Array, filename: Any, datapath: str, **options: Any) -> None:
-    """Compute the array and write it to an HDF5 file, using h5py.
-
-    Parameters
-    ----------
-    filename : str or path-like
-        The file. It is created if it does not exist.
-    datapath : str
-        The path of the dataset inside the file.
-    **options
-        Options of `tessera.array.to_hdf5`, such as `chunks` and `compression`.
-    """
-    _hdf5.to_hdf5(filename, datapath, x, **options)

@@ -321,3 +321,34 @@ def atleast_2d(*arys: Any) -> Any:
         x if x.ndim >= 2 else make.slice(x, (None,) * (2 - x.ndim)) for x in map(asarray, arys)
     ]
     return found[0] if len(found) == 1 else tuple(found)
+
+
+def _reshape_method(self: Array, *sizes: Any, **options: Any) -> Array:
+    """Return the same elements in a new shape.
+
+    Parameters
+    ----------
+    *sizes : int, or one tuple of int
+        The new shape. One length may be -1, and is then inferred.
+    **options
+        `order`, `merge_chunks` and the other keywords of `tessera.array.reshape`.
+
+    Returns
+    -------
+    Array
+        The reshaped array.
+
+    Notes
+    -----
+    If the chunks are not consecutive runs of elements along the axes that change, the array is
+    rechunked first. Any shape of the right size is allowed, whereas Dask can only merge or split
+    axes.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(6, chunks=3).reshape(2, -1).compute()
+    array([[0, 1, 2],
+           [3, 4, 5]])
+    """
+    return reshape(self, *(sizes if len(sizes) < 2 else (sizes,)), **options)

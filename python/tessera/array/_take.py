@@ -249,3 +249,30 @@ def insert(arr: Any, obj: Any, values: Any, axis: int | None = None) -> Array:
     if indices.ndim == 0:
         added = moveaxis(added[(None,) * (x.ndim - added.ndim)], 0, axis)
     return make.insert(x, indices, added, axis)
+
+
+def _take_method(
+    self: Array, indices: Any, axis: int | None = None, *, mode: str = "raise"
+) -> Array:
+    """Select elements by their indices along an axis.
+
+    Parameters
+    ----------
+    indices : array_like of int
+        The indices, in any shape. They may be a lazy array.
+    axis : int, optional
+        The axis to select along. By default the array is flattened first, as in NumPy.
+    mode : {"raise", "wrap", "clip"}, default "raise"
+        What to do with an index that is out of range: fail, take it modulo the length, or move it
+        to the nearest end.
+
+    Returns
+    -------
+    Array
+        An array in which the axes of `indices` replace `axis`.
+
+    Notes
+    -----
+    Dask does not have this method. The function `tessera.array.take` has the default axis 0.
+    """
+    return take(self, indices, axis, mode=mode)

@@ -321,3 +321,51 @@ def map_overlap(
             if x.numblocks[label] > len(margins.get(label, ())):
                 margins[label] = _margins(x.chunks[label], own_halos[label])
     return _trimmed(made, [margins.get(axis, [(0, 0)] * len(kept[axis])) for axis in kept])
+
+
+def _map_overlap(
+    x: Array,
+    func: Callable[..., Any],
+    depth: Any,
+    boundary: Any = None,
+    trim: bool = True,
+    **kwargs: Any,
+) -> Array:
+    """Apply a function to each chunk together with elements of its neighbours.
+
+    Parameters
+    ----------
+    func : callable
+        Called with each extended chunk as a NumPy array.
+    depth : int, tuple or dict
+        How many neighbouring elements to add on each side of a chunk: one number for all axes, a
+        tuple with an entry for each axis, or a dict that maps axes to entries. An entry is a number
+        or a pair `(before, after)`.
+    boundary : str, scalar, tuple or dict, optional
+        What lies beyond the edges of the array, for all axes or for each: "none" or None for
+        nothing, "reflect" for a mirror image that includes the edge element, "periodic" for the
+        other end, "nearest" for the edge element, or a constant.
+    trim : bool, default True
+        Remove the added elements from each result. Pass False if `func` removes them itself, or
+        declare the shape of its results with `chunks`.
+    **kwargs
+        Options of `tessera.array.map_blocks`, such as `dtype`. Other keywords are passed to `func`.
+
+    Returns
+    -------
+    Array
+        The array whose chunks are the trimmed results of `func`.
+
+    Notes
+    -----
+    `tessera.array.map_overlap` describes the differences from Dask.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> x = da.asarray([1, 4, 9, 16], chunks=2)
+    >>> x.map_overlap(lambda block: block - np.roll(block, 1), depth=1, boundary=0).compute()
+    array([1, 3, 5, 7])
+    """
+    return map_overlap(func, x, depth=depth, boundary=boundary, trim=trim, **kwargs)
