@@ -161,7 +161,7 @@ def test_elements_are_found_and_formatted():
 
 def test_the_package_computes_several_arrays_too():
     assert tessera.compute(make().sum(), 3) == (1770.0, 3)
-    with pytest.raises(AttributeError, match="tessera has no dataframe"):
+    with pytest.raises(AttributeError, match="'tessera' has no attribute 'dataframe'"):
         tessera.dataframe  # noqa: B018
 
 
