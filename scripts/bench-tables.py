@@ -123,7 +123,7 @@ def table(rows):
         return ({"Row": f"`{row['name']}`", "Work": work(row), "Tessera": own(row)}
                 | {"First run": note(row, "first")} | dict.fromkeys(names, "")
                 | {peer["name"]: ratio(peer) for peer in peers(row)}
-                | {"Beside it": "<br>".join(others), "Targets": "<br>".join(targets)})
+                | {"Also compared with": "<br>".join(others), "Targets": "<br>".join(targets)})
 
     return markdown([line(row) for row in rows])
 
@@ -156,12 +156,13 @@ def summary(run):
         worst = min(ratios, key=ratios.get)
         failed = sum(row["status"] != "measured" for row in rows)
         lines.append({
-            "Rows": f"{title} ({len(rows)})",
-            "Behind the better peer": f"{sum(r < 1 for r in ratios.values())} of {len(ratios)}",
+            "Benchmarks": f"{title} ({len(rows)})",
+            "Slower than the better peer": f"{sum(r < 1 for r in ratios.values())} of {len(ratios)}",
             "Failed": str(failed or ""),
-            "Median over the better peer": f"{digits(statistics.median(ratios.values()))} ×",
-            "Geometric mean over Dask": f"{digits(statistics.geometric_mean(dask))} ×" if dask else "",
-            "Worst row": f"`{worst}` {digits(ratios[worst])} ×",
+            "Median speed-up over the better peer": f"{digits(statistics.median(ratios.values()))} ×",
+            "Speed-up over Dask (geometric mean)":
+                f"{digits(statistics.geometric_mean(dask))} ×" if dask else "",
+            "Worst case": f"`{worst}` {digits(ratios[worst])} ×",
         })
     return markdown(lines) if lines else ""
 
@@ -181,7 +182,7 @@ def xarray_table(run):
         peak = side.get("peak_resident_bytes")
         return own(side | {"unit": "s"}) + (f", {peak / 1e6:,.0f} MB" if peak else "")
 
-    lines = [{"Bench": f"`{row['name']}`", "Job": work(row),
+    lines = [{"Benchmark": f"`{row['name']}`", "Job": work(row),
               "Dask": "".join(map(cell, peers(row))), "Tessera": cell(row)}
              for row in run["benches"] if row["suite"] == "xarray"]
     return markdown(lines) if lines else ""

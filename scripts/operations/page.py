@@ -109,7 +109,7 @@ def section_of(title, family, functions):
     links = ", ".join(
         f"[{x}.h](../include/tessera/{x}.h)" for x in dict.fromkeys(f.header for f in functions)
     )
-    head = "| C | parameters | Python | dtypes | chunks that a task needs | cost | ulps |\n"
+    head = "| C | Parameters | Python | Dtypes | Input chunks | Cost | Error (ULP) |\n"
     head += "|---" * 7 + "|"
     rows = "\n".join(row_of(function, family) for function in functions)
     return f"## {title}\n\n{links}\n\n{head}\n{rows}\n"
