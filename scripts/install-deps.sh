@@ -34,7 +34,7 @@ packages_of()
         ;;
     check)
         packages_of test
-        echo clang clang-tidy clang-format libclang-rt-14-dev valgrind chromium
+        echo clang clang-tidy clang-format libclang-rt-14-dev valgrind chromium doxygen
         ;;
     aarch64)
         packages_of test

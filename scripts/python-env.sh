@@ -2,19 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Makes build/python-env, the environment of the Python tests and checks, with the packages that
-# tests/python/requirements.txt names. Does nothing if it is there already.
+# tests/python/requirements.txt and docs/requirements.txt name. Does nothing if it is there already.
 
 set -eu
 
 cd "$(dirname "$0")/.."
 env=build/python-env
-wanted=tests/python/requirements.txt
-if cmp -s "$wanted" "$env/installed.txt"; then
+wanted=$(cat tests/python/requirements.txt docs/requirements.txt)
+if [ "$wanted" = "$(cat "$env/installed.txt" 2>/dev/null)" ]; then
     exit 0
 fi
 sh scripts/install-deps.sh python
 rm -rf "$env"
 mkdir -p build
 python3 -m venv "$env"
-"$env/bin/python" -m pip install --quiet --disable-pip-version-check -r "$wanted"
-cp "$wanted" "$env/installed.txt"
+"$env/bin/python" -m pip install --quiet --disable-pip-version-check \
+    -r tests/python/requirements.txt -r docs/requirements.txt
+echo "$wanted" >"$env/installed.txt"

@@ -27,8 +27,12 @@ if(TESSERA_SANITIZE)
 endif()
 
 tess_add_test(python.install python COMMAND sh ${python_tests}/install.sh ${PROJECT_BINARY_DIR})
-set_tests_properties(python.install PROPERTIES SKIP_RETURN_CODE 77)
-tess_add_python_test(tests ${PROJECT_BINARY_DIR})
+tess_add_test(python.site python COMMAND sh ${python_tests}/site.sh ${PROJECT_BINARY_DIR})
+tess_add_test(python.types python
+              COMMAND sh ${python_tests}/run.sh ${PROJECT_BINARY_DIR} test_types.py)
+set_tests_properties(python.install python.site python.types PROPERTIES
+    SKIP_RETURN_CODE 77 TIMEOUT 900)
+tess_add_python_test(tests ${PROJECT_BINARY_DIR} --ignore test_types.py)
 tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR}
     test_objects.py test_requests.py test_store_objects.py test_xarray.py test_xarray_lazy.py
     test_xarray_values.py)

@@ -215,8 +215,8 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
 
     Notes
     -----
-    Dask does not have this function. The call returns when all chunks have been computed. With a
-    cluster, Dask returns at once and computes in the background.
+    The call returns when all chunks have been computed. With a cluster, `dask.persist` returns at
+    once and computes in the background.
 
     Examples
     --------
