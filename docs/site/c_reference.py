@@ -6,7 +6,14 @@ import xml.etree.ElementTree as ET
 
 # Headers that hold only the machinery behind other macros.
 INTERNAL = ("export", "arguments")
-SECTIONS = {"Types": ("typedef", "enum", "struct"), "Functions": ("function",), "Macros": ("define",)}
+INTERNAL_MACRO = re.compile(
+    r"TESS_(AXES_(GIVEN|LAST_|LEAVE|LISTED|LOOK_|OF_)|BUFFER_|NUMBER$|SITED)"
+)
+SECTIONS = {
+    "Types": ("typedef", "enum", "struct"),
+    "Functions": ("function",),
+    "Macros": ("define",),
+}
 
 
 def header_names(root):
@@ -31,7 +38,8 @@ def public_macros(root):
     uses = re.sub(r"#define \w+", "", headers)
     defined = set(re.findall(r"#define (TESS_\w+)", headers))
     mentioned, used = (set(re.findall(r"TESS_\w+", text)) for text in (mentions, uses))
-    return (defined & mentioned) | (defined - used)
+    public = (defined & mentioned) | (defined - used)
+    return {name for name in public if not INTERNAL_MACRO.match(name)}
 
 
 def members(compound):
@@ -63,8 +71,17 @@ def summary(path):
     return re.split(r"(?<=\.) ", " ".join(paragraph.replace("//", "").split()))[0]
 
 
+def unlink_code(xml):
+    """Remove the links in example code, because Breathe drops the indentation in front of one."""
+    for path in xml.glob("*.xml"):
+        parts = re.split(r"(<codeline>.*?</codeline>)", path.read_text("utf-8"))
+        parts[1::2] = (re.sub(r"</?ref\b[^>]*>", "", line) for line in parts[1::2])
+        path.write_text("".join(parts), "utf-8")
+
+
 def pages(root, xml):
     """Return the text of each page by its path in the site."""
+    unlink_code(xml)
     names, macros = header_names(root), public_macros(root)
     result = {}
     rows = []

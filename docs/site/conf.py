@@ -7,6 +7,7 @@ import pathlib
 import sys
 
 import tessera
+from docutils import nodes
 from sphinx import addnodes
 
 project = "Tessera"
@@ -37,6 +38,9 @@ breathe_projects = {"tessera": pathlib.Path(__file__).resolve().parents[2] / "bu
 breathe_default_project = "tessera"
 breathe_domain_by_extension = {"h": "c", "hpp": "cpp"}
 breathe_show_include = False
+
+# Examples in the headers elide code with an ellipsis, which is not C. They are still highlighted.
+suppress_warnings = ["misc.highlighting_failure"]
 
 html_theme = "furo"
 html_title = f"Tessera {release}"
@@ -91,8 +95,16 @@ def qualify_types(app, doctree):
                 break
 
 
+def unlink_addresses(app, doctree):
+    """An address in running text, such as tcp://host:port, is an example and not a link."""
+    for node in list(doctree.findall(nodes.reference)):
+        if node.get("refuri") == node.astext() and "://" in node.astext():
+            node.replace_self(nodes.literal(text=node.astext()))
+
+
 def setup(app):
     gc.set_threshold(200_000)  # documents are millions of small objects that refer to each other
     app.connect("html-page-context", speed_up_sidebar, priority=100)
     app.connect("doctree-read", qualify_types)
+    app.connect("doctree-read", unlink_addresses)
     app.connect("autodoc-skip-member", skip_class_attribute)

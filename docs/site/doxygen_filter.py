@@ -9,6 +9,7 @@ its own name are removed.
 import pathlib
 import re
 import sys
+import textwrap
 
 WRAPPER = re.compile(r"^#define tess_\w+\((?:.*\\\n)*.*\n", re.M)
 DIRECTIVE = re.compile(r"^ *// (SPDX|clang-format).*\n| *// NOLINT.*", re.M)
@@ -31,8 +32,7 @@ def convert(comment):
     parts = re.split(r"\n\n((?:    .*\n+)+)", text)
     parts[::2] = map(escape, parts[::2])
     parts[1::2] = (
-        f"\n\n@verbatim embed:rst:leading-slashes\n.. code-block:: c\n    :force:\n\n{code}@endverbatim\n\n"
-        for code in parts[1::2]
+        f"\n\n@code{{.c}}\n{textwrap.dedent(code).strip()}\n@endcode\n\n" for code in parts[1::2]
     )
     return "".join(f"/// {line}\n" for line in "".join(parts).splitlines())
 
@@ -56,7 +56,9 @@ def refer_to_first(paragraph):
 def main(path):
     text = WRAPPER.sub("", DIRECTIVE.sub("", pathlib.Path(path).read_text("utf-8")))
     text = COMMENT.sub(lambda match: convert(match[0]), MEMBER_DEFINITION.sub("", text))
-    text = re.sub(r"^(?!///)(.*\S +)// (.*)", lambda m: f"{m[1]}///< {escape(m[2])}", text, flags=re.M)
+    text = re.sub(
+        r"^(?!///)(.*\S +)// (.*)", lambda m: f"{m[1]}///< {escape(m[2])}", text, flags=re.M
+    )
     text = "\n\n".join(map(refer_to_first, text.split("\n\n")))
     sys.stdout.buffer.write(f"/// @file\n///\n{text}".encode())
 

@@ -33,13 +33,6 @@ def heading(title, rule):
     return f"{title}\n{rule * len(title)}\n\n"
 
 
-def method_links(name, kind):
-    """A line of links to the methods of a class that has too many to scroll through."""
-    members = inspect.getmembers_static(kind, inspect.isfunction)
-    links = [f":meth:`~{name}.{member}`" for member, _ in members if not member.startswith("_")]
-    return f"\n   Methods: {', '.join(links)}\n" if len(links) > 10 else ""
-
-
 def entries(path, names):
     """A table of the names, followed by the documentation of each."""
     if not names:
@@ -58,7 +51,6 @@ def entries(path, names):
         else:
             text += f"\n.. autoclass:: {name}\n   :members:\n"
             text += "   :inherited-members: object, dict, list, int\n"
-            text += method_links(name, value)
     return text + "\n"
 
 

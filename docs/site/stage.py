@@ -20,8 +20,17 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 LINK = re.compile(r"(?<=\]\()([^)#\s:]+)(?=(?:#[^)]*)?\))")
 CODE = re.compile(r"(^```.*?^```$|`[^`\n]*`)", re.M | re.S)
-LANGUAGES = {".c": "c", ".h": "c", ".cpp": "cpp", ".hpp": "cpp", ".f90": "fortran", ".py": "python",
-             ".service": "ini", ".yaml": "yaml", ".sh": "sh"}
+LANGUAGES = {
+    ".c": "c",
+    ".h": "c",
+    ".cpp": "cpp",
+    ".hpp": "cpp",
+    ".f90": "fortran",
+    ".py": "python",
+    ".service": "ini",
+    ".yaml": "yaml",
+    ".sh": "sh",
+}
 
 
 class Site:
@@ -51,9 +60,15 @@ class Site:
     def page_of(self, path):
         """The name in the site of a file or a directory of the repository."""
         name = path.relative_to(ROOT).as_posix()
-        special = {"README.md": "index.md", "CONTRIBUTING.md": "CONTRIBUTING.md",
-                   "include/tessera.h": "c/index.md", "include/tessera.hpp": "cpp.rst",
-                   "docs/man": "man/index.md", "docs/decisions": "decisions/index.md"}
+        special = {
+            "README.md": "index.md",
+            "CONTRIBUTING.md": "CONTRIBUTING.md",
+            "include/tessera.h": "c/index.md",
+            "include/tessera.hpp": "cpp.rst",
+            "docs/man": "man/index.md",
+            "docs/decisions": "decisions/index.md",
+            "docs/decisions/README.md": "decisions/index.md",
+        }
         if name in special:
             return special[name]
         if path.parent == ROOT / "include/tessera" and path.stem in self.headers:
@@ -77,24 +92,25 @@ class Site:
         parts[::2] = [LINK.sub(relink, part) for part in parts[::2]]
         self.write(page, "".join(parts) + ending)
 
-    def write_index(self, folder, title):
-        names = sorted(path.stem for path in (self.out / folder).glob("*.md"))
-        contents = "```{toctree}\n:maxdepth: 1\n\n" + "\n".join(names) + "\n```\n"
-        self.write(f"{folder}/index.md", f"# {title}\n\n{contents}")
+
+def contents(pattern, option):
+    return f"\n```{{toctree}}\n:glob:\n{option}\n\n{pattern}\n```\n"
 
 
 def main(out):
     site = Site(out)
     site.copy_page(ROOT / "README.md", "\n" + (DOCS / "site/contents.md").read_text("utf-8"))
-    for path in (ROOT / "CONTRIBUTING.md", *DOCS.glob("*.md"), *DOCS.glob("decisions/*.md")):
+    for path in (ROOT / "CONTRIBUTING.md", *DOCS.glob("*.md"), *DOCS.glob("decisions/0*.md")):
         site.copy_page(path)
     for path in (*DOCS.glob("*.png"), *DOCS.glob("*.svg")):
         shutil.copy(path, out)
     for path in DOCS.glob("man/*.1"):
         site.write(site.page_of(path), man_pages.markdown(path.stem, path.read_text("utf-8")))
-    site.write_index("man", "Command-line programs")
-    site.write_index("decisions", "Design decisions")
-    for name, text in (c_reference.pages(ROOT, out.parent / "xml") | python_reference.pages()).items():
+    site.write("man/index.md", "# Command-line programs\n" + contents("tessera*", ":maxdepth: 1"))
+    site.copy_page(DOCS / "decisions/README.md", contents("0*", ":hidden:"))
+    for name, text in (
+        c_reference.pages(ROOT, out.parent / "xml") | python_reference.pages()
+    ).items():
         site.write(name, text)
 
 
