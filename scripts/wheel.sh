@@ -51,9 +51,10 @@ export CC="$tools/bin/x86_64-conda-linux-gnu-gcc" LDFLAGS="-Wl,-rpath,$libraries
 export PKG_CONFIG="$tools/bin/pkg-config.bin" PKG_CONFIG_LIBDIR="$libraries/lib/pkgconfig"
 export PKG_CONFIG_SYSROOT_DIR="$work/root"
 
+# The extension runs on all later versions of Python only if it is built with the headers of 3.11.
 rm -rf "$work/linked" "$work/repaired"
 python -m pip wheel --no-build-isolation --no-deps --wheel-dir "$work/linked" \
-    -C build-dir="$work/cmake" -C cmake.define.TESSERA_BUNDLE=ON \
+    -C build-dir="$work/cmake" -C cmake.define.TESSERA_BUNDLE=ON -C wheel.py-api=cp311 \
     -C cmake.define.CMAKE_PREFIX_PATH="$libraries" .
 auditwheel repair --plat manylinux_2_28_x86_64 --only-plat --wheel-dir "$work/repaired" \
     "$work"/linked/*.whl
