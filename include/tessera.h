@@ -7,21 +7,20 @@
 //                                        TESS_CHUNKS(1000, 1000), 0.0, 1.0);
 //     tess_array *y = tess_mean(x, TESS_AXIS(0));
 //     static double mean[10000];
-//
 //     if (tess_compute(y, mean, sizeof mean) != TESS_OK) {
 //         fprintf(stderr, "%s\n", tess_session_error(session));
 //     }
 //     tess_session_close(session);
 //
-// A program builds expressions; nothing runs until it asks for a result. Then one task a chunk runs
-// on the threads of this process, or on the workers of a scheduler that was named when the session
-// was opened. The result has the same bits either way.
+// A program builds expressions, and nothing runs until it asks for a result. Tessera then runs one
+// task per chunk, either on the threads of this process or on the workers of the scheduler that was
+// named when the session was opened. The result is bitwise identical in both cases.
 //
-// Calls that build expressions never return NULL and never crash on a wrong argument: they return a
-// failed array, which every later call hands on, and tess_compute() reports what went wrong first.
-// status.h states the rule in full.
+// Functions that build expressions never return NULL and never crash on an invalid argument. They
+// return a failed array, which every later call propagates, and tess_compute() reports the first
+// error. See status.h for the full rules.
 //
-// This one header is all that a program includes. The parts, in reading order:
+// This is the only header that a program needs to include. It includes the others in reading order.
 
 #ifndef TESSERA_H
 #define TESSERA_H

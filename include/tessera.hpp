@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tessera in C++17: operators, slices, lifetimes and exceptions over tessera.h.
+// The C++17 interface, which adds operators, slicing, automatic lifetimes and exceptions to
+// tessera.h.
 //
 //     tessera::session session;
-//     auto x = session.make(tess_random_normal, TESS_SHAPE(1000, 1000), TESS_CHUNKS_AUTO,
-//     0.0, 1.0); auto steps = x(tessera::range(1)) - x(tessera::range(0, -1)); double spread =
-//     sqrt(mean(steps * steps)).item<double>();
+//     auto x = session.make(tess_random_normal, TESS_SHAPE(1000, 1000),
+//                           TESS_CHUNKS_AUTO, 0.0, 1.0);
+//     auto steps = x(tessera::range(1)) - x(tessera::range(0, -1));
+//     double spread = sqrt(mean(steps * steps)).item<double>();
 //
-// Every function of C that returns an array is there as tessera::call(tess_sort, x, 0, false); the
-// commonest have their own names. Numbers stand for weak scalars. A session lasts as long as any of
-// its arrays, and all of them are used by one thread at a time.
+// Every C function that returns an array can be called as in
+// `tessera::call(tess_sort, x, 0, false)`, and the most common ones also have C++ names. Numbers
+// are converted to weak scalars. A session stays open as long as any of its arrays exists. Only one
+// thread at a time may use a session and its arrays.
 
 #ifndef TESSERA_HPP
 #define TESSERA_HPP
@@ -27,7 +30,7 @@
 namespace tessera
 {
 
-// What every failure is thrown as, with the library's message.
+// The exception thrown for every failure. It carries the library's status and error message.
 struct error : std::runtime_error {
     error(tess_status why, const char *text) : std::runtime_error(text), status(why)
     {
@@ -35,17 +38,21 @@ struct error : std::runtime_error {
     tess_status status;
 };
 
-// The dtype of a type of C++; TESS_NONE if it has none.
+// The dtype that corresponds to a C++ type, or TESS_NONE if there is none.
 template <class T> inline constexpr auto dtype_of = tess_dtype(tess_buffer_element<T>::dtype);
 template <> inline constexpr auto dtype_of<unsigned char> = TESS_U8;
 
-// NumPy's start:stop:step, : and None.
+// Returns the index that NumPy writes as `start:stop:step`.
 constexpr tess_index
 range(int64_t start, int64_t stop = TESS_OPEN, int64_t step = 1)
 {
     return TESS_RANGE(start, stop, step);
 }
+
+// The index that selects a whole axis, like `:` in NumPy.
 inline constexpr tess_index whole = TESS_WHOLE;
+
+// The index that inserts an axis of size 1, like `None` in NumPy.
 inline constexpr tess_index newaxis = TESS_NEWAXIS;
 
 class array;
@@ -53,8 +60,8 @@ class array;
 namespace detail
 {
 
-// Whether an argument is a number where a set of axes belongs, or a set where an int does. A set
-// has the type of size_t, so only a temporary, as TESS_AXIS() makes, counts as one.
+// True if a number is passed for a set of axes, or a set for an int. A set has the same type as
+// size_t, so only a temporary, such as the result of TESS_AXIS(), is treated as a set.
 template <class Parameter, class Argument, class T = std::decay_t<Argument>>
 inline constexpr bool is_mixed_up =
     std::is_same_v<Parameter, int>
@@ -68,7 +75,7 @@ inline constexpr bool mixes_up<tess_array *(*)(Parameter...), std::tuple<Argumen
                                std::enable_if_t<sizeof...(Parameter) == sizeof...(Argument)>> =
     (is_mixed_up<Parameter, Argument> || ...);
 
-// The results of the overloads that warn of such a call, and of those that do not.
+// Return types that select the overloads with and without a warning for such a call.
 template <class Function, class... Argument>
 using if_mixed_up = std::enable_if_t<mixes_up<Function, std::tuple<Argument...>>, array>;
 template <class Function, class... Argument>
@@ -80,22 +87,24 @@ class place;
 
 #define TESSERA_MIXED_UP [[deprecated("a set of axes is TESS_AXIS(1), and an axis number is 1")]]
 
-// Copies are the same session.
+// A shared handle to a session. Copies refer to the same session.
 class session
 {
   public:
+    // Opens a session with tess_session_open_with(). Throws `error` on failure.
     explicit session(const char *where = nullptr, const tess_session_options *options = nullptr)
         : handle_(tess_session_open_with(where, options), tess_session_close)
     {
         check(tess_session_status(get()));
     }
 
+    // Returns the C handle, which this object still owns.
     tess_session *get() const
     {
         return handle_.get();
     }
 
-    // Throws unless a call of C in this session has succeeded.
+    // Throws `error` with the session's last error message unless `status` is TESS_OK.
     void check(tess_status status) const
     {
         if (status != TESS_OK) {
@@ -103,7 +112,7 @@ class session
         }
     }
 
-    // A function of C whose first parameter is the session, with the other arguments.
+    // Calls a C function whose first parameter is the session, and returns the resulting array.
     template <class Function, class... Argument>
     detail::if_in_order<Function, tess_session *, Argument...>
     make(Function function, const Argument &...arguments) const;
@@ -111,7 +120,7 @@ class session
     TESSERA_MIXED_UP detail::if_mixed_up<Function, tess_session *, Argument...>
     make(Function function, Argument &&...arguments) const;
 
-    // An array that keeps `elements`, which are in C order.
+    // Returns an array that takes ownership of `elements`, which are in C order.
     template <class T>
     array from(std::vector<T> elements, tess_shape shape,
                tess_chunks chunks = TESS_CHUNKS_AUTO) const;
@@ -120,11 +129,12 @@ class session
     std::shared_ptr<tess_session> handle_;
 };
 
-// An expression. Copies are cheap, and none changes another.
+// A lazy array. Copies are cheap, and assigning to one does not affect the others.
 class array
 {
   public:
-    // Takes over what a call of C has returned in `home`, outside of any scope.
+    // Takes ownership of an array that a C function returned in `home`, outside any scope. Throws
+    // `error` if it is a failed array.
     array(const session &home, tess_array *made)
         : home_(home), handle_(made, [home](tess_array *x) { tess_array_free(x); })
     {
@@ -133,62 +143,73 @@ class array
         }
     }
 
-    // Only a variable can be assigned to: x[0] = y would change a temporary. Write x.at(0) = y.
+    // Only a variable can be assigned to, because `x[0] = y` would modify a temporary. Write
+    // `x.at(0) = y` instead.
     array(const array &) = default;
     array(array &&) = default;
     array &operator=(const array &) & = default;
     array &operator=(array &&) & = default;
 
+    // Returns the C handle, which this object still owns.
     tess_array *get() const
     {
         return handle_.get();
     }
+    // Returns the session of the array.
     const session &home() const
     {
         return home_;
     }
+    // Returns the element type.
     tess_dtype dtype() const
     {
         return tess_array_dtype(get());
     }
+    // Returns the shape.
     tess_shape shape() const
     {
         return tess_array_shape(get());
     }
+    // Returns the number of elements.
     int64_t size() const
     {
         return tess_array_count(get());
     }
+    // Returns the array converted to `type`. See tess_cast().
     array astype(tess_dtype type) const
     {
         return {home_, (tess_cast)(get(), type)};
     }
+    // Returns the array with its axes permuted, by default in reverse order.
     array transpose(tess_order order = TESS_REVERSED) const
     {
         return {home_, (tess_transpose)(get(), order)};
     }
 
-    // x(2, whole, range(0, 9, 3)) is NumPy's x[2, :, 0:9:3].
+    // Returns a slice. `x(2, whole, range(0, 9, 3))` is `x[2, :, 0:9:3]` in NumPy.
     template <class... Index> array operator()(Index... indices) const
     {
         return {home_, (tess_slice)(get(), tess_indices_of(index_of(indices)...))};
     }
+    // Returns a slice along the first axis.
     template <class Index> array operator[](Index index) const
     {
         return (*this)(index);
     }
 
-    // x.at(0, whole) = y is NumPy's x[0, :] = y, for an array or a number; += and the other
-    // arithmetic assignments work too. `x` then names a new array, and its copies stay as they are.
+    // Returns a target for assignment. `x.at(0, whole) = y` is `x[0, :] = y` in NumPy, where `y` is
+    // an array or a number. The compound arithmetic assignments such as `+=` also work. Afterwards
+    // `x` refers to a new array, and earlier copies of `x` are unchanged.
     template <class... Index> auto at(Index... indices) &;
 
+    // Persists the array with tess_persist() and returns it.
     array persist() const
     {
         home_.check((tess_persist)(get()));
         return *this;
     }
 
-    // Computes the elements in C order, converted to T; item() the only one.
+    // Computes the array and returns its elements in C order, converted to T.
     template <class T> std::vector<T> compute() const
     {
         static_assert(!std::is_same_v<T, bool>, "vector<bool> has no elements; take uint8_t");
@@ -196,6 +217,7 @@ class array
         compute_into(elements.data(), elements.size());
         return elements;
     }
+    // Computes an array that has exactly one element and returns that element, converted to T.
     template <class T> T item() const
     {
         if (size() != 1) {
@@ -244,7 +266,7 @@ namespace detail
 
 template <class T> inline constexpr bool is_array = std::is_same_v<T, array>;
 
-// `array`, if all are arrays or numbers and one is an array.
+// The type `array`, provided that every T is an array or a number and at least one is an array.
 template <class... T>
 using of_operands =
     std::enable_if_t<(is_array<T> || ...) && ((is_array<T> || dtype_of<T> != TESS_NONE) && ...),
@@ -279,7 +301,7 @@ scalar(const session &home, T value)
     }
 }
 
-// An argument for a parameter of C, as something that lives until the call is over.
+// Converts an argument for a C parameter to an object that lives until the call returns.
 template <class Parameter, class T>
 auto
 hold(const session &home, const T &argument)
@@ -310,8 +332,8 @@ apply(tess_array *(*function)(Parameter...), const Argument &...arguments)
     return {home, function(plain(hold<Parameter>(home, arguments))...)};
 }
 
-// Calls a source. The overloads add what the macros of C do: they keep integers exact, and check
-// the type of memory.
+// Calls an array creation function. Like the C macros, the overloads keep integers exact and check
+// the element type of a buffer.
 template <class Function, class... Argument>
 tess_array *
 source(Function function, const Argument &...arguments)
@@ -372,7 +394,8 @@ session::from(std::vector<T> elements, tess_shape shape, tess_chunks chunks) con
 {
     if (make(tess_zeros, shape, chunks, dtype_of<T>).size() !=
         static_cast<int64_t>(elements.size())) {
-        throw error(TESS_ESHAPE, "from: the shape and the vector differ in their number of elements");
+        throw error(TESS_ESHAPE,
+                    "from: the shape and the vector differ in their number of elements");
     }
     auto *kept = new std::vector<T>(std::move(elements));
     const auto release = [](void *user) { delete static_cast<std::vector<T> *>(user); };
@@ -380,7 +403,7 @@ session::from(std::vector<T> elements, tess_shape shape, tess_chunks chunks) con
                 kept);
 }
 
-// A function of C of arguments among which is an array.
+// Calls a C function and returns the resulting array. At least one argument must be an array.
 template <class... Parameter, class... Argument>
 detail::if_in_order<tess_array *(*)(Parameter...), Argument...>
 call(tess_array *(*function)(Parameter...), const Argument &...arguments)
@@ -395,7 +418,7 @@ call(tess_array *(*function)(Parameter...), Argument &&...arguments)
     return detail::apply(function, arguments...);
 }
 
-// Persists arrays of one session in one compute, so that what they share is computed once.
+// Persists arrays of one session together, so that shared intermediate results are computed once.
 inline void
 persist(const std::vector<array> &arrays)
 {
@@ -430,7 +453,7 @@ persist(const std::vector<array> &arrays)
     {                                                                                              \
         return call(tess_##name, x...);                                                            \
     }
-// A plain number is no set of axes: axis 1 is TESS_AXIS(1).
+// A plain number is not a set of axes: write TESS_AXIS(1) for axis 1.
 #define TESSERA_FOLD(name)                                                                         \
     inline array name(const array &x, tess_axes axes = TESS_AXES_ALL)                              \
     {                                                                                              \
@@ -438,7 +461,7 @@ persist(const std::vector<array> &arrays)
     }                                                                                              \
     array name(const array &x, int axes) = delete;
 
-// Meanings are NumPy's: / is the true quotient, and % has the sign of the divisor.
+// Operators follow NumPy: `/` is true division, and the result of `%` has the sign of the divisor.
 // clang-format off
 TESSERA_ASSIGNING(+, add) TESSERA_ASSIGNING(-, subtract) TESSERA_ASSIGNING(*, multiply)
 TESSERA_ASSIGNING(/, divide) TESSERA_ASSIGNING(%, remainder) TESSERA_ASSIGNING(&, bitwise_and)
@@ -460,7 +483,7 @@ TESSERA_MAP(matmul)
 TESSERA_FOLD(sum) TESSERA_FOLD(prod) TESSERA_FOLD(mean) TESSERA_FOLD(min) TESSERA_FOLD(max)
 TESSERA_FOLD(argmin) TESSERA_FOLD(argmax) TESSERA_FOLD(any) TESSERA_FOLD(all)
 
-// What array::at() returns. Only the temporary can be assigned to, so it never outlives its array.
+// The result of array::at(). Only the temporary can be assigned to, so it never outlives its array.
 class detail::place
 {
   public:

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays that a function of one's own makes (function.h). The caller declares what it makes and
-// what memory it takes, so both are known before anything runs:
+// Applying user-defined functions to arrays.
+//
+// See function.h for how to write such a function. The caller declares its results and its memory
+// use, so both are known before anything runs:
 //
 //     tess_array *y = tess_map_blocks(&(tess_apply){.function = "halve"}, &x, 1);
 //
-// All of these return the first result. They fail with TESS_EINVAL for a declaration that cannot
-// be, with TESS_ESHAPE and TESS_ECHUNKS for inputs that do not fit it or each other. A function
-// that is not there is an error of the compute, before any task runs.
+// The functions in this header return the first result. They fail with TESS_EINVAL for an invalid
+// declaration, and with TESS_ESHAPE or TESS_ECHUNKS if the inputs do not match the declaration or
+// each other. An unknown function name is reported by the computation, before any task runs.
 
 #ifndef TESSERA_APPLY_H
 #define TESSERA_APPLY_H
@@ -18,51 +20,59 @@
 
 TESS_BEGIN
 
-// One result of a function. Where `chunks` has no axes, shape and chunks are the inputs'.
+// Declares one result of a function. If `chunks` has no axes, the result has the shape and chunks
+// of the inputs.
 typedef struct tess_result {
     tess_dtype dtype;
     tess_shape shape;
     tess_chunks chunks;
-    tess_array *array; // is set to the result, which the caller owns once
+    tess_array *array; // receives the result; the caller owns one reference
 } tess_result;
 
-// What is declared of a function. All but its name may be left out.
+// Declares a call of a user-defined function. Only the name, `function`, is required.
 typedef struct tess_apply {
     const char *function;
     tess_arguments arguments;
-    tess_result *results; // NULL: one, of the dtype of the first input
+    tess_result *results; // NULL: one result, with the dtype of the first input
     int result_count;
-    size_t workspace_bytes; // that one task takes
-    tess_array *tied;       // is not read, and stays as long as the results do
+    size_t workspace_bytes; // temporary memory that one task needs
+    tess_array *tied;       // an array that is not read, but lives as long as the results
 } tess_apply;
 
-// Element by element: the inputs are broadcast and cut alike, so all boxes have the same sizes.
+// Applies an element-wise function. The inputs are broadcast and chunked identically, so all blocks
+// of a task have the same sizes.
 TESS_API tess_array *tess_map_elements(const tess_apply *apply, tess_array *const *inputs,
                                        int count);
 
-// One chunk of each input to one chunk of each result, as Dask's map_blocks. Axes are matched from
-// the last, and have as many chunks in all inputs, or one, which all tasks get. A result with a
-// shape and chunks of its own has as many chunks as there are tasks, in C order.
+// Applies a function that maps one chunk of each input to one chunk of each result, like Dask's
+// map_blocks.
+//
+// Axes are aligned from the last. Along each axis, every input must have either the same number of
+// chunks or a single chunk, which all tasks receive. A result that declares its own shape and
+// chunks must have one chunk per task, in C order.
 TESS_API tess_array *tess_map_blocks(const tess_apply *apply, tess_array *const *inputs, int count);
 
-// Chunks from nothing but their place, as from a store. Results have a shape and chunks.
+// Creates an array from a function that has no inputs and fills each chunk based on its position,
+// for example by reading a store. Each result must declare its shape and chunks.
 TESS_API tess_array *tess_from_function(tess_session *session, const tess_apply *apply);
 
-// The same for a function that can fill any box of its result, as a reader of a file can. If a
-// compute needs only a part of a chunk, the function may be asked for just that part. It must go by
-// the start and size of the box, not by the number of the task.
+// Creates an array like tess_from_function(), from a function that can fill any region of its
+// result, such as a file reader. If a computation needs only part of a chunk, the function may be
+// asked for just that part. It must therefore use the `start` and `size` of the block, not the task
+// number.
 TESS_API tess_array *tess_from_slices(tess_session *session, const tess_apply *apply);
 
-// What lies beyond the ends of an axis a b c d, under Dask's names.
+// How an axis with the elements a b c d is extended beyond its ends. The names follow Dask.
 typedef enum tess_boundary {
-    TESS_BOUNDARY_NONE,     // nothing: boxes at the ends are smaller
+    TESS_BOUNDARY_NONE,     // no extension: blocks at the ends are smaller
     TESS_BOUNDARY_REFLECT,  // b a | a b c d | d c
     TESS_BOUNDARY_PERIODIC, // c d | a b c d | a b
     TESS_BOUNDARY_NEAREST,  // a a | a b c d | d d
-    TESS_BOUNDARY_CONSTANT, // the halo's value
+    TESS_BOUNDARY_CONSTANT, // filled with the `value` of the halo
 } tess_boundary;
 
-// The neighbours that a chunk has along one axis. They may be more than a chunk has elements.
+// The number of neighbouring elements added before and after each chunk along one axis. A halo may
+// be larger than a chunk.
 typedef struct tess_halo {
     int64_t before;
     int64_t after;
@@ -70,44 +80,52 @@ typedef struct tess_halo {
     double value;
 } tess_halo;
 
-// As tess_map_elements(), but boxes of inputs have their neighbours around them, by one halo for
-// each axis: Dask's map_overlap. The first element of the chunk itself is at
-// results[0].start − inputs[i].start in them; `start` is negative before the array's beginning.
-// Results may have a shape and chunks of their own, as those of tess_map_blocks().
+// Applies a function like tess_map_elements(), but extends each input block with its neighbouring
+// elements, like Dask's map_overlap. `halos` has one entry per axis.
+//
+// Within the block of input i, the chunk itself begins at `results[0].start − inputs[i].start`.
+// `start` is negative if the block begins before the array does. Results may declare their own
+// shape and chunks, as in tess_map_blocks().
 TESS_API tess_array *tess_map_overlap(const tess_apply *apply, tess_array *const *inputs, int count,
                                       const tess_halo *halos);
 
-// Over core dimensions, by a signature of NumPy's generalized ufuncs such as "(i,j),(j)->(i),()".
-// The last axes of the inputs are whole in every box; those before them are broadcast and cut
-// alike. A core dimension that no input has is written as its size: "(i)->(3)". Of the results,
-// only dtypes are declared.
+// Applies a function over core dimensions, given a NumPy generalized ufunc signature such as
+// `(i,j),(j)->(i),()`.
+//
+// The core dimensions are the last axes of the inputs, and every block contains them in full. The
+// leading axes are broadcast and chunked identically. Write a core dimension that no input has as
+// its size, as in `(i)->(3)`. Declare only the dtype of each result.
 TESS_API tess_array *tess_apply_gufunc(const tess_apply *apply, const char *signature,
                                        tess_array *const *inputs, int count);
 
-// The options of Dask's apply_gufunc. Set `struct_bytes` to the size of the struct; any other field
-// may be zero.
+// Options for tess_apply_gufunc_with(), which match those of Dask's apply_gufunc. Set
+// `struct_bytes` to the size of the struct. Any other field may be zero.
 typedef struct tess_gufunc_options {
     size_t struct_bytes;
-    const tess_order *axes; // where each input has its core dimensions; NULL: last
-    int axes_count;         // that of the inputs, or of the inputs and the results
-    const int *axis;        // in place of `axes`, if the signature has one core dimension
-    bool keepdims;          // results get the inputs' core dimensions, of size 1
-    bool allow_rechunk;     // core dimensions may have several chunks, which are joined
-    int64_t limit_bytes; // joined chunks may grow to this before other axes are divided; 0: 16 MiB
-    const char *output_sizes; // of core dimensions of the results, as "k=3,m=2"
+    const tess_order *axes; // core axes of each operand; NULL: the last axes
+    int axes_count;         // number of inputs, or of inputs plus results
+    const int *axis;        // replaces `axes` if the signature has one core dimension
+    bool keepdims;          // results keep the inputs' core dimensions, with size 1
+    bool allow_rechunk;     // merge the chunks of a core dimension that has several
+    // The size that merged chunks may reach before other axes are split. 0 means 16 MiB.
+    int64_t limit_bytes;
+    const char *output_sizes; // sizes of the results' core dimensions, such as "k=3,m=2"
 } tess_gufunc_options;
 
-// The same with options; NULL is all zero, while tess_apply_gufunc() allows rechunking. Boxes have
-// their core dimensions last, wherever the arrays have them. Fails with TESS_ECHUNKS for a core
-// dimension of several chunks unless that is allowed, and with TESS_EAXIS for a wrong axis.
+// Applies a function like tess_apply_gufunc(), with options. NULL is equivalent to all-zero
+// options, which, unlike tess_apply_gufunc(), do not allow rechunking. Blocks always have their
+// core dimensions last, wherever the arrays have them.
+//
+// Fails with TESS_ECHUNKS if a core dimension has several chunks and `allow_rechunk` is false, and
+// with TESS_EAXIS for an invalid axis.
 TESS_API tess_array *tess_apply_gufunc_with(const tess_apply *apply, const char *signature,
                                             tess_array *const *inputs, int count,
                                             const tess_gufunc_options *options);
 
 // An input or a result as the function sees it, with its core dimensions last.
 typedef struct tess_gufunc_operand {
-    tess_array *array; // an input, transposed and rechunked; for a result, zeros of bool
-    tess_order order;  // the transpose that an input has had, or that a result needs afterwards
+    tess_array *array; // the transposed and rechunked input; for a result, bool zeros
+    tess_order order;  // the transpose applied to an input, or still needed by a result
     int core_ndim;
 } tess_gufunc_operand;
 
@@ -116,33 +134,39 @@ typedef struct tess_gufunc_operands {
     tess_gufunc_operand operand[TESS_INPUTS_MAX + TESS_RESULTS_MAX]; // the inputs, then the results
 } tess_gufunc_operands;
 
-// All that tess_apply_gufunc_with() does before it calls the function, for bindings that need the
-// chunks to declare theirs. There may be no inputs, and inputs are not repeated to the loop's
-// shape. Returns the array of the first operand; the caller owns that of each operand once. If it
-// returns a failed array, `operands` is undefined.
+// Prepares the operands as tess_apply_gufunc_with() does, without calling a function. This is for
+// language bindings that need to know the chunks before they declare their results. `count` may be
+// 0, and the inputs are not broadcast to the loop shape.
+//
+// Returns the array of the first operand. The caller owns one reference to the array of each
+// operand. If the result is a failed array, `operands` is undefined.
 TESS_API tess_array *tess_gufunc_layout(tess_session *session, const char *signature,
                                         tess_array *const *inputs, int count,
                                         const tess_gufunc_options *options,
                                         tess_gufunc_operands *operands);
 
-// What the workers of a cluster call in place of a function that only this process has.
+// The call that cluster workers make in place of a function that exists only in this process.
 typedef struct tess_shipment {
-    const char *function; // NULL: the call stays as it is
+    const char *function; // NULL: leave the call unchanged
     const char *bytes;    // the only argument
     size_t byte_count;
-    tess_array *const *parts; // further inputs, which each task receives whole
+    tess_array *const *parts; // additional inputs, which each task receives in full
     int part_count;
 } tess_shipment;
 
-// Fills `shipment`, which is zero, with at most `parts_max` parts of a real dtype. `lender` is the
-// `user` of the tess_from_memory_with() that is tied to the call. What it points to has to stay
-// valid until the next call. The last call for a compute has NULL for `lender` and `shipment`.
+// A callback that fills the zero-initialized `shipment`, using at most `parts_max` parts of a real
+// dtype. `lender` is the `user` pointer of the tess_from_memory_with() array that is tied to the
+// call. Everything that `shipment` points to must stay valid until the next callback. In the last
+// callback for a computation, `lender` and `shipment` are NULL.
 typedef tess_status tess_pack(void *user, void *lender, int parts_max, tess_shipment *shipment);
 
-// For bindings of languages whose functions can be serialized. Before a cluster computes arrays,
-// `pack` is called for each of their calls that is tied to lent memory. It runs on the computing
-// thread, and may make arrays and ask for the cluster's status, but not compute. If it fails, so
-// does the compute. The arrays themselves do not change. NULL: no call is replaced.
+// Sets the callback that serializes functions for a cluster. This is for bindings of languages
+// whose functions can be serialized.
+//
+// Before a cluster computes arrays, `pack` is called for each function call in them that is tied to
+// an array from tess_from_memory_with(). It runs on the thread that starts the computation. It may
+// create arrays and query the cluster's status, but must not compute. If it fails, the computation
+// fails. The arrays themselves do not change. If `pack` is NULL, no call is replaced.
 TESS_API void tess_session_ship(tess_session *session, tess_pack *pack, void *user);
 
 TESS_END

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Ranges between numbers of any type of C.
+// Ranges whose bounds may have any C numeric type.
 
 #ifndef TESSERA_ARANGE_H
 #define TESSERA_ARANGE_H
@@ -10,9 +10,10 @@
 
 TESS_BEGIN
 
-// What tess_arange() calls. Where start, stop and step are all of integer types, the number of
-// values and the values are exact over the whole range of int64 and uint64, as far as `dtype` holds
-// them. Else it is as the plain function, which knows numbers up to 2^53 exactly.
+// Implements the tess_arange() macro. If `start`, `stop` and `step` all have integer types, the
+// length and the values are exact over the whole range of int64 and uint64, provided that `dtype`
+// can represent them. Otherwise it behaves like the plain function, which is exact for integers up
+// to 2^53.
 TESS_API tess_array *tess_arange_of(tess_session *session, tess_number start, tess_number stop,
                                     tess_number step, tess_chunks chunks, tess_dtype dtype);
 

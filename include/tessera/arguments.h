@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The machinery with which the macro of a function checks the types of its arguments at compile
-// time. Programs do not use it directly.
+// Internal macros that check argument types at compile time. Programs do not use them directly.
 //
 // TESS_ARGS_3(_, AXES, REAL, ...) passes each of three arguments through the TESS_GIVEN_ macro of
 // its kind; `_` checks nothing. The preprocessor also splits at the commas of a compound literal,
-// so a call that appears to have another number of arguments is left unchanged.
+// so a call that appears to have a different number of arguments is left unchanged.
 
 #ifndef TESSERA_ARGUMENTS_H
 #define TESSERA_ARGUMENTS_H
@@ -37,8 +36,8 @@
 
 #define TESS_GIVEN__(x) x
 
-// A parameter of type double. C would drop the imaginary part of a complex number, whose class of
-// types is 9; C++ refuses the conversion.
+// Checks a parameter of type double. C would silently drop the imaginary part of a complex number
+// (type class 9), whereas C++ rejects the conversion.
 TESS_WARNING(tess_complex_given, "the imaginary part is dropped: see tess_complex()")
 #if defined(__GNUC__) && !defined(__cplusplus)
 #define TESS_GIVEN_REAL(x)                                                                         \
@@ -47,8 +46,8 @@ TESS_WARNING(tess_complex_given, "the imaginary part is dropped: see tess_comple
 #define TESS_GIVEN_REAL(x) x
 #endif
 
-// A double that becomes an element, where an integer constant must not be rounded either. Clang
-// warns about that by itself.
+// Checks a double that becomes an array element, and also warns if an integer constant would be
+// rounded. Clang has that warning built in.
 #if defined(__GNUC__) && !defined(__clang__)
 static __attribute__((noinline, unused, warning("a double rounds this integer"))) void
 tess_rounded_given(void)

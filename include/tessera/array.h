@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays: handles of expressions, and what can be asked of them.
+// Array handles, their lifetimes and their properties.
 //
-// A handle lives until it is freed, or as long as its session. Every query has an answer for a
-// failed array and for NULL: no axes, no elements, dtype TESS_NONE.
+// An array is a handle to an expression. It is valid until it is freed or its session is closed.
+// Every query accepts NULL and failed arrays, which have no axes, no elements and the dtype
+// TESS_NONE.
 
 #ifndef TESSERA_ARRAY_H
 #define TESSERA_ARRAY_H
@@ -21,77 +22,90 @@ typedef struct tess_array tess_array;
 
 TESS_BEGIN
 
-// Gives an array back. Equal expressions are one array, so each call that returned it counts, and
-// it lasts until all of them were made up for; arrays that are made of it, and computes that are
-// under way, keep what they need of it. The last call for an array that tess_persist() keeps gives
-// its chunks back too, unless others are still to be computed from it; not so for one of
-// tess_attach(), which stays. Accepts NULL and failed arrays.
+// Releases one reference to an array. Accepts NULL and failed arrays.
 //
-// Nobody has to call this, since tess_session_close() frees all arrays. A program that makes new
-// ones for days should, or use scopes.
+// Equal expressions share one handle, and every call that returns it adds a reference. The array
+// stays valid until all references are released. Arrays derived from it and running computations
+// keep what they need. Releasing the last reference to an array persisted by tess_persist() also
+// frees its chunks, unless other arrays are still to be computed from it. The chunks of an array
+// from tess_attach() are not freed.
+//
+// Calling this function is optional, because tess_session_close() frees all arrays. A long-running
+// program that keeps creating arrays should call it or use scopes.
 TESS_API void tess_array_free(tess_array *x);
 
-// The end of a scope frees each array that calls returned since its beginning and that was not
-// freed yet, also those that the program never named, as tess_array_free() does; but not those of
-// tess_scope_keep(), which belong to the scope around it from then on:
+// Begins a scope. When the scope ends, it frees every array returned since this call that has not
+// been freed yet, including intermediate results that the program never stored in a variable. Use
+// tess_scope_keep() to exempt an array. Scopes can be nested.
 //
 //     for (;;) {
 //         tess_scope_begin(session);
 //         tess_array *next = tess_multiply(tess_add(state, input), tess_scalar(session, 0.5));
 //         tess_persist(next);
 //         tess_scope_keep(next);
-//         tess_scope_end(session); // the sum and the scalar go
+//         tess_scope_end(session); // frees the sum and the scalar
 //         tess_array_free(state);
 //         state = next;
 //     }
-//
-// Scopes nest. tess_scope_keep() does nothing with an array that no call of the innermost scope
-// returned, tess_scope_end() nothing without a scope.
 TESS_API void tess_scope_begin(tess_session *session);
+
+// Moves `x` from the innermost scope to the enclosing one, so that it survives tess_scope_end().
+// Does nothing if no call in the innermost scope returned `x`.
 TESS_API void tess_scope_keep(tess_array *x);
+
+// Ends the innermost scope and frees its arrays as tess_array_free() does. Does nothing if no scope
+// is open.
 TESS_API void tess_scope_end(tess_session *session);
 
-// The same expression in another session: its elements have the same bits there, random ones too.
-// An array of `session` is given back itself.
+// Copies the expression of `x` to another session. The copy has bitwise identical elements, even if
+// they are random. If `x` already belongs to `session`, returns `x` itself.
 //
-// Persisted arrays in the expression are not persisted in `session`. One of up to 256 MiB is copied
-// by value if its expression is forgotten, or if it is in this process and was made from memory,
-// files or functions. Any other is computed again.
+// Persisted arrays in the expression are not persisted in `session`. A persisted array of up to 256
+// MiB is copied by value if its expression has been discarded, or if it is held in this process and
+// was computed from memory, files or user-defined functions. Any other is recomputed.
 //
-// Memory of tess_from_memory_with() that the expression reads is read by the copy too: `keep` is
-// called with its `user`, and `release` will be called once more for that. `keep` may be NULL if
-// there is no such memory.
+// If the expression reads memory from tess_from_memory_with(), the copy reads the same memory.
+// `keep` is then called with that memory's `user` pointer, and its `release` callback will be
+// called one additional time. `keep` may be NULL if there is no such memory.
 //
-// Neither session may be in use by another thread. Fails with TESS_EINVAL if the array was made by
-// tess_attach(), or has a forgotten expression that cannot be copied by value, or `keep` is
-// missing.
+// No other thread may be using either session. Fails with TESS_EINVAL if the array comes from
+// tess_attach(), if its expression has been discarded and it cannot be copied by value, or if
+// `keep` is needed but NULL.
 TESS_API tess_array *tess_array_copy_to(tess_session *session, tess_array *x,
                                         void (*keep)(void *user));
 
-// TESS_OK, or why the array failed. NULL gives TESS_EINVAL.
+// Returns TESS_OK, or the status of a failed array. Returns TESS_EINVAL for NULL.
 TESS_API tess_status tess_array_status(const tess_array *x);
 
-// The message of a failed array; the empty string for a sound one.
+// Returns the error message of a failed array, or the empty string for a valid one.
 TESS_API const char *tess_array_error(const tess_array *x);
 
-// The session that `x` was made in, its element type and its shape. The session is NULL for NULL
-// and for a failed array that belongs to none.
+// Returns the session of `x`. Returns NULL if `x` is NULL or a failed array without a session.
 TESS_API tess_session *tess_array_session(const tess_array *x);
+
+// Returns the element type of `x`.
 TESS_API tess_dtype tess_array_dtype(const tess_array *x);
+
+// Returns the shape of `x`.
 TESS_API tess_shape tess_array_shape(const tess_array *x);
 
-// The number of axes. Unlike sizes and chunks it is known of a selection without counting it.
+// Returns the number of axes. Unlike queries of sizes and chunks, this does not compute the mask of
+// a selection (see selection.h).
 TESS_API int tess_array_ndim(const tess_array *x);
 
-// The number of elements, and the bytes that tess_compute() writes for them.
+// Returns the number of elements.
 TESS_API int64_t tess_array_count(const tess_array *x);
+
+// Returns the number of bytes that tess_compute() writes for `x`.
 TESS_API size_t tess_array_bytes(const tess_array *x);
 
-// The number of chunks on `axis`, and of all chunks. An axis that is not there has 0.
+// Returns the number of chunks along `axis`, or 0 if there is no such axis.
 TESS_API int64_t tess_array_chunk_count(const tess_array *x, int axis);
+
+// Returns the total number of chunks.
 TESS_API int64_t tess_array_chunks_total(const tess_array *x);
 
-// The size of chunk `index` on `axis`; 0 where there is none.
+// Returns the size of chunk `index` along `axis`, or 0 if there is no such chunk.
 TESS_API int64_t tess_array_chunk_size(const tess_array *x, int axis, int64_t index);
 
 TESS_END

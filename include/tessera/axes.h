@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sets of axes, and the diagnostics for a set where an axis number belongs and for the reverse.
-// Both are integers: as a set, 1 is axis 0, and as a number, TESS_AXIS(0) is axis 1. The library
-// cannot tell them apart, so the macros of the functions check the type of the argument.
+// Sets of axes, and compile-time checks that distinguish them from axis numbers.
+//
+// Both are integers: 1 used as a set means axis 0, and TESS_AXIS(0) used as a number means axis 1.
+// The library cannot tell them apart at run time, so the macros that wrap the functions check the
+// type of the argument.
 
 #ifndef TESSERA_AXES_H
 #define TESSERA_AXES_H
@@ -12,13 +14,16 @@
 
 #include "tessera/arguments.h"
 
+// The maximum number of axes of an array.
 #define TESS_NDIM_MAX 16
 
-// A set of axes and how to fold them: TESS_AXIS(0) | TESS_AXIS(-1) | TESS_KEEPDIMS. A negative axis
-// counts from the last. An axis that no array can have makes the call fail with TESS_EINVAL.
+// A set of axes, with an optional flag for reductions, such as
+// `TESS_AXIS(0) | TESS_AXIS(-1) | TESS_KEEPDIMS`. A negative axis counts from the last. An axis
+// beyond the limit of TESS_NDIM_MAX axes makes the call fail with TESS_EINVAL.
 //
-// It is a uint64_t. So is size_t, in which programs keep axis numbers. To tell them apart, C gets
-// an enumeration that is compatible with uint64_t, and constants of type unsigned long long.
+// A set is a uint64_t, but so is size_t, which programs use for axis numbers. To distinguish the
+// two in C, the type is an enumeration compatible with uint64_t, and the constants have the type
+// unsigned long long.
 #if defined(__GNUC__) && defined(__LP64__) && defined(__linux__) && !defined(__cplusplus)
 __extension__ typedef enum { tess_axes_widest = UINT64_MAX } tess_axes;
 __extension__ typedef enum { tess_unlike_axes_widest = UINT64_MAX } tess_unlike_axes;
@@ -34,14 +39,15 @@ typedef uint64_t tess_axes;
 #define TESS_AXES_IS_SET(x) 0
 #endif
 
-#define TESS_AXES_ALL (TESS_AXES_BITS(0xFFFF))
-#define TESS_AXES_NONE (TESS_AXES_BITS(0))
+#define TESS_AXES_ALL (TESS_AXES_BITS(0xFFFF)) // the set of all axes
+#define TESS_AXES_NONE (TESS_AXES_BITS(0))     // the empty set
 #ifdef __cplusplus
 #define TESS_KEEPDIMS (TESS_AXES_BITS(1) << 63)
 #else
-#define TESS_KEEPDIMS (UINT64_C(1) << 63) // whose type tells 1 | TESS_KEEPDIMS from a set
+#define TESS_KEEPDIMS (UINT64_C(1) << 63) // its type distinguishes 1 | TESS_KEEPDIMS from a set
 #endif
 #define TESS_AXES_BAD (TESS_AXES_BITS(1) << 62)
+// The set that contains only axis `i`.
 #define TESS_AXIS(i)                                                                               \
     ((i) >= TESS_NDIM_MAX || (i) < -TESS_NDIM_MAX                                                  \
          ? TESS_AXES_BAD                                                                           \
@@ -50,8 +56,8 @@ typedef uint64_t tess_axes;
 #define TESS_AXES_ADVICE "a set of axes is wanted, not a number: axis 1 is TESS_AXIS(1)"
 #define TESS_AXIS_ADVICE "an axis number is wanted, not a set: write 1 for TESS_AXIS(1)"
 
-// A parameter that is a set. In C++ the argument is the right operand, so that GCC blames the
-// program for the deprecation and reports it for a system header too.
+// Checks a parameter that is a set of axes. In C++ the argument is the right operand, so that GCC
+// attributes the deprecation to the program and reports it even if this is a system header.
 #if defined(__cplusplus) && defined(__GNUC__)
 extern "C++" {
 struct tess_axes_given {
@@ -75,7 +81,7 @@ struct tess_axes_given {
 #elif defined(__GNUC__)
 TESS_WARNING(tess_number_given, TESS_AXES_ADVICE)
 // clang-format off
-// A constant such as 1 | TESS_KEEPDIMS. Only a constant, times 0, makes a null pointer constant.
+// Detects a constant such as 1 | TESS_KEEPDIMS. Only a constant times 0 is a null pointer constant.
 #define TESS_AXES_IS_KEPT_NUMBER(axes)                                                             \
     _Generic(1 ? (void *)((uint64_t)(axes) * 0) : (int *)0, /* NOLINT */                           \
              int *: (uint64_t)(axes) >> 63, default: 0)
@@ -89,11 +95,12 @@ TESS_WARNING(tess_number_given, TESS_AXES_ADVICE)
 #define TESS_GIVEN_AXES(axes) axes
 #endif
 
-// A parameter that is one axis number, and TESS_AXES_LISTED() for the list of TESS_ORDER().
+// Checks a parameter that is an axis number. TESS_AXES_LISTED() checks the list of TESS_ORDER().
 TESS_WARNING(tess_set_given, TESS_AXIS_ADVICE)
 #if defined(__cplusplus)
-// In C++ another type would change which overloads programs call. There a set is an argument of
-// type tess_axes whose expanded text has the cast of TESS_AXIS() and its siblings.
+// In C++, a distinct type would change overload resolution in existing programs. A set is therefore
+// recognized as a tess_axes argument whose expanded text contains the cast that TESS_AXIS() and the
+// related macros produce.
 extern "C++" {
 constexpr bool
 tess_axes_starts(const char *text, const char *word)
@@ -127,7 +134,8 @@ template <> struct tess_axis_given<true> : tess_axis_given<false> {
 #define TESS_GIVEN_AXIS(axis) (tess_axis_given<TESS_AXES_NAMED(axis)>() |= axis)
 #elif defined(__GNUC__)
 #define TESS_GIVEN_AXIS(axis) ((void)TESS_WARN_IF(tess_set_given, TESS_AXES_IS_SET((axis))), axis)
-// A list has a set if its sum has the type of one. Parentheses would cut compound literals apart.
+// A list contains a set if its sum has the type of a set. The arguments are not parenthesized,
+// because that would break up compound literals.
 #define TESS_AXES_LISTED(...)                                                                      \
     TESS_WARN_IF(tess_set_given,                                                                   \
                  TESS_AXES_IS_SET(TESS_AXES_SUM(__VA_ARGS__, 0, 0, 0, 0, 0, 0, 0, 0)))
@@ -137,9 +145,10 @@ template <> struct tess_axis_given<true> : tess_axis_given<false> {
 #define TESS_AXES_LISTED(...) 0
 #endif
 
-// The arguments of a function that takes a list and ends in an axis. The list is often a compound
-// literal, so the axis is found from the end, among the first 16 pieces between commas. It is
-// checked only if it is in parentheses, as TESS_AXIS() is: other text may be half of a literal.
+// Checks the arguments of a function that takes a list and has an axis as its last parameter. The
+// list is often a compound literal, so the axis is taken to be the last of up to 16 comma-separated
+// pieces. It is checked only if it is parenthesized, as TESS_AXIS() is, because other text may be
+// part of a literal.
 #define TESS_ARGS_AXIS_LAST(n, ...)                                                                \
     TESS_IF_COUNT(n, TESS_AXES_LAST_##n, TESS_AXES_SEEK_0, __VA_ARGS__)(__VA_ARGS__)
 #define TESS_AXES_LAST_3(a, b, axis) a, b, TESS_GIVEN_AXIS(axis)
@@ -168,7 +177,7 @@ template <> struct tess_axis_given<true> : tess_axis_given<false> {
 #define TESS_AXES_CLOSED(x) TESS_AXES_IF_GROUP(TESS_AXES_SKIP x())(x)
 #define TESS_AXES_IF_GROUP(rest) TESS_THIRD(TESS_AXES_OPENS rest, TESS_GIVEN_AXIS, TESS_SPREAD, ~)
 
-// The same for a function whose second parameter is the axis, with a list after it.
+// Checks the arguments of a function whose second parameter is an axis, followed by a list.
 #define TESS_ARGS_AXIS_SECOND(n, ...)                                                              \
     TESS_IF_COUNT(n, TESS_AXES_SECOND, TESS_AXES_MAYBE_SECOND, __VA_ARGS__)(__VA_ARGS__)
 #define TESS_AXES_SECOND(a, axis, ...) a, TESS_GIVEN_AXIS(axis), __VA_ARGS__

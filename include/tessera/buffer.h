@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a call sees of a buffer at compile time: the dtype of the elements, for a pointer to real or
-// complex numbers and for an array of up to four axes. It is TESS_NONE for memory of no such type:
-// void *, char * and unsigned char *, structures, and whatever a compiler cannot tell.
+// Compile-time detection of the element type of a buffer.
+//
+// The macros in this header find the dtype of a pointer to real or complex numbers, or of a C array
+// with up to four dimensions. They yield TESS_NONE for `void *`, `char *`, `unsigned char *`,
+// structures, and any type that the compiler cannot identify.
 
 #ifndef TESSERA_BUFFER_H
 #define TESSERA_BUFFER_H
@@ -12,8 +14,9 @@
 
 TESS_BEGIN
 
-// Returns `dtype`; the macro of tess_from_memory() calls it. If memory with elements of `buffer`
-// does not hold that dtype, it prints a warning on standard error, once per process.
+// Checks that a buffer with elements of type `buffer` can hold `dtype`, and returns `dtype`. If it
+// cannot, prints a warning to standard error, once per process. The tess_from_memory() macro calls
+// this function.
 TESS_API tess_dtype tess_buffer_check(tess_dtype buffer, tess_dtype dtype);
 
 TESS_END
@@ -23,7 +26,7 @@ enum {
     TESS_BUFFER_ULONG = sizeof(long) == 8 ? TESS_U64 : TESS_U32
 };
 
-// ROW(type, dtype) for each type of numbers in C.
+// Expands to ROW(type, dtype) for each C numeric type.
 #define TESS_BUFFER_TYPES(ROW)                                                                     \
     ROW(signed char, TESS_I8)                                                                      \
     ROW(short, TESS_I16)                                                                           \
@@ -37,10 +40,11 @@ enum {
     ROW(float, TESS_F32)                                                                           \
     ROW(double, TESS_F64)
 
-// Whether input memory with elements of `buffer` holds `dtype`: it has the same type, or integers
-// of the same size (also for bool and for floats of two bytes), or the two parts of complex
-// numbers. Bit `buffer` is set for the buffers that do; the remainder moves complex ones to bits 12
-// and 13. The call itself refuses a number that is no dtype.
+// Tests whether an input buffer with elements of type `buffer` can hold `dtype`. It can if the
+// types are equal, if the buffer has integers of the same size (for integers, bool and 16-bit
+// floats), or if it has the real and imaginary parts of a complex `dtype`. Bit `buffer` of the mask
+// is set for each such type; the modulo maps the complex types to bits 12 and 13. An invalid dtype
+// passes, because the function itself rejects it.
 // clang-format off
 #define TESS_BUFFER_FITS(buffer, dtype) (TESS_BUFFER_HOLDERS(((int)(dtype))) >> (buffer) % 20 & 1)
 #define TESS_BUFFER_HOLDERS(d)                                                                     \
@@ -94,7 +98,7 @@ struct tess_buffer_element<volatile Element> : tess_buffer_element<Element> {
 template <class Element, size_t count>
 struct tess_buffer_element<Element[count]> : tess_buffer_element<Element> {
 };
-// Neither is anywhere: they are only asked for the sizes of their results.
+// These functions are never defined. They are used only inside sizeof.
 template <class Element>
 char (&tess_buffer_look(Element *))[tess_buffer_element<Element>::dtype + 1];
 char (&tess_buffer_look(...))[1];
@@ -122,9 +126,9 @@ template <> struct tess_buffer_given<true> {
 #define TESS_BUFFER_READ(data) static_cast<tess_dtype>(sizeof(tess_buffer_read(data)) - 1)
 
 #elif defined(__GNUC__)
-// A pointer to arrays of any length is one to arrays of no length that is told, which is as far as
-// a type can say "any"; behind that, rows are taken of rows. All of it is kept short, since macros
-// such as those of tests make a string of what it expands to.
+// A pointer to an array of any length is compatible with a pointer to an array of unspecified
+// length. That covers one dimension; further ones are removed by dereferencing. The expansion is
+// kept short, because macros such as test assertions turn it into a string.
 // clang-format off
 // NOLINTBEGIN(bugprone-macro-parentheses): types and their associations take none.
 #define TESS_BUFFER_ROW(type, dtype) type *: dtype, type (*)[]: dtype,
@@ -137,8 +141,8 @@ template <> struct tess_buffer_given<true> {
     _Generic(p, void *: "", const void *: "", void **: "", int: "", default: p)
 // NOLINTEND(bugprone-macro-parentheses)
 // clang-format on
-// What `p` points to if that is an array, which is as good as a pointer (class 5); else a pointer
-// to characters.
+// Yields what `p` points to if that is an array, which has the type class of a pointer (5).
+// Otherwise yields a pointer to char.
 #define TESS_BUFFER_INNER(p) __builtin_choose_expr(__builtin_classify_type(*(p)) == 5, *(p), "")
 #define TESS_BUFFER_DTYPE(out) ((tess_dtype)TESS_BUFFER_POINTED((out), TESS_BUFFER_DEEPER((out))))
 #define TESS_BUFFER_DEEPER(p)                                                                      \
@@ -149,7 +153,7 @@ template <> struct tess_buffer_given<true> {
 #endif
 
 // TESS_BUFFER_GIVEN(data, dtype) is the dtype of the elements of the input `data`. It raises a
-// compiler warning if `dtype` is a constant that they do not hold.
+// compiler warning if `dtype` is a constant that the buffer cannot hold.
 TESS_WARNING(tess_buffer_given, TESS_BUFFER_ADVICE)
 #if defined(__cplusplus) && defined(__GNUC__)
 #define TESS_BUFFER_GIVEN(data, dtype)                                                             \
@@ -157,9 +161,10 @@ TESS_WARNING(tess_buffer_given, TESS_BUFFER_ADVICE)
          __builtin_constant_p(dtype) ? !TESS_BUFFER_FITS(TESS_BUFFER_READ(data), dtype) : false)>{ \
          TESS_BUFFER_READ(data)} |= dtype)
 #elif defined(__GNUC__)
-// Input may be const or of an incomplete type, so TESS_BUFFER_DTYPE() does not serve. A type is an
-// array if a qualifier changes it as a parameter. The last conditional is an int * only if its cast
-// is a null pointer constant. The block is never run: it gives its result as the size of a type.
+// An input may be const or have an incomplete type, so TESS_BUFFER_DTYPE() cannot be used. A type
+// is an array if adding a qualifier changes it as a parameter type. The last conditional has the
+// type int * only if its cast is a null pointer constant. The block is never executed: its result
+// is encoded in the size of a type.
 // clang-format off
 // NOLINTBEGIN(bugprone-macro-parentheses): types and their associations take none.
 #define TESS_BUFFER_ELEMENT(T, E)                                                                  \
@@ -185,8 +190,8 @@ TESS_WARNING(tess_buffer_given, TESS_BUFFER_ADVICE)
 #define TESS_BUFFER_GIVEN(data, dtype) TESS_NONE
 #endif
 
-// The arguments of tess_from_memory() and of tess_value_array(). The second is for modules too,
-// which do not link the library, so it has no check at run time.
+// Checks the arguments of tess_from_memory() and tess_value_array(). The latter has no run-time
+// check, because modules that do not link the library also use it.
 #define TESS_ARGS_BUFFER(n, form, ...)                                                             \
     TESS_IF_COUNT(n, TESS_BUFFER_##form, TESS_SPREAD, __VA_ARGS__)(__VA_ARGS__)
 #define TESS_BUFFER_SOURCE(session, data, dtype, ...)                                              \

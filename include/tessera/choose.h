@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each element from one of several arrays.
+// Choosing each element from one of several arrays.
 //
-// All operands are broadcast, and the choices meet in one dtype. These fail as tess_where() does,
-// and with TESS_EINVAL if a list is NULL or `count` is below 1.
+// All operands are broadcast, and the choices are promoted to a common dtype. These functions fail
+// as tess_where() does, and with TESS_EINVAL if a list is NULL or `count` is less than 1.
 
 #ifndef TESSERA_CHOOSE_H
 #define TESSERA_CHOOSE_H
@@ -12,27 +12,28 @@
 
 #include "tessera/array.h"
 
-// What tess_choose() does with an index below 0 or beyond the last choice.
+// How tess_choose() handles an index that is negative or beyond the last choice.
 typedef enum tess_choose_mode {
-    TESS_CHOOSE_RAISE, // the compute fails with TESS_EINVAL
-    TESS_CHOOSE_WRAP,  // it takes the remainder
-    TESS_CHOOSE_CLIP,  // it takes the first or the last
+    TESS_CHOOSE_RAISE, // the computation fails with TESS_EINVAL
+    TESS_CHOOSE_WRAP,  // use the index modulo the number of choices
+    TESS_CHOOSE_CLIP,  // use the first or the last choice
 } tess_choose_mode;
 
 TESS_BEGIN
 
-// The element of the first choice whose condition is not zero; where there is none, that of
-// `otherwise`, for which NULL is 0.
+// Returns, at each position, the element of the first choice whose condition is nonzero. Where no
+// condition holds, returns the element of `otherwise`, or 0 if `otherwise` is NULL.
 TESS_API tess_array *tess_select(tess_array *const *conditions, tess_array *const *choices,
                                  int count, tess_array *otherwise);
 
-// A function of `x` in pieces, which are expressions of it: as tess_select(), but the last
-// condition that holds decides, and the result has the shape and the dtype of `x`.
+// Evaluates a piecewise function of `x`, whose `pieces` are expressions of `x`. Unlike in
+// tess_select(), the last condition that holds takes precedence, and the result has the shape and
+// dtype of `x`.
 TESS_API tess_array *tess_piecewise(tess_array *x, tess_array *const *conditions,
                                     tess_array *const *pieces, int count, tess_array *otherwise);
 
-// The element of choices[i] where `index` has i. Fails with TESS_EDTYPE unless that has integers or
-// bool.
+// Returns the element of `choices[i]` at each position where `index` is i. Fails with TESS_EDTYPE
+// unless `index` has an integer or bool dtype.
 TESS_API tess_array *tess_choose(tess_array *index, tess_array *const *choices, int count,
                                  tess_choose_mode mode);
 

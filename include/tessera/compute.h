@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Running expressions: results into memory, chunks kept where they are, files.
+// Computing arrays into memory, persisting them and saving them as NPY files.
 //
-// A call returns the status of the array if it has failed. Otherwise it can return TESS_ENOMEM or
-// TESS_EMEMLIMIT where memory does not suffice, TESS_EIO where a file fails, TESS_EWORKERS where
-// the scheduler has no worker within the session's time, TESS_ELOST or TESS_ECONNECT where
-// processes went away, TESS_ECANCELLED where it was cancelled. The message is tess_session_error().
-// The arrays stay as they were, and may be computed again.
+// Given a failed array, these functions return its status. Otherwise they can fail with:
+//
+// - TESS_ENOMEM or TESS_EMEMLIMIT if there is not enough memory.
+// - TESS_EIO if a file cannot be read or written.
+// - TESS_EWORKERS if the scheduler has no worker within the session's timeout.
+// - TESS_ELOST or TESS_ECONNECT if a worker or the scheduler was lost.
+// - TESS_ECANCELLED if the computation was cancelled.
+//
+// tess_session_error() returns the message. After a failure, the arrays are unchanged and may be
+// computed again.
 
 #ifndef TESSERA_COMPUTE_H
 #define TESSERA_COMPUTE_H
@@ -14,124 +19,138 @@
 #include "tessera/array.h"
 #include "tessera/buffer.h"
 
-// A compute that is under way.
+// A handle to an asynchronous computation.
 typedef struct tess_future tess_future;
 
 TESS_BEGIN
 
-// Computes `x` and writes it to `out` in C order, in its own dtype. `out_bytes` is the size of
-// `out`; fails with TESS_EBUFFER, and writes nothing, if it is less than tess_array_bytes(x).
+// Computes `x` and writes its elements to `out` in C order, in the dtype of `x`. `out_bytes` is the
+// size of `out`. If it is less than tess_array_bytes(x), the call fails with TESS_EBUFFER and
+// writes nothing.
 //
-// Where the compiler can tell of what numbers `out` is made, the call fails with TESS_EDTYPE if
-// they are not those of `x`: a double takes no float32. An integer may be signed or not. Memory of
-// another type, such as void * and char *, is taken as it is.
+// If the compiler can determine the element type of `out`, the call fails with TESS_EDTYPE unless
+// it matches the dtype of `x`. For example, a buffer of doubles cannot receive float32. The
+// signedness of integers is ignored. Other buffers, such as `void *` and `char *`, are not checked.
 //
-// `out` may lie over memory that `x` is made of, as in NumPy's a[:] = a[::-1]: the result is that
-// of the elements from before. It then needs as much memory again, which counts towards the limit
-// of an embedded session, but for what is made element by element where it lies, as in a = 2·a.
+// `out` may overlap memory that `x` reads, as in NumPy's `a[:] = a[::-1]`. The result is computed
+// from the original elements. This needs temporary memory of the same size, which counts towards
+// the limit of an embedded session, unless the update is element-wise and in place, as in
+// `a = 2 * a`.
 TESS_NODISCARD TESS_API tess_status tess_compute(tess_array *x, void *out, size_t out_bytes);
 
-// What tess_compute() calls: the same for a buffer with elements of `dtype`; TESS_NONE: not known.
+// Implements the tess_compute() macro. `dtype` is the element type of `out`, or TESS_NONE if it is
+// unknown.
 TESS_NODISCARD TESS_API tess_status tess_compute_typed(tess_array *x, void *out, size_t out_bytes,
                                                        tess_dtype dtype);
 
-// Computes `count` arrays of one session at once, so that what they share is computed once, but for
-// elements that are made again sooner than they are stored and read, such as random numbers. Array
-// i goes to outs[i] of bytes[i] bytes. Fails with TESS_EINVAL if two results overlap.
+// Computes `count` arrays of one session together, and writes array i to `outs[i]`, whose size is
+// `bytes[i]`. Shared intermediate results are computed once, except for those that are faster to
+// regenerate than to store and read back, such as random numbers. Fails with TESS_EINVAL if two
+// outputs overlap.
 //
-// The types of these buffers are not seen, here and in tess_submit(): each gets elements of the
-// dtype of its array, one after the other from its start, and may be larger. One that has just the
-// size of wider elements, as doubles for float32, gets a warning on standard error, once a session.
+// Neither this function nor tess_submit() can check the element types of the buffers. Each buffer
+// is filled contiguously from its start with elements of its array's dtype, and may be larger than
+// necessary. If its size exactly fits a wider type, such as doubles for a float32 array, a warning
+// is printed to standard error, once per session.
 TESS_NODISCARD TESS_API tess_status tess_compute_many(tess_array *const *arrays, void *const *outs,
                                                       const size_t *bytes, int count);
 
-// Starts to compute and returns at once. `outs` must stay valid until the future is done or freed.
-// Never returns NULL: a compute that could not start is a future that has failed. The session must
-// be used by one thread at a time as ever; the computing goes on meanwhile on others.
+// Starts a computation like tess_compute_many() and returns a future immediately. `outs` must stay
+// valid until the future has finished or is freed. Never returns NULL: if the computation cannot
+// start, the future has already failed. The computation runs on other threads, but the session must
+// still be used by only one thread at a time.
 TESS_API tess_future *tess_submit(tess_array *const *arrays, void *const *outs, const size_t *bytes,
                                   int count);
 
-// TESS_RUNNING, or how the compute ended. Does not wait.
+// Returns TESS_RUNNING or the final status of the computation, without waiting.
 TESS_API tess_status tess_future_poll(tess_future *future);
 
-// Waits until the compute has ended, `timeout_ms` at most (negative: without limit), and returns as
-// tess_future_poll() does.
+// Waits up to `timeout_ms` for the computation to end, and returns the same status as
+// tess_future_poll(). A negative timeout means no limit.
 TESS_NODISCARD TESS_API tess_status tess_future_wait(tess_future *future, int64_t timeout_ms);
 
-// How far it has come.
+// Returns the progress of the computation.
 TESS_API tess_progress tess_future_progress(const tess_future *future);
 
-// Asks the compute to stop. It ends soon, with TESS_ECANCELLED unless it had ended before.
+// Requests cancellation. The computation ends soon with TESS_ECANCELLED, unless it finishes first.
 TESS_API void tess_future_cancel(tess_future *future);
 
-// A file descriptor that becomes readable when the compute has ended, for poll() and its like; −1
-// if there is none. It belongs to the future.
+// Returns a file descriptor that becomes readable when the computation has ended, for use with
+// poll() and similar functions, or −1 if there is none. The future owns the descriptor.
 TESS_API int tess_future_fd(const tess_future *future);
 
-// Cancels the compute if it still runs, waits until nothing writes to its outputs any more, and
+// Cancels the computation if it is still running, waits until nothing writes to its outputs, and
 // frees the future. Accepts NULL.
 TESS_API void tess_future_free(tess_future *future);
 
-// Lets `watch` cancel calls of the session that have no future to cancel, such as tess_persist().
-// While one waits, and once more when it ends, its thread calls `watch` about ten times a second,
-// first after a tenth; 0 as the answer cancels. It must not call into the session. NULL: nobody.
-// It is also called while tess_open() and the calls of a dataset wait for a server.
-// So that it is asked in time, that thread runs tasks only of computes that take microseconds;
-// these also in tess_submit().
+// Sets a callback that can cancel blocking calls that have no future, such as tess_persist(). Pass
+// NULL to remove it.
+//
+// The waiting thread calls `watch` about every 100 ms, starting after the first 100 ms, and once
+// more when the call ends. Returning 0 cancels the call. `watch` must not use the session. It is
+// also called while tess_open() and the dataset functions wait for a server.
+//
+// So that the callback runs on time, the waiting thread itself runs tasks only for computations
+// that take microseconds. It also runs those inside tess_submit().
 TESS_API void tess_session_watch(tess_session *session,
                                  int (*watch)(void *user, const tess_progress *progress),
                                  void *user);
 
-// Computes `x` and keeps its chunks in the session's process or in the cluster. Later computes that
-// use `x` start from them. Waits until all are there. If `x` is made of memory, a file or a
-// function, an equal expression that you build afterwards is another array, and reads them again.
+// Computes `x` and persists its chunks in this process or in the cluster, so that later
+// computations start from them. Waits until all chunks are computed. If `x` depends on memory, a
+// file or a user-defined function, an equal expression that you build afterwards is a different
+// array and reads its sources again.
 //
-// On a cluster the array survives the loss of workers, and never comes back with other values: if a
-// file, store or function gives other elements the second time, computes that need them fail with
-// TESS_ELOST. For this the session copies the memory that `x` is made of, and saves a checkpoint
-// every 128 steps of a loop. Such copies take up to 64 MiB of memory, and beyond that the session's
-// `spill_directory`, up to `spill_limit_bytes`. See docs/persist.md.
+// On a cluster, a persisted array survives the loss of workers and is never restored with different
+// values. If a file, store or function yields different elements on recomputation, computations
+// that need them fail with TESS_ELOST. To make recovery possible, the session copies the memory
+// that `x` reads, and saves a checkpoint every 128 iterations of a loop. These copies use up to 64
+// MiB of memory, and then up to `spill_limit_bytes` in the session's `spill_directory`. See
+// docs/persist.md.
 TESS_NODISCARD TESS_API tess_status tess_persist(tess_array *x);
 
-// Persists `count` arrays of one session in one compute, so that what they share is computed once.
-// An array may be listed twice, be persisted already, or be an input of another. Each can be
-// released by itself. If the call fails, it persists none.
+// Persists `count` arrays of one session together, so that shared intermediate results are computed
+// once. An array may be listed twice, be persisted already, or be an input of another. Each can be
+// released separately. If the call fails, it persists none of them.
 TESS_NODISCARD TESS_API tess_status tess_persist_many(tess_array *const *arrays, int count);
 
-// Like tess_persist_many(), but `arrays` stay lazy: results[i] becomes a new, persisted array with
-// the elements of arrays[i], or arrays[i] itself if that is persisted already. Free each with
-// tess_array_free(). If the call fails, all results are NULL.
+// Persists copies of `arrays` like tess_persist_many(), and leaves the originals lazy. Sets
+// `results[i]` to a new persisted array with the elements of `arrays[i]`, or to `arrays[i]` itself
+// if that is already persisted. Free each result with tess_array_free(). If the call fails, all
+// results are NULL.
 //
-// In a loop, the results let go of the memory of tess_from_memory_with() that earlier steps read,
-// once more than 4 steps hold more than 4 MiB. Such a result cannot be computed again after
+// In a loop, the results release the tess_from_memory_with() buffers of earlier iterations once
+// more than 4 iterations hold more than 4 MiB. Such a result cannot be recomputed after
 // tess_release().
 TESS_NODISCARD TESS_API tess_status tess_persisted(tess_array *const *arrays, tess_array **results,
                                                    int count);
 
-// Gives the chunks that tess_persist() keeps of `x` back; later computes compute it again. An array
-// of which none are kept is left as it is.
+// Frees the persisted chunks of `x`, so that later computations recompute it. Does nothing if `x`
+// is not persisted.
 TESS_API void tess_release(tess_array *x);
 
-// Computes `x` and writes it to an NPY file at `path`. Tasks write parts of it, each its own, into
-// a file beside it that takes the name when all is written, so `path` never holds half an array. A
-// part is a chunk, or goes through several that are neighbours, where that makes longer spans of
-// the file: then it has the bytes of a chunk, or 1 MiB if that is more, and the chunks that it
-// reads take 1/16 of the memory for chunks, 64 MiB at most, or twice that where parts do not end
-// where chunks do. `path` must name the same directory on every worker. A file or a link of that
-// name is replaced; a directory or a device is not: TESS_EIO.
+// Computes `x` and writes it to an NPY file at `path`, which must refer to the same directory on
+// every worker. An existing file or link is replaced. If `path` is a directory or a device, the
+// call fails with TESS_EIO.
 //
-// It returns when the file and its name are on the disk: whatever happens then, `path` is the old
-// file or the whole new one.
+// Tasks write to a temporary file in the same directory, which is renamed when it is complete. The
+// call returns once the file and its name are on disk. Even after a crash, `path` is therefore
+// either the old file or the complete new one.
+//
+// Each task writes one chunk, or a region that crosses several adjacent chunks if that gives longer
+// contiguous writes. Such a region has the size of a chunk or 1 MiB, whichever is larger. The
+// chunks that it reads use up to 1/16 of the chunk memory and at most 64 MiB, or twice as much if
+// regions and chunks are not aligned.
 TESS_NODISCARD TESS_API tess_status tess_save_npy(tess_array *x, const char *path);
 
-// What tess_save_npy_with() may be told. Start from TESS_SAVE_OPTIONS_INIT, so that `struct_bytes`
-// says which fields the program knows and the rest keep their defaults.
+// Options for tess_save_npy_with(). Initialize them with TESS_SAVE_OPTIONS_INIT, which sets
+// `struct_bytes` so that fields added in later releases keep their defaults.
 typedef struct tess_save_options {
     size_t struct_bytes;
 
-    // Not 0: return when the system has taken the bytes, which brings them to the disk later, as
-    // np.save() does. That takes a fraction of the time. Other programs see the whole file at once,
-    // but if the machine itself stops within the next half minute the file may be damaged.
+    // If nonzero, return as soon as the operating system has accepted the data, without waiting for
+    // the disk, as np.save() does. This is much faster. Other programs see the complete file
+    // immediately, but it may be corrupted if the machine crashes within about 30 seconds.
     int quick;
 } tess_save_options;
 
@@ -148,90 +167,104 @@ tess_save_options_of(size_t struct_bytes)
 #define TESS_SAVE_OPTIONS_INIT ((tess_save_options){.struct_bytes = sizeof(tess_save_options)})
 #endif
 
-// The same with options; NULL gives the defaults.
+// Saves `x` like tess_save_npy(), with options. NULL selects the defaults.
 TESS_NODISCARD TESS_API tess_status tess_save_npy_with(tess_array *x, const char *path,
                                                        const tess_save_options *options);
 
-// Characters of the name of a detached compute, with the zero at the end.
+// The size of the id of a detached computation, including the terminating null byte.
 #define TESS_DETACHED_ID_BYTES 17
 
-// Starts to compute `x`, keeps its chunks in the cluster, and returns when the scheduler has taken
-// the compute down. It goes on when this session is closed or its process dies, however it dies.
-// `id` becomes its name, for tess_attach() in any session of the same scheduler.
+// Starts a detached computation of `x`, whose chunks stay in the cluster, and returns once the
+// scheduler has recorded it. The computation continues even if this session is closed or its
+// process is killed. Writes an id to `id`, which any session of the same scheduler can pass to
+// tess_attach().
 //
-// The result is kept until somebody attaches and gives it back, and without that for the time and
-// up to the number of bytes that the scheduler was started with (--result-lease, an hour, and
-// --result-limit, 16 GiB; beyond that the oldest results go first). The time counts from the end of
-// the compute, or from when the last session left that had submitted it or attached to it. The
-// compute survives its scheduler if that keeps a journal, and is lost with it if not.
+// The result is retained until a session attaches and releases it, or until it exceeds one of the
+// scheduler's limits: `--result-lease` (one hour by default) or `--result-limit` (16 GiB by
+// default; the oldest results are dropped first). The lease starts when the computation ends, or
+// when the last session that submitted it or attached to it leaves. The computation survives a
+// restart of the scheduler only if the scheduler has a journal.
 //
-// Fails with TESS_EINVAL, and `id` is "", in an embedded session, and if `x` needs memory of this
-// process (tess_from_memory()) or chunks that are kept for this session (tess_persist(),
-// tess_attach()); with TESS_ELIMIT if the result is larger than the scheduler keeps.
+// Fails with TESS_EINVAL and sets `id` to the empty string in an embedded session, or if `x`
+// depends on memory of this process (tess_from_memory()) or on chunks held for this session
+// (tess_persist(), tess_attach()). Fails with TESS_ELIMIT if the result exceeds the scheduler's
+// size limit.
 TESS_NODISCARD TESS_API tess_status tess_detach(tess_array *x, char id[TESS_DETACHED_ID_BYTES]);
 
-// The array that tess_detach() named `id`, with its shape, dtype and chunks, whether it is computed
-// already or not: computes that use it wait for its chunks. It is this session's from now on, like
-// one that tess_persist() keeps: tess_release() gives it back, and ends the computing if it still
-// goes on. When the session is closed without that, the result waits for others again. To attach
-// twice in one session gives the same array.
+// Returns the array that tess_detach() started under `id`, with its shape, dtype and chunks. It
+// need not be finished: computations that use it wait for its chunks.
 //
-// A failed array with TESS_EACCESS while another session that has attached is there; with
-// TESS_EINVAL if `id` is no such name, or nothing is known of it: it was given back, or the
-// scheduler was started again without its journal; with TESS_ETIMEOUT or TESS_ELIMIT if the result
-// was not kept any longer, by time or by bytes; with its own status and message if the compute has
-// failed. The scheduler remembers the last 1,024 computes that are gone.
+// The array then belongs to this session, like a persisted array. tess_release() frees it and stops
+// the computation if that is still running. If the session is closed without releasing it, other
+// sessions can attach again. Attaching twice in one session returns the same array.
+//
+// If the computation has failed, the result is a failed array with its status and message. The
+// other errors are:
+//
+// - TESS_EACCESS: another session is currently attached.
+// - TESS_EINVAL: `id` is malformed or unknown, for example because the result was released or the
+//   scheduler was restarted without its journal.
+// - TESS_ETIMEOUT or TESS_ELIMIT: the result was dropped because of the time or the size limit.
+//
+// The scheduler remembers the last 1,024 computations that it no longer holds.
 TESS_API tess_array *tess_attach(tess_session *session, const char *id);
 
-// How `x` would be computed, as text: the operations after fusion with their chunks, tasks, bytes
-// moved and the peak of memory to expect. Valid until the session is closed. For a failed array it
-// is the error.
+// Returns a description of the plan for computing `x`: the operations after fusion, with their
+// chunks, tasks, bytes moved and expected peak memory. For a failed array, returns the error
+// message. The text is valid until the session is closed.
 TESS_API const char *tess_explain(tess_array *x);
 
 typedef enum tess_explain_format {
     TESS_EXPLAIN_TEXT = 0,
-    TESS_EXPLAIN_DOT = 1, // a graph for Graphviz, in which array i is the node "result" i
+    TESS_EXPLAIN_DOT = 1, // a Graphviz graph, in which array i is the node "result" i
 } tess_explain_format;
 
-// The same for arrays that are computed together.
+// Returns the plan like tess_explain(), for arrays that are computed together.
 TESS_API const char *tess_explain_many(tess_array *const *arrays, int count,
                                        tess_explain_format format);
 
-// How a compute ran: tasks that were run, repeats included, and two peaks of chunk memory, each of
-// the worker that had most (the embedded runtime is one worker).
+// Statistics of a computation. `tasks` includes tasks that ran more than once. Each peak of chunk
+// memory is the maximum over all workers; the embedded runtime counts as one worker.
 //
-// Predicted is what the scheduler had promised the worker at most at any moment of the compute: the
-// chunks that it holds, for whatever compute, and the missing inputs, the output and the workspace
-// of each task that it was given. It is known when a task is admitted, before anything of it is
-// allocated. Measured is what the worker's own ledger of that same memory came to. Measured is
-// never more than predicted; with TESSERA_CHECK_MEMORY set to anything but 0 in the environment of
-// the session's process a compute in which it is, on any worker, fails with TESS_EINTERNAL. The
-// number that tess_explain() gives is a forecast for one worker, if work is spread evenly.
+// The predicted peak is the most memory that the scheduler had reserved on the worker at any time
+// during the computation. It covers the chunks that the worker holds for any computation, plus the
+// missing inputs, the output and the workspace of each assigned task. It is known when a task is
+// admitted, before the task allocates anything.
+//
+// The measured peak is the worker's own count of the same memory, and never exceeds the predicted
+// peak. If TESSERA_CHECK_MEMORY is set to anything but 0 in the environment of the session's
+// process, a violation on any worker fails the computation with TESS_EINTERNAL.
+//
+// The figure from tess_explain() is different: it is an estimate for one worker that assumes evenly
+// distributed work.
 typedef struct tess_report {
     uint64_t tasks;
     uint64_t elapsed_ns;
-    uint64_t program_bytes; // sent to the scheduler; 0 in the embedded runtime
+    uint64_t program_bytes; // size of the plan sent to the scheduler; 0 in the embedded runtime
     uint64_t peak_bytes_predicted;
     uint64_t peak_bytes_measured;
-    int workers; // of which tess_session_worker_report() tells
+    int workers; // number of entries for tess_session_worker_report()
 } tess_report;
 
-// The report of the compute that was last seen to end in `session`, by a call that waits or by
-// tess_future_poll(). All zero before the first, and for NULL.
+// Returns the report of the last computation whose end was observed in `session`, by a blocking
+// call or by tess_future_poll(). All fields are zero before the first computation, or if `session`
+// is NULL.
 TESS_API tess_report tess_session_report(const tess_session *session);
 
-// The two peaks of one worker in that compute. A worker that was lost has its line too, of which
-// measured is what it had told by then; if it came back, that is another line. `name` is the one
-// that its operator gave it, else it is made of its machine's name and its process number;
-// "embedded" is the embedded runtime. Valid until the report is replaced or the session is closed.
+// The memory peaks of one worker in a computation. A lost worker also has an entry, with the last
+// measured peak that it reported. If it rejoined, it has a second entry.
+//
+// `name` is the name given by the worker's operator, or else is derived from its host name and
+// process id. The embedded runtime is named "embedded". The name is valid until the report is
+// replaced or the session is closed.
 typedef struct tess_worker_report {
     const char *name;
     uint64_t peak_bytes_predicted;
     uint64_t peak_bytes_measured;
 } tess_worker_report;
 
-// Worker `index` of the report: 0 and more, below its `workers`. Beyond these, and for NULL, the
-// name is "" and the rest zero.
+// Returns the entry of worker `index` in the session's report, where 0 ≤ `index` < `workers`. For
+// any other index, or if `session` is NULL, the name is empty and the other fields are zero.
 TESS_API tess_worker_report tess_session_worker_report(const tess_session *session, int index);
 
 TESS_END

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sources: arrays that are made from nothing, from memory or from a file.
+// Creating arrays from constants, ranges, memory and NPY files.
 //
-// Each takes its shape and where it is cut. They fail with TESS_EINVAL for a NULL session, with
-// the status of the session if it could not be opened, with TESS_ESHAPE for a negative size or
-// more than 16 axes, TESS_EOVERFLOW where the number of elements or of bytes does not fit int64,
-// TESS_ECHUNKS where chunks do not fit the shape, and TESS_EDTYPE for a number that is no dtype.
+// These functions take the shape and the chunks of the new array. If the session could not be
+// opened, they fail with its status. The other errors are:
+//
+// - TESS_EINVAL: the session is NULL.
+// - TESS_ESHAPE: a size is negative, or there are more than 16 axes.
+// - TESS_EOVERFLOW: the number of elements or bytes does not fit in int64.
+// - TESS_ECHUNKS: the chunks do not match the shape.
+// - TESS_EDTYPE: the dtype is invalid.
 
 #ifndef TESSERA_CREATE_H
 #define TESSERA_CREATE_H
@@ -15,80 +19,92 @@
 
 TESS_BEGIN
 
-// An array of zeros, of ones, of `value` converted to `dtype` as tess_cast() converts.
+// Returns an array of zeros.
 TESS_API tess_array *tess_zeros(tess_session *session, tess_shape shape, tess_chunks chunks,
                                 tess_dtype dtype);
+
+// Returns an array of ones.
 TESS_API tess_array *tess_ones(tess_session *session, tess_shape shape, tess_chunks chunks,
                                tess_dtype dtype);
+
+// Returns an array filled with `value`, converted to `dtype` as by tess_cast().
 TESS_API tess_array *tess_full(tess_session *session, tess_shape shape, tess_chunks chunks,
                                tess_dtype dtype, double value);
+
+// Returns an array filled with the integer `value`, converted to `dtype` as by tess_cast().
 TESS_API tess_array *tess_full_int(tess_session *session, tess_shape shape, tess_chunks chunks,
                                    tess_dtype dtype, int64_t value);
 
-// A weak scalar: a value without axes that takes the dtype of the array it meets (dtype.h).
+// Returns a weak floating-point scalar: a value without axes that adopts the dtype of the array
+// that it is combined with. See dtype.h for the rules.
 TESS_API tess_array *tess_scalar(tess_session *session, double value);
+
+// Returns a weak integer scalar. See tess_scalar().
 TESS_API tess_array *tess_scalar_int(tess_session *session, int64_t value);
 
-// The values start + i·step for i = 0, 1, … below (stop − start) / step, in one axis. Element i is
-// computed from i, in float64 (integer dtypes: in int64, from `start` and `step` cut to whole
-// numbers), never by repeated addition. Fails with TESS_EINVAL if `step` is zero or not finite, or
-// another is NaN.
+// Returns the vector of the values start + i·step, for all integers i with 0 ≤ i < (stop − start) /
+// step. Each element is computed from i in float64, not by repeated addition. Integer dtypes are
+// computed in int64, with `start` and `step` truncated to integers. Fails with TESS_EINVAL if
+// `step` is zero or not finite, or if `start` or `stop` is NaN.
 TESS_API tess_array *tess_arange(tess_session *session, double start, double stop, double step,
                                  tess_chunks chunks, tess_dtype dtype);
 
-// `count` values evenly spaced from `start` to `stop`, both included: element i is
-// start + i·((stop − start) / (count − 1)), and the last is `stop` itself. A single value is
-// `start`.
+// Returns `count` evenly spaced values from `start` to `stop`, inclusive. Element i is start +
+// i·((stop − start) / (count − 1)), and the last element is exactly `stop`. If `count` is 1, the
+// only element is `start`.
 TESS_API tess_array *tess_linspace(tess_session *session, double start, double stop, int64_t count,
                                    tess_chunks chunks, tess_dtype dtype);
 
-// A `rows` × `columns` matrix with ones on diagonal `diagonal` (0 is the main one, positive above
-// it).
+// Returns a `rows` × `columns` matrix with ones on the given diagonal and zeros elsewhere. Diagonal
+// 0 is the main diagonal, and positive ones are above it.
 TESS_API tess_array *tess_eye(tess_session *session, int64_t rows, int64_t columns,
                               int64_t diagonal, tess_chunks chunks, tess_dtype dtype);
 
-// The caller's memory as an array, not copied: element (i, j, …) is at
-// data + i·strides[0] + j·strides[1] + …, strides in bytes, of any sign. `strides` NULL is C order.
-// Elements need no alignment. Fails with TESS_EINVAL if `data` is NULL and the array has elements.
+// Returns an array that reads the caller's memory without copying it. Element (i, j, …) is at
+// `data + i·strides[0] + j·strides[1] + …`. Strides are in bytes and may have any sign; NULL means
+// C order. Elements need not be aligned. Fails with TESS_EINVAL if `data` is NULL and the array is
+// not empty.
 //
-// The memory must stay valid and unchanged while a compute reads it, and until then for every later
-// compute that does. It is free for other use when the array, and each array that is made of it,
-// has been freed (tess_array_free()) or is not computed any more, and no compute that reads it is
-// under way: one that has ended reads nothing. New contents of the same memory are a new array:
-// make it by a call of its own. An array that tess_persist() keeps needs the memory no more, unless
-// it is given back and computed again.
+// The memory must stay valid and unchanged until the last computation that reads it has ended. You
+// may reuse it once no such computation is running, and the array and all arrays derived from it
+// have been freed or will not be computed again. If you change the contents, call this function
+// again to create a new array. A persisted array no longer needs the memory, unless it is released
+// and recomputed.
 TESS_API tess_array *tess_from_memory(tess_session *session, const void *data, tess_dtype dtype,
                                       tess_shape shape, const int64_t *strides, tess_chunks chunks);
 
-// The same, and `release` is called with `user` when nothing will read the memory any more, exactly
-// once: when the array and all that is made of it have been freed, and all computes that read it
-// were seen to end; at the latest by tess_session_close(); and before this call returns if it
-// fails.
+// Returns an array like tess_from_memory(), and calls `release(user)` exactly once when the memory
+// is no longer needed. That is when the array and all arrays derived from it have been freed, and
+// the session has observed the end of every computation that reads it, or at the latest in
+// tess_session_close(). If this function fails, it calls `release` before it returns. `release` may
+// be NULL.
 //
-// It is always called on the thread that uses the session, inside of a call: this one,
-// tess_array_free(), one that computes or waits, tess_future_poll(), tess_future_free(),
-// tess_persist() or tess_session_close(). No lock is held then. It may free arrays of the session,
-// and must not call it otherwise. `release` NULL is tess_from_memory().
+// `release` always runs on the thread that uses the session, with no lock held. It is called from
+// this function, tess_array_free(), tess_future_poll(), tess_future_free(), tess_persist(),
+// tess_session_close(), or any function that computes or waits. It may free arrays of the session,
+// but must not use the session in any other way.
 TESS_API tess_array *tess_from_memory_with(tess_session *session, const void *data,
                                            tess_dtype dtype, tess_shape shape,
                                            const int64_t *strides, tess_chunks chunks,
                                            void (*release)(void *user), void *user);
 
-// Calls `visit` with the `user` of each tess_from_memory_with() whose memory a compute of the
-// arrays would read. Use it to find out whether memory may be written during that compute. What
-// only a persisted array was made from is left out. `visit` must not call into the session.
+// Calls `visit` with the `user` pointer of each tess_from_memory_with() buffer that computing
+// `arrays` would read. Use it to find out whether a buffer may be written during that computation.
+// Buffers that are reached only through a persisted array are skipped. `visit` must not use the
+// session.
 //
-// Fails with TESS_EINVAL for a NULL argument, with TESS_ENOMEM, and with the status of a failed
+// Fails with TESS_EINVAL for a NULL argument, with TESS_ENOMEM, or with the status of a failed
 // array.
 TESS_NODISCARD TESS_API tess_status tess_visit_lenders(tess_array *const *arrays, int count,
                                                        void (*visit)(void *context, void *user),
                                                        void *context);
 
-// The array in the NPY file at `path` (format versions 1 to 3; little- and big-endian; C and
-// Fortran order). The header is read now; the data is mapped and read by the worker that needs it,
-// so `path` must name the same file on every worker. Fails with TESS_EIO if the file cannot be
-// read, with TESS_EFORMAT if it is no NPY file or shorter than its header says, and with
-// TESS_EDTYPE if its elements have no dtype here.
+// Returns the array in the NPY file at `path`. Format versions 1 to 3, both byte orders, and both C
+// and Fortran order are supported. The header is read immediately. The data is mapped and read by
+// the worker that needs it, so `path` must refer to the same file on every worker.
+//
+// Fails with TESS_EIO if the file cannot be read, TESS_EFORMAT if it is not an NPY file or is
+// truncated, and TESS_EDTYPE if its element type is not supported.
 TESS_API tess_array *tess_load_npy(tess_session *session, const char *path, tess_chunks chunks);
 
 TESS_END

@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Element types and how they combine.
+// Element types and type promotion.
 //
-// Two operands of different types meet in the type that holds both, by one table: a larger type of
-// the same kind wins; a signed and an unsigned integer meet in the smallest signed integer that
-// holds both (with uint64 there is none: float64); bool gives way to everything; an integer of at
-// most 16 bits and a float meet in the float, a larger integer and a float in float64. This is
-// NumPy's table. A complex type meets others as its two floats do. float16 and bfloat16 hold bool
-// and integers of 8 bits; they meet all others, and each other, as float32 does.
+// Operands of different types are promoted to a common type by NumPy's rules:
 //
-// A scalar made by tess_scalar() or tess_scalar_int() is weak, as a Python number is: it takes the
-// type of the array it meets, unless its kind is higher (bool < integer < float): then they meet
-// in float64, or for an integer scalar and a bool array in int64.
+// - Of two types of the same kind, the larger one is used.
+// - A signed and an unsigned integer give the smallest signed integer that holds both. With uint64
+//   there is none, and the result is float64.
+// - bool and any other type give the other type.
+// - An integer of at most 16 bits and a float give the float. A larger integer and a float give
+//   float64.
+// - A complex type is promoted like the floating-point type of its parts.
+// - float16 and bfloat16 keep their type with bool and 8-bit integers. With any other type, and
+//   with each other, they are promoted like float32.
+//
+// A scalar from tess_scalar() or tess_scalar_int() is weak, like a Python number. It adopts the
+// type of the other operand, unless its own kind is higher (bool < integer < float). In that case
+// the result is float64, or int64 for an integer scalar and a bool array.
 
 #ifndef TESSERA_DTYPE_H
 #define TESSERA_DTYPE_H
@@ -20,7 +25,7 @@
 
 #include "tessera/export.h"
 
-// The numbers travel between processes: rows are appended, never moved.
+// An element type. The values are part of the wire protocol, so new ones are only appended.
 typedef enum tess_dtype {
     TESS_NONE, // the dtype of a failed array
     TESS_BOOL, // one byte, 0 or 1
@@ -34,26 +39,24 @@ typedef enum tess_dtype {
     TESS_U64,
     TESS_F32,
     TESS_F64,
-    TESS_DTYPE_COUNT,
-    // Two floats an element, the real and the imaginary one, after which they are named as in
-    // NumPy. TESS_DTYPE_COUNT counts the types before it.
+    TESS_DTYPE_COUNT, // the number of enumerators above
+    // complex64: a real and an imaginary float32. As in NumPy, the name gives the total size.
     TESS_C64 = 32,
-    TESS_C128,
-    // Floats of two bytes: IEEE's binary16, and the upper half of a float32. An operation computes
-    // them as it does float32, and rounds its result.
+    TESS_C128, // complex128: a real and an imaginary float64
+    // float16: IEEE binary16. Operations compute in float32 and round the result.
     TESS_F16,
-    TESS_BF16
+    TESS_BF16 // bfloat16: the upper half of a float32; computed like float16
 } tess_dtype;
 
 TESS_BEGIN
 
-// Bytes of one element; 0 for TESS_NONE and for a number that is no dtype.
+// Returns the size of one element in bytes, or 0 for TESS_NONE or an invalid dtype.
 TESS_API size_t tess_dtype_bytes(tess_dtype dtype);
 
-// NumPy's name of `dtype`, such as "float64"; "none" for TESS_NONE.
+// Returns NumPy's name for `dtype`, such as "float64", or "none" for TESS_NONE.
 TESS_API const char *tess_dtype_name(tess_dtype dtype);
 
-// The type in which `a` and `b` meet; TESS_NONE if either is TESS_NONE.
+// Returns the common type to which `a` and `b` are promoted, or TESS_NONE if either is TESS_NONE.
 TESS_API tess_dtype tess_dtype_promote(tess_dtype a, tess_dtype b);
 
 TESS_END

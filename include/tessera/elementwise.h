@@ -2,15 +2,33 @@
 //
 // Element-wise operations.
 //
-// Operands are broadcast as in NumPy: shapes are aligned at their last axes, and an axis of size 1,
-// or one that is missing, is repeated. They meet in one dtype (dtype.h). An operand that is cut
-// otherwise than the first largest one is read across its chunks; no chunk of it is copied first.
+// Operands are broadcast as in NumPy: shapes are aligned at their last axes, and axes that are
+// missing or have size 1 are repeated. Operands are promoted to a common dtype (see dtype.h). An
+// operand that is chunked differently from the first of the largest operands is read across its
+// chunk boundaries, without being copied first.
 //
-// They fail with TESS_ESHAPE if the shapes do not broadcast, TESS_EDTYPE if the operation is not
-// defined for the dtype, TESS_EOVERFLOW if the result is too large or an integer type that a scalar
-// of tess_scalar_int() would take does not hold it, TESS_ESESSION if the operands belong to
-// different sessions. Comparisons take integers by their values, whatever the types, and a scalar
-// that the other operand's type does not hold too.
+// The mathematical functions, from tess_sqrt() to tess_atanh(), preserve floating-point dtypes and
+// convert integers and bool to float64. Angles are in radians. Outside a function's domain, as for
+// the logarithm of −1, the result is NaN. Unless stated otherwise, the error is at most 1.02 ulp in
+// float64 and 0.6 ulp in float32.
+//
+// Complex arrays are supported where that is meaningful: in arithmetic, tess_equal(),
+// tess_not_equal(), tess_where(), the logical operations, and all mathematical functions of one
+// operand except tess_cbrt() and tess_i0(). Branch cuts follow the C standard. The error is small
+// relative to the magnitude of the result, not to each part. A real operand multiplies or divides
+// both parts.
+//
+// Comparisons return bool. They compare integers by value regardless of their types, even if a
+// scalar is outside the range of the other operand's type. NaN is unordered and is not equal to
+// anything, including itself.
+//
+// The errors are:
+//
+// - TESS_ESHAPE: the shapes cannot be broadcast.
+// - TESS_EDTYPE: the operation is not defined for the dtype.
+// - TESS_EOVERFLOW: the result is too large, or a scalar from tess_scalar_int() does not fit in the
+//   integer type that it would adopt.
+// - TESS_ESESSION: the operands belong to different sessions.
 
 #ifndef TESSERA_ELEMENTWISE_H
 #define TESSERA_ELEMENTWISE_H
@@ -19,169 +37,281 @@
 
 TESS_BEGIN
 
-// Sum, difference, product, in the dtype in which `x` and `y` meet. Integers wrap around. For bool,
-// add is "or" and multiply is "and", as in NumPy; subtract and negative are not defined.
+// Returns x + y. Integers wrap around. For bool, this is logical OR, as in NumPy.
 TESS_API tess_array *tess_add(tess_array *x, tess_array *y);
+
+// Returns x − y. Integers wrap around. Not defined for bool.
 TESS_API tess_array *tess_subtract(tess_array *x, tess_array *y);
+
+// Returns x·y. Integers wrap around. For bool, this is logical AND, as in NumPy.
 TESS_API tess_array *tess_multiply(tess_array *x, tess_array *y);
 
-// The true quotient: floats in their own type, integers and bool in float64. IEEE rules for zero.
+// Returns x / y by true division. Floats keep their dtype, and integers and bool are converted to
+// float64. Division by zero follows the IEEE rules.
 TESS_API tess_array *tess_divide(tess_array *x, tess_array *y);
 
-// `x` raised to `y`. Integers wrap around; a negative integer exponent gives the true power cut
-// to a whole number (0 unless the base is 1 or −1; 0 for base 0). bool is taken as int8.
+// Returns `x` raised to the power `y`. Integers wrap around, and bool is converted to int8. For a
+// negative integer exponent the exact result is truncated, so it is 0 unless the base is 1 or −1.
+// It is also 0 for the base 0.
 TESS_API tess_array *tess_power(tess_array *x, tess_array *y);
 
-// The smaller and the larger of two elements; NaN if either is.
+// Returns the smaller of `x` and `y`, or NaN if either is NaN.
 TESS_API tess_array *tess_minimum(tess_array *x, tess_array *y);
+
+// Returns the larger of `x` and `y`, or NaN if either is NaN.
 TESS_API tess_array *tess_maximum(tess_array *x, tess_array *y);
 
-// The smaller and the larger of two elements; where one is NaN, the other.
+// Returns the smaller of `x` and `y`. If one is NaN, returns the other.
 TESS_API tess_array *tess_fmin(tess_array *x, tess_array *y);
+
+// Returns the larger of `x` and `y`. If one is NaN, returns the other.
 TESS_API tess_array *tess_fmax(tess_array *x, tess_array *y);
 
-// Minus `x` and the magnitude of `x`, in its own dtype; the smallest integer stays itself.
+// Returns −x in the dtype of `x`. The most negative integer is unchanged. Not defined for bool.
 TESS_API tess_array *tess_negative(tess_array *x);
+
+// Returns the absolute value. Real dtypes are preserved, so the most negative integer is unchanged.
 TESS_API tess_array *tess_abs(tess_array *x);
 
-// `x` itself, which is not defined for bool; `x` times `x`, and 1 divided by `x`, in its own dtype,
-// where bool is taken as int8. Of an integer 1/x has no fraction: it is 0 but for 1 and −1.
+// Returns `x` unchanged. Not defined for bool.
 TESS_API tess_array *tess_positive(tess_array *x);
+
+// Returns x·x in the dtype of `x`. bool is converted to int8.
 TESS_API tess_array *tess_square(tess_array *x);
+
+// Returns 1 / x in the dtype of `x`. For integers, the result is 0 unless `x` is 1 or −1. bool is
+// converted to int8.
 TESS_API tess_array *tess_reciprocal(tess_array *x);
 
-// 1, 0 or −1 as `x` is above, at or below 0; NaN for NaN.
+// Returns 1 where `x` is positive, 0 where it is zero, −1 where it is negative, and NaN for NaN.
 TESS_API tess_array *tess_sign(tess_array *x);
 
-// 1, `y` or 0 as `x` is above, at or below 0; NaN for NaN. Integers are taken as float64.
+// Returns 1 where `x` is positive, `y` where it is zero, 0 where it is negative, and NaN for NaN.
+// Integers are converted to float64.
 TESS_API tess_array *tess_heaviside(tess_array *x, tess_array *y);
 
-// The quotient rounded downwards, and what it leaves of `x`, which has the sign of `y`; bool is
-// taken as int8. Integers divided by 0 give 0 for both, floats the quotient of tess_divide() and
-// NaN. Of an infinity both are NaN. By one they are 0 and `x`, but −1 and `y` where `x` has the
-// other sign.
+// Returns x / y rounded down. bool is converted to int8.
+//
+// Division by zero gives 0 for integers, and the result of tess_divide() for floats. An infinite
+// `x` gives NaN. An infinite `y` gives 0, or −1 if `x` has the opposite sign.
 TESS_API tess_array *tess_floor_divide(tess_array *x, tess_array *y);
+
+// Returns the remainder of tess_floor_divide(), which has the sign of `y`. bool is converted to
+// int8.
+//
+// Division by zero gives 0 for integers and NaN for floats. An infinite `x` gives NaN. An infinite
+// `y` gives `x`, or `y` if `x` has the opposite sign.
 TESS_API tess_array *tess_remainder(tess_array *x, tess_array *y);
 
-// What the quotient without its fraction leaves of `x`, which has the sign of `x`, as in C. By 0 it
-// is 0 of integers and NaN of floats; bool is taken as int8.
+// Returns the remainder of truncated division, which has the sign of `x`, as in C. Division by zero
+// gives 0 for integers and NaN for floats. bool is converted to int8.
 TESS_API tess_array *tess_fmod(tess_array *x, tess_array *y);
 
-// The greatest common divisor and the least common multiple of the magnitudes of integers. What the
-// dtype does not hold wraps around; bool is taken as int8. Not defined for floats.
+// Returns the greatest common divisor of the absolute values. A result that does not fit the dtype
+// wraps around. bool is converted to int8. Not defined for floats.
 TESS_API tess_array *tess_gcd(tess_array *x, tess_array *y);
+
+// Returns the least common multiple of the absolute values. Dtypes are handled as in tess_gcd().
 TESS_API tess_array *tess_lcm(tess_array *x, tess_array *y);
 
-// `x` rounded downwards, upwards, towards 0, and to the nearest whole number (of two, the even
-// one). The dtype stays, so integers and bool stay as they are.
+// Rounds down. The dtype is preserved, so integers and bool are unchanged.
 TESS_API tess_array *tess_floor(tess_array *x);
+
+// Rounds up. The dtype is preserved.
 TESS_API tess_array *tess_ceil(tess_array *x);
+
+// Rounds towards zero. The dtype is preserved.
 TESS_API tess_array *tess_trunc(tess_array *x);
+
+// Rounds to the nearest integer, with ties to even. The dtype is preserved.
 TESS_API tess_array *tess_round(tess_array *x);
 
-// `x`, but `low` where it is below that, and `high` where it is above that, or `low` is; NaN if any
-// of the three is. For one limit there are tess_maximum() and tess_minimum().
+// Limits `x` to the range from `low` to `high`. Returns `high` where `low` exceeds `high`, and NaN
+// where any operand is NaN. For a single limit, use tess_maximum() or tess_minimum().
 TESS_API tess_array *tess_clip(tess_array *x, tess_array *low, tess_array *high);
 
-// Mathematical functions. Floats keep their dtype; every other dtype is taken as float64. The
-// square root is correctly rounded. In float64 the others are within 1.02 ulp, but tess_atan2()
-// within 1.5 where its result is subnormal, and tess_logaddexp() within 2 ulp of the larger
-// operand or of 1; in float32 they are within 0.6. Where there is no result, as for the logarithm
-// of −1, it is NaN.
+// Returns the square root, correctly rounded.
 TESS_API tess_array *tess_sqrt(tess_array *x);
-TESS_API tess_array *tess_cbrt(tess_array *x);
-TESS_API tess_array *tess_exp(tess_array *x);
-TESS_API tess_array *tess_exp2(tess_array *x);
-TESS_API tess_array *tess_expm1(tess_array *x); // exp(x) − 1, with all digits next to 0
-TESS_API tess_array *tess_log(tess_array *x);
-TESS_API tess_array *tess_log1p(tess_array *x); // log(1 + x), with all digits next to 0
-TESS_API tess_array *tess_log2(tess_array *x);
-TESS_API tess_array *tess_log10(tess_array *x);
-TESS_API tess_array *tess_logaddexp(tess_array *x, tess_array *y);  // log(exp(x) + exp(y))
-TESS_API tess_array *tess_logaddexp2(tess_array *x, tess_array *y); // the same with base 2
-TESS_API tess_array *tess_sinc(tess_array *x);                 // sin(πx)/(πx), which is 1 at 0
-TESS_API tess_array *tess_i0(tess_array *x);                   // the modified Bessel function I₀
-TESS_API tess_array *tess_hypot(tess_array *x, tess_array *y); // sqrt(x² + y²)
 
-// Of angles in radians. tess_atan2() is the angle of the point whose height is `x` and whose
-// distance to the right is `y`, from −π to π.
+// Returns the cube root.
+TESS_API tess_array *tess_cbrt(tess_array *x);
+
+// Returns e raised to the power `x`.
+TESS_API tess_array *tess_exp(tess_array *x);
+
+// Returns 2 raised to the power `x`.
+TESS_API tess_array *tess_exp2(tess_array *x);
+
+// Returns exp(x) − 1, with full precision near 0.
+TESS_API tess_array *tess_expm1(tess_array *x);
+
+// Returns the natural logarithm.
+TESS_API tess_array *tess_log(tess_array *x);
+
+// Returns log(1 + x), with full precision near 0.
+TESS_API tess_array *tess_log1p(tess_array *x);
+
+// Returns the base-2 logarithm.
+TESS_API tess_array *tess_log2(tess_array *x);
+
+// Returns the base-10 logarithm.
+TESS_API tess_array *tess_log10(tess_array *x);
+
+// Returns log(exp(x) + exp(y)). In float64, the error is within 2 ulp of the larger operand or
+// of 1.
+TESS_API tess_array *tess_logaddexp(tess_array *x, tess_array *y);
+
+// Returns log2(2^x + 2^y). Its error can exceed the general bound; see docs/operations.md.
+TESS_API tess_array *tess_logaddexp2(tess_array *x, tess_array *y);
+
+// Returns sin(πx)/(πx), which is 1 at 0.
+TESS_API tess_array *tess_sinc(tess_array *x);
+
+// Returns I₀, the modified Bessel function of the first kind and order 0.
+TESS_API tess_array *tess_i0(tess_array *x);
+
+// Returns sqrt(x² + y²).
+TESS_API tess_array *tess_hypot(tess_array *x, tess_array *y);
+
+// Returns the sine.
 TESS_API tess_array *tess_sin(tess_array *x);
+
+// Returns the cosine.
 TESS_API tess_array *tess_cos(tess_array *x);
+
+// Returns the tangent.
 TESS_API tess_array *tess_tan(tess_array *x);
+
+// Returns the inverse sine.
 TESS_API tess_array *tess_asin(tess_array *x);
+
+// Returns the inverse cosine.
 TESS_API tess_array *tess_acos(tess_array *x);
+
+// Returns the inverse tangent.
 TESS_API tess_array *tess_atan(tess_array *x);
+
+// Returns the angle, from −π to π, of the point with the vertical coordinate `x` and the horizontal
+// coordinate `y`. In float64, the error of a subnormal result is at most 1.5 ulp.
 TESS_API tess_array *tess_atan2(tess_array *x, tess_array *y);
+
+// Returns the hyperbolic sine.
 TESS_API tess_array *tess_sinh(tess_array *x);
+
+// Returns the hyperbolic cosine.
 TESS_API tess_array *tess_cosh(tess_array *x);
+
+// Returns the hyperbolic tangent.
 TESS_API tess_array *tess_tanh(tess_array *x);
+
+// Returns the inverse hyperbolic sine.
 TESS_API tess_array *tess_asinh(tess_array *x);
+
+// Returns the inverse hyperbolic cosine.
 TESS_API tess_array *tess_acosh(tess_array *x);
+
+// Returns the inverse hyperbolic tangent.
 TESS_API tess_array *tess_atanh(tess_array *x);
 
-// The magnitude of `x` with the sign of `y`, and the number next to `x` on the way to `y`. Floats
-// keep their dtype; every other dtype is taken as float64.
+// Returns the magnitude of `x` with the sign of `y`. Integers and bool are converted to float64.
 TESS_API tess_array *tess_copysign(tess_array *x, tess_array *y);
+
+// Returns the next representable number after `x` in the direction of `y`. Integers and bool are
+// converted to float64.
 TESS_API tess_array *tess_nextafter(tess_array *x, tess_array *y);
 
-// x + y·i of real operands: complex64 if they meet in float32, complex128 otherwise. Of two scalars
-// it is one.
-//
-// The operations here take complex arrays where that has a meaning: arithmetic, tess_equal(),
-// tess_not_equal(), tess_where(), logic, and the mathematical functions of one operand but
-// tess_cbrt() and tess_i0(). Values next to a cut are those of the C standard. An error is small
-// against the size of the result, not of each part. A real operand multiplies or divides both
-// parts.
+// Returns x + y·i for real operands. The result is complex64 if the operands are promoted to
+// float32, and complex128 otherwise. If both operands are scalars, so is the result.
 TESS_API tess_array *tess_complex(tess_array *x, tess_array *y);
 
-// The real and the imaginary part, the conjugate and the angle of a number, from −π to π. Of real
-// numbers the imaginary part is 0, the conjugate `x` itself (bool is taken as int8), and the angle
-// 0, π for numbers with a minus sign, or NaN (in float64, but float32 stays float32).
+// Returns the real part.
 TESS_API tess_array *tess_real(tess_array *x);
+
+// Returns the imaginary part, which is 0 for real numbers.
 TESS_API tess_array *tess_imag(tess_array *x);
+
+// Returns the complex conjugate. Real numbers are unchanged, except that bool is converted to int8.
 TESS_API tess_array *tess_conj(tess_array *x);
+
+// Returns the phase angle, from −π to π. For a real number, it is 0, π if the sign bit is set, or
+// NaN for NaN. Real dtypes give float64, except that float32 is preserved.
 TESS_API tess_array *tess_angle(tess_array *x);
 
-// Questions about floats, answered in bool: the sign, which zeros have too, and NaN where it was
-// read (one that was computed may have any). Integers are always finite.
+// Returns true where the sign bit is set, including for −0. A NaN that was read from an input keeps
+// its sign, but a computed NaN may have either sign.
 TESS_API tess_array *tess_signbit(tess_array *x);
+
+// Returns true where `x` is neither infinite nor NaN. Integers are always finite.
 TESS_API tess_array *tess_isfinite(tess_array *x);
+
+// Returns true where `x` is infinite.
 TESS_API tess_array *tess_isinf(tess_array *x);
+
+// Returns true where `x` is NaN.
 TESS_API tess_array *tess_isnan(tess_array *x);
 
-// Logic, in bool: what is not 0 is true.
+// Returns true where both `x` and `y` are nonzero.
 TESS_API tess_array *tess_logical_and(tess_array *x, tess_array *y);
+
+// Returns true where `x` or `y` is nonzero.
 TESS_API tess_array *tess_logical_or(tess_array *x, tess_array *y);
+
+// Returns true where exactly one of `x` and `y` is nonzero.
 TESS_API tess_array *tess_logical_xor(tess_array *x, tess_array *y);
+
+// Returns true where `x` is zero.
 TESS_API tess_array *tess_logical_not(tess_array *x);
 
-// Logic of each bit of integers, or of bool. Not defined for floats.
+// Returns the bitwise AND of integers or bool. Not defined for floats.
 TESS_API tess_array *tess_bitwise_and(tess_array *x, tess_array *y);
+
+// Returns the bitwise OR of integers or bool. Not defined for floats.
 TESS_API tess_array *tess_bitwise_or(tess_array *x, tess_array *y);
+
+// Returns the bitwise exclusive OR of integers or bool. Not defined for floats.
 TESS_API tess_array *tess_bitwise_xor(tess_array *x, tess_array *y);
+
+// Returns the bitwise NOT of integers, or the logical NOT of bool. Not defined for floats.
 TESS_API tess_array *tess_bitwise_invert(tess_array *x);
 
-// The bits of `x` moved by `y` places; bool is taken as int8. To the right the sign is drawn in. If
-// `y` is negative, or there are not so many bits, all are shifted out: what is left is 0, or −1 of
-// a negative number moved to the right. Not defined for floats.
+// Shifts `x` left by `y` bits. The result is 0 if `y` is negative or at least the width of the
+// dtype. bool is converted to int8. Not defined for floats.
 TESS_API tess_array *tess_bitwise_left_shift(tess_array *x, tess_array *y);
+
+// Shifts `x` right by `y` bits, with sign extension. If `y` is negative or at least the width of
+// the dtype, the result is 0, or −1 for a negative `x`. bool is converted to int8. Not defined for
+// floats.
 TESS_API tess_array *tess_bitwise_right_shift(tess_array *x, tess_array *y);
 
-// Comparisons, of dtype bool. NaN equals nothing, not even itself, and is in no order.
+// Returns true where `x` equals `y`.
 TESS_API tess_array *tess_equal(tess_array *x, tess_array *y);
+
+// Returns true where `x` does not equal `y`.
 TESS_API tess_array *tess_not_equal(tess_array *x, tess_array *y);
+
+// Returns true where `x` is less than `y`.
 TESS_API tess_array *tess_less(tess_array *x, tess_array *y);
+
+// Returns true where `x` is less than or equal to `y`.
 TESS_API tess_array *tess_less_equal(tess_array *x, tess_array *y);
+
+// Returns true where `x` is greater than `y`.
 TESS_API tess_array *tess_greater(tess_array *x, tess_array *y);
+
+// Returns true where `x` is greater than or equal to `y`.
 TESS_API tess_array *tess_greater_equal(tess_array *x, tess_array *y);
 
-// The element of `x` where `condition` is not zero, otherwise that of `y`.
+// Returns `x` where `condition` is nonzero, and `y` elsewhere.
 TESS_API tess_array *tess_where(tess_array *condition, tess_array *x, tess_array *y);
 
-// `x` in another dtype. Floats round to nearest even; a float becomes an integer by cutting its
-// fraction off, and NaN and values out of range become the nearest integer of the type (NaN: 0); an
-// integer that does not fit a smaller type keeps its low bits; bool is "not zero". A complex array
-// becomes no real one but of bool: take tess_real().
+// Returns `x` converted to `dtype`.
+//
+// - Conversion to a float rounds to nearest, with ties to even.
+// - Conversion from a float to an integer truncates. Values out of range saturate, and NaN
+//   becomes 0.
+// - Conversion to a narrower integer keeps the low bits.
+// - Conversion to bool gives true for nonzero values.
+// - A complex array cannot be converted to a real dtype other than bool. Use tess_real().
 TESS_API tess_array *tess_cast(tess_array *x, tess_dtype dtype);
 
 TESS_END

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The marks that public declarations carry.
+// Attributes and helper macros for the public declarations.
 
 #ifndef TESSERA_EXPORT_H
 #define TESSERA_EXPORT_H
@@ -23,13 +23,13 @@
 #define TESS_END
 #endif
 
-// The place of a call in the program's source, as "file:line".
+// TESS_HERE is the source location of a call, as "file:line".
 #define TESS_TEXT_OF(x) #x
 #define TESS_TEXT(x) TESS_TEXT_OF(x)
 #define TESS_HERE (__FILE__ ":" TESS_TEXT(__LINE__))
 
-// The ninth argument: after those of a call and one name for each number that there may be, it is
-// the name for the number that there are.
+// Expands to its ninth argument. Pass the arguments of a call followed by one name per possible
+// argument count to select the name for the actual count.
 #define TESS_NINTH(a, b, c, d, e, f, g, h, ninth, ...) ninth
 
 #endif

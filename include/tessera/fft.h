@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Discrete Fourier transforms of any length, as NumPy's, along chunked axes too.
+// Discrete Fourier transforms.
 //
-// An axis is first cut or filled up with zeros to `length`, the number of samples. float32 and
-// complex64 keep their precision, floats of 16 bits get it, and all others are transformed in
-// float64. Results have the same bits on every processor. docs/fourier.md tells how they are cut.
+// The transforms follow NumPy's conventions, accept any length, and work along chunked axes. The
+// axis is first truncated or zero-padded to `length`, the number of samples. float32 and complex64
+// are transformed in single precision, as are 16-bit floats, and all other dtypes in double
+// precision. Results are bitwise identical on every processor. docs/fourier.md describes how they
+// are chunked.
 //
-// All fail with TESS_EAXIS for an axis that is not there, TESS_EINVAL for a length below 1 or a
-// number that is no norm, TESS_EDTYPE for complex numbers where real ones are meant.
+// All functions fail with TESS_EAXIS for an axis out of range, TESS_EINVAL for a length less than 1
+// or an invalid `norm`, and TESS_EDTYPE for complex input where real input is required.
 
 #ifndef TESSERA_FFT_H
 #define TESSERA_FFT_H
@@ -15,51 +17,68 @@
 #include "tessera/array.h"
 #include "tessera/shape.h"
 
-// The length that the axis has; of half a spectrum of m elements, 2·(m − 1).
+// Selects the default length: the size of the axis, or 2·(m − 1) if the input is a half spectrum of
+// m elements.
 #define TESS_FFT_OWN_LENGTH ((int64_t)-1)
 
-// Which of a transform and its inverse is divided by the length.
+// The normalization of a transform and its inverse.
 typedef enum tess_fft_norm {
-    TESS_FFT_BACKWARD, // the inverse, as usual
-    TESS_FFT_ORTHO,    // both by its root
-    TESS_FFT_FORWARD,
+    TESS_FFT_BACKWARD, // divide the inverse by the length (the usual convention)
+    TESS_FFT_ORTHO,    // divide both by the square root of the length
+    TESS_FFT_FORWARD,  // divide the forward transform by the length
 } tess_fft_norm;
 
 TESS_BEGIN
 
-// The transform along one axis, and its inverse.
+// Returns the discrete Fourier transform along `axis`.
 TESS_API tess_array *tess_fft(tess_array *x, int64_t length, int axis, tess_fft_norm norm);
+
+// Returns the inverse of tess_fft().
 TESS_API tess_array *tess_ifft(tess_array *x, int64_t length, int axis, tess_fft_norm norm);
 
-// The first length/2 + 1 elements of the transform of real numbers, and these numbers again.
+// Returns the first length/2 + 1 elements of the transform of real input.
 TESS_API tess_array *tess_rfft(tess_array *x, int64_t length, int axis, tess_fft_norm norm);
+
+// Returns the inverse of tess_rfft(), which is real.
 TESS_API tess_array *tess_irfft(tess_array *x, int64_t length, int axis, tess_fft_norm norm);
 
-// The transform, which is real, of samples whose first half is `x` and whose second half mirrors
-// it; and its inverse.
+// Returns the transform of a Hermitian-symmetric signal whose first half is `x`. The result is
+// real.
 TESS_API tess_array *tess_hfft(tess_array *x, int64_t length, int axis, tess_fft_norm norm);
+
+// Returns the inverse of tess_hfft().
 TESS_API tess_array *tess_ihfft(tess_array *x, int64_t length, int axis, tess_fft_norm norm);
 
-// Transforms along several axes, with a length for each, or TESS_SCALAR_SHAPE for their own. Of
-// real numbers the axis that is named last is the halved one.
+// Returns the transform along several axes. `lengths` has one entry per axis, or is
+// TESS_SCALAR_SHAPE for the default lengths.
 TESS_API tess_array *tess_fftn(tess_array *x, tess_shape lengths, tess_order axes,
                                tess_fft_norm norm);
+
+// Returns the inverse of tess_fftn().
 TESS_API tess_array *tess_ifftn(tess_array *x, tess_shape lengths, tess_order axes,
                                 tess_fft_norm norm);
+
+// Returns the transform of real input along several axes, like tess_fftn(). The last axis in `axes`
+// is halved, as in tess_rfft().
 TESS_API tess_array *tess_rfftn(tess_array *x, tess_shape lengths, tess_order axes,
                                 tess_fft_norm norm);
+
+// Returns the inverse of tess_rfftn(), which is real.
 TESS_API tess_array *tess_irfftn(tess_array *x, tess_shape lengths, tess_order axes,
                                  tess_fft_norm norm);
 
-// The frequency of each element of tess_fft() and of tess_rfft() of samples `spacing` apart;
-// float64.
+// Returns the frequency of each element of tess_fft(), as float64, for samples `spacing` apart.
 TESS_API tess_array *tess_fftfreq(tess_session *session, int64_t length, double spacing,
                                   tess_chunks chunks);
+
+// Returns the frequency of each element of tess_rfft(), as float64, for samples `spacing` apart.
 TESS_API tess_array *tess_rfftfreq(tess_session *session, int64_t length, double spacing,
                                    tess_chunks chunks);
 
-// `x` with frequency 0 in the middle of each axis of a set, and at the beginning again.
+// Shifts the zero frequency to the centre of each axis in `axes`.
 TESS_API tess_array *tess_fftshift(tess_array *x, tess_axes axes);
+
+// Shifts the zero frequency back to the start of each axis in `axes`, undoing tess_fftshift().
 TESS_API tess_array *tess_ifftshift(tess_array *x, tess_axes axes);
 
 TESS_END

@@ -2,9 +2,10 @@
 //
 // Convolutions, gradients and interpolation.
 //
-// Convolutions are direct sums over all axes, in the dtype in which both operands meet; their bits
-// depend neither on chunks nor on the processor. They fail with TESS_ESHAPE unless both have as
-// many axes and the weights have elements, with TESS_EINVAL for a number that is no mode.
+// Convolutions are computed as direct sums over all axes, in the promoted dtype of the operands.
+// The results are bitwise identical for every chunking and processor. They fail with TESS_ESHAPE if
+// the operands have different numbers of axes or the weights are empty, and with TESS_EINVAL for an
+// invalid mode.
 
 #ifndef TESSERA_FILTER_H
 #define TESSERA_FILTER_H
@@ -12,38 +13,45 @@
 #include "tessera/array.h"
 #include "tessera/pad.h"
 
-// The elements that a convolution of n with m <= n has along an axis.
+// The size of a convolution along an axis on which the operands have n and m ≤ n elements.
 typedef enum tess_convolve_mode {
-    TESS_CONVOLVE_FULL,  // n + m − 1: wherever the two meet
-    TESS_CONVOLVE_SAME,  // the n in the middle
-    TESS_CONVOLVE_VALID, // n − m + 1: where one covers the other
+    TESS_CONVOLVE_FULL,  // n + m − 1: wherever the operands overlap
+    TESS_CONVOLVE_SAME,  // the central n elements
+    TESS_CONVOLVE_VALID, // n − m + 1: where one operand covers the other
 } tess_convolve_mode;
 
 TESS_BEGIN
 
-// Σ x[i − k]·y[k] and Σ x[i + k]·conj(y[k]), with zeros around the one that has more elements.
+// Returns the convolution Σ x[i − k]·y[k]. The larger operand is padded with zeros.
 TESS_API tess_array *tess_convolve(tess_array *x, tess_array *y, tess_convolve_mode mode);
+
+// Returns the cross-correlation Σ x[i + k]·conj(y[k]). The larger operand is padded with zeros.
 TESS_API tess_array *tess_correlate(tess_array *x, tess_array *y, tess_convolve_mode mode);
 
-// Σ x[i + k − m/2]·weights[k] in the shape and the chunks of `x`, where the weights have m elements
-// on an axis. Around `x` stands what tess_pad() puts there, or tess_pad_values() if `value` is not
-// NULL.
+// Returns Σ x[i + k − m/2]·weights[k], where m is the size of `weights` along each axis. The result
+// has the shape and chunks of `x`. Beyond its edges, `x` is extended as by tess_pad(), or as by
+// tess_pad_values() if `value` is not NULL.
 TESS_API tess_array *tess_filter(tess_array *x, tess_array *weights, tess_pad_mode mode,
                                  tess_array *value);
 
-// The derivative along `axis` by central differences, and at the ends by one-sided ones of order 1
-// or
-// 2. `spacing` is NULL for 1, one number, or the coordinate of each element. Integers are taken as
-// float64. Fails with TESS_EAXIS, TESS_EINVAL for another order, TESS_ESHAPE if the axis has no
-// more elements than that or the coordinates do not fit it.
+// Estimates the derivative along `axis` by central differences. The ends use one-sided differences
+// of order `edge_order`. `spacing` is a scalar, the coordinate of each element, or NULL for a
+// spacing of 1. Integers are converted to float64.
+//
+// Fails with TESS_EAXIS for an axis out of range, and with TESS_EINVAL unless `edge_order` is 1
+// or 2. Fails with TESS_ESHAPE if the axis has at most `edge_order` elements or the coordinates do
+// not match it.
 TESS_API tess_array *tess_gradient(tess_array *x, tess_array *spacing, int axis, int edge_order);
 
-// The function that runs straight between `values` at rising `places`, at each `x`; float64 or
-// complex128. Outside it is `left` and `right`, where NULL is the nearest value; or it repeats
-// after `period`, and then the places are in any order. Fails with TESS_ESHAPE unless places and
-// values are one axis of the same size, not 0; with TESS_EINVAL for a period of 0.
+// Interpolates linearly at the points `x`, given `values` at the increasing coordinates `places`.
+// The result is float64 or complex128. Below and above the range of `places`, it is `left` and
+// `right`; NULL selects the nearest value. Fails with TESS_ESHAPE unless `places` and `values` are
+// non-empty vectors of the same size.
 TESS_API tess_array *tess_interp(tess_array *x, tess_array *places, tess_array *values,
                                  tess_array *left, tess_array *right);
+
+// Interpolates like tess_interp() for a function that repeats with the given `period`. `places` may
+// be in any order. Also fails with TESS_EINVAL if `period` is 0.
 TESS_API tess_array *tess_interp_periodic(tess_array *x, tess_array *places, tess_array *values,
                                           double period);
 

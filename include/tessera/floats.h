@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Element-wise functions of floats and their parts.
+// Element-wise functions of floating-point numbers and their components.
 //
-// They are expressions of the operations in elementwise.h, and broadcast, fuse and fail as these
-// do. Unless they say otherwise, they take integers and bool as float64 and refuse complex numbers.
-// Of two results, both are the failed array if the call fails; a place for one must not be NULL.
+// These functions are built from the operations in elementwise.h, and broadcast, fuse and fail in
+// the same way. Unless stated otherwise, they convert integers and bool to float64 and reject
+// complex numbers.
+//
+// For a function with two outputs, pass NULL for one that you do not need. On failure, both outputs
+// are set to the failed array.
 
 #ifndef TESSERA_FLOATS_H
 #define TESSERA_FLOATS_H
@@ -15,63 +18,75 @@
 
 TESS_BEGIN
 
-// Degrees as radians, and radians as degrees.
+// Converts degrees to radians.
 TESS_API tess_array *tess_deg2rad(tess_array *x);
+
+// Converts radians to degrees.
 TESS_API tess_array *tess_rad2deg(tess_array *x);
 
-// The magnitude, as a float.
+// Returns the absolute value as a float.
 TESS_API tess_array *tess_fabs(tess_array *x);
 
-// The nearest whole number as a float, of both parts of a complex number; of two, the even one.
+// Rounds to the nearest integer, with ties to even, and returns a float. Both parts of a complex
+// number are rounded.
 TESS_API tess_array *tess_rint(tess_array *x);
 
-// `x`, of any dtype, rounded to `decimals` places, or to tens, hundreds, … if that is negative. The
-// dtype stays. As in NumPy it is scaled, rounded and scaled back, but what would overflow stays.
+// Rounds `x` to `decimals` decimal places, or to tens, hundreds and so on if `decimals` is
+// negative. Accepts any dtype and preserves it. As in NumPy, each value is scaled, rounded and
+// scaled back, but a value that would overflow is left unchanged.
 TESS_API tess_array *tess_around(tess_array *x, int decimals);
 
-// `x` raised to `y` in float64, or in complex128.
+// Returns `x` raised to the power `y`, computed in float64 or complex128.
 TESS_API tess_array *tess_float_power(tess_array *x, tess_array *y);
 
-// The step to the next number away from 0; NaN for infinities.
+// Returns the step to the next representable number away from zero, which is negative for a
+// negative `x`. Returns NaN for infinities.
 TESS_API tess_array *tess_spacing(tess_array *x);
 
-// The next three have two results. Pass NULL for one that you do not need.
-
-// tess_floor_divide() and tess_remainder(), in their dtype.
+// Computes both tess_floor_divide() and tess_remainder(), with the dtype of those functions.
 TESS_API tess_status tess_divmod(tess_array *x, tess_array *y, tess_array **quotient,
                                  tess_array **rest);
 
-// The fraction and the whole part, both with the sign of `x`.
+// Splits `x` into its fractional and integral parts, both with the sign of `x`.
 TESS_API tess_status tess_modf(tess_array *x, tess_array **fraction, tess_array **whole);
 
-// x = mantissa·2^exponent, with ½ ≤ |mantissa| < 1 and an int32. Zeros, infinities and NaN are
-// their own mantissa, with the exponent 0.
+// Decomposes `x` into mantissa·2^exponent, with ½ ≤ |mantissa| < 1 and an int32 exponent. For
+// zeros, infinities and NaN, the mantissa is `x` and the exponent is 0.
 TESS_API tess_status tess_frexp(tess_array *x, tess_array **mantissa, tess_array **exponent);
 
-// x·2^exponent, rounded once. Fails with TESS_EDTYPE unless `exponent` has integers or bool.
+// Returns x·2^exponent, rounded once. Fails with TESS_EDTYPE unless `exponent` has an integer or
+// bool dtype.
 TESS_API tess_array *tess_ldexp(tess_array *x, tess_array *exponent);
 
-// The number of bits that are set in the magnitude of an integer, as uint8. Not defined for floats.
+// Returns the number of set bits in the absolute value of an integer, as uint8. Not defined for
+// floats.
 TESS_API tess_array *tess_bitwise_count(tess_array *x);
 
-// Whether `x` is infinite and above 0, and infinite and below.
+// Returns true where `x` is positive infinity.
 TESS_API tess_array *tess_isposinf(tess_array *x);
+
+// Returns true where `x` is negative infinity.
 TESS_API tess_array *tess_isneginf(tess_array *x);
 
-// Whether the imaginary part is 0, and whether it is not, of any dtype.
+// Returns true where the imaginary part is zero. Accepts any dtype.
 TESS_API tess_array *tess_isreal(tess_array *x);
+
+// Returns true where the imaginary part is nonzero. Accepts any dtype.
 TESS_API tess_array *tess_iscomplex(tess_array *x);
 
-// `x`, of any dtype, with other numbers for NaN and the infinities, in each part of a complex
-// number. NULL stands for 0, the largest and the smallest number of the dtype, which stays.
+// Replaces NaN, positive infinity and negative infinity with the given values, separately in each
+// part of a complex number. NULL selects 0, the largest finite number and the most negative finite
+// number, respectively. Accepts any dtype and preserves it.
 TESS_API tess_array *tess_nan_to_num(tess_array *x, tess_array *for_nan, tess_array *for_posinf,
                                      tess_array *for_neginf);
 
-// Whether |x − y| ≤ absolute + relative·|y|, of any dtypes: for each element, and for all. An
-// infinity is close to itself alone, NaN with `equal_nan` too. NumPy's tolerances are 1e-5 and
-// 1e-8.
+// Returns true where |x − y| ≤ absolute + relative·|y|. Accepts any dtypes. An infinity is close
+// only to itself. NaN is close to NaN only if `equal_nan` is true. NumPy's defaults are 1e-5 for
+// `relative` and 1e-8 for `absolute`.
 TESS_API tess_array *tess_isclose(tess_array *x, tess_array *y, double relative, double absolute,
                                   bool equal_nan);
+
+// Returns a single bool that is true if tess_isclose() holds for all elements.
 TESS_API tess_array *tess_allclose(tess_array *x, tess_array *y, double relative, double absolute,
                                    bool equal_nan);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays of one value, which is a number of any type of C.
+// Constant arrays whose value may have any C numeric type.
 
 #ifndef TESSERA_FULL_H
 #define TESSERA_FULL_H
@@ -10,8 +10,8 @@
 
 TESS_BEGIN
 
-// What tess_full() calls. A value of an integer type that `dtype` holds is exact; else it is as the
-// plain function, which knows whole numbers up to 2^53 exactly.
+// Implements the tess_full() macro. A value of an integer type is exact if `dtype` can represent
+// it. Otherwise it behaves like the plain function, which is exact for integers up to 2^53.
 TESS_API tess_array *tess_full_of(tess_session *session, tess_shape shape, tess_chunks chunks,
                                   tess_dtype dtype, tess_number value);
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shapes and chunks: small values that are passed by copy.
+// Shapes and chunk specifications.
+//
+// Both are small structs that are passed by value.
 
 #ifndef TESSERA_GEOMETRY_H
 #define TESSERA_GEOMETRY_H
@@ -12,19 +14,30 @@
 #include "tessera/export.h"
 #include "tessera/status.h"
 
-// The sizes of the axes of an array. `ndim` 0 is a single element.
+// The size of each axis of an array. If `ndim` is 0, the array has a single element. Write a shape
+// as TESS_SHAPE(2, 3), or as TESS_SCALAR_SHAPE for no axes.
 typedef struct tess_shape {
     int ndim;
     int64_t size[TESS_NDIM_MAX];
 } tess_shape;
 
-// Where an array is cut. On each axis either every chunk but the last has `step` elements, or,
-// where `list` is not NULL, chunk i has list[i] elements and the `list_count` of them add up to the
-// axis. A step may be larger than the axis. TESS_WHOLE_AXIS is one chunk; TESS_AUTO_CHUNK lets the
-// library choose: chunks of about 16 MiB, as long on each axis, or with long spans of what lies in
-// memory or in a file. Lists are copied by the call that takes the chunks.
+// The chunking of an array.
 //
-// `ndim` TESS_EVERY_AXIS applies step[0] to all axes.
+// If `list[i]` is NULL, every chunk along axis i except the last has `step[i]` elements. A step may
+// be larger than the axis. Otherwise `list[i]` holds `list_count[i]` chunk sizes, which must add up
+// to the size of the axis. The function that receives the chunks copies the lists.
+//
+// The step TESS_WHOLE_AXIS gives one chunk along the axis. TESS_AUTO_CHUNK lets the library choose
+// chunks of about 16 MiB, which either have the same length on every axis or follow the contiguous
+// layout of data in memory or in a file. If `ndim` is TESS_EVERY_AXIS, `step[0]` applies to all
+// axes.
+//
+// These macros create common chunkings:
+//
+// - TESS_CHUNKS(1, TESS_WHOLE_AXIS) gives one step per axis.
+// - TESS_CHUNKS_EACH(n) uses the step n on every axis.
+// - TESS_CHUNKS_AUTO lets the library choose every step.
+// - TESS_CHUNKS_NONE makes the whole array one chunk.
 typedef struct tess_chunks {
     int ndim;
     int64_t step[TESS_NDIM_MAX];
@@ -36,9 +49,7 @@ typedef struct tess_chunks {
 #define TESS_AUTO_CHUNK ((int64_t)0)
 #define TESS_EVERY_AXIS (-1)
 
-// TESS_SHAPE(2, 3), TESS_CHUNKS(1, TESS_WHOLE_AXIS); TESS_SCALAR_SHAPE is the shape of one element,
-// TESS_CHUNKS_EACH(n) cuts every axis at n, TESS_CHUNKS_AUTO leaves every axis to the library and
-// TESS_CHUNKS_NONE is one chunk for the whole array.
+// Constructors for shapes and chunks. See tess_shape and tess_chunks.
 #ifdef __cplusplus
 extern "C++" {
 template <class... Size>
@@ -76,23 +87,25 @@ tess_chunks_each_axis(Step... steps)
 
 TESS_BEGIN
 
-// `chunks` with axis `axis` cut into `count` chunks of the sizes in `sizes`, which must outlive the
-// call that takes the result. An axis out of range (they count from the first only), `sizes` NULL
-// or a negative count give chunks that every call refuses.
+// Returns `chunks` with `axis` divided into `count` chunks of the given `sizes`. `sizes` must stay
+// valid until the function that receives the result has returned. If `axis` is negative or out of
+// range, `sizes` is NULL or `count` is negative, the result is invalid and every function rejects
+// it.
 TESS_API tess_chunks tess_chunks_list(tess_chunks chunks, int axis, const int64_t *sizes,
                                       int64_t count);
 
-// Replaces each TESS_AUTO_CHUNK in `chunks` by a step, so that a chunk of an array of `shape` has
-// at most `limit_bytes`, as far as the other axes allow. Afterwards `chunks` has the axes of
-// `shape`, and step[i] is the size of the largest chunk on axis i, or 1 if the axis is empty.
+// Replaces each TESS_AUTO_CHUNK in `chunks` with a step, so that a chunk of an array of `shape`
+// takes at most `limit_bytes`, as far as the other axes allow. On return, `chunks` has as many axes
+// as `shape`, and `step[i]` is the size of the largest chunk along axis i, or 1 if that axis is
+// empty.
 //
-// With a limit of 0 the choice is that of tess_zeros(): 16 MiB, in multiples of 16 elements if
-// several axes are divided. With any other limit the steps are not rounded, as in Dask. `previous`
-// is NULL, or the size of an existing chunk on each axis: steps then keep its proportions, and are
-// multiples of it where they are larger.
+// A limit of 0 makes the same choice as tess_zeros(): 16 MiB, in multiples of 16 elements if
+// several axes are divided. With any other limit, the steps are not rounded, as in Dask. `previous`
+// is NULL or the shape of an existing chunk. The steps then keep its proportions, and are multiples
+// of it where they are larger.
 //
-// Fails with TESS_EINVAL for NULL chunks, elements of no bytes or a negative limit, and otherwise
-// as tess_zeros() does for the shape and the chunks, which then stay as they are.
+// Fails with TESS_EINVAL if `chunks` is NULL, `element_bytes` is 0 or the limit is negative, and as
+// tess_zeros() does for an invalid shape or chunks. On failure, `chunks` is unchanged.
 TESS_API tess_status tess_chunks_choose(tess_chunks *chunks, tess_shape shape, size_t element_bytes,
                                         int64_t limit_bytes, const int64_t *previous);
 

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counting elements by bins.
+// Histograms and binning.
 //
-// Counts are int64. With `weights`, which may be NULL and else have the shape of what is counted,
-// they are sums of these, in the dtype of tess_sum(). Edges have one axis; bin i is from edge i to
-// below edge i + 1, the last one with its end. What is in no bin is left out, as NaN is.
+// Counts are int64. `weights` may be NULL; otherwise it has the shape of the input, and each bin
+// holds the sum of its weights, in the dtype of tess_sum(). Edges are a vector. Bin i includes edge
+// i and excludes edge i + 1, except that the last bin includes both of its edges. NaN and values
+// outside all bins are ignored.
 //
-// They fail with TESS_ESHAPE for shapes that do not fit, TESS_EDTYPE for complex elements or edges.
-// Edges that are out of order or NaN fail the compute with TESS_EINVAL.
+// These functions fail with TESS_ESHAPE for mismatched shapes, and with TESS_EDTYPE for complex
+// elements or edges. Edges that are unsorted or NaN fail the computation with TESS_EINVAL.
 
 #ifndef TESSERA_HISTOGRAM_H
 #define TESSERA_HISTOGRAM_H
@@ -16,51 +17,60 @@
 
 #include "tessera/array.h"
 
-// How wide bins are: NumPy's estimators.
+// A rule for estimating the bin width. The names follow NumPy.
 typedef enum tess_bin_rule {
-    TESS_BINS_AUTO,  // the narrower of Sturges' and the next, which counts as half of the last at
-                     // least
-    TESS_BINS_FD,    // Freedman and Diaconis: by the quartiles
-    TESS_BINS_DOANE, // by the skewness
-    TESS_BINS_SCOTT, // by the deviation
-    TESS_BINS_STONE, // by cross-validation; it sorts
-    TESS_BINS_RICE,  // this one and those after it: by the number of elements
-    TESS_BINS_STURGES,
-    TESS_BINS_SQRT,
+    // The smaller of the Sturges and Freedman-Diaconis widths, where the latter is raised to at
+    // least half the width of TESS_BINS_SQRT.
+    TESS_BINS_AUTO,
+    TESS_BINS_FD,      // Freedman-Diaconis: based on the interquartile range
+    TESS_BINS_DOANE,   // based on the skewness
+    TESS_BINS_SCOTT,   // based on the standard deviation
+    TESS_BINS_STONE,   // based on cross-validation; sorts the data
+    TESS_BINS_RICE,    // based on the cube root of the number of elements
+    TESS_BINS_STURGES, // based on the logarithm of the number of elements
+    TESS_BINS_SQRT,    // based on the square root of the number of elements
 } tess_bin_rule;
 
 TESS_BEGIN
 
-// The edges of `bins` equal bins from `low` to `high`, in the dtype of tess_mean(); ½ further out
-// if the two are equal. These have no axes; NULL is the smallest or the largest element, 0 or 1 of
-// nothing. Fails with TESS_EINVAL unless `bins` is positive; the compute does if the range runs
-// backwards or is not finite.
+// Returns the edges of `bins` equal bins from `low` to `high`, in the dtype of tess_mean(). If the
+// two are equal, the range is extended by ½ on each side. `low` and `high` have no axes. NULL
+// selects the minimum or maximum of `x`, or 0 and 1 if `x` is empty.
+//
+// Fails with TESS_EINVAL unless `bins` is positive. A reversed or non-finite range fails the
+// computation with the same status.
 TESS_API tess_array *tess_histogram_bin_edges(tess_array *x, int64_t bins, tess_array *low,
                                               tess_array *high);
 
-// How many bins a rule asks for in such a range: int64 without axes. If an end is given, the
-// elements in the range are counted now. Fails with TESS_EINVAL for a rule that is none.
+// Returns the number of bins that `rule` chooses for the range from `low` to `high`, as an int64
+// without axes. If either limit is given, the call immediately counts the elements in the range.
+// Fails with TESS_EINVAL for an invalid rule.
 TESS_API tess_array *tess_histogram_bin_count(tess_array *x, tess_bin_rule rule, tess_array *low,
                                               tess_array *high);
 
-// How many elements of `x` are in each bin. With `density` that is divided by the total and by the
-// width of the bin.
+// Returns the number of elements of `x` in each bin. If `density` is true, each count is divided by
+// the total and by the width of its bin.
 TESS_API tess_array *tess_histogram(tess_array *x, tess_array *edges, tess_array *weights,
                                     bool density);
 
-// The histogram of points with two coordinates, or with `count`, each in an array of the same
-// shape; it has an axis for each.
+// Returns the two-dimensional histogram of the points with the coordinates `x` and `y`, which must
+// have the same shape.
 TESS_API tess_array *tess_histogram2d(tess_array *x, tess_array *y, tess_array *x_edges,
                                       tess_array *y_edges, tess_array *weights, bool density);
+
+// Returns the histogram of points with `count` coordinates, given as arrays of the same shape. The
+// result has one axis per coordinate.
 TESS_API tess_array *tess_histogramdd(tess_array *const *coordinates, tess_array *const *edges,
                                       int count, tess_array *weights, bool density);
 
-// How often each of 0 … length − 1 is among the integers `x`. A negative `length` stands for one
-// more than the largest, which is computed now; a negative element fails with TESS_EINVAL then.
+// Counts the occurrences of each value from 0 to length − 1 in the integer array `x`. If `length`
+// is negative, the call immediately computes the largest element and uses that plus one; it then
+// fails with TESS_EINVAL if an element is negative.
 TESS_API tess_array *tess_bincount(tess_array *x, tess_array *weights, int64_t length);
 
-// How many of `edges`, which rise or fall, each element has passed; int64. An element on an edge is
-// with the larger numbers, or with `right` with the smaller ones.
+// Returns the bin index of each element as int64: the number of `edges` that it has passed. The
+// edges may be increasing or decreasing. An element equal to an edge belongs to the bin with the
+// larger values, or to the one with the smaller values if `right` is true.
 TESS_API tess_array *tess_digitize(tess_array *x, tess_array *edges, bool right);
 
 TESS_END

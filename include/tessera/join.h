@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays put together, and the same elements in another shape or order. Negative axes count from
-// the last. All fail with TESS_EAXIS for an axis that is not there, with TESS_ESHAPE for a result
-// of more than 16 axes, and with TESS_EOVERFLOW for one that is too large.
+// Joining, reshaping and rearranging arrays.
+//
+// Negative axes count from the last. All functions fail with TESS_EAXIS for an axis out of range,
+// TESS_ESHAPE if the result would have more than 16 axes, and TESS_EOVERFLOW if it would be too
+// large.
 
 #ifndef TESSERA_JOIN_H
 #define TESSERA_JOIN_H
@@ -11,46 +13,51 @@
 
 TESS_BEGIN
 
-// `count` arrays one behind the other along `axis`, in the dtype in which they meet. Their chunks
-// are handed on without a copy where they are cut as the largest array is on the other axes. Fails
-// with TESS_ESHAPE if those differ in size, with TESS_EINVAL if there is no array.
+// Concatenates `count` arrays along `axis`, in their promoted dtype. The chunks of an array are
+// reused without copying if they match those of the largest array on the other axes. Fails with
+// TESS_ESHAPE if the other axes differ in size, and with TESS_EINVAL if there are no arrays.
 TESS_API tess_array *tess_concatenate(tess_array *const *arrays, int64_t count, int axis);
 
-// Arrays of one shape along a new axis, which is `axis` of the result. Fails as tess_concatenate().
+// Stacks arrays of the same shape along a new axis, which becomes `axis` of the result. Fails as
+// tess_concatenate() does.
 TESS_API tess_array *tess_stack(tess_array *const *arrays, int64_t count, int axis);
 
-// An array of blocks, which lie in C order in a grid of the shape `layout` over the last axes: with
-// TESS_SHAPE(2, 2) it is NumPy's block([[a, b], [c, d]]). Fails as tess_concatenate().
+// Assembles an array from blocks. `arrays` lists the blocks in C order, and `layout` is the shape
+// of their grid over the last axes. With TESS_SHAPE(2, 2), this is NumPy's
+// `block([[a, b], [c, d]])`. Fails as tess_concatenate() does.
 TESS_API tess_array *tess_block(tess_array *const *arrays, tess_shape layout);
 
-// The elements of `x` in C order in another shape, of which one size may be −1 for what is left; or
-// in one axis. Chunks that are spans of elements in both shapes are handed on without a copy,
-// others are cut anew at about their size. Fails with TESS_ESHAPE if the numbers of elements
-// differ.
+// Returns the elements of `x` in C order with a new shape. One size may be −1, in which case it is
+// inferred. Chunks that are contiguous ranges of elements in both shapes are reused without
+// copying, and others are rechunked to about the same size. Fails with TESS_ESHAPE if the number of
+// elements differs.
 TESS_API tess_array *tess_reshape(tess_array *x, tess_shape shape);
+
+// Returns `x` flattened to one axis in C order. See tess_reshape().
 TESS_API tess_array *tess_ravel(tess_array *x);
 
-// The elements of `x` chunk by chunk as those of an array of `shape` that is cut by `chunks`, as
-// Dask's reshape_blockwise: nothing moves. Fails with TESS_ECHUNKS unless the chunks of both, in C
-// order, have the same numbers of elements.
+// Reshapes each chunk of `x` separately into the corresponding chunk of an array with the given
+// `shape` and `chunks`, like Dask's reshape_blockwise. No data is moved. Fails with TESS_ECHUNKS
+// unless corresponding chunks, in C order, have the same number of elements.
 TESS_API tess_array *tess_reshape_chunks(tess_array *x, tess_shape shape, tess_chunks chunks);
 
-// `x` shifted along `axis`; what leaves at one end comes in at the other.
+// Shifts `x` cyclically by `shift` elements along `axis`.
 TESS_API tess_array *tess_roll(tess_array *x, int64_t shift, int axis);
 
-// Each element `times` times along `axis`: a a b b. Fails with TESS_EINVAL for a negative number.
+// Repeats each element `times` times along `axis`, so that a b becomes a a b b. Fails with
+// TESS_EINVAL if `times` is negative.
 TESS_API tess_array *tess_repeat(tess_array *x, int64_t times, int axis);
 
-// All of `x` so many times along each axis, matched from the last: a b a b. Fails with TESS_EINVAL
-// for a negative number.
+// Repeats the whole array along each axis, so that a b becomes a b a b. `times` is aligned with the
+// last axes. Fails with TESS_EINVAL for a negative count.
 TESS_API tess_array *tess_tile(tess_array *x, tess_shape times);
 
-// The elements whose index on `other` is `offset` more than that on `axis`, along a last axis that
-// replaces the two. Only chunks on the diagonal are computed.
+// Returns the elements whose index along `other` is their index along `axis` plus `offset`. The two
+// axes are replaced by a new last axis. Only the chunks on the diagonal are computed.
 TESS_API tess_array *tess_diagonal(tess_array *x, int64_t offset, int axis, int other);
 
-// Of a matrix its diagonal `offset`; of one axis the square matrix of zeros that has it there.
-// Fails with TESS_ESHAPE for other arrays.
+// Returns diagonal `offset` of a matrix. Given a vector, returns a square matrix with the vector on
+// that diagonal and zeros elsewhere. Fails with TESS_ESHAPE for any other number of axes.
 TESS_API tess_array *tess_diag(tess_array *x, int64_t offset);
 
 TESS_END

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Linear algebra.
+// Matrix multiplication.
 
 #ifndef TESSERA_LINALG_H
 #define TESSERA_LINALG_H
@@ -9,29 +9,35 @@
 
 TESS_BEGIN
 
-// The matrix product of `x` and `y` over the last axis of `x` and the last but one of `y`, as
-// NumPy's matmul: leading axes are broadcast, and an operand of one axis is taken as a row (`x`) or
-// a column (`y`) whose extra axis is dropped from the result. float32 and float64 are multiplied by
-// OpenBLAS, integers (wrapping) and bool ("and", "or") by loops of our own. Where the inner axis
-// has several chunks, their products are added in chunk order: up to four chunks by one task, which
-// has to have them in memory together (256 MiB of them at most, unless two chunks are more). Where
-// `x` and `y` are cut differently there, the cut is that of `x`, or that of `y` if a task would
-// have to have more than 256 MiB otherwise.
+// Returns the matrix product of `x` and `y`, like NumPy's matmul. The sum runs over the last axis
+// of `x` and the second-to-last axis of `y`, and leading axes are broadcast. A vector is treated as
+// a row (`x`) or a column (`y`), and the added axis is dropped from the result. OpenBLAS multiplies
+// float32 and float64. Built-in loops multiply integers, which wrap around, and bool, which uses
+// AND and OR.
 //
-// OpenBLAS is loaded by the first product of floats and told to use one thread, unless
-// OPENBLAS_NUM_THREADS says otherwise. It needs 176 MiB of addresses, and 128 MiB more for each
-// further thread; under a limit of addresses (`ulimit -v`) threads take turns where these are not
-// left, and the compute fails with TESS_ENOMEM if not even the first are.
+// If the inner axis has several chunks, their products are added in chunk order. One task handles
+// up to four chunks and holds them in memory together, up to 256 MiB unless two chunks already
+// exceed that. If `x` and `y` are chunked differently along the inner axis, the chunks of `x` are
+// used, or those of `y` if a task would otherwise need more than 256 MiB.
 //
-// Integers and bool have the same bits on every processor. The bits of floats also depend on the
-// loops that OpenBLAS picks for a processor when it is loaded, and on its version: they are the
-// same for any number of threads and workers, any timing and any repetition on processors for which
-// it picks the same loops. Where those of a cluster differ, set OPENBLAS_CORETYPE to one type that
-// all of them can run, such as Haswell (AVX2), in the environment of every worker, and of programs
-// that compute by themselves. Under a limit of less than 256 MiB of addresses, and where OpenBLAS
-// is not installed, slower loops of our own make the products, whose bits are others again.
+// OpenBLAS is loaded by the first floating-point product. It is limited to one thread while Tessera
+// uses it, and the program's own setting is restored afterwards. If OPENBLAS_NUM_THREADS is set, it
+// determines the number of threads instead. The self-contained Python wheel has a private copy of
+// OpenBLAS, which always uses one thread.
 //
-// Fails with TESS_ESHAPE if the inner sizes differ, the leading axes do not broadcast, or an
+// OpenBLAS needs 176 MiB of address space, plus 128 MiB for each additional thread. If a limit on
+// address space (`ulimit -v`) leaves too little for all threads, they take turns. If it leaves too
+// little for one, the computation fails with TESS_ENOMEM.
+//
+// Integer and bool results are identical on every processor. Floating-point results also depend on
+// the version of OpenBLAS and on the kernels that it selects for the processor. With the same
+// kernels, they are bitwise reproducible for any number of threads and workers and any timing. On a
+// cluster with mixed processors, set OPENBLAS_CORETYPE to a type that all of them support, such as
+// Haswell (AVX2), for every worker and every program that computes locally. If OpenBLAS is not
+// installed or the address space is limited to less than 256 MiB, Tessera uses slower built-in
+// loops, which round differently.
+//
+// Fails with TESS_ESHAPE if the inner sizes differ, the leading axes cannot be broadcast or an
 // operand has no axes, and with TESS_EOVERFLOW if the result is too large.
 TESS_API tess_array *tess_matmul(tess_array *x, tess_array *y);
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays and other values between the programs of one cluster. docs/messages.md is the guide.
+// Exchanging arrays and other values between the programs of a cluster.
 //
-// Under a name, of 1 to 255 bytes, there is one *published* value, which all may look up, and apart
-// from it a queue of *messages*, each of which one receiver gets, in the order in which they came.
-// Both outlive the program that they are from. Nothing here works in an embedded session.
+// Each name, of 1 to 255 bytes, identifies one published value, which any program can look up, and
+// a separate queue of messages. Each message is delivered to one receiver, in order of arrival.
+// Both outlive the program that sent them. These functions do not work in an embedded session. See
+// docs/messages.md for a guide.
 
 #ifndef TESSERA_MESSAGE_H
 #define TESSERA_MESSAGE_H
@@ -13,36 +14,48 @@
 
 TESS_BEGIN
 
-// Computes `x`, and publishes it in the place of what had the name, or appends it to the queue.
-// They return when the scheduler has it; memory that `x` is made of is free for other use then.
-// Fail as tess_persist() and tess_publish_value() do.
+// Computes `x` and publishes it under `name`, replacing any previous value. Returns once the
+// scheduler has received it, after which any memory that `x` reads may be reused. Fails as
+// tess_persist() and tess_publish_value() do.
 TESS_NODISCARD TESS_API tess_status tess_publish(tess_array *x, const char *name);
+
+// Computes `x` and appends it to the queue `name`. Returns and fails as tess_publish() does.
 TESS_NODISCARD TESS_API tess_status tess_send(tess_array *x, const char *name);
 
-// The array that is published, or the next one of the queue, as soon as there is one. A failed
-// array with TESS_ETIMEOUT after `timeout_ms` (negative: never), and with TESS_EINVAL if what came
-// is no array. It stays as it is, whatever becomes of the name.
+// Waits for an array to be published under `name` and returns it. Later changes to the name do not
+// affect the result. Fails with TESS_ETIMEOUT after `timeout_ms` (negative means no limit), and
+// with TESS_EINVAL if the value is not an array.
 TESS_API tess_array *tess_lookup(tess_session *session, const char *name, int64_t timeout_ms);
+
+// Waits for the next message in the queue `name` and returns it as an array. Fails as tess_lookup()
+// does.
 TESS_API tess_array *tess_receive(tess_session *session, const char *name, int64_t timeout_ms);
 
-// The same for any value. To publish one of kind NONE takes the name away. Fail as a call does
-// that cannot be made, with TESS_ELIMIT if the scheduler's queue is full, with TESS_ECONNECT.
+// Publishes any value under `name`. Publishing a TESS_VALUE_NONE removes the name. Fails as
+// tess_call() does for an invalid call, with TESS_ELIMIT if the scheduler's queue is full, and with
+// TESS_ECONNECT if the scheduler is unreachable.
 TESS_NODISCARD TESS_API tess_status tess_publish_value(tess_session *session, const char *name,
                                                        tess_value value);
+
+// Appends any value to the queue `name`. Fails as tess_publish_value() does.
 TESS_NODISCARD TESS_API tess_status tess_send_value(tess_session *session, const char *name,
                                                     tess_value value);
 
-// Tickets whose result will be the value. To give one up without losing a message that is on its
-// way, cancel it and wait.
+// Returns a ticket whose result will be the value published under `name`.
 TESS_API tess_ticket *tess_lookup_value(tess_session *session, const char *name);
+
+// Returns a ticket whose result will be the next message in the queue `name`. To abandon the ticket
+// without losing a message in transit, cancel it and then wait for it.
 TESS_API tess_ticket *tess_receive_value(tess_session *session, const char *name);
 
-// Persists `x`, and makes `*value` stand for its chunks. Once that was given to a call, or as a
-// result, `x` may go: they stay for as long as a task, a result, a name or any session has them.
+// Persists `x` and sets `*value` to a reference to its chunks. Once the value has been passed to a
+// call or returned as a task result, `x` may be freed. The chunks remain as long as any task,
+// result, name or session refers to them.
 TESS_NODISCARD TESS_API tess_status tess_value_keep(tess_array *x, tess_value *value);
 
-// The array of a value of kind KEPT, whose chunks are read where they are, or a copy of one of kind
-// ARRAY. Fails with TESS_EINVAL for other kinds, and if the chunks are gone.
+// Returns the array that `value` represents. The chunks of a TESS_VALUE_KEPT are read in place, and
+// a TESS_VALUE_ARRAY is copied. Fails with TESS_EINVAL for other kinds, or if the chunks no longer
+// exist.
 TESS_API tess_array *tess_from_value(tess_session *session, const tess_value *value);
 
 TESS_END

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Axes that are moved, turned around, added and dropped. None of these functions copies: what reads
-// the result reads the right places of the operand. Negative axes count from the last. All fail
-// with TESS_EAXIS for an axis that is not there or is named twice.
+// Moving, reversing, adding and removing axes.
+//
+// These functions do not copy data: operations on the result read directly from the operand.
+// Negative axes count from the last. All functions fail with TESS_EAXIS for an axis that is out of
+// range or repeated.
 
 #ifndef TESSERA_MOVE_H
 #define TESSERA_MOVE_H
@@ -12,35 +14,42 @@
 
 TESS_BEGIN
 
-// Axis source[i] of `x` becomes axis places[i] of the result; the others stay in their order around
-// them. tess_moveaxis(x, TESS_ORDER(0), TESS_ORDER(-1)) puts the first axis last.
+// Moves axis `source[i]` of `x` to position `places[i]`. The other axes keep their order. For
+// example, `tess_moveaxis(x, TESS_ORDER(0), TESS_ORDER(-1))` moves the first axis to the end.
 TESS_API tess_array *tess_moveaxis(tess_array *x, tess_order source, tess_order places);
 
-// `x` with two of its axes exchanged.
+// Returns `x` with two axes exchanged.
 TESS_API tess_array *tess_swapaxes(tess_array *x, int axis, int other);
 
-// `x` with the elements along some axes in reverse: those of a set, the first one (up and down), or
-// the second one (left and right).
+// Reverses the order of the elements along each axis in `axes`.
 TESS_API tess_array *tess_flip(tess_array *x, tess_axes axes);
+
+// Reverses the order of the elements along the first axis (up and down).
 TESS_API tess_array *tess_flipud(tess_array *x);
+
+// Reverses the order of the elements along the second axis (left and right).
 TESS_API tess_array *tess_fliplr(tess_array *x);
 
-// `x` turned `times` times by 90 degrees in the plane of two axes, from `axis` towards `other`. A
-// negative number turns it back.
+// Rotates `x` by `times` × 90 degrees in the plane of two axes, from `axis` towards `other`. A
+// negative count rotates in the opposite direction.
 TESS_API tess_array *tess_rot90(tess_array *x, int64_t times, int axis, int other);
 
-// `x` without axes of one element: those of a set, or with TESS_AXES_ALL as many as there are.
-// Fails with TESS_ESHAPE if an axis of the set has another size.
+// Removes the given axes of size 1, or all axes of size 1 if `axes` is TESS_AXES_ALL. Fails with
+// TESS_ESHAPE if a given axis has a different size.
 TESS_API tess_array *tess_squeeze(tess_array *x, tess_axes axes);
 
-// `x` with new axes of one element, which are those of the set in the result. Fails with
-// TESS_ESHAPE for a result of more than 16 axes.
+// Inserts axes of size 1. `axes` gives their positions in the result. Fails with TESS_ESHAPE if the
+// result would have more than 16 axes.
 TESS_API tess_array *tess_expand_dims(tess_array *x, tess_axes axes);
 
-// `x` with one, two or three axes at least. New ones go before those that it has; a third one goes
-// behind them.
+// Returns `x` with at least one axis.
 TESS_API tess_array *tess_atleast_1d(tess_array *x);
+
+// Returns `x` with at least two axes, adding leading axes of size 1 as needed.
 TESS_API tess_array *tess_atleast_2d(tess_array *x);
+
+// Returns `x` with at least three axes. It is first extended as by tess_atleast_2d(), and a third
+// axis of size 1 is then appended if needed.
 TESS_API tess_array *tess_atleast_3d(tess_array *x);
 
 TESS_END

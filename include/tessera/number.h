@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A number of any type of C, as a macro passes it on: what is a whole number there stays one.
+// A number of any C type, which macros use to pass integers without rounding them to double.
 
 #ifndef TESSERA_NUMBER_H
 #define TESSERA_NUMBER_H
@@ -11,13 +11,15 @@
 
 enum { TESS_NUMBER_REAL, TESS_NUMBER_SIGNED, TESS_NUMBER_UNSIGNED };
 
-// `real` is set for TESS_NUMBER_REAL; else `whole` has the 64 bits of an int64_t or uint64_t.
+// A tagged number. If `kind` is TESS_NUMBER_REAL, the value is in `real`. Otherwise `whole` holds
+// the bits of an int64_t or a uint64_t.
 typedef struct tess_number {
     int kind;
     uint64_t whole;
     double real;
 } tess_number;
 
+// Wraps a floating-point number.
 static inline tess_number
 tess_number_real(double x)
 {
@@ -25,6 +27,7 @@ tess_number_real(double x)
     return number;
 }
 
+// Wraps a signed integer.
 static inline tess_number
 tess_number_signed(long long x)
 {
@@ -32,6 +35,7 @@ tess_number_signed(long long x)
     return number;
 }
 
+// Wraps an unsigned integer.
 static inline tess_number
 tess_number_unsigned(unsigned long long x)
 {
@@ -39,7 +43,7 @@ tess_number_unsigned(unsigned long long x)
     return number;
 }
 
-// TESS_NUMBER(x) of a variable or a constant of any type of numbers.
+// TESS_NUMBER(x) converts a variable or a constant of any numeric type to a tess_number.
 #if defined(__cplusplus)
 extern "C++" {
 #define TESS_NUMBER_OF(type, kind)                                                                 \
@@ -63,8 +67,7 @@ tess_number_of(long double x)
 }
 #define TESS_NUMBER(x) (tess_number_of(x))
 #else
-// The sign makes an int of what is smaller. Floats of every other kind are converted, as a
-// parameter of type double would.
+// The unary plus promotes narrow integers to int. All floating-point types are converted to double.
 // clang-format off
 #define TESS_NUMBER(x)                                                                             \
     (_Generic(+(x), int: tess_number_signed, long: tess_number_signed,                             \

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays whose elements depend on where they are: indices, and the triangles of matrices.
+// Index grids and triangular matrices.
 
 #ifndef TESSERA_PLACES_H
 #define TESSERA_PLACES_H
@@ -9,20 +9,24 @@
 
 TESS_BEGIN
 
-// An array of `shape` that has the index on `axis` of each element: NumPy's indices(shape)[axis].
-// So a function of the place, as by NumPy's fromfunction(), is an expression of these arrays. Fails
-// as the sources do (create.h), and with TESS_EAXIS for an axis that is not there.
+// Returns an array of `shape` in which each element is its own index along `axis`, like NumPy's
+// `indices(shape)[axis]`. Combine such arrays to compute a function of position, as with NumPy's
+// fromfunction(). Fails as the functions in create.h do, and with TESS_EAXIS for an axis out of
+// range.
 TESS_API tess_array *tess_index_grid(tess_session *session, tess_shape shape, int axis,
                                      tess_chunks chunks, tess_dtype dtype);
 
-// A `rows` × `columns` matrix with ones on diagonal `diagonal` and below (0 is the main one,
-// positive above it), and zeros above.
+// Returns a `rows` × `columns` matrix with ones on and below the given diagonal, and zeros above
+// it. Diagonal 0 is the main diagonal, and positive ones are above it.
 TESS_API tess_array *tess_tri(tess_session *session, int64_t rows, int64_t columns,
                               int64_t diagonal, tess_chunks chunks, tess_dtype dtype);
 
-// The matrices along the last two axes of `x` with zeros above diagonal `diagonal`, and with zeros
-// below it. Fail with TESS_EAXIS if `x` has fewer axes.
+// Returns the matrices along the last two axes of `x` with the elements above `diagonal` set to
+// zero. Fails with TESS_EAXIS if `x` has fewer than two axes.
 TESS_API tess_array *tess_tril(tess_array *x, int64_t diagonal);
+
+// Returns the matrices along the last two axes of `x` with the elements below `diagonal` set to
+// zero. Fails with TESS_EAXIS if `x` has fewer than two axes.
 TESS_API tess_array *tess_triu(tess_array *x, int64_t diagonal);
 
 TESS_END

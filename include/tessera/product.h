@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sums of products, under NumPy's names, in the dtype in which the operands meet. Integers wrap
-// around, bool has "and" and "or"; bits of floats are as those of tess_matmul().
+// Tensor products and contractions, named as in NumPy.
 //
-// Chunks of results, and of what lies between, are cut until they have no more than those of the
-// operands, or 16 MiB. All fail with TESS_ESHAPE where sizes that are summed over differ, or there
-// would be more than 16 axes; with TESS_EAXIS for an axis that is not there or is named twice.
+// Results have the promoted dtype of the operands. Integers wrap around, and bool uses AND and OR.
+// Floating-point results are reproducible under the same conditions as those of tess_matmul(). The
+// chunks of final and intermediate results are split until they are no larger than the operands'
+// chunks or 16 MiB.
+//
+// All functions fail with TESS_ESHAPE if contracted axes differ in size or more than 16 axes would
+// be needed, and with TESS_EAXIS for an axis that is out of range or repeated.
 
 #ifndef TESSERA_PRODUCT_H
 #define TESSERA_PRODUCT_H
@@ -15,41 +18,49 @@
 
 TESS_BEGIN
 
-// By Einstein's convention: "ij,jk->ik" is the product of two matrices, "...ii->...i" are
-// diagonals. Axes of one element are repeated. Of up to 64 operands those two are multiplied next
-// whose product leaves the fewest elements. Fails with TESS_EINVAL for subscripts that do not fit
-// the operands.
+// Evaluates an Einstein summation of up to 64 operands. For example, `ij,jk->ik` is a matrix
+// product, and `...ii->...i` extracts diagonals. Axes of size 1 are broadcast. Each step contracts
+// the pair of operands whose result has the fewest elements. Fails with TESS_EINVAL if the
+// subscripts do not match the operands.
 TESS_API tess_array *tess_einsum(const char *subscripts, tess_array *const *operands, int count);
 
-// The same in the caller's order. `path` has `path_count` numbers, two for each step: the places of
-// two operands in the list, which leave it, while their product joins it at the end. Steps beyond
-// the path are chosen as above.
+// Evaluates an Einstein summation like tess_einsum(), in a given contraction order. `path` has
+// `path_count` entries, two per step, which are positions in the current list of operands. Each
+// step removes those two operands and appends their product to the list. Any remaining steps are
+// chosen as in tess_einsum().
 TESS_API tess_array *tess_einsum_ordered(const char *subscripts, tess_array *const *operands,
                                          int count, const int *path, int path_count);
 
-// The sum over some axes of `x` and as many of `y`. The others stay, those of `x` first.
+// Contracts the axes `x_axes` of `x` with the axes `y_axes` of `y`. The result has the remaining
+// axes of `x`, followed by those of `y`.
 TESS_API tess_array *tess_tensordot(tess_array *x, tess_array *y, tess_order x_axes,
                                     tess_order y_axes);
 
-// The sum over the last axis of `x`, and of `y` the last but one or only one (dot) or the last
-// (inner). An operand without axes just multiplies.
+// Contracts the last axis of `x` with the second-to-last axis of `y`, or with its only axis. If an
+// operand has no axes, returns the element-wise product.
 TESS_API tess_array *tess_dot(tess_array *x, tess_array *y);
+
+// Contracts the last axis of `x` with the last axis of `y`. If an operand has no axes, returns the
+// element-wise product.
 TESS_API tess_array *tess_inner(tess_array *x, tess_array *y);
 
-// Σ conj(x)·y over all elements in C order, and along `axis` of each while the others are
-// broadcast.
+// Returns Σ conj(x)·y over all elements, paired in C order.
 TESS_API tess_array *tess_vdot(tess_array *x, tess_array *y);
+
+// Returns Σ conj(x)·y along `axis` of each operand. The other axes are broadcast.
 TESS_API tess_array *tess_vecdot(tess_array *x, tess_array *y, int axis);
 
-// Each element of `x` times each of `y`: as a matrix, and as `x` with a multiple of `y` in the
-// place of each element (Kronecker's product).
+// Returns the outer product: the matrix of each element of `x` times each element of `y`.
 TESS_API tess_array *tess_outer(tess_array *x, tess_array *y);
+
+// Returns the Kronecker product, in which each element of `x` is replaced by that element times
+// `y`.
 TESS_API tess_array *tess_kron(tess_array *x, tess_array *y);
 
-// The cross product of vectors of three elements along `axis`; the other axes are broadcast.
+// Returns the cross product of three-element vectors along `axis`. The other axes are broadcast.
 TESS_API tess_array *tess_cross(tess_array *x, tess_array *y, int axis);
 
-// tess_sum() of tess_diagonal().
+// Returns the sum of the diagonal that tess_diagonal() selects, computed as by tess_sum().
 TESS_API tess_array *tess_trace(tess_array *x, int64_t offset, int axis, int other);
 
 TESS_END

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where the time of a compute went, and what a cluster does just now. docs/watching.md has the
-// tools that show the same.
+// Profiles of computations, and the current status of a cluster.
+//
+// docs/watching.md describes the tools that display the same information.
 
 #ifndef TESSERA_PROFILE_H
 #define TESSERA_PROFILE_H
@@ -10,35 +11,41 @@
 
 #include "tessera/session.h"
 
-// One operation after fusion, as tess_explain() lists them. Times are sums over threads.
+// The profile of one operation after fusion, as listed by tess_explain(). Times are summed over all
+// threads.
 typedef struct tess_profile_row {
     const char *operation;
-    const char *site;    // "file:line"; may be ""
-    uint64_t tasks;      // that were run, repeats included
-    uint64_t kernel_ns;  // that they took, with the reading and writing of their files
-    uint64_t memory_ns;  // in which threads stood still, since the next task found no room,
-    uint64_t network_ns; // since its inputs were on their way from another process,
-    uint64_t disk_ns;    // or since chunks were spilled or read back
+    const char *site;    // source location as "file:line"; may be empty
+    uint64_t tasks;      // number of tasks run, including reruns
+    uint64_t kernel_ns;  // time spent in the tasks, including their file I/O
+    uint64_t memory_ns;  // time stalled because the next task did not fit in memory
+    uint64_t network_ns; // time stalled while inputs arrived from another process
+    uint64_t disk_ns;    // time stalled while chunks were spilled or read back
 } tess_profile_row;
 
+// The profile of a computation, with one row per operation.
 typedef struct tess_profile {
     const tess_profile_row *rows;
     int row_count;
-    int threads; // of all workers
+    int threads; // total over all workers
     uint64_t elapsed_ns;
-    uint64_t idle_ns; // the rest of threads × elapsed: they had no task, or ran other computes
+    uint64_t idle_ns; // rest of threads × elapsed: idle, or running other computations
 } tess_profile;
 
 TESS_BEGIN
 
-// The profile of the compute that tess_session_report() tells of, valid until the next one ends.
-// Fails with TESS_EINVAL before the first, and if the scheduler does not know it any more (it
-// remembers the last 256 of all sessions); with TESS_ECONNECT if that does not answer.
+// Retrieves the profile of the computation that tess_session_report() describes. The profile is
+// valid until the next computation ends.
+//
+// Fails with TESS_EINVAL before the first computation, or if the scheduler no longer has the
+// profile; it retains the last 256 across all sessions. Fails with TESS_ECONNECT if the scheduler
+// does not respond.
 TESS_NODISCARD TESS_API tess_status tess_session_profile(tess_session *session,
                                                          tess_profile *profile);
 
-// What `tessera status --json` prints of the session's cluster, valid until the next such call.
-// Fails with TESS_EINVAL in an embedded session, with TESS_ECONNECT if no scheduler answers.
+// Sets `*json` to the status of the session's cluster, as printed by `tessera status --json`. The
+// text is valid until the next call of this function. Fails with TESS_EINVAL in an embedded
+// session, and with TESS_ECONNECT if no scheduler responds.
 TESS_NODISCARD TESS_API tess_status tess_session_cluster(tess_session *session, const char **json);
 
 TESS_END

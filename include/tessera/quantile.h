@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Exact medians and quantiles over any axes, however these are cut. Axes are as in reduce.h.
+// Exact medians and quantiles over any axes, with any chunking.
 //
-// A method that takes one element gives the dtype of `x`, the others that of tess_mean(). The
-// result is NaN where there is a NaN, or no element; the functions with "nan" leave NaN out.
-// Between a number and an infinity lies that infinity. Complex numbers have a median, in the order
-// of tess_sort().
+// Axes are given as in reduce.h. Methods that select an element return the dtype of `x`, and the
+// others return the dtype of tess_mean(). The result is NaN if the input contains NaN or is empty.
+// The functions with "nan" in their names ignore NaN. Interpolating between a number and an
+// infinity gives that infinity. Complex numbers have a median, based on the order of tess_sort().
 //
-// They fail with TESS_EDTYPE for their other quantiles, TESS_EINVAL for a method that is none, and
-// TESS_ESHAPE where an integer is to be taken of no elements.
+// These functions fail with TESS_EDTYPE for other quantiles of complex numbers, TESS_EINVAL for an
+// invalid method, and TESS_ESHAPE if an integer would have to be selected from an empty input.
 
 #ifndef TESSERA_QUANTILE_H
 #define TESSERA_QUANTILE_H
 
 #include "tessera/array.h"
 
-// What a quantile between two elements is: NumPy's methods.
+// How to estimate a quantile that lies between two elements. The methods are those of NumPy.
 typedef enum tess_quantile_method {
     TESS_QUANTILE_LINEAR,
     TESS_QUANTILE_MIDPOINT,
@@ -25,7 +25,7 @@ typedef enum tess_quantile_method {
     TESS_QUANTILE_WEIBULL,
     TESS_QUANTILE_MEDIAN_UNBIASED,
     TESS_QUANTILE_NORMAL_UNBIASED,
-    TESS_QUANTILE_LOWER, // this one and those after it take one element
+    TESS_QUANTILE_LOWER, // this and the following methods select an element
     TESS_QUANTILE_HIGHER,
     TESS_QUANTILE_NEAREST,
     TESS_QUANTILE_INVERTED_CDF,
@@ -34,20 +34,26 @@ typedef enum tess_quantile_method {
 
 TESS_BEGIN
 
-// The middle element, or the mean of the two in the middle.
+// Returns the median: the middle element, or the mean of the two middle elements.
 TESS_API tess_array *tess_median(tess_array *x, tess_axes axes);
+
+// Returns the median, ignoring NaN.
 TESS_API tess_array *tess_nanmedian(tess_array *x, tess_axes axes);
 
-// The values below which the shares `q` of the elements lie; the axes of `q` come first in the
-// result. A share that is not from 0 to 1 fails the compute with TESS_EINVAL.
+// Returns the quantiles `q` of `x`. The axes of `q` come first in the result. A value of `q`
+// outside the range from 0 to 1 fails the computation with TESS_EINVAL.
 TESS_API tess_array *tess_quantile(tess_array *x, tess_array *q, tess_axes axes,
                                    tess_quantile_method method);
+
+// Returns quantiles like tess_quantile(), ignoring NaN.
 TESS_API tess_array *tess_nanquantile(tess_array *x, tess_array *q, tess_axes axes,
                                       tess_quantile_method method);
 
-// Quantiles of shares from 0 to 100.
+// Returns quantiles like tess_quantile(), with `q` in the range from 0 to 100.
 TESS_API tess_array *tess_percentile(tess_array *x, tess_array *q, tess_axes axes,
                                      tess_quantile_method method);
+
+// Returns percentiles like tess_percentile(), ignoring NaN.
 TESS_API tess_array *tess_nanpercentile(tess_array *x, tess_array *q, tess_axes axes,
                                         tess_quantile_method method);
 

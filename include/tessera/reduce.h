@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reductions: fold a set of axes into one value per remaining index.
+// Reductions over a set of axes.
 //
-// `axes` is a set such as TESS_AXIS(0) | TESS_AXIS(-1), or TESS_AXES_ALL. The folded axes are
-// dropped, or kept with size 1 if TESS_KEEPDIMS is in the set. The empty set folds each element by
-// itself.
+// `axes` is a set such as `TESS_AXIS(0) | TESS_AXIS(-1)`, or TESS_AXES_ALL. The reduced axes are
+// removed, or kept with size 1 if the set includes TESS_KEEPDIMS. The empty set reduces each
+// element by itself. A plain number is not a set of axes, and the compiler warns about it:
+// `tess_sum(x, 1)` reduces axis 0, and `tess_sum(x, 0)` reduces no axis.
 //
-// The order of the additions is fixed by the chunks alone: inside a chunk by index, over chunks by
-// a tree of fan-in 16 in chunk order. So a result has the same bits for any number of workers.
+// The order of operations depends only on the chunking. Elements within a chunk are combined by
+// index, and chunks are combined in order by a tree with a fan-in of 16. Results are therefore
+// bitwise identical for any number of workers.
 //
-// A plain number is no set of axes, and the compiler warns of it: tess_sum(x, 1) folds axis 0, and
-// tess_sum(x, 0) folds none.
+// Complex arrays support sums, products, means, variances, tess_any() and tess_all(). Their
+// variance is real, because it uses distances in the complex plane. Reductions that need an
+// ordering fail with TESS_EDTYPE.
 //
-// Complex arrays have sums, products, means, variances (of the distances in the plane, so they are
-// real), tess_any() and tess_all(), but no order: the others fail with TESS_EDTYPE.
-//
-// They fail with TESS_EAXIS for an axis that `x` has not, and TESS_EINVAL for a set with
-// TESS_AXIS() of a number that no array can have.
+// All functions fail with TESS_EAXIS for an axis that `x` does not have, and with TESS_EINVAL for a
+// TESS_AXIS() beyond the limit of 16 axes.
 
 #ifndef TESSERA_REDUCE_H
 #define TESSERA_REDUCE_H
@@ -25,36 +25,47 @@
 
 TESS_BEGIN
 
-// Sum and product. bool and signed integers fold in int64, unsigned in uint64 (both wrap around);
-// float32 and float64 accumulate in float64 and are rounded once. The sum of nothing is 0, the
-// product is 1.
+// Returns the sum, which is 0 for an empty input. bool and signed integers are accumulated in int64
+// and unsigned integers in uint64, and both wrap around. float32 and float64 are accumulated in
+// float64 and rounded once.
 TESS_API tess_array *tess_sum(tess_array *x, tess_axes axes);
+
+// Returns the product, which is 1 for an empty input. Dtypes are handled as in tess_sum().
 TESS_API tess_array *tess_prod(tess_array *x, tess_axes axes);
 
-// The arithmetic mean: the sum in float64 over the count, float32 for float32 and float64 for all
-// other dtypes. The mean of nothing is NaN.
+// Returns the arithmetic mean, accumulated in float64. The result is float32 for float32, and
+// float64 for float64, integers and bool. The mean of an empty input is NaN.
 TESS_API tess_array *tess_mean(tess_array *x, tess_axes axes);
 
-// Variance and standard deviation: the sum of squared distances from the mean over
-// count − `ddof`, dtype as for tess_mean(). Computed from merged centred moments (Chan, Golub,
-// LeVeque 1979), not from squares. NaN if the count is 0; as 0/0 and x/0 if it is not above `ddof`.
+// Returns the variance: the sum of squared deviations from the mean, divided by count − `ddof`, in
+// the dtype of tess_mean(). It is computed by merging central moments (Chan, Golub and LeVeque,
+// 1979), not from a sum of squares. The result is NaN for an empty input. If the count is at most
+// `ddof`, the divisor is zero, which gives NaN or infinity.
 TESS_API tess_array *tess_var(tess_array *x, tess_axes axes, double ddof);
+
+// Returns the standard deviation: the square root of tess_var().
 TESS_API tess_array *tess_std(tess_array *x, tess_axes axes, double ddof);
 
-// The smallest and largest element, in the dtype of `x`; NaN if there is a NaN. −0 and +0 are
-// equal, the one with the lower index is taken. Fail with TESS_ESHAPE if there is nothing to fold.
+// Returns the smallest element, in the dtype of `x`, or NaN if any element is NaN. −0 and +0
+// compare equal, and the one with the lower index is returned. Fails with TESS_ESHAPE if a reduced
+// axis is empty.
 TESS_API tess_array *tess_min(tess_array *x, tess_axes axes);
+
+// Returns the largest element, with the same rules as tess_min().
 TESS_API tess_array *tess_max(tess_array *x, tess_axes axes);
 
-// Whether some element, and whether every element is not zero; bool. NaN is not zero. Of nothing:
-// false and true.
+// Returns true if any element is nonzero. NaN counts as nonzero. An empty input gives false.
 TESS_API tess_array *tess_any(tess_array *x, tess_axes axes);
+
+// Returns true if all elements are nonzero. NaN counts as nonzero. An empty input gives true.
 TESS_API tess_array *tess_all(tess_array *x, tess_axes axes);
 
-// The index of the smallest and the largest element, int64: the index in C order among the folded
-// axes, so along the axis if there is one. The lowest index wins among equals; the first NaN wins
-// over everything. Fail with TESS_ESHAPE if there is nothing to fold.
+// Returns the index of the smallest element, as int64. With several reduced axes, it is the flat
+// index over those axes in C order. Ties go to the lowest index, and the first NaN takes precedence
+// over all numbers. Fails with TESS_ESHAPE if a reduced axis is empty.
 TESS_API tess_array *tess_argmin(tess_array *x, tess_axes axes);
+
+// Returns the index of the largest element, with the same rules as tess_argmin().
 TESS_API tess_array *tess_argmax(tess_array *x, tess_axes axes);
 
 TESS_END

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reductions that leave NaN out, and some that are made of others. Axes, order and failures are as
-// in reduce.h. Integers have no NaN: their results are those of the functions without "nan".
+// Reductions that ignore NaN, and other derived reductions.
+//
+// Axes, order of operations and errors are as in reduce.h. For integers, each function with "nan"
+// in its name gives the same result as the function without it.
 
 #ifndef TESSERA_REDUCE_NAN_H
 #define TESSERA_REDUCE_NAN_H
@@ -11,27 +13,38 @@
 
 TESS_BEGIN
 
-// The sum and the product of what is no NaN, as tess_sum() and tess_prod(): 0 and 1 of nothing.
+// Returns the sum like tess_sum(), ignoring NaN. The result is 0 if no elements remain.
 TESS_API tess_array *tess_nansum(tess_array *x, tess_axes axes);
+
+// Returns the product like tess_prod(), ignoring NaN. The result is 1 if no elements remain.
 TESS_API tess_array *tess_nanprod(tess_array *x, tess_axes axes);
 
-// The mean of what is no NaN, as tess_mean(); the variance and the standard deviation around it,
-// which read `x` twice. NaN where all is NaN, and where no more than `ddof` elements are left.
+// Returns the mean like tess_mean(), ignoring NaN. The result is NaN if all elements are NaN.
 TESS_API tess_array *tess_nanmean(tess_array *x, tess_axes axes);
+
+// Returns the variance, ignoring NaN. Reads `x` twice. The result is NaN if all elements are NaN or
+// at most `ddof` elements remain.
 TESS_API tess_array *tess_nanvar(tess_array *x, tess_axes axes, double ddof);
+
+// Returns the standard deviation, ignoring NaN: the square root of tess_nanvar().
 TESS_API tess_array *tess_nanstd(tess_array *x, tess_axes axes, double ddof);
 
-// The smallest and the largest element that is no NaN; NaN where all is NaN.
+// Returns the smallest element that is not NaN, or NaN if all elements are NaN.
 TESS_API tess_array *tess_nanmin(tess_array *x, tess_axes axes);
+
+// Returns the largest element that is not NaN, or NaN if all elements are NaN.
 TESS_API tess_array *tess_nanmax(tess_array *x, tess_axes axes);
 
-// The index of the smallest and of the largest element that is no NaN; −1 where all is NaN.
+// Returns the index of the smallest element that is not NaN, or −1 if all elements are NaN.
 TESS_API tess_array *tess_nanargmin(tess_array *x, tess_axes axes);
+
+// Returns the index of the largest element that is not NaN, or −1 if all elements are NaN.
 TESS_API tess_array *tess_nanargmax(tess_array *x, tess_axes axes);
 
-// How many elements are not zero, int64; NaN is not. The distance from the smallest to the largest
-// element, in the dtype of `x`; not defined for bool.
+// Returns the number of nonzero elements, as int64. NaN counts as nonzero.
 TESS_API tess_array *tess_count_nonzero(tess_array *x, tess_axes axes);
+
+// Returns the maximum minus the minimum, in the dtype of `x`. Not defined for bool.
 TESS_API tess_array *tess_ptp(tess_array *x, tess_axes axes);
 
 TESS_END

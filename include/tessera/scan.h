@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Functions along one axis whose result has the elements of this axis in their order. All fail with
-// TESS_EAXIS for an axis that is not there.
+// Differences and cumulative operations along one axis.
+//
+// All functions fail with TESS_EAXIS for an axis out of range.
 
 #ifndef TESSERA_SCAN_H
 #define TESSERA_SCAN_H
@@ -10,24 +11,28 @@
 
 TESS_BEGIN
 
-// Each element less the one before it along `axis`, `times` times over; the axis gets shorter by
-// one each time. Of bool, whether the two differ. Fails with TESS_EINVAL for a negative number of
-// times.
+// Returns each element minus its predecessor along `axis`, applied `times` times. Each pass
+// shortens the axis by one. For bool, returns true where the two differ. Fails with TESS_EINVAL if
+// `times` is negative.
 TESS_API tess_array *tess_diff(tess_array *x, int64_t times, int axis);
 
-// The sum and the product of each element and all before it, cut as `x` is. Integers and bool run
-// in the dtype of tess_sum(), floats in their own, halves in float32. The order of the operations
-// is fixed by the chunks alone.
+// Returns the cumulative sum along `axis`, with the chunks of `x`. Integers and bool are
+// accumulated in the dtype of tess_sum(), 16-bit floats in float32, and other floats in their own
+// dtype. The order of operations depends only on the chunking.
 TESS_API tess_array *tess_cumsum(tess_array *x, int axis);
+
+// Returns the cumulative product along `axis`. Dtypes and chunks are as in tess_cumsum().
 TESS_API tess_array *tess_cumprod(tess_array *x, int axis);
 
-// The smallest and the largest element so far, NaN from a NaN on. Fail with TESS_EDTYPE for complex
-// numbers.
+// Returns the cumulative minimum along `axis`. A NaN propagates to all later elements. Fails with
+// TESS_EDTYPE for complex numbers.
 TESS_API tess_array *tess_cummin(tess_array *x, int axis);
+
+// Returns the cumulative maximum along `axis`, with the same rules as tess_cummin().
 TESS_API tess_array *tess_cummax(tess_array *x, int axis);
 
-// Each NaN replaced by the last number before it, if there is one. Fails with TESS_EDTYPE for
-// complex numbers.
+// Replaces each NaN with the last preceding element along `axis` that is not NaN, if there is one.
+// Fails with TESS_EDTYPE for complex numbers.
 TESS_API tess_array *tess_fill_forward(tess_array *x, int axis);
 
 TESS_END

@@ -1,19 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Selections: elements that a mask chooses. Their number is not known before the mask is computed,
-// and that is put off as long as nobody needs it:
+// Selections: elements chosen by a boolean mask.
 //
-//     tess_mean(tess_compress(x, tess_greater(x, limit), 0), TESS_AXES_ALL) // one sweep over x
+// The size of a selection is unknown until its mask is computed, which is deferred until the size
+// is needed:
 //
-// Casts and element-wise operations, with scalars or with selections by the same mask, are
-// selections again. Sum, product, mean, variance, deviation, minimum, maximum, any and all over the
-// selected axis skip what is not chosen; a minimum or maximum of nothing fails the compute then.
-// Every other call *settles* the selection, queries of shape and chunks too: it computes the mask
-// to count it, once, and from then on the array is as any other. Its sums add up in the order of
-// its own chunks then, so their last bits may differ from those before.
+//     tess_mean(tess_compress(x, tess_greater(x, limit), 0), TESS_AXES_ALL) // one pass over x
 //
-// If a function of yours on chunks makes the mask, settling persists the mask and the elements, so
-// that the function runs once. Elements of more than 256 MiB are not persisted.
+// Casting a selection gives another selection, as does an element-wise operation with scalars or
+// with selections by the same mask. The sum, product, mean, variance, standard deviation, minimum,
+// maximum, any and all over the selected axis skip the unselected elements without needing the
+// size. The minimum or maximum of an empty selection then fails during the computation.
+//
+// Every other call, including a query of the shape or the chunks, *settles* the selection: it
+// computes the mask once to count the elements. From then on, the selection is an ordinary array.
+// Its sums then follow the order of its own chunks, so they may be rounded differently than before.
+//
+// If the mask comes from a user-defined function, settling persists the mask and the elements, so
+// that the function runs only once. The elements are not persisted if they exceed 256 MiB.
 
 #ifndef TESSERA_SELECTION_H
 #define TESSERA_SELECTION_H
@@ -24,39 +28,47 @@
 
 TESS_BEGIN
 
-// x[:, mask] for axis 1: `mask` has the shape of the axes of `x` from `axis` on, in whose place the
-// result has one, with what is there where the mask is not zero, in C order. Fails with TESS_EAXIS
-// for an axis that is not there, TESS_EINDEX for a mask of another shape.
+// Returns the elements of `x` where `mask` is nonzero, in C order. For axis 1, this is
+// `x[:, mask]`. `mask` has the shape of one or more axes of `x` starting at `axis`, and the result
+// replaces them with a single axis. Fails with TESS_EAXIS for an axis out of range, and with
+// TESS_EINDEX if the mask has a different shape.
 TESS_API tess_array *tess_compress(tess_array *x, tess_array *mask, int axis);
 
-// `x` with `values` at the places that tess_compress() reads; they are converted and broadcast.
-// Nothing is counted if they are the same for all places, or a selection by this mask. Fails as
-// tess_compress(), and with TESS_ESHAPE for values that do not fit.
+// Returns `x` with the elements that tess_compress() would select replaced by `values`, which are
+// converted and broadcast. The mask is not counted if the values are the same for all positions or
+// are a selection by the same mask. Fails as tess_compress() does, and with TESS_ESHAPE if the
+// shape of `values` does not match.
 TESS_API tess_array *tess_assign_mask(tess_array *x, tess_array *mask, tess_array *values,
                                       int axis);
 
-// Where `x` is not zero, as int64: the indices on each of its axes in results[axis]; the same as
-// the rows of a matrix, which is settled at once; the numbers of the elements in C order. The first
-// fails with TESS_ESHAPE if `count` is 0 or not the number of axes; all results are the failed
-// array then.
+// Computes the int64 indices of the nonzero elements of `x`, and stores one array per axis in
+// `results`. Fails with TESS_ESHAPE if `count` is 0 or is not the number of axes. On failure, all
+// results are set to the failed array.
 TESS_API tess_status tess_nonzero(tess_array *x, tess_array **results, int count);
+
+// Returns the int64 indices of the nonzero elements of `x` as a matrix with one row per element.
+// The result is settled immediately.
 TESS_API tess_array *tess_argwhere(tess_array *x);
+
+// Returns the flat int64 indices, in C order, of the nonzero elements of `x`.
 TESS_API tess_array *tess_flatnonzero(tess_array *x);
 
-// Element i along `axis` times[i] times. The call computes `times` to add them up. Fails with
-// TESS_EDTYPE if they are no integers, TESS_ESHAPE if they do not fit the axis, TESS_EINVAL for a
-// negative one.
+// Repeats element i along `axis` `times[i]` times. The call computes `times` immediately to find
+// the size of the result. Fails with TESS_EDTYPE if the counts are not integers, TESS_ESHAPE if
+// they do not match the axis, and TESS_EINVAL if one is negative.
 TESS_API tess_array *tess_repeat_each(tess_array *x, tess_array *times, int axis);
 
-// Settles `x` now, if it is a selection, and fails as a compute does. Queries have no way to tell
-// of that: they answer as for a failed array then.
+// Settles `x` immediately if it is a selection, and fails as tess_compute() does. Use it to detect
+// errors: if a query of the shape or the chunks cannot settle `x`, it only returns the same answer
+// as for a failed array.
 TESS_API tess_status tess_settle(tess_array *x);
 
-// Gives the elements and the mask of a selection that is still to be counted, and returns the axis
-// that tess_compress() would take with them. Free both arrays. Returns −1 for any other array.
+// Stores the elements and the mask of an unsettled selection in `operands`, and returns the axis to
+// pass to tess_compress() with them. The caller must free both arrays. Returns −1 for any other
+// array.
 TESS_API int tess_selection_operands(tess_array *x, tess_array *operands[2]);
 
-// False for a selection that is still to be counted.
+// Returns false if `x` is a selection whose size is not known yet.
 TESS_API bool tess_array_is_settled(const tess_array *x);
 
 TESS_END

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Functions that are called by name, through the task queue of a cluster: how they are written and
-// offered. call.h calls them; docs/tasks.md is the guide.
+// Writing and serving functions for the task queue of a cluster.
 //
-// A task may run twice: when its worker or the scheduler dies before the result is written down.
+// Clients call these functions by name (see call.h). A task may run twice if its worker or the
+// scheduler dies before the result is recorded. See docs/tasks.md for a guide.
 
 #ifndef TESSERA_SERVE_H
 #define TESSERA_SERVE_H
@@ -15,53 +15,57 @@
 
 TESS_BEGIN
 
-// One task as its function sees it. Later releases append fields.
+// The task that is passed to a function. Later releases may append fields.
 typedef struct tess_request {
-    const tess_value *arguments; // are what the caller gave: look at their kinds
+    const tess_value *arguments; // as passed by the caller; check their kinds before use
     size_t argument_count;
-    uint64_t id;       // the same whenever this task runs: the key to make its effects once
-    uint32_t retries;  // that came before
-    uint32_t pause_ms; // may be set before failing: until the retry, instead of the backoff
-    void *user;        // as the offer has it
-    // Both end the task; only the first counts. give() fails the task, and returns why, if the
-    // result cannot travel. fail() returns `status`; the message is made as by printf().
+    uint64_t id;       // the same on every run of the task; usable as an idempotency key
+    uint32_t retries;  // number of retries so far
+    uint32_t pause_ms; // set before failing to override the backoff of the next retry
+    void *user;        // the `user` pointer of the tess_offer
+    // Ends the task with `result`. If the result cannot be serialized, fails the task and returns
+    // the error. Only the first call of `give` or `fail` has an effect.
     tess_status (*give)(struct tess_request *request, tess_value result);
+    // Fails the task with a message formatted as by printf(), and returns `status`.
     tess_status (*fail)(struct tess_request *request, tess_status status, const char *format, ...);
-    // Whether it was cancelled or its time is over; a long function returns then.
+    // Returns true if the task was cancelled or has exceeded its time limit. A long-running
+    // function should then return.
     bool (*is_cancelled)(const struct tess_request *request);
 } tess_request;
 
-// A function and its name. If it neither gives nor fails, the task ends as it returns, without a
-// result. One that fails with TESS_EIO or TESS_ETIMEOUT is retried as its caller has asked.
+// A named function that a worker offers. If `run` calls neither `give` nor `fail`, the task ends
+// with the returned status and no result. A task that fails with TESS_EIO or TESS_ETIMEOUT is
+// retried according to the caller's options.
 typedef struct tess_offer {
-    const char *name; // of 1 to 255 bytes
+    const char *name; // 1 to 255 bytes
     tess_status (*run)(tess_request *request);
     void *user;
-    double rate; // tasks that may start in a second, in the whole cluster; 0: any number
+    double rate; // maximum task starts per second across the cluster; 0: no limit
 } tess_offer;
 
+// Options for tess_serve().
 typedef struct tess_serve_options {
     const char *scheduler; // as for tess_session_open(); NULL: TESSERA_SCHEDULER or the default
-    const char *name;      // of the worker at which `tessera status` shows the tasks; may be NULL
-    int stop_fd;           // serving ends when this can be read, or its writer is gone; −1: never
-    // The process ends with status 124, and the programs that it started are killed, if a function
-    // goes on for a second beyond its time limit or after tess_ticket_terminate().
+    const char *name;      // worker under which `tessera status` lists the tasks; may be NULL
+    int stop_fd;           // stop when this is readable or its writer has closed it; −1: never
+    // If true, the process exits with status 124 and kills any programs that it started when a
+    // function runs a second beyond its time limit, or keeps running after tess_ticket_terminate().
     bool may_exit;
 } tess_serve_options;
 
-// Runs tasks on the calling thread, one at a time, for each scheduler that comes, until it is told
-// to stop and the task at hand has ended. This is what the runners of `tessera-worker` do. Fails
-// with TESS_EINVAL for offers that cannot be, with TESS_ENOMEM.
+// Runs tasks one at a time on the calling thread, as the runners of `tessera-worker` do, and
+// reconnects if the scheduler is replaced. Returns after it is told to stop and the current task
+// has ended. Fails with TESS_EINVAL for invalid offers, or with TESS_ENOMEM.
 //
-// If a task waits for another one that finds no runner, further tasks run on a new thread until the
-// waiting task has ended.
+// If a task waits for another task that has no free runner, further tasks run on a new thread until
+// the waiting task has ended.
 TESS_API tess_status tess_serve(const tess_offer *offers, size_t count,
                                 const tess_serve_options *options);
 
 TESS_END
 
-// Makes a shared library a module of tasks, for `tessera-worker --module`. It may have a
-// TESS_MODULE() too, and need not be linked with Tessera:
+// Exports the given tasks from a shared library, for `tessera-worker --module`. The library may
+// also contain a TESS_MODULE(), and does not need to link against Tessera:
 //
 //     TESS_TASKS({.name = "add", .run = add}, {.name = "mail", .run = mail, .rate = 10})
 #define TESS_TASKS(...)                                                                            \

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sessions: where expressions live and where they run.
+// Sessions, which own arrays and run their computations.
 //
-// A session owns every array that is made in it, so calls nest and nothing has to be freed: closing
-// the session frees them all. tess_array_free() gives one back before. A session is used by one
-// thread at a time.
+// A session owns every array created in it, so calls can be nested without freeing intermediate
+// results. Closing the session frees all of its arrays, and tess_array_free() frees one earlier.
+// Only one thread at a time may use a session.
 //
-// A session stays with its process. A child of fork() finds it ended: every call fails with
-// TESS_ECLOSED, closing it does nothing, and lent memory is not given back there. It may open
-// sessions of its own.
+// A session cannot be used across fork(). In the child, every call fails with TESS_ECLOSED, closing
+// the session does nothing, and the `release` callbacks of tess_from_memory_with() are not called.
+// The child may open its own sessions.
 
 #ifndef TESSERA_SESSION_H
 #define TESSERA_SESSION_H
@@ -21,7 +21,7 @@
 
 typedef struct tess_session tess_session;
 
-// How far a compute has come.
+// The progress of a computation.
 typedef struct tess_progress {
     uint64_t tasks_done;
     uint64_t tasks_total;
@@ -29,60 +29,67 @@ typedef struct tess_progress {
     int workers; // 1 in the embedded runtime
 } tess_progress;
 
-// What tess_session_open_with() may be told. Start from TESS_SESSION_OPTIONS_INIT, so that
-// `struct_bytes` says which fields the program knows and the rest keep their defaults.
+// Options for tess_session_open_with(). Initialize them with TESS_SESSION_OPTIONS_INIT, which sets
+// `struct_bytes` so that fields added in later releases keep their defaults.
 typedef struct tess_session_options {
     size_t struct_bytes;
 
-    // Threads of the embedded runtime. 0: as many as the processors this process may use.
+    // The number of threads of the embedded runtime. 0 means one per processor available to this
+    // process.
     int threads;
 
-    // Bytes that chunks may take in the embedded runtime, freed memory that waits for the next
-    // chunk included. Code, stacks, records, a workspace of 512 KiB a thread, what OpenBLAS keeps
-    // and mapped pages of input files, a sixteenth of it at most, are beside it. 0, or more than
-    // that: what the machine, its control groups and its resource limits leave.
-    // On a cluster, it is what plans expect of a worker until the first one has joined.
+    // The memory limit for chunks in the embedded runtime, including freed memory that is cached
+    // for reuse. It does not cover code, stacks, bookkeeping, a workspace of 512 KiB per thread,
+    // the buffers of OpenBLAS, or mapped pages of input files (at most 1/16 of the limit). If it is
+    // 0 or too large, the limit is what the machine, its control groups and its resource limits
+    // allow.
+    //
+    // On a cluster, it is the worker memory that plans assume until the first worker has joined.
     uint64_t memory_limit_bytes;
 
-    // The seed of all random arrays of the session. The same seed gives the same arrays.
+    // The seed for all random arrays of the session. The same seed gives the same arrays.
     uint64_t seed;
 
-    // How long to wait for a scheduler to answer, and for a first worker to be there, before the
-    // call fails. 0: 10 seconds. Negative: for ever. A session whose scheduler is gone looks for
-    // the next one when there is something to compute, for as long.
+    // How long to wait for a scheduler to respond before a call fails. 0 means 10 seconds, and a
+    // negative value means no limit. A session that has lost its scheduler waits this long for a
+    // new one when it next computes.
     int64_t connect_timeout_ms;
+    // How long to wait for the first worker before a call fails. 0 means 10 seconds, and a negative
+    // value means no limit.
     int64_t worker_timeout_ms;
 
-    // Called about ten times a second while tess_compute() and its like wait, and once at the end,
-    // on the thread that waits.
+    // Called on the waiting thread about ten times per second during tess_compute() and similar
+    // calls, and once at the end.
     void (*on_progress)(void *user, const tess_progress *progress);
     void *on_progress_user;
 
-    // Called at the moment an error is found, before the failing call returns. `text` is the
-    // message. It must not call into the session.
+    // Called when an error is detected, before the failing call returns. `text` is the error
+    // message. The callback must not use the session.
     void (*on_error)(void *user, tess_status status, const char *text);
     void *on_error_user;
 
-    // Where chunks of the embedded runtime go that its memory has no room for, in a file without a
-    // name that is gone when the session is closed. NULL: the directory that the environment
-    // variable TMPDIR names, else /var/tmp. The string is not needed after the call.
-    // The client of a cluster puts its checkpoints there (docs/persist.md).
+    // The directory to which the embedded runtime spills chunks that do not fit in memory. They are
+    // written to an unnamed file that disappears when the session is closed. NULL means the
+    // directory in TMPDIR, or else /var/tmp. The string need not outlive the call. A cluster client
+    // stores its checkpoints here (see docs/persist.md).
     const char *spill_directory;
 
-    // Bytes that they may take there. 0: no limit but the disk's. Negative: none go there, and what
-    // does not fit the memory fails with TESS_EMEMLIMIT.
+    // The maximum number of bytes in the spill directory. 0 means no limit other than the size of
+    // the disk. A negative value disables spilling, so a computation that does not fit in memory
+    // fails with TESS_EMEMLIMIT.
     int64_t spill_limit_bytes;
 
-    // How long computes wait for a scheduler that is gone and keeps a journal, so that it may come
-    // back and go on with them. 0: 60 seconds. Negative: for ever. Without a journal they fail at
-    // once, and what tess_persist() kept is lost: computes that use it fail with TESS_ELOST until
-    // tess_release() gives it back, and they can make it again.
+    // How long computations wait for a lost scheduler that has a journal to restart and resume
+    // them. 0 means 60 seconds, and a negative value means no limit.
+    //
+    // Without a journal, computations fail immediately and persisted arrays are lost. Using such an
+    // array fails with TESS_ELOST until you call tess_release(), after which it can be recomputed.
     int64_t scheduler_timeout_ms;
 
-    // Not 0: a scheduler at a tcp address may be one that was started with --insecure. Without
-    // that, an address whose keys are in no connection file is refused with TESS_EACCESS. The
-    // environment variable TESSERA_INSECURE says the same if it is 1. A connection file needs
-    // neither: it carries the keys, or that there are none.
+    // If nonzero, allows a TCP address of a scheduler that was started with `--insecure`.
+    // Otherwise, an address whose keys are not in a connection file is rejected with TESS_EACCESS.
+    // Setting TESSERA_INSECURE=1 in the environment has the same effect. Neither is needed with a
+    // connection file, which either contains the keys or states that there are none.
     int insecure;
 } tess_session_options;
 
@@ -104,50 +111,56 @@ tess_session_options_of(size_t struct_bytes)
 
 TESS_BEGIN
 
-// Opens a session. `where` says who runs its computes:
+// Opens a session. `where` selects where its computations run:
 //
-// - NULL: the scheduler that the environment variable TESSERA_SCHEDULER names, in one of the forms
-//   below; where it is not set or empty, the threads of this process;
-// - "embedded": the threads of this process, whatever the environment says;
-// - "default": the scheduler that this user started on this machine without --scheduler-file;
-// - an address, "ipc://path", or "tcp://host:port" and "host:port" of a scheduler whose keys are in
-//   the default connection file or that is insecure (see the options);
-// - anything else, also "host:port" where a file is called so: the path of a scheduler's connection
-//   file.
+// - NULL: on the scheduler named by the environment variable TESSERA_SCHEDULER, in one of the forms
+//   below. If it is unset or empty, on the threads of this process.
+// - "embedded": on the threads of this process, regardless of the environment.
+// - "default": on the scheduler that this user started on this machine without `--scheduler-file`.
+// - `ipc://path`, `tcp://host:port` or `host:port`: on the scheduler at that address. For TCP, its
+//   keys must be in the default connection file, unless the `insecure` option applies.
+// - Anything else is the path of a scheduler's connection file. This includes `host:port` if a file
+//   with that name exists.
 //
-// With a scheduler at a tcp address the session listens at a free port for workers that need arrays
-// in its memory; where a firewall lets only some through, the environment variable TESSERA_PORT
-// names one, "9000", or a range to take the first free one of, "9000:9010".
+// With a scheduler at a TCP address, the session listens on a free port for workers that need
+// arrays in its memory. If a firewall allows only certain ports, set the environment variable
+// TESSERA_PORT to a port, such as "9000", or to a range from which the first free port is taken,
+// such as "9000:9010".
 //
-// Never returns NULL. If the scheduler cannot be reached, or memory runs out, the session is
-// failed: every array made in it is a failed array with the same error, and tess_session_error()
-// tells it.
+// Never returns NULL. If the scheduler is unreachable or memory runs out, the result is a failed
+// session. Every array created in it fails with the same error, and tess_session_error() returns
+// the message.
 TESS_API tess_session *tess_session_open(const char *where);
 
-// The same with options; NULL gives the defaults.
+// Opens a session like tess_session_open(), with options. NULL selects the defaults.
 TESS_API tess_session *tess_session_open_with(const char *where,
                                               const tess_session_options *options);
 
-// Cancels what is running, frees all arrays of the session and what they keep. Accepts NULL.
+// Cancels all running computations and frees the session, its arrays and their persisted chunks.
+// Accepts NULL.
 TESS_API void tess_session_close(tess_session *session);
 
-// The message of the last call that failed in `session`, the empty string if none did. It stays
-// valid until the session is closed, or 2,000 other messages have come. For NULL it says that the
-// session is NULL.
+// Returns the message of the last failed call in `session`, or the empty string if no call has
+// failed. The message is valid until the session is closed or 2,000 newer messages have been
+// recorded. For NULL, returns a message saying that the session is NULL.
 TESS_API const char *tess_session_error(const tess_session *session);
 
-// The status of a session: TESS_OK if it is usable, otherwise why it is not.
+// Returns TESS_OK if the session is usable, or otherwise the reason why it is not.
 TESS_API tess_status tess_session_status(const tess_session *session);
 
-// Switches the optimizer pass with the name `pass` on or off for later computes of the session. If
-// `pass` is NULL, it switches all passes. All are on in a new session. docs/optimizer.md lists
-// them. Fails with TESS_EINVAL if there is no such pass.
+// Enables or disables the optimizer pass named `pass` for later computations of the session, or all
+// passes if `pass` is NULL. All passes are enabled in a new session; docs/optimizer.md lists them.
+// Fails with TESS_EINVAL for an unknown pass.
 TESS_API tess_status tess_session_optimize(tess_session *session, const char *pass, int enabled);
 
-// The place of the call being made, kept for error messages and plans. The macros that wrap the
-// expression calls use these three; a program needs them only to wrap calls of its own.
+// Records the source location of the next call, for error messages and plans. The macros that wrap
+// the array functions do this automatically, so a program needs it only for its own wrappers.
 TESS_API void tess_site_enter(const char *site);
+
+// Ends the call begun by tess_site_enter() and returns `result`.
 TESS_API void *tess_site_leave(void *result);
+
+// Ends the call begun by tess_site_enter() and returns `status`.
 TESS_API tess_status tess_site_leave_status(tess_status status);
 
 TESS_END

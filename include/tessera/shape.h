@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Views and new cuts: other shapes of the same elements. None of them copies; what reads the result
-// reads the right places of the operand.
+// Slicing, transposing, broadcasting and rechunking.
+//
+// These functions do not copy data: operations on the result read directly from the operand.
 
 #ifndef TESSERA_SHAPE_H
 #define TESSERA_SHAPE_H
 
 #include "tessera/array.h"
 
-// What to take of one axis: TESS_RANGE(start, stop, step), TESS_AT(index), TESS_WHOLE, or
-// TESS_NEWAXIS, which takes none and adds an axis of size 1.
+// An index for one axis: TESS_RANGE(start, stop, step), TESS_AT(index), TESS_WHOLE, or
+// TESS_NEWAXIS, which inserts an axis of size 1 without consuming one.
 typedef struct tess_index {
     int kind;
     int64_t start;
@@ -17,8 +18,9 @@ typedef struct tess_index {
     int64_t step;
 } tess_index;
 
-// The last two kinds are for tess_getitem() and tess_setitem() only: TESS_BY(k) stands for their
-// arrays[k], and TESS_ELLIPSIS for as many whole axes as the other indices leave.
+// The kinds of index. The last two are only for tess_getitem() and tess_setitem(): TESS_BY(k)
+// refers to their `arrays[k]`, and TESS_ELLIPSIS expands to all axes that the other indices do not
+// cover.
 enum {
     TESS_INDEX_RANGE,
     TESS_INDEX_AT,
@@ -27,15 +29,17 @@ enum {
     TESS_INDEX_ELLIPSIS,
 };
 
-// A start or stop that is left out, as in x[:5] and x[::-1].
+// An omitted start or stop, as in `x[:5]` and `x[::-1]`.
 #define TESS_OPEN INT64_MIN
 
+// A list of indices. Create one with TESS_INDEX().
 typedef struct tess_indices {
     int count;
     tess_index index[2 * TESS_NDIM_MAX];
 } tess_indices;
 
-// The order of axes of a transpose; `ndim` TESS_EVERY_AXIS reverses them all.
+// An ordered list of axes, such as the permutation for a transpose. Create one with TESS_ORDER().
+// If `ndim` is TESS_EVERY_AXIS, as in TESS_REVERSED, it lists all axes in reverse.
 typedef struct tess_order {
     int ndim;
     int axis[TESS_NDIM_MAX];
@@ -88,22 +92,24 @@ tess_order_given(Axis... axes)
 
 TESS_BEGIN
 
-// Basic indexing, as x[start:stop:step, index, …] in NumPy: negative starts, stops and indices
-// count from the end, ranges are cut to the axis, a step may be negative, an index drops its axis,
-// and axes that are not mentioned are taken whole. Fails with TESS_EINDEX for an index out of range
-// or a step of zero, TESS_EAXIS for more indices than axes, and TESS_ESHAPE for a result of more
-// than 16 axes.
+// Returns a slice of `x`, like NumPy's basic indexing `x[start:stop:step, index, …]`. Negative
+// starts, stops and indices count from the end. Ranges are clipped to the axis, and steps may be
+// negative. An integer index removes its axis, and any remaining axes are taken whole.
+//
+// Fails with TESS_EINDEX for an index out of range or a step of zero, TESS_EAXIS if there are more
+// indices than axes, and TESS_ESHAPE if the result would have more than 16 axes.
 TESS_API tess_array *tess_slice(tess_array *x, tess_indices indices);
 
-// Axis i of the result is axis order[i] of `x`; negative axes count from the last. Fails with
-// TESS_EAXIS if `order` is no permutation of the axes.
+// Permutes the axes, so that axis i of the result is axis `order.axis[i]` of `x`. Negative axes
+// count from the last. Fails with TESS_EAXIS if `order` is not a permutation of the axes.
 TESS_API tess_array *tess_transpose(tess_array *x, tess_order order);
 
-// `x` repeated to `shape` as in an element-wise operation. Fails with TESS_ESHAPE if it does not
-// fit, TESS_EOVERFLOW if the result is too large.
+// Broadcasts `x` to `shape`. Fails with TESS_ESHAPE if the shapes are incompatible, and with
+// TESS_EOVERFLOW if the result is too large.
 TESS_API tess_array *tess_broadcast_to(tess_array *x, tess_shape shape);
 
-// `x` cut otherwise. The values do not change. Fails with TESS_ECHUNKS as the sources do.
+// Returns `x` with new chunk sizes. The values do not change. Fails with TESS_ECHUNKS if the chunks
+// do not match the shape.
 TESS_API tess_array *tess_rechunk(tess_array *x, tess_chunks chunks);
 
 TESS_END

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sorting and searching, along axes in any number of chunks.
+// Sorting and searching along axes with any number of chunks.
 //
-// The order is NumPy's: NaN comes after all numbers, and complex numbers go by their real parts
-// first. Sorts are stable, but tess_sort() puts −0 before +0 and gives all NaN the same bits. Tasks
-// have sizes that are known beforehand, whatever the elements are, so nothing is computed early.
+// The order is the same as in NumPy: NaN sorts after all numbers, and complex numbers are ordered
+// by their real parts first. Sorts are stable, except that tess_sort() puts −0 before +0 and gives
+// every NaN the same bit pattern. Task sizes do not depend on the values, so these functions are
+// fully lazy.
 //
-// All fail with TESS_EAXIS for an axis that is not there.
+// All functions fail with TESS_EAXIS for an axis out of range.
 
 #ifndef TESSERA_SORT_H
 #define TESSERA_SORT_H
@@ -17,31 +18,41 @@
 
 TESS_BEGIN
 
-// `x` sorted along `axis`, and the indices, int64, that sort it; both are cut as `x` is. Equal
-// elements keep their order also if `descending`.
+// Returns `x` sorted along `axis`, with the chunks of `x`. Equal elements keep their order, even if
+// `descending` is true.
 TESS_API tess_array *tess_sort(tess_array *x, int axis, bool descending);
+
+// Returns the int64 indices that sort `x` along `axis`, with the chunks of `x`. Equal elements keep
+// their order, even if `descending` is true.
 TESS_API tess_array *tess_argsort(tess_array *x, int axis, bool descending);
 
-// The indices that sort by the last of `count` keys, what is equal there by the one before, and so
-// on. Fails with TESS_ESHAPE if the keys differ in shape, TESS_EINVAL if there are none.
+// Returns the indices that sort by `count` keys. The last key is the primary one, and each earlier
+// key breaks the remaining ties. Fails with TESS_ESHAPE if the keys differ in shape, and with
+// TESS_EINVAL if there are none.
 TESS_API tess_array *tess_lexsort(tess_array *const *keys, int count, int axis);
 
-// `x` with the elements at the `count` places `kth` where tess_sort() would put them, no larger one
-// before and no smaller one after each; and the indices that do so. Negative places count from the
-// end. Fail with TESS_EINDEX for a place that is not there.
+// Partitions `x` along `axis`, so that each of the `count` positions in `kth` holds the element
+// that tess_sort() would put there, with no larger element before it and no smaller one after it.
+// Negative positions count from the end. Fails with TESS_EINDEX for a position out of range.
 TESS_API tess_array *tess_partition(tess_array *x, const int64_t *kth, int64_t count, int axis);
+
+// Returns the indices that partition `x` as tess_partition() does.
 TESS_API tess_array *tess_argpartition(tess_array *x, const int64_t *kth, int64_t count, int axis);
 
-// The `k` largest elements along `axis` from the largest on, or the −k smallest from the smallest
-// on, as far as there are so many; and their indices. Each chunk is read once.
+// Returns the `k` largest elements along `axis` in descending order. If `k` is negative, returns
+// the −k smallest in ascending order. If the axis is shorter than that, returns all of its
+// elements. Each chunk is read once.
 TESS_API tess_array *tess_topk(tess_array *x, int64_t k, int axis);
+
+// Returns the indices of the elements that tess_topk() selects.
 TESS_API tess_array *tess_argtopk(tess_array *x, int64_t k, int axis);
 
-// For each of `values`, how many elements of `sorted` are less, or with `right` not greater; int64.
-// Fails with TESS_ESHAPE unless `sorted` has one axis.
+// Returns the int64 insertion index of each of `values` in `sorted`: the number of elements that
+// are less than it, or less than or equal to it if `right` is true. Fails with TESS_ESHAPE unless
+// `sorted` has one axis.
 TESS_API tess_array *tess_searchsorted(tess_array *sorted, tess_array *values, bool right);
 
-// Whether each element of `x` equals one of `others`, which NaN never does.
+// Returns true where an element of `x` equals any element of `others`. NaN never matches.
 TESS_API tess_array *tess_isin(tess_array *x, tess_array *others);
 
 TESS_END

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Functions with several results. Each fills an array of the caller's and returns the status of the
-// first result that failed; all results are the failed array then, so that nobody has to look at
-// the status before the compute. None of them copies elements.
+// Splitting and broadcasting into several arrays.
+//
+// Each function stores its results in an array provided by the caller, and returns the status of
+// the first result that failed. On failure, all results are set to the failed array, so checking
+// the status can be left to the computation. None of these functions copies data.
 
 #ifndef TESSERA_SPLIT_H
 #define TESSERA_SPLIT_H
@@ -11,26 +13,29 @@
 
 TESS_BEGIN
 
-// Cuts `x` along `axis` into `count` parts, which become parts[0] to parts[count − 1]. tess_split()
-// fails with TESS_ESHAPE unless all can have the same size; tess_array_split() makes the first ones
-// longer by one then. Fail with TESS_EAXIS for an axis that is not there, TESS_EINVAL for a count
-// below 1.
+// Splits `x` along `axis` into `count` equal parts and stores them in `parts`. Fails with
+// TESS_ESHAPE if the size of the axis is not divisible by `count`, TESS_EAXIS for an axis out of
+// range, and TESS_EINVAL if `count` is less than 1.
 TESS_API tess_status tess_split(tess_array *x, int axis, int64_t count, tess_array **parts);
+
+// Splits `x` like tess_split(), but if the size of the axis is not divisible by `count`, makes the
+// first parts one element longer instead of failing.
 TESS_API tess_status tess_array_split(tess_array *x, int axis, int64_t count, tess_array **parts);
 
-// The same at `count` given places, so there are count + 1 parts: part i begins at places[i − 1]
-// and ends before places[i], which are read as the start and stop of a slice.
+// Splits `x` along `axis` at the `count` indices in `places`, which gives count + 1 parts. Part i
+// is the slice from `places[i − 1]` to `places[i]`. The first part starts at the beginning of the
+// axis, and the last one extends to its end.
 TESS_API tess_status tess_split_at(tess_array *x, int axis, const int64_t *places, int64_t count,
                                    tess_array **parts);
 
-// `count` arrays, repeated to the shape that they have together in an element-wise operation. Fails
-// with TESS_ESHAPE if they have none.
+// Broadcasts `count` arrays to their common shape. Fails with TESS_ESHAPE if the shapes are
+// incompatible.
 TESS_API tess_status tess_broadcast_arrays(tess_array *const *arrays, int count,
                                            tess_array **results);
 
-// A grid over the product of `count` axes of coordinates: results[i] has, at each point, the
-// element of axes[i], which lies along axis i. Fails with TESS_ESHAPE for one that has more axes
-// than one, or more than 16 of them.
+// Creates coordinate grids from `count` coordinate vectors. In `results[i]`, the elements of
+// `axes[i]` run along axis i and are repeated along the other axes. Fails with TESS_ESHAPE if an
+// input has more than one axis, or if `count` exceeds 16.
 TESS_API tess_status tess_meshgrid(tess_array *const *axes, int count, tess_array **results);
 
 TESS_END

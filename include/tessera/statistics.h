@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reductions of some of the elements, by groups, with weights, and by functions of one's own. Axes,
-// dtypes and failures are as in reduce.h.
+// Masked, grouped, weighted and user-defined reductions.
+//
+// Axes, dtypes and errors are as in reduce.h.
 
 #ifndef TESSERA_STATISTICS_H
 #define TESSERA_STATISTICS_H
@@ -11,7 +12,7 @@
 #include "tessera/apply.h"
 #include "tessera/array.h"
 
-// What is made of many elements. Each is as the function of its name.
+// A statistic to compute. Each behaves like the function of the same name.
 typedef enum tess_statistic {
     TESS_STATISTIC_SUM,
     TESS_STATISTIC_PROD,
@@ -19,97 +20,112 @@ typedef enum tess_statistic {
     TESS_STATISTIC_MAX,
     TESS_STATISTIC_ANY,
     TESS_STATISTIC_ALL,
-    TESS_STATISTIC_COUNT, // how many they are, int64
+    TESS_STATISTIC_COUNT, // number of elements, as int64
     TESS_STATISTIC_MEAN,
     TESS_STATISTIC_VAR,
     TESS_STATISTIC_STD,
-    TESS_STATISTIC_FIRST, // this one and the next are for groups alone
-    TESS_STATISTIC_LAST,
+    TESS_STATISTIC_FIRST, // first element; only for grouped reductions
+    TESS_STATISTIC_LAST,  // last element; only for grouped reductions
     TESS_STATISTIC_ARGMIN,
     TESS_STATISTIC_ARGMAX,
     TESS_STATISTIC_MEDIAN,
 } tess_statistic;
 
-// A reduction by three functions (function.h), each with one input and one result that have the
-// axes of the operand. A *state* is `state_size` elements along the first folded axis and one along
-// the other folded ones. Of `results` only the dtype counts; without it that is the input's.
+// A reduction defined by three functions (see function.h). Each has one input and one result, both
+// with as many axes as the operand. An intermediate *state* has `state_size` elements along the
+// first reduced axis and one along the other reduced axes. In `results`, only the dtype is used,
+// and it defaults to that of the input.
 typedef struct tess_reducer {
-    tess_apply chunk;     // a chunk, which may be empty, to a state
-    tess_apply combine;   // up to 8 states in the order of their chunks to one; may be left out
-    tess_apply aggregate; // the states that are left to `result_size` elements
-    int64_t state_size;   // 0 is taken as 1
-    int64_t result_size;  // 0 is taken as 1; more needs TESS_KEEPDIMS
+    tess_apply chunk;     // reduces a chunk, which may be empty, to a state
+    tess_apply combine;   // merges up to 8 states, in chunk order, into one; optional
+    tess_apply aggregate; // reduces the remaining states to `result_size` elements
+    int64_t state_size;   // 0 means 1
+    int64_t result_size;  // 0 means 1; a larger size requires TESS_KEEPDIMS
 } tess_reducer;
 
 TESS_BEGIN
 
-// A statistic of the elements at which `where`, which is repeated to the shape of `x`, is true, and
-// of `initial`, which has no axes; either may be NULL. `ddof` is that of a variance. The index of
-// no element is −1. Fails with TESS_EINVAL for a minimum or maximum with `where` and without
-// `initial`, and for a count and what comes after it with `initial`.
+// Computes a statistic of the elements at which `where` is true, together with `initial`. `where`
+// is broadcast to the shape of `x`, and `initial` has no axes. Either may be NULL. `ddof` applies
+// to the variance and the standard deviation. If no element is selected, an index result is −1.
+//
+// Fails with TESS_EINVAL for a minimum or maximum with `where` but without `initial`, and if
+// `initial` is given for TESS_STATISTIC_COUNT or any statistic listed after it.
 TESS_API tess_array *tess_reduce_where(tess_array *x, tess_axes axes, tess_statistic statistic,
                                        tess_array *where, tess_array *initial, bool skip_nan,
                                        double ddof);
 
-// A statistic of each group of elements, in one sweep wherever its members lie. The integers
-// `labels` have the shape of the axes of `x` from `axis` on, one or more, in whose place the result
-// has one axis of `groups`. Labels that are not from 0 to groups − 1 are left out. A negative
-// `groups` stands for one more than the largest label, which is computed now.
+// Computes a statistic of each group of elements in one pass, however the members are distributed.
+// The integer array `labels` has the shape of one or more axes of `x` starting at `axis`. The
+// result replaces them with a single axis of size `groups`. Labels outside the range from 0 to
+// groups − 1 are ignored. If `groups` is negative, the call immediately computes the largest label
+// and uses that plus one.
 //
-// Indices count the labels in C order. Of an empty group an index is −1, and what would be one of
-// its elements NaN or 0. Complex numbers have the order of tess_sort(), which their extremes and
-// medians take two of.
+// Index results are flat indices into `labels`, in C order. For an empty group, an index is −1, and
+// a statistic that would select an element is NaN or 0. Complex numbers are ordered as in
+// tess_sort(), so their extremes need two sorts and their medians three.
 TESS_API tess_array *tess_groupby(tess_array *x, tess_array *labels, int axis, int64_t groups,
                                   tess_statistic statistic, bool skip_nan, double ddof);
 
-// tess_groupby() along one axis, with a label for each index. The labels are copied into the plan,
-// and a task keeps partial results only for the groups that it meets, which saves time and memory
-// if chunks have few groups each. Fails with TESS_EINVAL for a negative `groups`.
+// Computes a grouped statistic like tess_groupby() along one axis, with one label per index. The
+// labels are copied into the plan, and each task keeps partial results only for the groups in its
+// chunk. This saves time and memory if each chunk contains few groups. Fails with TESS_EINVAL if
+// `groups` is negative.
 TESS_API tess_array *tess_groupby_list(tess_array *x, const int64_t *labels, int axis,
                                        int64_t groups, tess_statistic statistic, bool skip_nan,
                                        double ddof);
 
-// The quantile `q` of each group of tess_groupby(), interpolated linearly. Fails with TESS_EINVAL
-// unless `q` is from 0 to 1, and with TESS_EDTYPE for complex numbers.
+// Returns the linearly interpolated quantile `q` of each group, with groups as in tess_groupby().
+// Fails with TESS_EINVAL unless 0 ≤ q ≤ 1, and with TESS_EDTYPE for complex numbers.
 TESS_API tess_array *tess_groupby_quantile(tess_array *x, tess_array *labels, int axis,
                                            int64_t groups, double q, bool skip_nan);
 
-// The reduction of one's own, as Dask's `reduction`. Fails with TESS_EINVAL without an axis to
-// fold, and for a reducer that cannot be.
+// Applies a user-defined reduction, like Dask's `reduction`. Fails with TESS_EINVAL if there is no
+// axis to reduce or the reducer is invalid.
 TESS_API tess_array *tess_reduction(tess_array *x, tess_axes axes, const tess_reducer *reducer);
 
-// The same with Dask's options. `weights`, unless NULL, are repeated to the shape of `x`, and are
-// the second input of the function for chunks. Unless `count` is 0, each task that combines or
-// aggregates gets a chunk of tess_reduction_group(), which has states along all reduced axes.
+// Applies a reduction like tess_reduction(), with Dask's options. Unless `weights` is NULL, it is
+// broadcast to the shape of `x` and passed as the second input of the `chunk` function. Unless
+// `count` is 0, each `combine` and `aggregate` task receives one chunk of tess_reduction_group(),
+// which has states along all reduced axes.
 TESS_API tess_array *tess_reduction_with(tess_array *x, tess_axes axes, const tess_reducer *reducer,
                                          tess_array *weights, const int64_t *split_every,
                                          int count);
 
-// One level of Dask's tree: `x` with neighbouring chunks along `axes` joined. `split_every` has the
-// number of chunks to join for each of the axes in rising order, or one number for all of them
-// together. At least two are joined on each axis. Fails with TESS_EINVAL for another `count`.
+// Returns `x` with adjacent chunks merged along `axes`, which forms one level of Dask's reduction
+// tree. `split_every` gives the number of chunks to merge along each of the axes in increasing
+// order, or a single total for all of them. At least two chunks are merged along each axis. Fails
+// with TESS_EINVAL unless `count` is 1 or the number of axes in the set.
 TESS_API tess_array *tess_reduction_group(tess_array *x, tess_axes axes, const int64_t *split_every,
                                           int count);
 
-// The mean with each element counted by its weight. `weights` are repeated to the shape of `x`;
-// NULL counts all alike.
+// Returns the weighted mean. `weights` is broadcast to the shape of `x`. NULL gives all elements
+// equal weight.
 TESS_API tess_array *tess_average(tess_array *x, tess_axes axes, tess_array *weights);
 
-// The sum of the distances from the mean, raised to `order`, over count − `ddof`. Reads `x` twice.
-// `where` is as above, here and in the next two. Fails with TESS_EINVAL for a negative order.
+// Returns the central moment: Σ (x − mean)^order divided by count − `ddof`. Reads `x` twice.
+// `where` is as in tess_reduce_where(). Fails with TESS_EINVAL if `order` is negative.
 TESS_API tess_array *tess_moment(tess_array *x, tess_axes axes, tess_array *where, int order,
                                  double ddof);
 
-// Skewness and excess kurtosis: m₃ / m₂^1.5 and m₄ / m₂² − 3 of the moments. Without `bias` they
-// are corrected for the size of a sample that has more than 2 and 3 elements.
+// Returns the skewness m₃ / m₂^1.5, where m₂ and m₃ are central moments. If `bias` is false, the
+// result is corrected for the sample size, provided that there are more than 2 elements. `where` is
+// as in tess_reduce_where().
 TESS_API tess_array *tess_skew(tess_array *x, tess_axes axes, tess_array *where, bool bias);
+
+// Returns the excess kurtosis m₄ / m₂² − 3, where m₂ and m₄ are central moments. If `bias` is
+// false, the result is corrected for the sample size, provided that there are more than 3 elements.
+// `where` is as in tess_reduce_where().
 TESS_API tess_array *tess_kurtosis(tess_array *x, tess_axes axes, tess_array *where, bool bias);
 
-// The covariance and the correlation of each two rows of a matrix, in float64 or complex128. Column
-// j was seen frequencies[j] times and counts by weights[j]; either may be NULL. Fail with
-// TESS_ESHAPE for other shapes.
+// Returns the covariance of each pair of rows of a matrix, in float64 or complex128. Column j is an
+// observation that occurred `frequencies[j]` times and has the weight `weights[j]`. Either may be
+// NULL. Fails with TESS_ESHAPE for other shapes.
 TESS_API tess_array *tess_cov(tess_array *x, double ddof, tess_array *frequencies,
                               tess_array *weights);
+
+// Returns the correlation coefficient of each pair of rows of a matrix. Dtypes and errors are as in
+// tess_cov().
 TESS_API tess_array *tess_corrcoef(tess_array *x);
 
 TESS_END

@@ -1,30 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a call can report, and how failed expressions behave.
+// Status codes and error handling.
 //
-// Two kinds of call report in two ways:
+// Errors are reported in two ways:
 //
-// - A call that builds an expression returns an array, never NULL. If it cannot, the array that it
-//   returns is a *failed array*: it holds a status and a message, has no axes and no elements, and
-//   may be given to any other call. A call with a failed operand returns that same operand, so the
-//   first mistake is the one that is reported; of two failed operands the leftmost is returned.
-// - A call that does something (compute, persist, save) returns a status. If its array had failed,
-//   it returns the status of that array. An expression that was good stays good when running it
-//   failed, and may be computed again.
+// - A function that builds an expression returns an array, never NULL. On error it returns a
+//   *failed array*, which holds a status and a message, has no axes and no elements, and may be
+//   passed to any other function. A function that receives a failed operand returns that operand,
+//   so the first error is the one reported. If several operands have failed, it returns the
+//   leftmost.
+// - A function that performs an action, such as computing, persisting or saving, returns a status.
+//   Given a failed array, it returns the status of that array. A valid expression stays valid if
+//   its computation fails, and may be computed again.
 //
-// The message of a failed array is tess_array_error(). The message of the last call that failed in
-// a session is tess_session_error(). Messages name the operation, the shapes of its operands and
-// the place in the program's source, and stay valid until the session is closed.
+// tess_array_error() returns the message of a failed array, and tess_session_error() returns that
+// of the last failed call in a session. Messages name the operation, the shapes of its operands and
+// the location in the program's source. They stay valid until the session is closed, subject to the
+// limit given for tess_session_error().
 //
-// If the environment variable TESSERA_ERROR is `trap`, the process stops with SIGTRAP at the moment
-// that an error is found, so that a debugger shows the guilty line.
+// If the environment variable TESSERA_ERROR is `trap`, the process stops with SIGTRAP as soon as an
+// error is detected, so that a debugger shows the line that caused it.
 
 #ifndef TESSERA_STATUS_H
 #define TESSERA_STATUS_H
 
 #include "tessera/export.h"
 
-// Name, text. Rows are appended, never moved: the numbers travel between processes.
+// Expands to ROW(name, text) for each status. The values are part of the wire protocol, so new ones
+// are only appended.
 #define TESS_STATUS_MAP(ROW)                                                                       \
     ROW(OK, "success")                                                                             \
     ROW(RUNNING, "not finished yet")                                                               \
@@ -53,6 +56,7 @@
     ROW(EACCESS, "not permitted")                                                                  \
     ROW(EINTERNAL, "internal error")
 
+// The result of a call. tess_status_text() describes each value.
 typedef enum tess_status {
 #define TESS_STATUS_ROW(name, text) TESS_##name,
     TESS_STATUS_MAP(TESS_STATUS_ROW)
@@ -62,11 +66,11 @@ typedef enum tess_status {
 
 TESS_BEGIN
 
-// The text of `status`, such as "shapes do not fit". A number that is no status gives
-// "unknown status".
+// Returns a description of `status`, such as "shapes do not fit", or "unknown status" for an
+// invalid value.
 TESS_API const char *tess_status_text(tess_status status);
 
-// The name of `status` as it is written in a program, such as "TESS_ESHAPE".
+// Returns the C name of `status`, such as "TESS_ESHAPE".
 TESS_API const char *tess_status_name(tess_status status);
 
 TESS_END

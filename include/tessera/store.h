@@ -1,21 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays in stores: Zarr 2 and 3 in directories, zip files and on servers; HDF5 and NetCDF, also
-// on servers; NPY, NPZ and raw files. docs/stores.md is the manual.
+// Reading and writing arrays in Zarr, HDF5, NetCDF, NPY, NPZ and raw files.
+//
+// Zarr 2 and 3 stores may be in directories, in zip files or on servers. HDF5 and NetCDF files may
+// also be on servers. See docs/stores.md for a guide.
 //
 //     tess_array *t = tess_open(session, "climate.nc", "temperature", NULL);
 //     tess_store(tess_mean(t, TESS_AXIS(0)), "means.zarr", "temperature", NULL);
 //
-// A *location* is a path, or an address of http, https, s3 or gs; it must mean the same to every
-// worker. A *name* is that of an array or a group in it, such as "ocean/salt"; NULL and "" are its
-// root. To be read, a name may also follow the location: "climate.nc/temperature". Metadata is read
-// at once, elements by the tasks that need them.
+// A *location* is a path or an http, https, s3 or gs URL, and must refer to the same data on every
+// worker. A *name* identifies an array or a group within it, such as "ocean/salt". NULL and the
+// empty string name the root. For reading, the name may also be appended to the location, as in
+// "climate.nc/temperature". Metadata is read immediately, and elements are read by the tasks that
+// need them.
 //
-// All fail with TESS_EIO if something is not there or cannot be read or written, TESS_EFORMAT if it
-// is damaged or has a codec or field that is not known, TESS_EDTYPE if elements have no dtype here,
-// TESS_EACCESS if a server or a worker forbids it, and TESS_EINVAL for a name that is not in the
-// store and for options that cannot be. Options may be NULL. All zero are their defaults, but for
-// `struct_bytes`, which is the size of the struct: `{.struct_bytes = sizeof options, …}`.
+// Options may be NULL. Set `struct_bytes` to the size of the struct, and leave other fields zero
+// for their defaults: `{.struct_bytes = sizeof options, …}`.
+//
+// The errors are:
+//
+// - TESS_EIO: something does not exist, or cannot be read or written.
+// - TESS_EFORMAT: the data is corrupt, or uses an unknown codec or field.
+// - TESS_EDTYPE: the element type is not supported.
+// - TESS_EACCESS: a server or a worker denies access.
+// - TESS_EINVAL: the name is not in the store, or the options are invalid.
 
 #ifndef TESSERA_STORE_H
 #define TESSERA_STORE_H
@@ -26,17 +34,17 @@
 
 TESS_BEGIN
 
-// How a server is asked.
+// Options for requests to a server.
 typedef struct tess_server_options {
-    bool anonymous;            // do not sign, although there are keys
-    bool forbidden_is_missing; // for buckets that may not be listed: 403 means "no such object"
-    int attempts;              // of one request, up to 20; 0: 5
-    int timeout_ms;            // without progress; 0: 30 s
+    bool anonymous;            // do not sign requests, even if keys are available
+    bool forbidden_is_missing; // treat 403 as a missing object, for unlistable buckets
+    int attempts;              // attempts per request, up to 20; 0: 5
+    int timeout_ms;            // time allowed without progress; 0: 30 s
 } tess_server_options;
 
-// What is NULL is found as the AWS command line finds it: in the environment (AWS_ENDPOINT_URL,
-// AWS_REGION, AWS_ACCESS_KEY_ID and so on), and then in the profile of the shared credentials and
-// config files.
+// The endpoint and credentials for S3. Fields that are NULL are looked up as by the AWS command
+// line: first in the environment (AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and so on), then
+// in the profile in the shared credentials and config files.
 typedef struct tess_s3_options {
     const char *endpoint;
     const char *region;
@@ -45,220 +53,243 @@ typedef struct tess_s3_options {
     const char *session_token;
 } tess_s3_options;
 
-// How a store is read.
+// Options for reading a store.
 typedef struct tess_open_options {
     size_t struct_bytes;
-    // Of the array. Without axes, and where they are TESS_AUTO_CHUNK, they follow the store's.
+    // The chunks of the resulting array. If this has no axes, or where a step is TESS_AUTO_CHUNK,
+    // the chunks follow those of the store.
     tess_chunks chunks;
-    // Heed _FillValue, missing_value, scale_factor, add_offset and _Unsigned, as xarray does.
+    // Apply `_FillValue`, `missing_value`, `scale_factor`, `add_offset` and `_Unsigned`, as xarray
+    // does.
     bool decode_cf;
-    // A chunk of Zarr that is not there is TESS_EFORMAT instead of the fill value.
+    // Fail with TESS_EFORMAT for a missing Zarr chunk, instead of using the fill value.
     bool missing_is_error;
     tess_server_options server;
-    // For this store and its arrays only, in place of tess_s3_configure(). Workers of a cluster use
-    // their own keys, and fail with TESS_EACCESS if their endpoint is not the one given here.
+    // Overrides tess_s3_configure() for this store and its arrays. Cluster workers use their own
+    // keys, and fail with TESS_EACCESS if their endpoint differs from the one given here.
     const tess_s3_options *s3;
-    // In place of AWS_PROFILE, and of keys in the environment. Workers use their own profile.
+    // Overrides AWS_PROFILE and any keys in the environment. Workers use their own profile.
     const char *s3_profile;
 } tess_open_options;
 
-// The array `name` at `location`, whose format is told by what is there.
+// Opens the array `name` at `location`. The format is detected from the contents.
 TESS_API tess_array *tess_open(tess_session *session, const char *location, const char *name,
                                const tess_open_options *options);
 
-// The elements in the file `path` from byte `offset` on. `order` lists the axes as the file has
-// them, the slowest first; NULL is C order.
+// Opens the raw binary file `path` as an array whose elements start at byte `offset`. `order` lists
+// the axes in the file's storage order, slowest first. NULL means C order.
 TESS_API tess_array *tess_open_raw(tess_session *session, const char *path, tess_dtype dtype,
                                    tess_shape shape, int64_t offset, bool big_endian,
                                    const int *order, tess_chunks chunks);
 
-// NPY files of one dtype, joined along their `axis`, or stacked along a new one there. Any number
-// of them are one operation of a plan. Fails with TESS_ESHAPE and TESS_EDTYPE if they do not fit
-// each other, and with TESS_EAXIS.
+// Opens NPY files of the same dtype as one array. They are concatenated along `axis`, or stacked
+// along a new axis at that position if `new_axis` is true. Any number of files forms a single
+// operation in the plan. Fails with TESS_ESHAPE or TESS_EDTYPE if the files do not match each
+// other, and with TESS_EAXIS for an axis out of range.
 TESS_API tess_array *tess_open_stack(tess_session *session, const char *const *paths, int64_t count,
                                      int axis, bool new_axis, tess_chunks chunks);
 
-// A store that is open, so that its consolidated metadata is fetched once for all of its arrays. It
-// belongs to no session, holds no file, and may be used by several threads. Arrays outlive it.
+// An open store, whose consolidated metadata is fetched once for all of its arrays. A dataset does
+// not belong to a session, keeps no file open, and may be used by several threads. Its arrays stay
+// valid after it is closed.
 typedef struct tess_dataset tess_dataset;
 
-// What a store says of an array or a group. Later releases append fields.
+// The metadata of an array or a group. Later releases may append fields.
 typedef struct tess_entry {
     const char *format;     // "zarr2", "zarr3", "hdf5", "netcdf3", "npy", "npz"
-    const char *attributes; // an object of JSON, with NaN and Infinity as Python writes them
+    const char *attributes; // a JSON object, with NaN and Infinity written as in Python
     bool is_group;
-    const char *const *members; // of a group, sorted
+    const char *const *members; // sorted names of a group's members
     int64_t member_count;
-    const char *refusal; // why an array cannot be read, or NULL; the rest may then be zero
+    const char *refusal; // why the array cannot be read, or NULL; if set, the rest may be zero
     tess_dtype dtype;
-    const char *time_type; // such as "datetime64[ns]", of what is read as int64; or NULL
+    const char *time_type; // such as "datetime64[ns]" for times read as int64, or NULL
     tess_shape shape;
-    tess_shape chunks; // as they are stored; no axes where there are none
+    tess_shape chunks; // stored chunk shape; no axes if the array is not chunked
     tess_shape shards;
-    const char *dimensions[TESS_NDIM_MAX]; // NULL for one without a name
-    uint32_t unlimited;                    // axes, one bit each
+    const char *dimensions[TESS_NDIM_MAX]; // axis names; NULL for an unnamed axis
+    uint32_t unlimited;                    // bit mask of the unlimited axes
     const void *fill_value;                // one element, or NULL
-    // An object of JSON with the dtypes of the numeric attributes of HDF5 and NetCDF, such as
-    // {"scale_factor": "float32"}, and with null for each attribute that cannot be read.
+    // A JSON object with the dtypes of the numeric HDF5 and NetCDF attributes, such as
+    // {"scale_factor": "float32"}. An attribute that cannot be read maps to null.
     const char *attribute_dtypes;
-    const char *const *ordered_members; // as they were made, where the format knows; else sorted
-    // Filters of HDF5.
-    int deflate_level; // 0: none
-    bool has_shuffle;
-    bool has_fletcher32;
+    const char *const *ordered_members; // in creation order if that is recorded, else sorted
+    // The level of the HDF5 deflate filter, or 0 if it is not used.
+    int deflate_level;
+    bool has_shuffle;    // whether the HDF5 shuffle filter is used
+    bool has_fletcher32; // whether the HDF5 Fletcher-32 checksum is used
 } tess_entry;
 
-// `*dataset` is NULL after a failure, whose message is the session's. Of the options, `chunks` is
-// not looked at. Close accepts NULL.
+// Opens the store at `location` as a dataset. The `chunks` option is ignored. On failure, sets
+// `*dataset` to NULL, and tess_session_error() returns the message.
 TESS_NODISCARD TESS_API tess_status tess_dataset_open(tess_session *session, const char *location,
                                                       const tess_open_options *options,
                                                       tess_dataset **dataset);
+
+// Closes a dataset. Accepts NULL.
 TESS_API void tess_dataset_close(tess_dataset *dataset);
 
-// Describes `name`. Members of a group on a server are known from consolidated metadata, or from a
-// listing of its bucket; without either the group has none, and a `refusal`. Free accepts NULL.
+// Reads the metadata of the array or group `name` into a new entry. The members of a group on a
+// server come from consolidated metadata or from listing the bucket. If neither is available, the
+// entry has no members and its `refusal` is set.
 TESS_NODISCARD TESS_API tess_status tess_dataset_describe(tess_session *session,
                                                           const tess_dataset *dataset,
                                                           const char *name, tess_entry **entry);
+
+// Frees an entry. Accepts NULL.
 TESS_API void tess_entry_free(tess_entry *entry);
 
-// The attributes of an array or a group, by name. Texts are UTF-8, and belong to the entry. None of
-// these touches a session, and all accept NULL.
-
-// The name of attribute `index`, in the order of the store; NULL after the last.
+// Returns the name of attribute `index` in the order of the store, or NULL if `index` is past the
+// last attribute.
+//
+// This and the other attribute functions accept NULL and do not use a session. The strings that
+// they return are UTF-8 and are owned by the entry.
 TESS_API const char *tess_entry_attribute_name(const tess_entry *entry, int64_t index);
 
-// How many values an attribute has: 1 for a number or a text, and for lists their number in C
-// order. −1 if there is no such attribute.
+// Returns the number of values in an attribute: 1 for a number or a string, or the total number of
+// items in a list, which is flattened in C order. Returns −1 if there is no such attribute.
 TESS_API int64_t tess_entry_attribute_count(const tess_entry *entry, const char *name);
 
-// Value `index` of an attribute; NULL if there is none, or if it is no text.
+// Returns value `index` of an attribute, or NULL if it does not exist or is not a string.
 TESS_API const char *tess_entry_attribute_text(const tess_entry *entry, const char *name,
                                                int64_t index);
 
-// Writes the `count` numbers of an attribute to `out`, as elements of a real `dtype`. The
-// _FillValue of Zarr is found wherever xarray has put it. Fails with TESS_EINVAL if there is no
-// such attribute, TESS_ESHAPE if it has another count, and TESS_EDTYPE if a value is no number or
-// no integer that an integer `dtype` holds. `out` is then as it was.
+// Writes the `count` numbers of an attribute to `out`, converted to the real type `dtype`. The
+// `_FillValue` of a Zarr array is found wherever xarray stored it.
+//
+// Fails with TESS_EINVAL if there is no such attribute, and with TESS_ESHAPE if it has a different
+// number of values. Fails with TESS_EDTYPE if a value is not a number, or if `dtype` is an integer
+// type that cannot represent it exactly. On failure, `out` is unchanged.
 TESS_NODISCARD TESS_API tess_status tess_entry_attribute_numbers(const tess_entry *entry,
                                                                  const char *name, tess_dtype dtype,
                                                                  void *out, int64_t count);
 
-// As tess_open().
+// Opens the array `name` of a dataset, as tess_open() does.
 TESS_API tess_array *tess_dataset_array(tess_session *session, const tess_dataset *dataset,
                                         const char *name, tess_chunks chunks);
 
-// The bytes of an object of a store, as they are stored.
+// The raw bytes of an object in a store.
 typedef struct tess_object {
     const void *data;
     size_t bytes;
-    int64_t file_bytes; // of the whole file of HDF5 or NetCDF; 0 for Zarr
+    int64_t file_bytes; // size of the whole HDF5 or NetCDF file; 0 for Zarr
 } tess_object;
 
-// Reads the object `key`, such as "station/c/0", of a Zarr store in a directory, in a zip file or
-// on a server. This lets a program decode what Tessera cannot. With `bytes` of −1 it reads all of
-// the object, up to 2 GiB; otherwise so many from `offset` on, or the last ones if that is −1.
-// A file of HDF5 or NetCDF is one object with the key "", whose ranges stop at its end.
-// `*object` is NULL if there is no such key, and after a failure. Free accepts NULL.
+// Reads the object `key`, such as "station/c/0", from a Zarr store in a directory, in a zip file or
+// on a server. This lets a program decode data that Tessera does not support.
+//
+// If `bytes` is −1, reads the whole object, up to 2 GiB. Otherwise reads `bytes` bytes starting at
+// `offset`, or the last `bytes` bytes if `offset` is −1. An HDF5 or NetCDF file is a single object
+// with an empty key, and ranges are clipped at its end. Sets `*object` to NULL if there is no such
+// key or the call fails.
 TESS_NODISCARD TESS_API tess_status tess_dataset_read(tess_session *session,
                                                       const tess_dataset *dataset, const char *key,
                                                       int64_t offset, int64_t bytes,
                                                       tess_object **object);
+
+// Frees an object. Accepts NULL.
 TESS_API void tess_object_free(tess_object *object);
 
-// What becomes of an array that has the name already.
+// How tess_store() treats an existing array of the same name.
 typedef enum tess_store_mode {
-    TESS_STORE_CREATE,  // there must be none
-    TESS_STORE_REPLACE, // it goes, if there is one
-    TESS_STORE_REGION,  // its elements from `start` on are written
-    TESS_STORE_APPEND,  // it grows along `axis`
+    TESS_STORE_CREATE,  // the array must not exist
+    TESS_STORE_REPLACE, // replace the array if it exists
+    TESS_STORE_REGION,  // overwrite the region that begins at `start`
+    TESS_STORE_APPEND,  // extend the array along `axis`
 } tess_store_mode;
 
-// How an array is written. The fields from `format` to `nested_keys` describe a new one.
+// Options for writing an array. The fields from `format` to `nested_keys` describe a new array.
 typedef struct tess_store_options {
     size_t struct_bytes;
     tess_store_mode mode;
-    int64_t start[TESS_NDIM_MAX];
-    int axis;
-    bool durable;   // wait for the disk with each object, against a machine that stops
-    bool keep_fill; // also write chunks that have nothing but the fill value
+    int64_t start[TESS_NDIM_MAX]; // position of the region for TESS_STORE_REGION
+    int axis;                     // axis for TESS_STORE_APPEND
+    bool durable;                 // flush each object to disk, to survive a crash of the machine
+    bool keep_fill;               // also write chunks that contain only the fill value
     tess_server_options server;
 
-    int format;         // 2 or 3; 0: that of the store, or 3
-    tess_chunks chunks; // no axes: the array's largest; TESS_AUTO_CHUNK: as zarr-python chooses
-    tess_chunks shards; // multiples of the chunks; no axes: none
-    // "zstd" (NULL), "blosc", "gzip", "zlib", "lz4", "bz2", "lzma" or "none"; or a list in JSON:
-    // the `codecs` of format 3, or the filters of format 2 and then its compressor or null.
+    int format; // Zarr version, 2 or 3; 0: that of the store, or else 3
+    // The stored chunk shape. If it has no axes, the largest chunk of the array is used.
+    // TESS_AUTO_CHUNK makes the same choice as zarr-python.
+    tess_chunks chunks;
+    tess_chunks shards; // multiples of the chunks; no axes: no sharding
+    // "zstd" (the default), "blosc", "gzip", "zlib", "lz4", "bz2", "lzma" or "none". It may also be
+    // a JSON list: the `codecs` of format 3, or for format 2, the filters followed by the
+    // compressor or null.
     const char *codecs;
-    int level;              // of a compressor by its name; 0: the usual one
-    const void *fill_value; // one element; NULL: 0, or with `dimensions` what xarray takes
-    // An object of JSON. An array that is written into gets them in addition to its own. With
-    // `dimensions`, _FillValue is encoded as xarray reads it, and is the default fill value.
+    int level;              // level of a compressor given by name; 0: its default
+    const void *fill_value; // one element; NULL: 0, or xarray's default if `dimensions` is set
+    // A JSON object. When writing into an existing array, these are added to its attributes. If
+    // `dimensions` is set, `_FillValue` is encoded as xarray expects and is the default fill value.
     const char *attributes;
     const char *const *dimensions; // a name for each axis
-    bool nested_keys;              // format 2: chunks are named "0/1" instead of "0.1"
+    bool nested_keys;              // format 2: name chunks "0/1" instead of "0.1"
 
     const tess_s3_options *s3; // as in tess_open_options
 
-    // What an array of int64 counts, such as "datetime64[ns]" or "timedelta64[15m]"; or NULL. A new
-    // array gets that type, and one that is written into must have it.
+    // The time type that an int64 array represents, such as "datetime64[ns]" or "timedelta64[15m]",
+    // or NULL. A new array gets this type, and an existing array must already have it.
     const char *time_type;
 
     const char *s3_profile; // as in tess_open_options
 
-    // The description of the array that `x` was read from, or NULL. A new array gets its
-    // attributes, dimension names and fill value, so that xarray sees the same variable. If that
-    // dataset has `decode_cf`, the attributes that were applied are left out; otherwise `x` must
-    // still have the stored dtype if there are any. `attributes` are added to these, and
-    // `dimensions` and `fill_value` replace them. Fails with TESS_ESHAPE if `x` has other axes and
-    // there are no `dimensions`.
+    // The metadata of the array that `x` was read from, or NULL. A new array inherits its
+    // attributes, dimension names and fill value, so that xarray sees the same variable. The
+    // `attributes` option adds to them, and `dimensions` and `fill_value` override them.
+    //
+    // If the dataset was opened with `decode_cf`, the attributes that were applied are omitted.
+    // Otherwise, if there are such attributes, `x` must still have the stored dtype. The call fails
+    // with TESS_ESHAPE if `x` has different axes and `dimensions` is NULL.
     const tess_entry *like;
 } tess_store_options;
 
-// Computes `x` and writes it as Zarr; a path that ends in ".zip" is a zip file. Groups on the way
-// to `name` are made, and consolidated metadata is kept true. One task writes each chunk or shard
-// of the store, however `x` is cut. Objects appear whole, and metadata comes last. It fails with
-// TESS_EINVAL rather than delete a file that is no part of the array it replaces, and with TESS_EIO
-// while another writer appends to the array.
+// Computes `x` and writes it as Zarr. A path that ends in ".zip" is written as a zip file. Missing
+// parent groups of `name` are created, and consolidated metadata is kept up to date. Each stored
+// chunk or shard is written by one task, regardless of the chunks of `x`. Objects are written
+// atomically, and the metadata is written last.
 //
-// To be written into an array, `x` has a dtype that this holds, and fits: else TESS_EDTYPE,
-// TESS_ESHAPE. Also fails as tess_compute() does.
+// Fails with TESS_EINVAL rather than delete a file that is not part of the array being replaced,
+// and with TESS_EIO while another writer is appending to the array. Writing into an existing array
+// fails with TESS_EDTYPE if its dtype cannot hold that of `x`, and with TESS_ESHAPE if `x` does not
+// fit. Also fails as tess_compute() does.
 TESS_NODISCARD TESS_API tess_status tess_store(tess_array *x, const char *location,
                                                const char *name, const tess_store_options *options);
 
-// A tess_store() that is under way.
+// A write that was started by tess_store_begin().
 typedef struct tess_storing tess_storing;
 
-// tess_store() in steps, to write several arrays in one compute, or in the background. The chunks
-// are written by computing the array that is returned: one uint64, the number of stored bytes. If
-// it is a failed one, `*storing` is NULL.
+// Begins a tess_store() in separate steps, so that several arrays can be written in one computation
+// or in the background. Returns an array that writes the chunks when it is computed. Its value is a
+// single uint64, the number of bytes stored. If the result is a failed array, `*storing` is NULL.
 TESS_API tess_array *tess_store_begin(tess_array *x, const char *location, const char *name,
                                       const tess_store_options *options, tess_storing **storing);
 
-// After that compute has succeeded: writes the metadata. An array that replaces another on a server
-// is first copied into place, by another compute.
+// Completes a write by storing the metadata. Call it after the array from tess_store_begin() has
+// been computed successfully. An array that replaces another on a server is first copied into place
+// by a second computation.
 TESS_NODISCARD TESS_API tess_status tess_store_commit(tess_session *session, tess_storing *storing);
 
-// Frees `storing`, and removes a new array that was not committed. Accepts NULL.
+// Frees `storing`, and deletes a new array that was not committed. Accepts NULL.
 TESS_API void tess_storing_free(tess_storing *storing);
 
-// Whether a compute of the arrays reads the file or the store at `location`, or one below it.
-// Persisted arrays read nothing, and what your own functions on chunks read is not known.
+// Returns true if computing `arrays` would read the file or store at `location`, or one below it.
+// Persisted arrays read nothing, and reads by user-defined functions are not detected.
 TESS_API bool tess_store_is_source(tess_array *const *arrays, int count, const char *location);
 
-// Makes a group of Zarr if it is not there, and gives it the options' `attributes` if there are
+// Creates a Zarr group if it does not exist, and sets the `attributes` given in the options, if
 // any.
 TESS_NODISCARD TESS_API tess_status tess_store_group(tess_session *session, const char *location,
                                                      const char *name,
                                                      const tess_store_options *options);
 
-// Gathers the metadata of all that is below a group of Zarr in that group. Of servers, only buckets
-// can be listed for that; a store that tess_store() began there is consolidated anyway.
+// Consolidates the metadata of everything below a Zarr group into that group. On a server, this
+// requires a bucket that can be listed. A store that tess_store() created on a server is already
+// consolidated.
 TESS_NODISCARD TESS_API tess_status tess_consolidate(tess_session *session, const char *location);
 
-// Says how this process reaches what is below `prefix`, such as "s3://bucket"; NULL takes that
-// back. Nothing of it is sent to a cluster: workers go by their own environment. Fails with
-// TESS_EINVAL for another scheme, and for one key without the other.
+// Sets the S3 options that this process uses for locations below `prefix`, such as "s3://bucket".
+// NULL options remove the setting. Nothing is sent to a cluster: workers use their own environment.
+// Fails with TESS_EINVAL for a different URL scheme, or if only one of the two keys is given.
 TESS_API tess_status tess_s3_configure(const char *prefix, const tess_s3_options *options);
 
 TESS_END

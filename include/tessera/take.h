@@ -1,81 +1,96 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Elements chosen by arrays of indices, and assignment as an expression: the result is a new array,
-// and the old one stays as it is. Values are converted to its dtype and broadcast.
+// Indexing with arrays, and assignment.
 //
-// Indices are integers, and negative ones count from the end. Up to 2^20 of them, if they are int64
-// of tess_from_memory(), are read by the call, so that only chunks which they name are computed.
-// All others are expressions, and one that is out of range fails the compute. Along an axis that is
-// too long for a chunk the call computes them once, to count what goes where. The other axes of
-// what is taken may be cut finer than they were.
+// An assignment returns a new array and leaves the original unchanged. The assigned values are
+// converted to its dtype and broadcast.
 //
-// All fail with TESS_EAXIS for an axis that is not there, TESS_EDTYPE for indices that are no
-// integers, TESS_EINDEX for one out of range, TESS_ESHAPE for arrays that do not broadcast.
+// Indices are integers, and negative ones count from the end. Up to 2^20 int64 indices from
+// tess_from_memory() are read immediately, so that only the chunks that they refer to are computed.
+// Other indices are lazy, and one that is out of range fails the computation. If the indexed axis
+// is too long for a single chunk, the call computes them once to count how many fall in each chunk.
+// The other axes of the result may have smaller chunks than in `x`.
+//
+// All functions fail with TESS_EAXIS for an axis out of range, TESS_EDTYPE for non-integer indices,
+// TESS_EINDEX for an index out of range, and TESS_ESHAPE for arrays that cannot be broadcast.
 
 #ifndef TESSERA_TAKE_H
 #define TESSERA_TAKE_H
 
 #include "tessera/shape.h"
 
-// Where the result of tess_getitem() has the axes that its arrays broadcast to.
+// Where tess_getitem() puts the broadcast axes of its index arrays in the result.
 typedef enum tess_points_order {
-    TESS_POINTS_NUMPY,    // in their place if the arrays and integers are adjacent, otherwise first
+    TESS_POINTS_NUMPY,    // in place if the arrays and integers are adjacent, otherwise first
     TESS_POINTS_FIRST,    // always first, as in Dask's vindex
-    TESS_POINTS_IN_PLACE, // always where the first array is, as Dask has it for one list
+    TESS_POINTS_IN_PLACE, // at the first index array, as Dask does for a single list
 } tess_points_order;
 
 TESS_BEGIN
 
-// x[key] for any key of NumPy's. Beside what tess_slice() takes, `indices` may have one
-// TESS_ELLIPSIS, and TESS_BY(k) for arrays[k] of the `count` arrays. This is x[..., i, 2:, j]:
+// Returns `x[key]` for any NumPy index. In addition to the indices of tess_slice(), `indices` may
+// contain one TESS_ELLIPSIS, and TESS_BY(k) to refer to `arrays[k]`, one of `count` arrays. This
+// example is `x[..., i, 2:, j]`:
 //
 //     tess_indices key =
 //         TESS_INDEX(TESS_ELLIPSIS, TESS_BY(0), TESS_RANGE(2, TESS_OPEN, 1), TESS_BY(1));
 //     tess_getitem(x, key, (tess_array *[]){i, j}, 2, TESS_POINTS_NUMPY);
 //
-// An array of integers indexes one axis; one of bool is a mask of as many axes as it has. If the
-// only array is a mask, the result is a selection (selection.h); other masks are counted by the
-// call. Fails with TESS_EINDEX for too many indices, for a mask that does not fit and for arrays
-// that do not broadcast, with TESS_EINVAL for a k that is not there, and as tess_slice() does.
+// An integer array indexes one axis. A bool array is a mask that covers as many axes as it has. If
+// the only array is a mask, the result is a selection (see selection.h). Other masks are computed
+// and counted immediately.
+//
+// Fails with TESS_EINDEX for too many indices, a mask of the wrong shape or arrays that cannot be
+// broadcast, with TESS_EINVAL if k is out of range, and as tess_slice() does.
 TESS_API tess_array *tess_getitem(tess_array *x, tess_indices indices, tess_array *const *arrays,
                                   int count, tess_points_order order);
 
-// `x` with `values` at the places that tess_getitem() reads.
+// Returns `x` with the elements that tess_getitem() would select replaced by `values`.
 TESS_API tess_array *tess_setitem(tess_array *x, tess_indices indices, tess_array *const *arrays,
                                   int count, tess_array *values, tess_points_order order);
 
-// x[:, indices] for axis 1: the axes of `indices` stand in the place of `axis`.
+// Returns the elements at `indices` along `axis`. For axis 1, this is `x[:, indices]`. The axes of
+// `indices` replace `axis` in the result.
 TESS_API tess_array *tess_take(tess_array *x, tess_array *indices, int axis);
 
-// x[:, i, j] for axis 1 and two arrays of indices, which are broadcast: their axes stand in the
-// place of `count` axes from `axis` on. Fails with TESS_EINVAL if there is no array.
+// Indexes `count` consecutive axes, starting at `axis`, with one index array each. For axis 1 and
+// two arrays, this is `x[:, i, j]`. The index arrays are broadcast, and their axes replace the
+// indexed ones. Fails with TESS_EINVAL if there are no index arrays.
 TESS_API tess_array *tess_take_points(tess_array *x, tess_array *const *indices, int64_t count,
                                       int axis);
 
-// Of each line along `axis` the elements that the same line of `indices` names, as those of
-// tess_argsort() do. Both have as many axes, and the others are broadcast.
+// Indexes each one-dimensional slice of `x` along `axis` with the corresponding slice of `indices`,
+// such as the result of tess_argsort(). Both arrays must have the same number of axes, and the
+// other axes are broadcast.
 TESS_API tess_array *tess_take_along_axis(tess_array *x, tess_array *indices, int axis);
 
-// `x` with `values` at the places that tess_take(), tess_take_points() and tess_take_along_axis()
-// read. Of several values for one place the last in C order stays.
+// Returns `x` with the elements that tess_take() would select replaced by `values`. If an element
+// is selected more than once, the last value in C order is used.
 TESS_API tess_array *tess_put(tess_array *x, tess_array *indices, tess_array *values, int axis);
+
+// Assigns like tess_put() to the elements that tess_take_points() would select.
 TESS_API tess_array *tess_put_points(tess_array *x, tess_array *const *indices, int64_t count,
                                      tess_array *values, int axis);
+
+// Assigns like tess_put() to the elements that tess_take_along_axis() would select.
 TESS_API tess_array *tess_put_along_axis(tess_array *x, tess_array *indices, tess_array *values,
                                          int axis);
 
-// `x` after x[start:stop:step, index, …] = values. Fails as tess_slice() does.
+// Returns `x` with a slice replaced by `values`, like `x[start:stop:step, index, …] = values` in
+// NumPy. Fails as tess_slice() does.
 TESS_API tess_array *tess_assign(tess_array *x, tess_indices indices, tess_array *values);
 
-// `x` with `values` before the elements `indices` of `axis`, whose size stands for its end. One
-// index may take any number of values. The call computes the indices, which have one axis at most.
+// Returns `x` with `values` inserted before the positions `indices` along `axis`. An index equal to
+// the size of the axis appends. A single index may take any number of values. `indices` has at most
+// one axis and is computed immediately.
 TESS_API tess_array *tess_insert(tess_array *x, tess_array *indices, tess_array *values, int axis);
 
-// `x` without the elements `indices` of `axis`. It is a selection (selection.h).
+// Returns `x` without the elements at `indices` along `axis`. The result is a selection (see
+// selection.h).
 TESS_API tess_array *tess_delete(tess_array *x, tess_array *indices, int axis);
 
-// The numbers in C order, as int64, of the elements of an array of `shape` that have these indices,
-// one array for each of its axes. A negative one fails the compute with TESS_EINVAL.
+// Converts indices into an array of `shape`, given as one array per axis, to flat int64 indices in
+// C order. A negative index fails the computation with TESS_EINVAL.
 TESS_API tess_array *tess_ravel_multi_index(tess_array *const *indices, tess_shape shape);
 
 TESS_END

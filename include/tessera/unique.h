@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays as sets: each element once, along one axis, in the order of tess_sort().
+// Unique elements and set operations.
 //
-// How many there are depends on the elements, so these calls compute their operands, and can fail
-// as tess_persist() does. What they found is kept as long as their results are.
+// Each set is returned as a vector of distinct elements, in the order of tess_sort(). Its size
+// depends on the values, so these functions compute their operands immediately and can fail as
+// tess_persist() does. The computed data stays persisted as long as the results exist.
 
 #ifndef TESSERA_UNIQUE_H
 #define TESSERA_UNIQUE_H
@@ -12,29 +13,37 @@
 
 #include "tessera/array.h"
 
-// The results of tess_unique_all(); all but the values are int64.
+// The positions of the results of tess_unique_all(). All results except the values are int64.
 enum {
-    TESS_UNIQUE_VALUES,
-    TESS_UNIQUE_INDEX,   // where each value is first, in C order
-    TESS_UNIQUE_INVERSE, // which value each element is, in the shape of the operand
-    TESS_UNIQUE_COUNTS,
-    TESS_UNIQUE_RESULTS
+    TESS_UNIQUE_VALUES,  // the distinct values
+    TESS_UNIQUE_INDEX,   // flat index, in C order, of each value's first occurrence
+    TESS_UNIQUE_INVERSE, // index of each element among the values, in the operand's shape
+    TESS_UNIQUE_COUNTS,  // number of occurrences of each value
+    TESS_UNIQUE_RESULTS  // the number of results
 };
 
 TESS_BEGIN
 
-// The different elements of `x`. With `equal_nan` all NaN are one, as in NumPy; without it none
-// equals another, as in the array API standard. Where there are few, each chunk is read once.
+// Returns the distinct elements of `x`. If `equal_nan` is true, all NaNs count as one value, as in
+// NumPy. Otherwise each NaN is distinct, as in the array API standard. If there are few distinct
+// values, each chunk is read only once.
 TESS_API tess_array *tess_unique(tess_array *x, bool equal_nan);
 
-// The same with places and counts. The caller owns each result; on failure all are failed arrays.
+// Computes the distinct elements like tess_unique(), together with their indices, inverse indices
+// and counts. The caller owns each result. On failure, all results are failed arrays.
 TESS_API tess_status tess_unique_all(tess_array *x, bool equal_nan,
                                      tess_array *results[TESS_UNIQUE_RESULTS]);
 
-// The different elements that are in `x` or `y`; in both; in `x` alone; in exactly one of them.
+// Returns the distinct elements that are in `x` or `y`.
 TESS_API tess_array *tess_union1d(tess_array *x, tess_array *y);
+
+// Returns the distinct elements that are in both `x` and `y`.
 TESS_API tess_array *tess_intersect1d(tess_array *x, tess_array *y);
+
+// Returns the distinct elements of `x` that are not in `y`.
 TESS_API tess_array *tess_setdiff1d(tess_array *x, tess_array *y);
+
+// Returns the distinct elements that are in exactly one of `x` and `y`.
 TESS_API tess_array *tess_setxor1d(tess_array *x, tess_array *y);
 
 TESS_END

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What tasks take and give, and what programs send each other: data, never code. A value owns
-// nothing; a call that takes one copies all that it points to.
+// Values for task arguments, task results and messages.
+//
+// A value contains data, never code. It does not own the memory that it points to, and every
+// function that takes a value copies that memory.
 
 #ifndef TESSERA_VALUE_H
 #define TESSERA_VALUE_H
@@ -12,32 +14,36 @@
 
 #include "tessera/buffer.h"
 
-#define TESS_VALUE_BYTES_MAX                                                                       \
-    (32 << 20)                  // of a result, or of all arguments of a task, as they travel
-#define TESS_VALUE_DEPTH_MAX 64 // of lists in lists
+// The maximum serialized size of a result, or of all arguments of a task.
+#define TESS_VALUE_BYTES_MAX (32 << 20)
 
-// With the fields that each kind uses. The numbers are stored: rows are appended, never moved.
+// The maximum nesting depth of lists.
+#define TESS_VALUE_DEPTH_MAX 64
+
+// The kind of a value, and the fields that each kind uses. The numbers are stored on disk, so new
+// ones are only appended.
 typedef enum tess_value_kind {
     TESS_VALUE_NONE,
-    TESS_VALUE_BOOL,  // `integer`, 0 or 1
-    TESS_VALUE_INT,   // `integer`
-    TESS_VALUE_REAL,  // `real`
-    TESS_VALUE_TEXT,  // `count` bytes of UTF-8 at `text`; in what the library gives a zero follows
-    TESS_VALUE_BYTES, // likewise, any bytes
-    TESS_VALUE_BIG_INT,  // likewise, an integer of Python beyond 64 bits, as "-0x1f…"
-    TESS_VALUE_LIST,     // `count` `items`
-    TESS_VALUE_TUPLE,    // likewise
-    TESS_VALUE_MAP,      // likewise: key, value, key, value
-    TESS_VALUE_KEYWORDS, // a map that is the last argument of a task: Python's named ones
-    TESS_VALUE_ARRAY,  // `count` elements of `dtype` at `data`, in C order of `ndim` sizes `shape`
-    TESS_VALUE_KEPT,   // an array of `dtype` that stays with the workers: tess_value_keep()
-    TESS_VALUE_TICKET, // stands for the result of a task: tess_ticket_value()
+    TESS_VALUE_BOOL,     // `integer`, 0 or 1
+    TESS_VALUE_INT,      // `integer`
+    TESS_VALUE_REAL,     // `real`
+    TESS_VALUE_TEXT,     // `count` bytes of UTF-8 at `text`; null-terminated if from the library
+    TESS_VALUE_BYTES,    // like text, but arbitrary bytes
+    TESS_VALUE_BIG_INT,  // a Python integer beyond 64 bits, as text such as "-0x1f…"
+    TESS_VALUE_LIST,     // `count` values at `items`
+    TESS_VALUE_TUPLE,    // like a list
+    TESS_VALUE_MAP,      // like a list, with alternating keys and values
+    TESS_VALUE_KEYWORDS, // a map of Python keyword arguments; the last argument of a task
+    TESS_VALUE_ARRAY,    // `count` elements of `dtype` at `data`, in C order; `ndim` and `shape`
+    TESS_VALUE_KEPT,     // an array of `dtype` persisted on the workers; see tess_value_keep()
+    TESS_VALUE_TICKET,   // a placeholder for a task's result; see tess_ticket_value()
     // Two `items`: a text that names a type, such as "datetime" or "set", and a value that
     // represents it. docs/tasks.md lists the types.
     TESS_VALUE_TAGGED,
     TESS_VALUE_KIND_COUNT
 } tess_value_kind;
 
+// A value. `kind` determines which of the other fields are used.
 typedef struct tess_value {
     tess_value_kind kind;
     tess_dtype dtype;
@@ -51,7 +57,7 @@ typedef struct tess_value {
     const int64_t *shape;
 } tess_value;
 
-// A value of which all other fields are zero.
+// Returns a value of the given kind with all other fields zero.
 static inline tess_value
 tess_value_of(tess_value_kind kind)
 {
@@ -61,6 +67,7 @@ tess_value_of(tess_value_kind kind)
     return value;
 }
 
+// Returns an integer value.
 static inline tess_value
 tess_value_int(int64_t integer)
 {
@@ -69,6 +76,7 @@ tess_value_int(int64_t integer)
     return value;
 }
 
+// Returns a floating-point value.
 static inline tess_value
 tess_value_real(double real)
 {
@@ -77,6 +85,7 @@ tess_value_real(double real)
     return value;
 }
 
+// Returns a value that refers to `count` bytes.
 static inline tess_value
 tess_value_bytes(const char *bytes, size_t count)
 {
@@ -86,6 +95,7 @@ tess_value_bytes(const char *bytes, size_t count)
     return value;
 }
 
+// Returns a value that refers to a null-terminated UTF-8 string.
 static inline tess_value
 tess_value_text(const char *text)
 {
@@ -94,6 +104,7 @@ tess_value_text(const char *text)
     return value;
 }
 
+// Returns a list that refers to `count` items.
 static inline tess_value
 tess_value_list(const tess_value *items, size_t count)
 {
@@ -103,7 +114,8 @@ tess_value_list(const tess_value *items, size_t count)
     return value;
 }
 
-// Elements that travel with the task. Their count follows from the shape.
+// Returns an array value whose elements are sent with the task. Their number is derived from the
+// shape.
 static inline tess_value
 tess_value_array(const void *data, tess_dtype dtype, int ndim, const int64_t *shape)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The version of this header, and of the library that the program runs with.
+// The versions of the headers and of the library in use at run time.
 
 #ifndef TESSERA_VERSION_H
 #define TESSERA_VERSION_H
@@ -14,7 +14,7 @@
 
 TESS_BEGIN
 
-// The version of the library in use, as "major.minor.patch".
+// Returns the version of the library in use, as "major.minor.patch".
 TESS_API const char *tess_version(void);
 
 TESS_END

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Windows of neighbouring elements. One that slides begins at each element that has `window` − 1
-// more behind it, so the axis gets shorter by so many; tess_pad() before keeps its size. It may be
-// longer than chunks are.
+// Sliding windows and block reductions.
 //
-// All fail with TESS_EAXIS for an axis that is not there, TESS_EINVAL for a window of less than one
-// element, TESS_ESHAPE for one that does not fit the axis.
+// A sliding window starts at every element that is followed by at least `window` − 1 more, so the
+// axis shrinks by `window` − 1. To preserve its size, call tess_pad() first. A window may be longer
+// than a chunk.
+//
+// All functions fail with TESS_EAXIS for an axis out of range, TESS_EINVAL for a window smaller
+// than 1, and TESS_ESHAPE for a window that does not fit the axis.
 
 #ifndef TESSERA_WINDOW_H
 #define TESSERA_WINDOW_H
@@ -16,19 +18,26 @@
 
 TESS_BEGIN
 
-// The windows along `axis`, each along a new last axis. Chunks are cut finer where they would grow
-// beyond the usual size.
+// Returns the sliding windows along `axis`, with the elements of each window along a new last axis.
+// Chunks are split if they would otherwise exceed the usual size.
 TESS_API tess_array *tess_sliding_window_view(tess_array *x, int64_t window, int axis);
 
-// What tess_sum(), tess_mean(), tess_min() and tess_max() make of each window, at a cost that does
-// not grow with its length. A NaN or a rounding error reaches only the windows that it is in.
+// Returns the tess_sum() of each sliding window. The cost does not grow with the length of the
+// window. A NaN or a rounding error affects only the windows that contain it.
 TESS_API tess_array *tess_moving_sum(tess_array *x, int64_t window, int axis);
+
+// Returns the tess_mean() of each sliding window. See tess_moving_sum() for cost and accuracy.
 TESS_API tess_array *tess_moving_mean(tess_array *x, int64_t window, int axis);
+
+// Returns the tess_min() of each sliding window. See tess_moving_sum() for cost and NaN.
 TESS_API tess_array *tess_moving_min(tess_array *x, int64_t window, int axis);
+
+// Returns the tess_max() of each sliding window. See tess_moving_sum() for cost and NaN.
 TESS_API tess_array *tess_moving_max(tess_array *x, int64_t window, int axis);
 
-// One element for each block of the shape `window`, by a reduction such as tess_mean. What is left
-// at the ends of the axes is dropped if `trims`, and an error otherwise.
+// Reduces each non-overlapping block of the shape `window` to one element, using a reduction such
+// as tess_mean(). Leftover elements at the ends of the axes are dropped if `trims` is true, and are
+// an error otherwise.
 TESS_API tess_array *tess_coarsen(tess_array *x, tess_shape window,
                                   tess_array *(*reduce)(tess_array *x, tess_axes axes), bool trims);
 
