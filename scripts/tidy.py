@@ -151,7 +151,7 @@ def check_includes(name, text, layers, files):
         line = line_of(text, match.start())
         target_folder = layer_of(target)
         if style == '"' and target not in files and "include/" + target not in files:
-            breach(name, line, f'"{target}" is not a regular file of the project, seen from its root')
+            breach(name, line, f'"{target}" is not a file of the project, seen from its root')
         if folder in layers and target_folder in layers and target_folder not in layers[folder]:
             breach(name, line, f"{folder} may not see {target_folder}")
         if name.startswith("include/") and not target.startswith("tessera/") and style == '"':

@@ -133,7 +133,7 @@ one_of_two_gets_it(uint64_t digest)
             test_check(winner < 0, "round %d: both have it", round);
             winner = i;
         }
-        test_check(winner >= 0, "round %d: no worker has it", round);
+        test_check(winner >= 0, "round %d: nobody has it", round);
         test_check(test_digest(rivals[winner].array) == digest, "round %d: other bits", round);
         const int left = test_log_count("scheduler.log", "client left");
         for (int i = 0; i < RIVALS; i++) {

@@ -267,7 +267,7 @@ message_tells_of_want_of_memory(void)
     struct test_group group;
     char path[TEST_PATH_MAX + 16];
     if (test_is_sanitized() || !test_group_make(&group, 30L << 20)) {
-        puts("nanny: no control group can be made, so nobody is out-of-memory killer");
+        puts("nanny: no control group can be made, so nobody is killed for want of memory");
         return;
     }
     snprintf(path, sizeof path, "%s/cgroup.procs", group.path);

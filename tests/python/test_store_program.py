@@ -245,7 +245,7 @@ def test_a_copy_adds_to_the_attributes_of_a_group():
 def test_a_copy_into_a_folder_keeps_its_files(tmp_path):
     np.save("x.npy", A)
     run("copy x.npy . --overwrite")
-    assert "x.npy is no part of the array" in run("copy x.npy . --overwrite", 1)
+    assert "x.npy is not part of the array" in run("copy x.npy . --overwrite", 1)
     equal(np.load("x.npy"), A)
 
 

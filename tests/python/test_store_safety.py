@@ -163,7 +163,7 @@ def test_an_overwrite_deletes_no_other_files(tmp_path, other):
     (tmp_path / "a" / other).parent.mkdir(exist_ok=True)
     (tmp_path / "a" / other).write_text("{}")
     before = files(tmp_path)
-    with pytest.raises(ValueError, match="is no part of the array"):
+    with pytest.raises(ValueError, match="is not part of the array"):
         da.to_zarr(-A, tmp_path / "a", overwrite=True)
     assert files(tmp_path) == before
 

@@ -96,7 +96,7 @@ struct sim_job {
     bool is_made;
     bool has_failed;
     bool is_returned;
-    uint64_t unowned_ns;  // since when no worker has its result; 0: somebody has, or there is none
+    uint64_t unowned_ns;  // since when nobody has its result; 0: somebody has, or there is none
     tess_status went;     // in this step, with this reason; TESS_OK: it did not
     tess_status given_up; // for this reason, and is there as long as a job reads it
 };
