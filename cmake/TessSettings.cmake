@@ -25,10 +25,12 @@ target_include_directories(tess_settings INTERFACE ${PROJECT_SOURCE_DIR}
                                                    ${PROJECT_SOURCE_DIR}/include)
 
 # Messages are cut to their room by snprintf() on purpose, so gcc's warning of that is off.
+# Integer constants are enumerators, so clang's warning of their use with floats is off too.
 add_library(tess_warnings INTERFACE)
 target_compile_options(tess_warnings INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla
-    -Wundef $<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>)
+    -Wundef $<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>
+    $<$<C_COMPILER_ID:Clang>:-Wno-enum-float-conversion>)
 if(TESSERA_WERROR)
     target_compile_options(tess_warnings INTERFACE -Werror)
 endif()

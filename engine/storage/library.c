@@ -28,6 +28,7 @@ load(struct tsi_library *library, struct tsi_error *error)
         memcpy(field, &address, sizeof address);
         field += sizeof address;
     }
+    library->handle = handle;
     if (library->start != NULL) {
         library->start();
     }

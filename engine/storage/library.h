@@ -18,6 +18,7 @@ struct tsi_library {
     void *table;         // gets their addresses
     void (*start)(void); // is called once it is loaded; may be NULL
     atomic_bool is_loaded;
+    void *handle; // of the file that was loaded; `start` may use it
 };
 
 // Defines the struct `name`, with a pointer for each row of SYMBOLS, and name_library to fill it.
@@ -25,8 +26,8 @@ struct tsi_library {
     static struct {                                                                                \
         SYMBOLS(TSI_LIBRARY_FIELD)                                                                 \
     }(name);                                                                                       \
-    static struct tsi_library name##_library = {files "\0", SYMBOLS(TSI_LIBRARY_NAME), &(name),    \
-                                                NULL, false}
+    static struct tsi_library name##_library = {                                                   \
+        files "\0", SYMBOLS(TSI_LIBRARY_NAME), &(name), NULL, false, NULL}
 #define TSI_LIBRARY_FIELD(symbol) __typeof__(symbol) *(symbol);
 #define TSI_LIBRARY_NAME(symbol) #symbol "\0"
 

@@ -81,7 +81,7 @@ fill_sums(struct tsi_supply_tables *tables, double term, double above, double fa
         term *= (above - k * fall) * odds / (k + 1);
     }
     for (int slot = 0, k = 0; slot < TSI_SUPPLY_SLOTS; slot++) {
-        while (k + 1 < TSI_SUPPLY_TERMS && tables->sums[k + 1] * (double)TSI_SUPPLY_SLOTS < slot) {
+        while (k + 1 < TSI_SUPPLY_TERMS && tables->sums[k + 1] * TSI_SUPPLY_SLOTS < slot) {
             k++;
         }
         tables->guide[slot] = (uint8_t)k;
@@ -93,7 +93,7 @@ fill_sums(struct tsi_supply_tables *tables, double term, double above, double fa
 static int
 look_up(const struct tsi_supply_tables *tables, double u)
 {
-    int k = tables->guide[(int)(u * (double)TSI_SUPPLY_SLOTS) % TSI_SUPPLY_SLOTS];
+    int k = tables->guide[(int)(u * TSI_SUPPLY_SLOTS) % TSI_SUPPLY_SLOTS];
     while (k + 1 < TSI_SUPPLY_TERMS && tables->sums[k + 1] < u) {
         k++;
     }

@@ -49,8 +49,12 @@ start_library(void)
 tess_status
 tsi_curl_load(struct tsi_error *error)
 {
-    static struct tsi_library library = {"libcurl.so.4\0", TSI_CURL_SYMBOLS(TSI_LIBRARY_NAME),
-                                         &tsi_curl, start_library, false};
+    static struct tsi_library library = {"libcurl.so.4\0",
+                                         TSI_CURL_SYMBOLS(TSI_LIBRARY_NAME),
+                                         &tsi_curl,
+                                         start_library,
+                                         false,
+                                         NULL};
     return tsi_library_load(&library, error);
 }
 

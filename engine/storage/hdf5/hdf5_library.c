@@ -6,6 +6,7 @@
 
 #include "engine/storage/hdf5/hdf5_library.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +21,21 @@ struct tsi_hdf5 tsi_hdf5;
 unsigned tsi_hdf5_version;
 struct tsi_hdf5_input *tsi_hdf5_input;
 
+static void start_library(void);
+static struct tsi_library library = {
+    TSI_HDF5_FILES "\0", TSI_HDF5_SYMBOLS(TSI_LIBRARY_NAME), &tsi_hdf5, start_library, false, NULL};
+
+// The functions that versions 1.12 and 2 have renamed.
+static herr_t (*iterate)(hid_t, H5_index_t, H5_iter_order_t, hsize_t *, tsi_hdf5_visit *, void *);
+static herr_t (*read_chunk)(hid_t, hid_t, const hsize_t *, uint32_t *, void *);
+
+static void
+find(const char *name, void *function)
+{
+    void *const found = dlsym(library.handle, name);
+    memcpy(function, &found, sizeof found);
+}
+
 // Packages of Python point HDF5_PLUGIN_PATH at plug-ins for an HDF5 of their own, which hides the
 // system's.
 static void
@@ -30,27 +46,12 @@ start_library(void)
     unsigned release = 0;
     tsi_hdf5.H5get_libversion(&major, &minor, &release);
     tsi_hdf5_version = 100 * major + minor;
+    find(tsi_hdf5_version >= 112 ? "H5Literate2" : "H5Literate", &iterate);
+    find(tsi_hdf5_version >= 200 ? "H5Dread_chunk1" : "H5Dread_chunk", &read_chunk);
     if (access(H5_DEFAULT_PLUGINDIR, R_OK) == 0) {
         tsi_hdf5.H5PLprepend(H5_DEFAULT_PLUGINDIR);
     }
 }
-
-static struct tsi_library library = {TSI_HDF5_FILES "\0", TSI_HDF5_SYMBOLS(TSI_LIBRARY_NAME),
-                                     &tsi_hdf5, start_library, false};
-
-// Version 1.12 renamed the function that visits links.
-static herr_t (*iterate)(hid_t, H5_index_t, H5_iter_order_t, hsize_t *, tsi_hdf5_visit *, void *);
-static struct tsi_library iterators[] = {
-    {TSI_HDF5_FILES "\0", "H5Literate\0", (void *)&iterate, NULL, false},
-    {TSI_HDF5_FILES "\0", "H5Literate2\0", (void *)&iterate, NULL, false},
-};
-
-// Version 2 renamed the function that reads a chunk.
-static herr_t (*read_chunk)(hid_t, hid_t, const hsize_t *, uint32_t *, void *);
-static struct tsi_library chunk_readers[] = {
-    {TSI_HDF5_FILES "\0", "H5Dread_chunk\0", (void *)&read_chunk, NULL, false},
-    {TSI_HDF5_FILES "\0", "H5Dread_chunk1\0", (void *)&read_chunk, NULL, false},
-};
 
 // How a program that uses the library itself wants errors printed; under TSI_LOCK_HDF5.
 static H5E_auto2_t printer;
@@ -78,10 +79,10 @@ tess_status
 tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error)
 {
     tess_status status = tsi_library_load(&library, error);
-    status =
-        status == TESS_OK ? tsi_library_load(&iterators[tsi_hdf5_version >= 112], error) : status;
-    status = status == TESS_OK ? tsi_library_load(&chunk_readers[tsi_hdf5_version >= 200], error)
-                               : status;
+    if (status == TESS_OK && (iterate == NULL || read_chunk == NULL)) {
+        status = tsi_error_set(error, TESS_EINVAL, "the library %s has no %s", library.files,
+                               iterate == NULL ? "H5Literate" : "H5Dread_chunk");
+    }
     status = status == TESS_OK ? lock_input(input, error) : status;
     if (status != TESS_OK) {
         return status;
