@@ -96,16 +96,16 @@ def test_interpolation_is_numpys():
 def test_wrong_arguments_are_errors():
     x = da.ones((3, 4))
     for message, call in (
-        ("as many axes", lambda: da.convolve(x, [1])),
+        ("same number of axes", lambda: da.convolve(x, [1])),
         ("empty", lambda: da.correlate([], [1])),
-        ("covers", lambda: da.convolve(x, x.T, "valid")),
+        ("at least as large", lambda: da.convolve(x, x.T, "valid")),
         ("mode must be one of", lambda: da.convolve(x, x, "most")),
-        ("as many axes", lambda: da.ndimage.correlate(x, [1])),
+        ("same number of axes", lambda: da.ndimage.correlate(x, [1])),
         ("mode must be one of", lambda: da.ndimage.convolve(x, x, mode="most")),
         ("1 or 2", lambda: da.gradient(x, edge_order=3)),
         ("one coordinate", lambda: da.gradient(x, [1, 2], axis=0)),
         ("3 spacings", lambda: da.gradient(x, 1, 2, 3)),
-        ("same size", lambda: da.interp(x, [1, 2], [1])),
+        ("equal size", lambda: da.interp(x, [1, 2], [1])),
         ("period", lambda: da.interp(x, [1], [1], period=0)),
         ("complex", lambda: da.interp(x + 1j, [1], [1])),
     ):

@@ -140,7 +140,11 @@ def test_options_and_methods_of_ufuncs():
         (ValueError, "select: got 1 conditions", lambda: da.select([True], [1, 2])),
         (TypeError, "select.*bool", lambda: da.select([[1]], [1])),
         (ValueError, "piecewise: got 1 conditions", lambda: da.piecewise([1], [[True]], [1, 2, 3])),
-        (ValueError, "choose.*none of the", lambda: da.choose([0, -1], [1, 2]).compute()),
+        (
+            ValueError,
+            "choose.*out of range for the choices",
+            lambda: da.choose([0, -1], [1, 2]).compute(),
+        ),
         (ValueError, "choose: mode must be one of", lambda: da.choose([0], [1], mode="any")),
     ],
 )

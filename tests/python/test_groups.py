@@ -114,7 +114,7 @@ def test_plan_does_not_grow_with_the_groups():
 def test_wrong_arguments_are_named(options, error, words):
     with pytest.raises(error, match=words):
         groupby_reduce(da.ones(4), [1, 0, 1, 0], **options)
-    with pytest.raises(ValueError, match="does not fit"):
+    with pytest.raises(ValueError, match="does not match"):
         groupby_reduce(da.ones(4), [1, 0, 1], func="sum")
 
 

@@ -283,7 +283,7 @@ def test_a_zip_file_and_a_gzip_file(tmp_path):
 def test_a_variable_that_is_cut_off_is_not_read_as_zeros(tmp_path):
     xr.Dataset({"t": ("x", np.ones(99))}).to_netcdf(path := tmp_path / "a", format="NETCDF3_64BIT")
     path.write_bytes(path.read_bytes()[:-80])
-    with pytest.warns(UserWarning, match="cut off"):
+    with pytest.warns(UserWarning, match="truncated"):
         assert "t" not in xr.open_dataset(path, engine="tessera")
 
 

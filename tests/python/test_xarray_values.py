@@ -252,7 +252,9 @@ def test_workers_that_refuse_pickles_leave_python_steps_to_the_client(cluster):
 
 
 def test_patch_that_does_not_fit_says_so():
-    with pytest.warns(UserWarning, match="does not fit xarray .* has no xarray:Variable.gone"):
+    with pytest.warns(
+        UserWarning, match="not compatible with xarray .* has no xarray:Variable.gone"
+    ):
         wraps("xarray:Variable.gone")(print)
 
 

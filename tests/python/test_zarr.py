@@ -308,7 +308,7 @@ def regular(*sizes):
         ({"storage_transformers": [{"name": "mix"}]}, "'mix'"),
         ({"chunk_grid": {"name": "rectilinear"}}, "'rectilinear'"),
         ({"data_type": "r24"}, "'r24'"),
-        ({"fill_value": 2**31}, "'fill_value' is no int32"),
+        ({"fill_value": 2**31}, "'fill_value' is not a valid int32"),
         ({"shape": [-1, 2]}, "'shape'"),
         ({"shape": [1] * 17}, "16 axes"),
         ({"zarr_format": 4}, "'zarr_format'"),
