@@ -100,7 +100,7 @@ def test_wrong_arguments_are_errors():
         ("empty", lambda: da.correlate([], [1])),
         ("at least as large", lambda: da.convolve(x, x.T, "valid")),
         ("mode must be one of", lambda: da.convolve(x, x, "most")),
-        ("same number of axes", lambda: da.ndimage.correlate(x, [1])),
+        ("as many axes", lambda: da.ndimage.correlate(x, [1])),
         ("mode must be one of", lambda: da.ndimage.convolve(x, x, mode="most")),
         ("1 or 2", lambda: da.gradient(x, edge_order=3)),
         ("one coordinate", lambda: da.gradient(x, [1, 2], axis=0)),
