@@ -282,6 +282,30 @@ def test_a_damaged_chunk_is_an_error_with_its_key(tmp_path, codecs, grid):
     same(da.from_zarr(tmp_path, chunks=-1)[:4], A[:4])
 
 
+@pytest.mark.filterwarnings("ignore:Numcodecs codecs")
+@pytest.mark.parametrize("zarr_format", [2, 3])
+@pytest.mark.parametrize("name", ["zstd", "blosc", "gzip", "zlib", "lz4", "bz2", "lzma"])
+def test_a_codec_given_by_name_is_written_in_full(tmp_path, name, zarr_format):
+    da.to_zarr(A, tmp_path / "named", codecs=name, level=2, zarr_format=zarr_format)
+    expected = zarr.open_array(tmp_path / "named").metadata
+    listed = [name] if zarr_format == 2 else ["bytes", name]
+    for way, value in {"compressor": name, "compressors": [name], "codecs": listed}.items():
+        da.to_zarr(A, tmp_path / way, level=2, zarr_format=zarr_format, **{way: value})
+        stored = zarr.open_array(tmp_path / way)
+        assert stored.metadata == expected
+        same(da.from_zarr(tmp_path / way), stored[:])
+        same(da.from_zarr(tmp_path / way), A)
+
+
+def test_a_checksum_given_by_name_and_a_misspelt_setting(tmp_path):
+    da.to_zarr(A, tmp_path / "a", compressors=["gzip", "crc32c"])
+    stored = zarr.open_array(tmp_path / "a")
+    assert [one.to_dict()["name"] for one in stored.compressors] == ["gzip", "crc32c"]
+    np.testing.assert_array_equal(stored[:], A)
+    with pytest.raises(TypeError, match="to_zarr: unexpected keyword argument 'compresor'"):
+        da.to_zarr(A, tmp_path / "b", compresor="zstd")
+
+
 def test_what_is_gone_is_not_taken_for_fill(tmp_path):
     x = da.to_zarr(A, tmp_path / "a", return_stored=True)
     shutil.rmtree(tmp_path / "a/c/0")

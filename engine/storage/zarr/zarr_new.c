@@ -157,6 +157,48 @@ bytes_codec(void)
     return json_pack("{ss s{ss}}", "name", "bytes", "configuration", "endian", "little");
 }
 
+// Takes the reference to `settings`.
+static json_t *
+make_codec(const char *prefix, const char *name, int format, json_t *settings)
+{
+    if (format == 3) {
+        return json_pack("{ss+ so}", "name", prefix, name, "configuration", settings);
+    }
+    json_object_set_new(settings, "id", json_string(name));
+    return settings;
+}
+
+// NULL if there is no compressor of that name.
+static json_t *
+make_compressor(const char *name, int level, int format, tess_dtype dtype)
+{
+    json_t *settings = settings_of(name, level, format, (int)tess_dtype_bytes(dtype));
+    const bool is_standard =
+        strcmp(name, "zstd") == 0 || strcmp(name, "blosc") == 0 || strcmp(name, "gzip") == 0;
+    return settings != NULL ? make_codec(is_standard ? "" : "numcodecs.", name, format, settings)
+                            : NULL;
+}
+
+// zarr-python cannot open an array whose codecs are bare names, so they are written in full.
+static tess_status
+expand_names(json_t *list, int level, int format, tess_dtype dtype, struct tsi_error *error)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *name = json_string_value(json_array_get(list, i));
+        if (name == NULL) {
+            continue;
+        }
+        json_t *codec = format == 3 && strcmp(name, "bytes") == 0
+                            ? bytes_codec()
+                            : make_compressor(name, level, format, dtype);
+        codec = codec != NULL ? codec : make_codec("", name, format, json_object());
+        if (json_array_set_new(list, i, codec) != 0) {
+            return tsi_entry_no_memory(error);
+        }
+    }
+    return TESS_OK;
+}
+
 // The list that the option `codecs` is or stands for.
 static tess_status
 choose_codecs(const tess_store_options *options, int format, tess_dtype dtype, json_t **list,
@@ -164,19 +206,14 @@ choose_codecs(const tess_store_options *options, int format, tess_dtype dtype, j
 {
     const char *name = options->codecs != NULL ? options->codecs : "zstd";
     if (strchr(name, '[') != NULL) {
-        return parse_option(name, "the option 'codecs'", JSON_ARRAY, list, error);
+        const tess_status status =
+            parse_option(name, "the option 'codecs'", JSON_ARRAY, list, error);
+        return status == TESS_OK ? expand_names(*list, options->level, format, dtype, error)
+                                 : status;
     }
-    json_t *codec = settings_of(name, options->level, format, (int)tess_dtype_bytes(dtype));
+    json_t *codec = make_compressor(name, options->level, format, dtype);
     if (codec == NULL && strcmp(name, "none") != 0) {
         return tsi_error_set(error, TESS_EINVAL, "there is no compressor '%s'", name);
-    }
-    if (codec != NULL && format == 3) {
-        const bool is_own =
-            strcmp(name, "zstd") == 0 || strcmp(name, "blosc") == 0 || strcmp(name, "gzip") == 0;
-        codec =
-            json_pack("{ss+ so}", "name", is_own ? "" : "numcodecs.", name, "configuration", codec);
-    } else if (codec != NULL) {
-        json_object_set_new(codec, "id", json_string(name));
     }
     *list = format == 3 ? json_pack("[oo*]", bytes_codec(), codec) : json_pack("[o?]", codec);
     return TESS_OK;

@@ -101,7 +101,10 @@ def with_settings(
     write_empty_chunks: bool = False,
     durable: bool = False,
     chunk_key_encoding: Mapping[str, Any] | None = None,
+    **unknown: Any,
 ) -> Options:
+    if unknown:
+        raise TypeError(f"to_zarr: unexpected keyword argument {min(unknown)!r}")
     if x._encoded is not None and fill_value is None:
         fill_value = "NaT"  # as in zarr-python
     if codecs is not None and not isinstance(codecs, str):
