@@ -9,6 +9,8 @@ channels:
   - nodefaults
 dependencies:
   - c-compiler
+  - binutils
+  - make
   - cmake >=3.25
   - ninja
   - pkg-config

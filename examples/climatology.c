@@ -7,6 +7,7 @@
 // In xarray this is ds[VARIABLE].groupby("time.month").mean(). The first dimension must be time,
 // with units such as "days since 1990-01-01" in the Gregorian calendar. Missing values are skipped.
 // The variable is read once, chunk by chunk, so it may be larger than memory.
+// Link with -lm.
 
 #define _POSIX_C_SOURCE 200809L
 

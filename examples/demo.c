@@ -60,7 +60,7 @@ print_result(const double *mean, size_t byte_count, const tess_session *session)
     printf("\ntime: %.3f s for %" PRIu64 " tasks\n", (double)report.elapsed_ns / 1e9, report.tasks);
     for (int i = 0; i < report.workers; i++) {
         const tess_worker_report worker = tess_session_worker_report(session, i);
-        printf("memory of %s: %.1f MB, foreseen %.1f MB\n", worker.name,
+        printf("memory of %s: %.1f MB, predicted %.1f MB\n", worker.name,
                (double)worker.peak_bytes_measured / 1e6, (double)worker.peak_bytes_predicted / 1e6);
     }
     printf("digest: %016" PRIx64 "\n", digest(mean, byte_count));

@@ -69,6 +69,15 @@ def copy_license(package: Package, target: pathlib.Path) -> str:
     return f"{name} {version} (build {build}): {about['license']}; {about.get('home', '')}"
 
 
+def declare_bundled(metadata: pathlib.Path) -> None:
+    """Add the bundled libraries to the licence expression, which covers only Tessera's source."""
+    own = "\nLicense-Expression: Apache-2.0"
+    text = metadata.read_text("utf-8")
+    if f"{own}\n" not in text:
+        sys.exit(f"wheel_licenses.py: {metadata.name} lacks the line {own.strip()!r}")
+    metadata.write_text(text.replace(own, f"{own} AND LicenseRef-bundled", 1), "utf-8")
+
+
 def main() -> None:
     wheel, prefix, czmq, output = map(pathlib.Path, sys.argv[1:])
     with tempfile.TemporaryDirectory() as scratch:
@@ -82,6 +91,7 @@ def main() -> None:
         shutil.copyfile(czmq / "LICENSE", target / "czmq" / "LICENSE")
         lines.append("czmq 4.2.1: MPL-2.0; https://github.com/zeromq/czmq")
         (target / "README").write_text("\n".join([HEAD, *sorted(lines), ""]), "utf-8")
+        declare_bundled(info / "METADATA")
         subprocess.run([*tool, "pack", "--dest-dir", str(output), str(root)], check=True)
     made = output / wheel.name
     size = made.stat().st_size

@@ -226,7 +226,7 @@ tsi_complex_cast(struct tess_array *x, tess_dtype dtype)
     }
     if (part == dtype) {
         return tsi_node_fail(x->session, TESS_EDTYPE, "cast",
-                             "%s: %s to %s would lose the imaginary part: take tess_real() first",
+                             "%s: %s to %s would lose the imaginary part; take the real part first",
                              tsi_broadcast_text(text, &x, 1), tess_dtype_name(x->dtype),
                              tess_dtype_name(dtype));
     }
