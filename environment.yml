@@ -6,7 +6,6 @@
 name: tessera
 channels:
   - conda-forge
-  - nodefaults
 dependencies:
   - c-compiler
   - binutils
