@@ -31,7 +31,7 @@ static const char help[] =
     "  --nthreads N              tasks to run at once (default or 0: one per available CPU)\n"
     "  --memory-limit SIZE       memory for the worker and its runners: a size such as 4GiB, a\n"
     "                            fraction such as 0.5, or 1 or 0 for all that is available\n"
-    "                            (default auto: in proportion to other workers on this host)\n"
+    "                            (default auto: shared equally by the workers of a host)\n"
     "  --soft-memory-limit       apply that limit only to chunks, and not to the memory that\n"
     "                            functions and runners allocate\n"
     "  --spill-dir DIR           where to spill chunks that do not fit in memory\n"
