@@ -20,8 +20,8 @@ FUNCTION = re.compile(r"^(?:TESS_NODISCARD )?TESS_API\b[^(;]*?\b(tess_\w+)\(", r
 
 
 def escape(text):
-    """Escape what Doxygen would take for markup, except between backticks."""
-    parts = re.split(r"(`[^`]*`)", text)
+    """Escape what Doxygen would take for markup, except code and *emphasized terms*."""
+    parts = re.split(r"(`[^`]*`|\B\*[a-z]+(?: [a-z]+)*\*\B)", text)
     parts[::2] = [re.sub(r'([\\@<>#%&$*"]|--|::|\b_)', r"\\\1", part) for part in parts[::2]]
     return "".join(parts)
 

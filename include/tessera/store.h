@@ -38,8 +38,8 @@ TESS_BEGIN
 typedef struct tess_server_options {
     bool anonymous;            // do not sign requests, even if keys are available
     bool forbidden_is_missing; // treat 403 as a missing object, for unlistable buckets
-    int attempts;              // attempts per request, up to 20; 0: 5
-    int timeout_ms;            // time allowed without progress; 0: 30 s
+    int attempts;              // attempts per request, up to 20 (default 5)
+    int timeout_ms;            // time allowed without progress (default 30 s)
 } tess_server_options;
 
 // The endpoint and credentials for S3. Fields that are NULL are looked up as by the AWS command
