@@ -222,17 +222,27 @@ free_runners(struct tsi_runners *runners)
     tsi_free(runners);
 }
 
-// Opens the working directory with a number above those that spawn() assigns.
+// Moves a descriptor above the numbers that spawn() assigns. Before glibc 2.29, one that already
+// had its assigned number would be closed when the runner starts.
 static int
-open_directory(void)
+move_up(int low)
 {
-    const int low = open(".", O_PATH | O_CLOEXEC);
     if (low < 0) {
         return -1;
     }
     const int high = fcntl(low, F_DUPFD_CLOEXEC, TSI_RUNNER_DIRECTORY_FD + 1);
     close(low);
     return high;
+}
+
+static bool
+open_stop_pipe(int stop[2])
+{
+    if (pipe2(stop, O_CLOEXEC) != 0) {
+        return false;
+    }
+    stop[0] = move_up(stop[0]);
+    return stop[0] >= 0;
 }
 
 tess_status
@@ -261,10 +271,10 @@ tsi_runners_open(char **argv, const struct tsi_worker_options *options, struct t
     runners->is_dormant = options->python_module_count == 0;
     runners->words = copy_words(argv, 0);
     runners->environment = copy_words(environ, 1);
-    runners->directory = open_directory();
+    runners->directory = move_up(open(".", O_PATH | O_CLOEXEC));
     runners->stop[0] = runners->stop[1] = -1;
     if (runners->words == NULL || runners->environment == NULL || runners->directory < 0 ||
-        pipe2(runners->stop, O_CLOEXEC) != 0 ||
+        !open_stop_pipe(runners->stop) ||
         pthread_create(&runners->thread, NULL, look_after, runners) != 0) {
         free_runners(runners);
         return tsi_error_set(error, TESS_ENOMEM, "no memory, descriptor or thread for runners");
