@@ -79,3 +79,12 @@ def test_numbers_out_of_range_are_refused():
         x.max(initial=300)
     with pytest.raises(ValueError, match="has fewer than"):
         da.tensordot(x, x, 2**62)
+
+
+def test_arange_takes_stop_by_name():
+    for options in ({"stop": 5}, {"stop": 7.5, "step": 2}, {"stop": np.timedelta64(3, "D")}):
+        got = da.arange(**options, chunks=2).compute()
+        np.testing.assert_array_equal(got, np.arange(**options), strict=True)
+    for options in ({}, {"start": 1, "stop": 4}):
+        with pytest.raises(TypeError, match="arange: pass stop"):
+            da.arange(**options)

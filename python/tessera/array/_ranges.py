@@ -59,7 +59,7 @@ def _range_of_times(start: Any, stop: Any, step: Any, chunks: Chunks, dtype: Any
 
 
 def arange(
-    start: Any,
+    start: Any = None,
     /,
     stop: Any = None,
     step: Any = 1,
@@ -73,9 +73,8 @@ def arange(
 
     Parameters
     ----------
-    start : number, datetime64 or timedelta64
-        The first value. If you omit `stop`, this is the end of the interval, which then starts at
-        0.
+    start : number, datetime64 or timedelta64, default 0
+        The first value. If you omit `stop`, this is the end of the interval instead.
     stop : number, datetime64 or timedelta64, optional
         The end of the interval, which is excluded.
     step : number or timedelta64, default 1
@@ -94,10 +93,6 @@ def arange(
     Array
         A one-dimensional array.
 
-    Notes
-    -----
-    The first argument is required. Dask also accepts `arange(stop=n)`.
-
     Examples
     --------
     >>> import tessera.array as da
@@ -105,7 +100,11 @@ def arange(
     array([ 2,  5,  8, 11])
     """
     check_device(device)
+    if "start" in options or (start is None and stop is None):
+        raise TypeError("arange: pass stop, or pass start by position and then stop")
     warn_unknown("arange", options, ("like",))
+    if start is None:
+        start, stop = stop, None
     if any(_is_encoded(one, dtype) for one in (start, stop, step)):
         return _range_of_times(start, stop, step, chunks, dtype)
     first, last = (0, start) if stop is None else (start, stop)
