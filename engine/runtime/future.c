@@ -283,6 +283,10 @@ tsi_future_set_costs(struct tess_future *future, const struct tsi_job_costs *cos
     future->report.peak_bytes_predicted = costs->peak_bytes_predicted;
     future->report.peak_bytes_measured = costs->peak_bytes_measured;
     future->report.workers = copy != NULL ? (int)costs->worker_count : 0;
+    // A short job ends before the scheduler has sent any progress.
+    if (future->progress.workers == 0) {
+        future->progress.workers = (int)costs->worker_count;
+    }
     tsi_free(future->worker_reports);
     future->worker_reports = copy;
     pthread_mutex_unlock(&future->lock);

@@ -112,6 +112,22 @@ one_is_killed(const struct test_cluster *cluster)
 }
 
 static void
+short_compute_counts_its_worker(const struct test_cluster *cluster)
+{
+    double out;
+    void *outs = &out;
+    size_t bytes = sizeof out;
+    tess_session *session = test_session(cluster);
+    tess_array *x = tess_random_normal(session, TESS_SHAPE(1), TESS_CHUNKS(1), 0, 1);
+    tess_future *future = tess_submit(&x, &outs, &bytes, 1);
+    test_check(tess_future_wait(future, 30000) == TESS_OK, "%s", tess_session_error(session));
+    const int workers = tess_future_progress(future).workers;
+    test_check(workers == 1 || workers == 2, "a short compute reports %d workers", workers);
+    tess_future_free(future);
+    tess_session_close(session);
+}
+
+static void
 one_cancels(const struct test_cluster *cluster)
 {
     double out;
@@ -217,6 +233,7 @@ main(int argc, char **argv)
     test_cluster_start_with(&cluster, verbose, 2, flags);
     large_result(&cluster);
     own_memory(&cluster);
+    short_compute_counts_its_worker(&cluster);
     one_cancels(&cluster);
     one_is_killed(&cluster);
     many_at_once(&cluster);
