@@ -98,7 +98,7 @@ limit_is()
 
 # Sizes as they are typed for other systems. A number up to 1 is a share of the machine; "auto" and 0
 # are what it has.
-limit_is 64Mi 67108864
+limit_is 256Mi 268435456
 limit_is 100e6 100000000
 runs 3 "$bin/tessera-worker" --scheduler-file "$room/none.json" --death-timeout 10ms --memory-limit 1.0
 whole=${output##* limit=}
