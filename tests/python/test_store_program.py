@@ -170,7 +170,7 @@ def test_a_damaged_name_in_a_zip_file_is_no_missing_chunk(tmp_path):
 def test_a_damaged_key_of_hdf5_is_no_missing_chunk(tmp_path):
     with h5py.File("a.h5", "w", libver="earliest") as file:
         file.create_dataset("a", data=A, chunks=(5, 5), compression="gzip")
-    key, wrong = (np.array([5, column, 0], "<u8").tobytes() for column in (5, 21))
+    key, wrong = (np.array([5, column, 0], "<u8").tobytes() for column in (5, 20))
     (tmp_path / "b.h5").write_bytes((tmp_path / "a.h5").read_bytes().replace(key, wrong))
     assert "chunk 1.1" in run("check b.h5", 1)
 
