@@ -93,6 +93,13 @@ TESS_API tess_array *tess_delete(tess_array *x, tess_array *indices, int axis);
 // C order. A negative index fails the computation with TESS_EINVAL.
 TESS_API tess_array *tess_ravel_multi_index(tess_array *const *indices, tess_shape shape);
 
+// Converts flat indices in C order into an array of `shape` to int64 indices along each axis, and
+// stores one array per axis in `results`. Fails with TESS_ESHAPE if `count` is not the number of
+// axes. A negative index fails the computation with TESS_EINVAL. On failure, all results are set to
+// the failed array.
+TESS_API tess_status tess_unravel_index(tess_array *indices, tess_shape shape, tess_array **results,
+                                        int count);
+
 TESS_END
 
 #define tess_getitem(...) TESS_SITED_ARRAY((tess_getitem)(__VA_ARGS__))
@@ -111,5 +118,6 @@ TESS_END
 #define tess_insert(...) TESS_SITED_ARRAY((tess_insert)(TESS_ARGS_4(_, _, _, AXIS, __VA_ARGS__)))
 #define tess_delete(...) TESS_SITED_ARRAY((tess_delete)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_ravel_multi_index(...) TESS_SITED_ARRAY((tess_ravel_multi_index)(__VA_ARGS__))
+#define tess_unravel_index(...) TESS_SITED_STATUS((tess_unravel_index)(__VA_ARGS__))
 
 #endif

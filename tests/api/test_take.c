@@ -127,6 +127,11 @@ Test(take, what_cannot_be_is_refused)
     EXPECT_ERROR(tess_insert(x, both[1], x, 0), TESS_EINDEX, "index 4");
     EXPECT_ERROR(tess_delete(x, listed, 0), TESS_EINDEX, "delete: ");
     EXPECT_ERROR(tess_ravel_multi_index(both, TESS_SHAPE(3)), TESS_EINDEX, "index -4");
+    tess_array *found[2];
+    cr_assert_eq(tess_unravel_index(listed, TESS_SHAPE(3, 4, 5), found, 2), TESS_ESHAPE);
+    EXPECT_ERROR(found[1], TESS_ESHAPE, "unravel_index: ");
+    cr_assert_eq(tess_unravel_index(x, TESS_SHAPE(3, 4), found, 2), TESS_EDTYPE);
+    cr_assert_eq(tess_unravel_index(NULL, TESS_SHAPE(3, 4), found, 2), TESS_EINVAL);
     cr_assert_eq(tess_compute(tess_take(x, both[1], 0), out, sizeof out), TESS_EINDEX);
     cr_assert_eq(
         tess_compute(tess_take_along_axis(wide, tess_square(wide), 1), (void *)out, sizeof out),

@@ -38,6 +38,29 @@ def test_indices_become_numbers_and_back(order):
     same(da.ravel_multi_index(indices, (3, 4, 5), order=order), numbers)
 
 
+@pytest.mark.parametrize("dtype", ["i1", "u1", "i2", "u2", "i4", "u4", "i8", "u8"])
+@pytest.mark.parametrize("shape", [(120,), (1, 120, 1), (3, 300, 2), (3**9, 3**10, 3**17)])
+def test_unravel_index_is_exact_for_every_integer_dtype(dtype, shape):
+    last = min(int(np.prod(shape)) - 1, np.iinfo(dtype).max)
+    numbers = np.array([[0, 1, 2], [last // 2, last - 1, last]], dtype)
+    for flat in (numbers, numbers[1, 2], numbers[:0]):
+        wanted = np.unravel_index(flat.astype("i8"), shape)
+        for given in (flat, da.from_array(flat, 2).copy() * 1):
+            for got, want in zip(da.unravel_index(given, shape), wanted, strict=True):
+                same(got, want)
+
+
+def test_errors_of_unravel_index_name_it():
+    for indices, kind in (
+        ([4], IndexError),
+        (da.arange(5, chunks=2), IndexError),
+        (da.arange(3) - 1, ValueError),
+        (da.arange(3.0), TypeError),
+    ):
+        with pytest.raises(kind, match=r"^unravel_index"):
+            da.compute(da.unravel_index(indices, (2, 2)))
+
+
 @pytest.mark.parametrize("name", ["sum", "prod", "mean", "std", "min", "max", "any", "all"])
 def test_reductions_of_selections_are_numpys(name):
     for rng, a, _ in cases(44, ndim=(1, 3), least=1, dtypes=DTYPES):

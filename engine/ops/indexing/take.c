@@ -284,3 +284,26 @@ tess_array *(tess_ravel_multi_index)(tess_array *const *indices, tess_shape shap
     tess_array *whole = tess_zeros(builder.session, shape, TESS_CHUNKS_NONE, TESS_BOOL);
     return tsi_builder_end(&builder, number_points(&builder, whole, indices, shape.ndim));
 }
+
+tess_status(tess_unravel_index)(tess_array *indices, tess_shape shape, tess_array **results,
+                                int count)
+{
+    struct tsi_builder builder;
+    count = results != NULL ? count : 0;
+    if (!tsi_builder_begin(&builder, &indices, 1, "unravel_index")) {
+        return tsi_builder_end_all(&builder, results, count);
+    }
+    tess_array *whole = tess_zeros(builder.session, shape, TESS_CHUNKS_NONE, TESS_BOOL);
+    if (tsi_builder_ok(&builder, whole) && count != shape.ndim) {
+        tsi_builder_fail(&builder, whole, TESS_ESHAPE,
+                         "there is one result for each of %d axes, but the output has %d",
+                         shape.ndim, count);
+    }
+    tess_array *rest = number_points(&builder, tess_reshape(whole, TESS_SHAPE(-1)), &indices, 1);
+    for (int a = count - 1; a >= 0 && tsi_builder_ok(&builder, rest); a--) {
+        tess_array *size = tess_scalar_int(builder.session, shape.size[a]);
+        results[a] = tess_remainder(rest, size);
+        rest = tess_floor_divide(rest, size);
+    }
+    return tsi_builder_end_all(&builder, results, count);
+}

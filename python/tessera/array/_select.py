@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import math
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -338,9 +337,7 @@ def unravel_index(indices: Any, shape: Size, order: str = "C") -> tuple[Array, .
     tuple of Array
         One array for each axis, with the shape of `indices`.
     """
-    sizes, is_fortran = shape_of(shape), _is_fortran("unravel_index", order)
-    numbers = ravel_multi_index([indices], math.prod(sizes))
-    return tuple(
-        numbers // math.prod(sizes[:axis] if is_fortran else sizes[axis + 1 :]) % size
-        for axis, size in enumerate(sizes)
-    )
+    step = -1 if _is_fortran("unravel_index", order) else 1
+    sizes = shape_of(shape)[::step]
+    numbers = bounded(indices, 0, "raise")
+    return tuple(_core.routines.unravel_index(numbers, sizes, len(sizes), len(sizes)))[::step]
