@@ -21,7 +21,7 @@ function(tess_planted_daemon target folder)
     set_target_properties(${target} PROPERTIES
         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
     target_link_libraries(${target} PRIVATE tess_support tess_settings tess_warnings ${all_layers}
-                                            PkgConfig::zmq PkgConfig::czmq)
+                                            PkgConfig::zmq tess_czmq)
 endfunction()
 
 # The order in which files are written, brought to the disk and named.
