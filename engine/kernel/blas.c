@@ -184,6 +184,13 @@ open_room(void *library)
     }
 }
 
+static bool
+is_in_process(const char *name)
+{
+    void *const library = dlopen(name, RTLD_LAZY | RTLD_NOLOAD);
+    return library != NULL && dlclose(library) == 0;
+}
+
 static void
 load(void)
 {
@@ -198,6 +205,7 @@ load(void)
     const char *const name = wanted != NULL ? wanted : LIBRARY;
     void *library = wanted == NULL ? load_library(NULL, true) : NULL;
     const bool has_one_thread = library != NULL || getenv("OPENBLAS_NUM_THREADS") == NULL;
+    const bool is_shared = library == NULL && is_in_process(name);
     library = library != NULL ? library : load_library(name, has_one_thread);
     if (library == NULL) {
         tsi_log(TSI_LOG_WARNING, "products of floats will be slow", "%s", dlerror());
@@ -211,6 +219,9 @@ load(void)
         tsi_blas_threads_open(library);
     }
     open_room(library);
+    if (!is_shared && tsi_blas_threads_free_buffer(library)) {
+        tsi_blas_room_adopt();
+    }
     loaded = library;
     is_loaded = true;
 }

@@ -32,6 +32,18 @@ tsi_blas_room_open(void *(*take)(int), void (*give)(void *))
     pthread_mutex_unlock(&mutex);
 }
 
+void
+tsi_blas_room_adopt(void)
+{
+    pthread_mutex_lock(&mutex);
+    void *const buffer = take_buffer != NULL && tsi_vec_reserve(&known, 1) ? take_buffer(0) : NULL;
+    if (buffer != NULL) {
+        (void)tsi_vec_push(&known, buffer);
+        give_buffer(buffer);
+    }
+    pthread_mutex_unlock(&mutex);
+}
+
 static bool
 can_map(size_t bytes)
 {

@@ -19,6 +19,9 @@
 // What gives OpenBLAS a buffer, and takes it back. Without them every product has room.
 void tsi_blas_room_open(void *(*take)(int), void (*give)(void *));
 
+// Counts a buffer that OpenBLAS has mapped by itself and does not use. Call it before any product.
+void tsi_blas_room_adopt(void);
+
 // Waits until OpenBLAS has a buffer for this thread's products; false if it can have none at all.
 // Each success is followed by tsi_blas_room_leave().
 bool tsi_blas_room_enter(void);

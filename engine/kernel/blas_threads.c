@@ -8,7 +8,6 @@
 
 #include <dlfcn.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <string.h>
 
 // What openblas_get_parallel() returns for a build for OpenMP.
@@ -44,6 +43,25 @@ tsi_blas_threads_open(void *library)
     find(library, is_openmp ? "omp_get_max_threads" : "openblas_get_num_threads", &get_threads);
     find(library, is_openmp ? "omp_set_num_threads" : "openblas_set_num_threads", &set_threads);
     get_threads = set_threads != NULL ? get_threads : NULL;
+}
+
+// Stops the pool as OpenBLAS does before a fork. It starts again if the program asks for threads.
+bool
+tsi_blas_threads_free_buffer(void *library)
+{
+    static const char prefix[] = "OpenBLAS ";
+    const char *(*get_config)(void) = NULL;
+    int (*get_count)(void) = NULL;
+    int (*stop_pool)(void) = NULL;
+    find(library, "openblas_get_config", &get_config);
+    find(library, "openblas_get_num_threads", &get_count);
+    find(library, "blas_thread_shutdown_", &stop_pool);
+    if (get_config == NULL || get_count == NULL || stop_pool == NULL || get_count() != 1) {
+        return false;
+    }
+    const char *const config = get_config();
+    return strncmp(config, prefix, strlen(prefix)) == 0 &&
+           strverscmp(config + strlen(prefix), "0.3.27") >= 0 && stop_pool() == 0;
 }
 
 static void

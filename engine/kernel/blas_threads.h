@@ -7,10 +7,17 @@
 #ifndef TSI_KERNEL_BLAS_THREADS_H
 #define TSI_KERNEL_BLAS_THREADS_H
 
+#include <stdbool.h>
+
 #include "engine/base/fork.h"
 
-// `library` is the handle of OpenBLAS. Until this is called, the other functions do nothing.
+// `library` is the handle of OpenBLAS. Until this is called, the limit has no effect.
 void tsi_blas_threads_open(void *library);
+
+// Since version 0.3.27, OpenBLAS maps a buffer for its thread pool when it is loaded, even if the
+// pool is empty. This frees that buffer for products, and returns whether there was one. Nobody
+// else may be using `library`.
+bool tsi_blas_threads_free_buffer(void *library);
 
 // Called in pairs by one thread. Pairs may be nested.
 void tsi_blas_threads_limit(void);

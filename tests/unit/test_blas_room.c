@@ -136,3 +136,18 @@ Test(blas_room, without_room_for_one_there_is_none)
     leave(2 * TSI_BLAS_BUFFER_BYTES);
     cr_assert(tsi_blas_room_enter());
 }
+
+Test(blas_room, a_buffer_from_loading_serves_when_there_is_no_room_for_another)
+{
+    if (TEST_WITH_ASAN || TEST_WITH_TSAN) {
+        cr_skip_test("a sanitizer needs more addresses");
+    }
+    give(take(0));
+    tsi_blas_room_open(take, give);
+    leave(TSI_BLAS_BUFFER_BYTES / 2);
+    cr_assert(!tsi_blas_room_enter());
+    tsi_blas_room_adopt();
+    cr_assert(tsi_blas_room_enter());
+    tsi_blas_room_leave();
+    cr_assert(mapped == 1 && missed == 0, "%d buffers", mapped);
+}
