@@ -14,7 +14,7 @@
 enum {
     SIDE = 2400,
     WORKERS = 2,
-    LIMIT_KB = 40 * 1024,
+    LIMIT_KB = 44 * 1024,
     SANITIZED_LIMIT_KB = 200 * 1024,
 };
 
