@@ -97,11 +97,15 @@ copies_last_until_somebody_asks_for_new_keys(void)
     test_workers_await(&cluster, 1);
     test_check(sum_by(cluster.file) == 100, "a wrong sum");
     const int told = test_log_count("scheduler.log", "refused: from=127.0.0.1");
-    tess_session *session = tess_session_open(copy);
-    test_check(tess_session_status(session) == TESS_ECONNECT &&
-                   strstr(tess_session_error(session), "refuses the keys") != NULL,
-               "%s", tess_session_error(session));
-    tess_session_close(session);
+    // The log lacks the address if the connection has ended before the scheduler asks for it.
+    for (int i = 0; i < 50 && test_log_count("scheduler.log", "refused: from=127.0.0.1") == told;
+         i++) {
+        tess_session *session = tess_session_open(copy);
+        test_check(tess_session_status(session) == TESS_ECONNECT &&
+                       strstr(tess_session_error(session), "refuses the keys") != NULL,
+                   "%s", tess_session_error(session));
+        tess_session_close(session);
+    }
     test_log_wait("scheduler.log", "refused: from=127.0.0.1", told + 1, 4000);
 
     // A worker that tries without end is no flood of lines.

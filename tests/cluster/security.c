@@ -172,7 +172,11 @@ tcp_needs_keys(void)
     test_check(zmq_curve_keypair(other.member_public, other.member_secret) == 0, "no key pair");
     (void)secret;
     test_check(tsi_connection_write(test_place("other.json"), &other, NULL) == TESS_OK, "no file");
-    expect_no_session(test_place("other.json"), "refuses the keys of this connection file");
+    // The log lacks the address if the connection has ended before the scheduler asks for it.
+    int attempts = 0;
+    do {
+        expect_no_session(test_place("other.json"), "refuses the keys of this connection file");
+    } while (++attempts < 50 && test_log_count("scheduler.log", "refused: from=127.0.0.1") == 0);
     test_log_wait("scheduler.log", "refused: from=127.0.0.1", 1, 4000);
     test_check(test_log_count("scheduler.log", "client joined") == 1, "somebody got in");
     test_cluster_stop(&cluster);
