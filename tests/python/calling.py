@@ -62,4 +62,5 @@ def log(tmp_path):
 
 
 def held_bytes(client):
-    return sum(row["memory_bytes"] for row in client.scheduler_info()["workers"])
+    """The most that one worker holds. A sum would vary, since a worker keeps what it has fetched."""
+    return max(row["memory_bytes"] for row in client.scheduler_info()["workers"])

@@ -140,6 +140,8 @@ def test_a_function_and_its_arguments_are_sent_once(client, log):
         gate.set()
     assert client.gather(futures) == [*range(40)]
     assert log.count() < 10  # once for each runner, and again after a pause of seconds
+    del futures
+    until(lambda: held_bytes(client) == 0)
 
 
 def test_arrays_are_arguments_and_results(either):
