@@ -45,6 +45,12 @@ function(tess_add_test name label)
         TSAN_OPTIONS=handle_sigbus=0:halt_on_error=1:suppressions=${PROJECT_SOURCE_DIR}/tests/race/tsan.supp)
 endfunction()
 
+# Tests that start daemons run one at a time. Together they take longest, so they start first, and
+# the other tests run beside them.
+function(tess_run_in_turn name)
+    set_tests_properties(${name} PROPERTIES RESOURCE_LOCK cluster COST 1000 SKIP_RETURN_CODE 77)
+endfunction()
+
 # What the tests share: helpers that any test may call.
 tess_sources(tests/support support_sources)
 if(support_sources)

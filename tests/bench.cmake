@@ -12,7 +12,7 @@ foreach(source IN LISTS shell_scripts)
     cmake_path(GET source STEM stem)
     string(REGEX REPLACE "^test_" "" name ${stem})
     tess_add_test(bench.${name} bench COMMAND sh ${source})
-    set_tests_properties(bench.${name} PROPERTIES RESOURCE_LOCK cluster SKIP_RETURN_CODE 77)
+    tess_run_in_turn(bench.${name})
 endforeach()
 
 tess_plain_test(bench_stats ${CMAKE_CURRENT_SOURCE_DIR}/bench/stats.c

@@ -7,7 +7,7 @@
 # measured (TESSERA_SANITIZED).
 function(tess_add_cluster_test name)
     tess_add_test(cluster.${name} cluster ${ARGN})
-    set_tests_properties(cluster.${name} PROPERTIES RESOURCE_LOCK cluster SKIP_RETURN_CODE 77)
+    tess_run_in_turn(cluster.${name})
 endfunction()
 
 file(GLOB programs CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cluster/*.c)

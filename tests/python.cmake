@@ -12,8 +12,8 @@ set(python_tests ${CMAKE_CURRENT_SOURCE_DIR}/python)
 # Each starts a cluster too.
 function(tess_add_python_test name)
     tess_add_test(python.${name} python COMMAND sh ${python_tests}/run.sh ${ARGN})
-    set_tests_properties(python.${name} PROPERTIES
-        SKIP_RETURN_CODE 77 TIMEOUT 1800 RESOURCE_LOCK cluster)
+    tess_run_in_turn(python.${name})
+    set_tests_properties(python.${name} PROPERTIES TIMEOUT 1800)
 endfunction()
 
 if(TESSERA_SANITIZE)
