@@ -141,6 +141,16 @@ watch(struct tsi_lender *lender, int socket, void *source)
     return epoll_ctl(lender->events, EPOLL_CTL_ADD, socket, &event) == 0;
 }
 
+// A forked child may have the socket too. close() alone would then leave it connected, and epoll
+// would go on reporting it.
+static void
+hang_up(struct tsi_lender *lender, int socket)
+{
+    (void)epoll_ctl(lender->events, EPOLL_CTL_DEL, socket, NULL);
+    (void)shutdown(socket, SHUT_RDWR);
+    close(socket);
+}
+
 struct tsi_lender *
 tsi_lender_new(const char *endpoint, const char *member_public, tsi_server_lookup *lookup,
                void *context)
@@ -224,7 +234,7 @@ end_connection(struct tsi_lender *lender, struct connection *connection)
         remove_lease(lender, connection, connection->leases.count - 1);
     }
     lender->waiting_count -= connection->waiting.count;
-    close(connection->socket);
+    hang_up(lender, connection->socket);
     tsi_vec_fini(&connection->waiting);
     tsi_vec_fini(&connection->leases);
     tsi_map_fini(&connection->by_lease);
@@ -527,7 +537,7 @@ tsi_lender_free(struct tsi_lender *lender)
         return;
     }
     if (lender->listener >= 0) {
-        close(lender->listener);
+        hang_up(lender, lender->listener);
         unlink(lender->path);
     }
     lender->lookup = have_nothing;
