@@ -17,7 +17,8 @@ function(tess_add_python_test name)
 endfunction()
 
 if(TESSERA_SANITIZE)
-    # The files that reach all of the extension between them.
+    # The files that reach all of the extension between them. They must not fork: under GCC 12's
+    # AddressSanitizer, the child hangs if another thread was inside the allocator.
     tess_add_python_test(sanitized ${PROJECT_BINARY_DIR}
         test_array.py test_client.py test_conversions.py test_index.py test_keywords.py
         test_map_blocks.py test_messages.py test_objects.py test_persist_sessions.py

@@ -3,8 +3,6 @@
 
 import logging
 import socket
-import subprocess
-import sys
 
 import numpy as np
 import pytest
@@ -85,23 +83,6 @@ def test_a_local_cluster_listens_and_logs_where_it_is_told(tmp_path, capfd):
     assert "scheduler started" in capfd.readouterr().err
     with Client(n_workers=0, dashboard_address=None, timeout=PATIENCE) as client:
         assert client.dashboard_link is None
-
-
-def test_the_exit_of_a_forked_child_leaves_the_cluster_alone():
-    code = f"""if True:
-        import os, sys
-        from tessera.distributed import Client
-        with Client(n_workers=0, timeout={PATIENCE}) as client:
-            client.submit(lambda: 0).result()
-            if os.fork() == 0:
-                sys.exit()
-            os.wait()
-            print(os.path.exists(client.cluster.scheduler_file), client.submit(lambda: 7).result())
-    """
-    done = subprocess.run(
-        [sys.executable, "-c", code], capture_output=True, check=True, timeout=PATIENCE
-    )
-    assert done.stdout == b"True 7\n"
 
 
 def test_a_client_warns_if_its_cluster_ends_with_unfinished_tasks():

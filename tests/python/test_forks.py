@@ -95,6 +95,21 @@ def test_a_client_with_its_own_cluster_works_in_forked_children(tmp_path):
     assert run(tmp_path, FORKING.format(arguments=arguments)).stdout == "True 7\n"
 
 
+def test_the_exit_of_a_forked_child_leaves_the_cluster_alone(tmp_path):
+    code = f"""if True:
+        import os, sys
+        from tessera.distributed import Client
+        with Client(n_workers=0, timeout={PATIENCE}) as client:
+            client.submit(lambda: 0).result()
+            if os.fork() == 0:
+                sys.exit()
+            os.wait()
+            print(os.path.exists(client.cluster.scheduler_file), client.submit(lambda: 7).result())
+    """
+    done = run(tmp_path, code)
+    assert (done.returncode, done.stdout) == (0, "True 7\n")
+
+
 def test_a_client_of_an_address_works_in_forked_children(tmp_path):
     (tmp_path / "chores.py").write_text(MODULE)
     with Daemons(tmp_path) as daemons:
