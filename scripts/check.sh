@@ -14,6 +14,7 @@
 #   clang    clang builds everything, warnings are errors
 #   asan     all tests pass under AddressSanitizer and UndefinedBehaviorSanitizer
 #   sanitize only when named: the Python tests of that gate and a few of the others, for CI
+#   instrument  only when named: builds what sanitize runs
 #   tsan     race, sim and the examples pass under ThreadSanitizer, with --long unit, api and cluster
 #   sim      the simulator passes 1,000 seeds that the tests do not have, with --long 10,000
 #   fuzz     the fuzz targets pass their corpus, with --long a minute each of new inputs
@@ -89,11 +90,16 @@ gate_asan()
     ctest --preset asan
 }
 
-gate_sanitize()
+gate_instrument()
 {
     cmake --preset asan
     cmake --build --preset asan -j "$jobs" --target python_core tessera-cli tessera-scheduler \
         tessera-store tessera-worker api_test_lifetime api_test_store sim_main
+}
+
+gate_sanitize()
+{
+    gate_instrument
     ctest --preset asan -R '^(python\..*|api\.(lifetime|store))$' --output-junit report.xml \
         --test-output-size-passed 1000000
     python3 scripts/skips.py --sanitized build/asan/report.xml
@@ -144,7 +150,7 @@ for word in "$@"; do
         tsan_labels='race|sim|examples|api|cluster|unit'
         all_gates="$all_gates aarch64"
         ;;
-    aarch64 | sanitize | skim) gates="$gates $word" ;;
+    aarch64 | instrument | sanitize | skim) gates="$gates $word" ;;
     *)
         case " $all_gates " in
         *" $word "*) gates="$gates $word" ;;
