@@ -7,7 +7,8 @@
 #   python3 scripts/lint.py [--jobs N] [--slowest N] [--nodes N] BUILD-DIRECTORY [PREFIX]...
 #
 # --nodes limits the states that the static analyzer explores in one function. Most of the time goes
-# into the few functions that reach the default of 225,000.
+# into the few functions that reach the default of 225,000. Such a run neither uses nor replaces the
+# remembered verdicts.
 #
 # Each file once, although those for several instruction sets are compiled several times, and each
 # in a process of its own: with several files in one, version 14 takes va_start() for missing.
@@ -90,13 +91,12 @@ class Linter:
                                       text=True, check=True).stdout
         limit = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={nodes}"] if nodes else []
         self.arguments = [f"--extra-arg={word}" for word in limit]
-        self.version += "".join(limit)
 
     def lint(self, command):
         """Whether the file is clean, whether it was looked at, and the seconds that took."""
         path = command["file"]
         verdict = self.verdicts / hashlib.sha256(path.encode()).hexdigest()
-        paths = included(command)
+        paths = None if self.arguments else included(command)
         key = key_of(command, paths, self.version)
         if key is not None and verdict.is_file() and verdict.read_text(encoding="ascii") == key:
             return True, False, 0
