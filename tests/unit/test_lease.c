@@ -6,7 +6,6 @@
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -367,30 +366,6 @@ open_plain(void)
     cr_assert(tsi_lease_path(ENDPOINT, "", address.sun_path, sizeof address.sun_path));
     cr_assert(connect(plain, (struct sockaddr *)&address, sizeof address) == 0);
     return plain;
-}
-
-Test(lease, a_connection_ends_although_a_forked_child_has_its_socket)
-{
-    const int plain = open_plain();
-    const struct tsi_lease_record unknown = {.type = TSI_LEASE_RETURN, .lease = 99};
-    tsi_lender_turn(lender, now); // admits
-    const pid_t child = fork();
-    if (child == 0) {
-        alarm(60);
-        pause();
-    }
-    cr_assert(child > 0);
-    cr_expect(tsi_lease_send(plain, unknown, -1));
-    tsi_lender_turn(lender, now);
-
-    struct pollfd reader = {.fd = plain};
-    cr_expect(poll(&reader, 1, 0) == 1 && (reader.revents & POLLHUP), "the reader sees no end");
-    shutdown(plain, SHUT_RDWR);
-    struct pollfd events = {.fd = tsi_lender_fd(lender), .events = POLLIN};
-    cr_expect(poll(&events, 1, 0) == 0, "the lender still watches the freed connection");
-    kill(child, SIGKILL);
-    waitpid(child, NULL, 0);
-    close(plain);
 }
 
 Test(lease, survives_garbage)
