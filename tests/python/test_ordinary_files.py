@@ -178,6 +178,16 @@ def test_a_missing_file_is_file_not_found(tmp_path):
         assert caught.value.errno == errno.ENOENT
 
 
+def test_absolute_paths_need_no_working_directory(tmp_path, monkeypatch):
+    xr.Dataset({"a": (("y", "x"), A)}).to_netcdf(tmp_path / "a.nc")
+    (gone := tmp_path / "gone").mkdir()
+    monkeypatch.chdir(gone)
+    gone.rmdir()
+    da.from_hdf5(tmp_path / "a.nc", "a").to_zarr(tmp_path / "a.zarr")
+    same(da.from_zarr(tmp_path / "a.zarr"), A)
+    np.testing.assert_array_equal(xr.load_dataset(tmp_path / "a.nc", engine="tessera").a, A)
+
+
 def test_home_directories_and_a_connection_file_with_an_order_mark(tmp_path):
     code = """if True:
         import codecs, os, pathlib, subprocess

@@ -54,7 +54,8 @@ def text_of(location: Any) -> str | None:
         return text.removesuffix("#mode=bytes").replace(" ", "%20")
     if is_url(text) or not text:
         return text
-    return os.path.join(os.getcwd(), os.path.expanduser(text.removeprefix("file://")))
+    path = os.path.expanduser(text.removeprefix("file://"))
+    return path if os.path.isabs(path) else os.path.join(os.getcwd(), path)
 
 
 def _has_file_system(url: str) -> bool:
