@@ -18,6 +18,7 @@ def _is_plain(labels: Any) -> bool:
 
 def _linear(x: Any, axis: int, old: Any, new: Any) -> Any:
     """The formula and the dtypes are those of SciPy's `interp1d`."""
+    new = new if new.dtype.kind == "f" else new.astype(float)
     above = np.searchsorted(old, new).clip(1, old.size - 1)
     column = (slice(None), *(None,) * (x.ndim - 1 - axis))
     both = da.take(x, np.concatenate((above - 1, above)), axis=axis)  # in one pass over `x`

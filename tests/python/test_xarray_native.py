@@ -32,6 +32,7 @@ def lazy(x):
         {"y": [36, -1, 0, 2.5, 4, 40, 2.5]},
         {"x": np.float32([-0.9, 0.33]), "time": [1, 7]},
         {"y": xr.DataArray([1.5, 30], dims="row"), "x": [0.1]},
+        {"x": np.int16([0, 1])},
     ],
 )
 def test_linear_interpolation_on_a_grid_runs_no_python(dtype, labels):
