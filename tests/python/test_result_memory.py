@@ -2,10 +2,12 @@
 """Large results reuse the memory of earlier ones, and are ordinary NumPy arrays."""
 
 import os
+import signal
 import time
 
 import numpy as np
 import tessera.array as da
+from daemons import PATIENCE
 
 COUNT = 3 * 2**20
 
@@ -65,5 +67,10 @@ def test_a_forked_child_keeps_results_and_makes_new_ones():
     kept = filled(5)
     filled(6)
     if (child := os.fork()) == 0:
-        os._exit(0 if (kept == 5).all() and (filled(8) == 8).all() else 1)
+        is_right = False
+        try:
+            signal.alarm(PATIENCE)
+            is_right = (kept == 5).all() and (filled(8) == 8).all()
+        finally:
+            os._exit(0 if is_right else 1)
     assert os.waitpid(child, 0)[1] == 0
