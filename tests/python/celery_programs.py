@@ -90,7 +90,9 @@ def requests():
     yield get(about.apply_async((1,), {"a": 2}, task_id="mine", headers={"tag": "t"}))
     yield get(app.AsyncResult("mine"))["id"], about(1)["called_directly"]
     app.AsyncResult("mine").forget()
-    yield get(about.apply_async((2,), task_id="mine"))["args"]
+    again = about.apply_async((2,), task_id="mine")
+    until(again.ready)  # Celery's get() can still find the forgotten result in its subscription.
+    yield get(again)["args"]
     yield get(about.apply_async(queue="other"))["queue"], get(routed.delay())
     yield get(routed.apply_async(queue="celery")), tried(unserved.delay().get, timeout=0.2)
 
