@@ -149,6 +149,7 @@ tsi_record_worker_put(struct tsi_put *put, const struct tsi_record *record)
         tsi_put_u32(put, (uint32_t)record->worker.fetches_max);
         tsi_put_u32(put, (uint32_t)record->worker.spills_max);
         tsi_put_u64(put, record->worker.spill_bytes);
+        tsi_put_u32(put, record->worker.gather_us);
         return;
     case TSI_RECORD_TOLD:
         put_event(put, &record->told);

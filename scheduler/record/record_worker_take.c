@@ -155,6 +155,7 @@ tsi_record_worker_take(struct tsi_take *take, struct tsi_record *record)
         record->worker.fetches_max = (int)tsi_take_u32(take);
         record->worker.spills_max = (int)tsi_take_u32(take);
         record->worker.spill_bytes = tsi_take_u64(take);
+        record->worker.gather_us = tsi_take_u32(take);
         return;
     case TSI_RECORD_TOLD:
         take_event(take, &record->told);

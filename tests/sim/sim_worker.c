@@ -96,6 +96,7 @@ sim_worker_join(struct sim_worker *worker)
         const struct tsi_worker_config config = {
             .threads = worker->threads,
             .runs_ahead = worker->runs_ahead,
+            .gather_us = worker->id % 3 == 0 ? 0 : 80000,
             .memory_bytes = worker->memory_bytes,
             .spills_max = worker->spills_max,
             .spill_bytes = worker->spill_bytes,

@@ -132,6 +132,7 @@ tsi_worker_new(const struct tsi_worker_config *config)
     worker->runs = (struct tsi_worker_task **)tsi_calloc(runs, sizeof *worker->runs);
     worker->free_runs = tsi_calloc(runs, sizeof *worker->free_runs);
     worker->cancels = tsi_calloc(runs, sizeof *worker->cancels);
+    worker->gather_us = config->gather_us;
     worker->spills_max = config->spills_max > 0 ? (size_t)config->spills_max : 0;
     worker->spill_limit = config->spill_bytes;
     worker->spill_requests = (struct tsi_worker_chunk **)tsi_calloc(worker->spills_max + 1,

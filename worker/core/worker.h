@@ -43,6 +43,8 @@ struct tsi_worker_config {
     int fetches_max;       // under way at once; 0: 64
     int spills_max;        // chunks written or read at once; 0: none is ever written
     uint64_t spill_bytes;  // that chunks may take on disk
+    // Completions of this much work may be held back to share one report; 0: none is.
+    uint32_t gather_us;
 };
 
 enum tsi_worker_event_kind {

@@ -196,6 +196,9 @@ struct tsi_worker {
 
     // What the driver is to be told.
     struct tsi_worker_reports done;
+    uint32_t gather_us;
+    uint32_t reported_job; // of the last completion that was reported, and its operation
+    int reported_op;
     struct tsi_worker_reports ended;
     TSI_VEC(void *) releases;
     TSI_VEC(const struct tsi_program *) programs;

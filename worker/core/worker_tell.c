@@ -199,6 +199,8 @@ tell_done(struct tsi_worker *worker, struct tsi_worker_action *action)
             continue;
         }
         worker->assignments--;
+        worker->reported_job = task->job->number;
+        worker->reported_op = task->op;
         struct tsi_worker_done *done = &worker->batch[worker->batch_count];
         *done = (struct tsi_worker_done){.completion = task->completion,
                                          .handle = task->output->handle};
@@ -238,6 +240,47 @@ tell_copied(struct tsi_worker *worker, struct tsi_worker_action *action)
     return worker->copied_told;
 }
 
+static bool
+is_like_reported(const struct tsi_worker *worker, const struct tsi_worker_task *task)
+{
+    return !task->job->detached && task->job->number == worker->reported_job &&
+           task->op == worker->reported_op &&
+           task->job->program->ops[task->op].work == TSI_WORK_TILE;
+}
+
+// Whether completions may wait for the next one. Each report wakes the scheduler and two I/O
+// threads, which is costly beside tasks of a millisecond. Waiting is safe while all threads run
+// tile programs like the finished ones, because those end soon, and while enough tasks are ready to
+// cover the scheduler's answer. The first completion of an operation never waits, since the
+// scheduler learns the duration of its tasks and the delay of the connection from it.
+static bool
+may_gather(const struct tsi_worker *worker)
+{
+    // Threads report shorter tasks together anyway. Larger outputs should be consumed soon.
+    enum { DURATION_US_MIN = 100, OUTPUT_BYTES_MAX = 64 << 10 };
+    const size_t threads = (size_t)worker->threads;
+    const size_t ready = tsi_worker_queue_count(&worker->ready);
+    if (worker->gather_us == 0 || worker->done.count == 0 || ready < 2 * threads ||
+        ready < worker->done.count || worker->run_count - worker->free_run_count < threads) {
+        return false;
+    }
+    uint64_t work_us = worker->done.last->completion.duration_us; // expected of the next task
+    for (const struct tsi_worker_task *task = worker->done.first; task != NULL;
+         task = task->next_report) {
+        work_us += task->completion.duration_us;
+        if (!is_like_reported(worker, task) || task->completion.duration_us < DURATION_US_MIN ||
+            task->completion.bytes > OUTPUT_BYTES_MAX || work_us > worker->gather_us) {
+            return false;
+        }
+    }
+    for (size_t run = 0; run < worker->run_count; run++) {
+        if (worker->runs[run] != NULL && !is_like_reported(worker, worker->runs[run])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool
 tsi_worker_poll(struct tsi_worker *worker, uint64_t now_ns, struct tsi_worker_action *action)
 {
@@ -256,7 +299,7 @@ tsi_worker_poll(struct tsi_worker *worker, uint64_t now_ns, struct tsi_worker_ac
             tell_spill(worker, action) || tell_fetch(worker, action) ||
             tell_release(worker, action) || tell_spill(worker, action) ||
             tell_dropped(worker, action) || tell_ended(worker, action) ||
-            tell_done(worker, action) || tell_copied(worker, action) ||
+            (!may_gather(worker) && tell_done(worker, action)) || tell_copied(worker, action) ||
             tsi_worker_tell_late(worker, action) || tell_release(worker, action)) {
             return true;
         }

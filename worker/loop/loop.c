@@ -86,6 +86,7 @@ start(struct tsi_worker_loop *loop, struct tsi_error *error)
     const struct tsi_worker_config config = {
         .threads = loop->threads,
         .runs_ahead = TSI_RUNS_AHEAD,
+        .gather_us = 8000,
         .memory_bytes = loop->room.chunk_bytes_now,
         .spills_max = options->spill_bytes > 0 ? TSI_SPILL_REQUESTS : 0,
         .spill_bytes = options->spill_bytes,
