@@ -88,6 +88,8 @@ def test_interpolation_is_numpys():
     a = np.array([np.nan, np.inf, -np.inf, *np.arange(0, 7, 0.5)])
     table = [1, 2, 2, 3, 4, 5, 6], [1, 2, 7, np.inf, np.inf, 4, np.nan]
     same(da.interp(a, *table), np.interp(a, *table))
+    for value in (5.0, 5 + 2j):
+        same(da.interp(a, [1], [value], right=-2), np.interp(a, [1], [value], right=-2))
     # No task holds a table of this size.
     table = np.arange(300_000) / 4096, np.arange(300_000.0) % 7
     same(da.interp(a + 0.1, *table), np.interp(a + 0.1, *table))

@@ -60,7 +60,7 @@ interpolate(tess_session *session, tess_array *x, tess_array *places, tess_array
     tess_array *found = straight(&around, tess_real(values));
     found =
         tsi_complex_is(values) ? tess_complex(found, straight(&around, tess_imag(values))) : found;
-    return tess_where(tess_isnan(x), x, found);
+    return tess_array_count(places) > 1 ? tess_where(tess_isnan(x), x, found) : found;
 }
 
 // The values in float64 or complex128, if they fit the places.

@@ -13,9 +13,6 @@ enum { TOGETHER = 8 };
 static inline double
 straight(const double *places, const double *values, int64_t low, int64_t high, double x)
 {
-    if (isnan(x)) {
-        return x;
-    }
     if (x == places[low] || values[low] == values[high]) {
         return values[low];
     }
@@ -38,7 +35,10 @@ interpolate(const tess_box *table, int count, const double *x, double *out)
     }
     for (int i = 0; i < count; i++) {
         const int64_t high = low[i] + (places[low[i]] <= x[i] && low[i] + 1 < table->count);
-        out[i] = straight(places, table[1].data, low[i], high, x[i]);
+        // As in NumPy, a table of one point has its value even at NaN.
+        out[i] = isnan(x[i]) && table->count > 1
+                     ? x[i]
+                     : straight(places, table[1].data, low[i], high, x[i]);
     }
 }
 
