@@ -104,6 +104,12 @@ begin_tiles(struct tsi_folding *folding, void *memory)
     if (folding->pipeline.is_open) {
         tsi_pipeline_begin_terms(&folding->pipeline, &folding->terms);
     }
+    if (!folding->pipeline.is_open || !folding->terms.is_stream) {
+        // A tile with an accumulator for each element gives its fold twice as much to read.
+        const bool is_one_row =
+            count_band(folding, folding->tiling.block) == folding->tiling.elements;
+        tsi_pipeline_find_streams(&folding->pipeline, is_one_row ? 2 : 1);
+    }
     tsi_tiling_first(&folding->tiling, goes_in_order(folding) ? 0 : run->op->tile.reduce.axes,
                      &folding->at);
     return TESS_OK;

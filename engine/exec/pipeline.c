@@ -374,19 +374,11 @@ tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, vo
     if (pipeline->thin != NULL) {
         tsi_pipeline_follow(pipeline->thin, at);
     }
-    for (const struct tsi_pipeline_call *call = pipeline->calls; call != end; call++) {
-        if (call->map != NULL) {
-            void *const to = call->of.map.out != NULL ? call->of.map.out : out;
-            call->map(at->elements, to, *call->of.map.from[0], *call->of.map.from[1],
-                      *call->of.map.from[2]);
-        } else if (call->of.step.data != NULL) {
-            call->of.step.step->value =
-                call->of.step.data + tsi_tiling_offset(pipeline->tiling, at, call->of.step.stride);
-        } else if (pipeline->thin != NULL && call->of.step.step->is_thin) {
-            tsi_pipeline_step(&pipeline->thin->pipeline, &pipeline->thin->at, call->of.step.step,
-                              NULL);
-        } else {
-            tsi_pipeline_step(pipeline, at, call->of.step.step, out);
+    if (pipeline->streams.count > 0) {
+        tsi_pipeline_run_prefetching(pipeline, at, out);
+    } else {
+        for (const struct tsi_pipeline_call *call = pipeline->calls; call != end; call++) {
+            tsi_pipeline_do(pipeline, call, at, out);
         }
     }
     if (pipeline->count == 0 || pipeline->is_open) {

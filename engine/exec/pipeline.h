@@ -12,6 +12,15 @@
 struct tsi_step;
 struct tsi_pipeline_call;
 
+#define TSI_PIPELINE_STREAMS_MAX 3
+
+// The loads whose next tile is prefetched, in `parts` parts, while a tile is computed.
+struct tsi_pipeline_streams {
+    int count;
+    int parts;
+    const struct tsi_step *loads[TSI_PIPELINE_STREAMS_MAX];
+};
+
 struct tsi_pipeline {
     const struct tsi_tiling *tiling;
     struct tsi_step *steps;
@@ -31,6 +40,7 @@ struct tsi_pipeline {
     int term[2];
     double scale[2];
     int square[2];
+    struct tsi_pipeline_streams streams;
 };
 
 // The type of what instruction `index` makes.
@@ -45,9 +55,16 @@ tess_status tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tili
 // Lets a sum or mean at the end of the program do its last step, if it can: see pipeline_open.c.
 void tsi_pipeline_open(const struct tsi_run *run, struct tsi_pipeline *pipeline);
 
+// Omits the copies of values that no later step overwrites. Call it before tsi_pipeline_ready().
+void tsi_pipeline_omit_copies(struct tsi_pipeline *pipeline);
+
 // To be called once, when no more steps are left to others: lets loads of rows that other steps or
 // a fold use leave these where they are, and finds out what each tile needs.
 void tsi_pipeline_ready(struct tsi_pipeline *pipeline);
+
+// Lets a pipeline that is ready prefetch its inputs, if that is faster. `later_parts` is the work
+// that the caller does with each tile afterwards, counted in kernels.
+void tsi_pipeline_find_streams(struct tsi_pipeline *pipeline, int later_parts);
 
 // Computes the tile at `at` and returns its elements, which stay until the next call. `out` is for
 // a direct pipeline, else NULL. An open pipeline does all but its last step and returns NULL.

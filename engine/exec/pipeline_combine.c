@@ -103,3 +103,21 @@ tsi_pipeline_combine(const struct tsi_run *run, struct tsi_pipeline *pipeline)
         }
     }
 }
+
+void
+tsi_pipeline_omit_copies(struct tsi_pipeline *pipeline)
+{
+    for (int i = 0; i < pipeline->count && pipeline->thin == NULL; i++) {
+        struct tsi_step *const step = &pipeline->steps[i];
+        if (step->code != TSI_TILE_CAST || step->cast != NULL || step->is_direct) {
+            continue;
+        }
+        const struct tsi_step *const from = &pipeline->steps[step->in[0]];
+        const bool is_computed = from->code == TSI_TILE_MAP || from->code == TSI_TILE_CAST;
+        if (is_computed && !from->is_absorbed &&
+            !is_overwritten(pipeline, step->in[0], pipeline->step_count)) {
+            step->is_absorbed = true;
+            step->buffer = from->buffer;
+        }
+    }
+}

@@ -102,6 +102,29 @@ tsi_pipeline_rows(const struct tsi_pipeline *pipeline, const struct tsi_tile_at 
 void tsi_pipeline_step(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,
                        struct tsi_step *step, void *out);
 
+// Makes one of the calls of a tile.
+static inline void
+tsi_pipeline_do(const struct tsi_pipeline *pipeline, const struct tsi_pipeline_call *call,
+                const struct tsi_tile_at *at, void *out)
+{
+    if (call->map != NULL) {
+        void *const to = call->of.map.out != NULL ? call->of.map.out : out;
+        call->map(at->elements, to, *call->of.map.from[0], *call->of.map.from[1],
+                  *call->of.map.from[2]);
+    } else if (call->of.step.data != NULL) {
+        call->of.step.step->value =
+            call->of.step.data + tsi_tiling_offset(pipeline->tiling, at, call->of.step.stride);
+    } else if (pipeline->thin != NULL && call->of.step.step->is_thin) {
+        tsi_pipeline_step(&pipeline->thin->pipeline, &pipeline->thin->at, call->of.step.step, NULL);
+    } else {
+        tsi_pipeline_step(pipeline, at, call->of.step.step, out);
+    }
+}
+
+// Makes all calls of a tile, and prefetches the next tile of the pipeline's streams between them.
+void tsi_pipeline_run_prefetching(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,
+                                  void *out);
+
 // Does step `index`, a load, of whose tiles the values are to be at `out` if they are not seen
 // where they are.
 void tsi_pipeline_load(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,

@@ -48,7 +48,9 @@ fold_tiles(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *
     if (status != TESS_OK) {
         return status;
     }
+    tsi_pipeline_omit_copies(&pipeline);
     tsi_pipeline_ready(&pipeline);
+    tsi_pipeline_find_streams(&pipeline, 1);
     tsi_tiling_first(tiling, 0, &at);
     do {
         (void)tsi_pipeline_run(&pipeline, &at, NULL);

@@ -105,6 +105,7 @@ store_tiles(struct tsi_run *run, void *out, const int64_t *strides)
         return status;
     }
     tsi_pipeline_ready(&pipeline);
+    tsi_pipeline_find_streams(&pipeline, 0);
     return is_span ? store_spans(run, &tiling, &pipeline, stride, bytes, out)
                    : store_boxes(run, &tiling, &pipeline, &reach, stride, bytes, out);
 }

@@ -12,16 +12,48 @@
 // Between two looks at whether the task is cancelled.
 #define ROWS_MAX 32
 
+// Whether the program loads one input, or multiplies two.
 static bool
-is_sum_of_chunk(const struct tsi_run *run)
+is_load_or_product(const struct tsi_chunk_op *op)
 {
-    const struct tsi_tile *const tile = &run->op->tile;
-    return run->op->input_count == 1 && tile->instruction_count == 1 &&
-           tile->instructions[0].code == TSI_TILE_LOAD &&
-           run->kernel->linear[tile->reduce.dtype].down != NULL &&
-           (tile->reduce.reduction == TSI_REDUCE_SUM ||
-            tile->reduce.reduction == TSI_REDUCE_MEAN) &&
-           run->task->program->ops[run->op->inputs[0].op].work != TSI_WORK_FILE;
+    const struct tsi_tile_instruction *const steps = op->tile.instructions;
+    if (op->input_count == 1) {
+        return op->tile.instruction_count == 1 && steps[0].code == TSI_TILE_LOAD;
+    }
+    return op->input_count == 2 && op->tile.instruction_count == 3 &&
+           steps[0].code == TSI_TILE_LOAD && steps[1].code == TSI_TILE_LOAD &&
+           steps[0].operand != steps[1].operand && steps[2].code == TSI_TILE_MAP &&
+           steps[2].operand == TSI_OP_MULTIPLY && steps[2].in[0] != steps[2].in[1];
+}
+
+static bool
+is_sum_of_chunks(const struct tsi_run *run, const struct tsi_operand *views)
+{
+    const struct tsi_tile_reduce *const reduce = &run->op->tile.reduce;
+    bool is = is_load_or_product(run->op) && run->kernel->linear[reduce->dtype].down != NULL &&
+              (reduce->reduction == TSI_REDUCE_SUM || reduce->reduction == TSI_REDUCE_MEAN);
+    for (int i = 0; i < run->op->input_count && is; i++) {
+        is = views[i].data != NULL && !views[i].swapped &&
+             run->task->program->ops[run->op->inputs[i].op].work != TSI_WORK_FILE;
+    }
+    return is;
+}
+
+// The input that has one element for each row, or NULL.
+static const struct tsi_operand *
+find_weights(const struct tsi_run *run, const struct tsi_tiling *tiling,
+             const struct tsi_operand *views)
+{
+    for (int k = 0; k < 2 && run->op->input_count == 2; k++) {
+        bool is_constant = true;
+        for (int i = 1; i < tiling->ndim; i++) {
+            is_constant = is_constant && views[k].stride[tiling->axis[i]] == 0;
+        }
+        if (is_constant) {
+            return &views[k];
+        }
+    }
+    return NULL;
 }
 
 // The first axis alone is folded, and the others are one span that is aligned.
@@ -29,16 +61,18 @@ bool
 tsi_tile_rows_are(const struct tsi_run *run, const struct tsi_tiling *tiling,
                   const struct tsi_operand *views)
 {
-    if (tiling->ndim < 2 || tiling->block[0] > 1 || !is_sum_of_chunk(run) || views->data == NULL ||
-        views->swapped) {
+    if (tiling->ndim < 2 || tiling->block[0] > 1 || !is_sum_of_chunks(run, views)) {
         return false;
     }
+    const struct tsi_operand *const weights = find_weights(run, tiling, views);
+    const struct tsi_operand *const view = weights == views ? &views[1] : views;
     const uint32_t folded = run->op->tile.reduce.axes;
-    int64_t stride = (int64_t)views->bytes;
-    bool are = (folded >> tiling->axis[0] & 1) != 0 && (uintptr_t)views->data % views->bytes == 0 &&
-               views->stride[tiling->axis[0]] % stride == 0;
+    int64_t stride = (int64_t)view->bytes;
+    bool are = (weights != NULL || run->op->input_count == 1) &&
+               (folded >> tiling->axis[0] & 1) != 0 && (uintptr_t)view->data % view->bytes == 0 &&
+               view->stride[tiling->axis[0]] % stride == 0;
     for (int i = tiling->ndim - 1; i > 0 && are; i--) {
-        are = (folded >> tiling->axis[i] & 1) == 0 && views->stride[tiling->axis[i]] == stride;
+        are = (folded >> tiling->axis[i] & 1) == 0 && view->stride[tiling->axis[i]] == stride;
         stride *= tiling->size[i];
     }
     return are;
@@ -50,7 +84,10 @@ tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold, const struct
 {
     fold->planes[0] = memory;
     const int64_t rows = fold->tiling->size[0];
-    struct tsi_kernel_term terms[2] = {{.step = views->stride[fold->tiling->axis[0]], .scale = 1}};
+    const int axis = fold->tiling->axis[0];
+    const struct tsi_operand *const weights = find_weights(run, fold->tiling, views);
+    const struct tsi_operand *const view = weights == views ? &views[1] : views;
+    struct tsi_kernel_term terms[2] = {{.step = view->stride[axis], .scale = 1}};
     for (int64_t column = 0; column < fold->accumulators; column += COLUMNS_MAX) {
         const int64_t columns = tsi_number_smaller(fold->accumulators - column, COLUMNS_MAX);
         void *const planes[TSI_ACC_PLANES_MAX] = {(double *)memory + column};
@@ -60,7 +97,11 @@ tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold, const struct
             if (status != TESS_OK) {
                 return status;
             }
-            terms[0].data = views->data + row * terms[0].step + column * fold->element_bytes;
+            terms[0].data = view->data + row * terms[0].step + column * fold->element_bytes;
+            if (weights != NULL) {
+                terms[0].scale_step = weights->stride[axis];
+                terms[0].row_scales = weights->data + row * terms[0].scale_step;
+            }
             fold->linear->down(tsi_number_smaller(rows - row, ROWS_MAX), columns, terms, planes[0]);
         }
     }

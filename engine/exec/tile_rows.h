@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sums down rows that lie in memory and are longer than a tile, such as a mean over maps.
+// Sums down rows that lie in memory and are longer than a tile, such as a mean over maps. Each
+// row may have a weight.
 
 #ifndef TSI_EXEC_TILE_ROWS_H
 #define TSI_EXEC_TILE_ROWS_H

@@ -140,3 +140,22 @@ tsi_function_takes_strides(const char *name)
                               : strcmp(name, TSI_FUNCTION_PYTHON) == 0 ||
                                     strcmp(name, TSI_FUNCTION_PYTHON_LOCAL) == 0;
 }
+
+void
+tsi_function_strides(const tess_box *box, const int64_t *given, int64_t *strides)
+{
+    int64_t dense = (int64_t)tess_dtype_bytes(box->dtype);
+    for (int a = box->ndim - 1; a >= 0; a--) {
+        strides[a] = given != NULL && box->size[a] > 1 ? given[a] : dense;
+        dense *= box->size[a];
+    }
+}
+
+bool
+tsi_function_is_streamed(const tess_task *task)
+{
+    enum { BYTES_MIN = 2 << 20 };
+    const tess_box *result = task->results;
+    return ((const struct tsi_function_task *)task)->result_strides != NULL &&
+           result->count >= BYTES_MIN / (int64_t)tess_dtype_bytes(result->dtype);
+}

@@ -29,6 +29,13 @@ struct tsi_function_task {
 #define TSI_PARAMETERS(name, task)                                                                 \
     ((const tsi_##name##_parameters *)((const struct tsi_function_task *)(task))->parameters)
 
+// The strides of a box in bytes: those that are `given`, or C order if that is NULL.
+void tsi_function_strides(const tess_box *box, const int64_t *given, int64_t *strides);
+
+// Whether the first result is a large part of the caller's array. No task reads it, so it is best
+// written with non-temporal stores.
+bool tsi_function_is_streamed(const tess_task *task);
+
 // The parameter of kind AXIS.
 int tsi_function_axis(const tess_task *task);
 

@@ -16,7 +16,8 @@
 // Rows of so many bytes that lie apart are summed two at a time: two streams that the processor
 // prefetches by itself come faster than one that is prefetched for it.
 #define TWIN_BYTES 6000
-// For the same reason, a span of at least two pages is prefetched as four streams.
+// For the same reason, a span of at least two pages is prefetched as four streams, unless
+// the processor prefers one.
 #define QUARTERED_BYTES 8192
 
 #define ALWAYS static inline __attribute__((always_inline))
@@ -164,8 +165,9 @@ form_of(const struct tsi_kernel_term *terms)
         if (count < LANES) {                                                                       \
             return short_##suffix(count, x, form);                                                 \
         }                                                                                          \
-        const bool is_quartered =                                                                  \
-            (form & TWO) == 0 && count * (int64_t)sizeof(T) >= QUARTERED_BYTES;                    \
+        const bool is_quartered = (form & TWO) == 0 &&                                             \
+                                  count * (int64_t)sizeof(T) >= QUARTERED_BYTES &&                 \
+                                  !tsi_kernel_prefers_one_stream();                                \
         int64_t t = 0;                                                                             \
         for (; t + LANES <= count; t += LANES) {                                                   \
             if ((form & PREFETCH) != 0) {                                                          \
@@ -210,16 +212,27 @@ form_of(const struct tsi_kernel_term *terms)
             }                                                                                      \
         }                                                                                          \
     }                                                                                              \
+    ALWAYS struct pair_##suffix row_of_##suffix(const struct tsi_kernel_term *terms, int64_t row,  \
+                                                int form)                                          \
+    {                                                                                              \
+        struct pair_##suffix pair = pair_of_##suffix(terms, row, form);                            \
+        if (terms[0].row_scales != NULL) {                                                         \
+            __builtin_memcpy(&pair.p,                                                              \
+                             (const uint8_t *)terms[0].row_scales + row * terms[0].scale_step,     \
+                             sizeof(T));                                                           \
+        }                                                                                          \
+        return pair;                                                                               \
+    }                                                                                              \
     ALWAYS void down_of_##suffix(int64_t rows, int64_t columns,                                    \
                                  const struct tsi_kernel_term *terms, double *restrict acc,        \
                                  int form)                                                         \
     {                                                                                              \
         int64_t i = 0;                                                                             \
         for (; i + 4 <= rows; i += 4) {                                                            \
-            const struct pair_##suffix x0 = pair_of_##suffix(terms, i, form);                      \
-            const struct pair_##suffix x1 = pair_of_##suffix(terms, i + 1, form);                  \
-            const struct pair_##suffix x2 = pair_of_##suffix(terms, i + 2, form);                  \
-            const struct pair_##suffix x3 = pair_of_##suffix(terms, i + 3, form);                  \
+            const struct pair_##suffix x0 = row_of_##suffix(terms, i, form);                       \
+            const struct pair_##suffix x1 = row_of_##suffix(terms, i + 1, form);                   \
+            const struct pair_##suffix x2 = row_of_##suffix(terms, i + 2, form);                   \
+            const struct pair_##suffix x3 = row_of_##suffix(terms, i + 3, form);                   \
             TSI_INDEPENDENT                                                                        \
             for (int64_t j = 0; j < columns; j++) {                                                \
                 acc[j] = acc[j] + value_##suffix(x0, j, form) + value_##suffix(x1, j, form) +      \
@@ -227,7 +240,7 @@ form_of(const struct tsi_kernel_term *terms)
             }                                                                                      \
         }                                                                                          \
         for (; i < rows; i++) {                                                                    \
-            const struct pair_##suffix x = pair_of_##suffix(terms, i, form);                       \
+            const struct pair_##suffix x = row_of_##suffix(terms, i, form);                        \
             TSI_INDEPENDENT                                                                        \
             for (int64_t j = 0; j < columns; j++) {                                                \
                 acc[j] = acc[j] + value_##suffix(x, j, form);                                      \

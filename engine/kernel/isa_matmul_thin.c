@@ -19,7 +19,7 @@ enum {
     LINE_BYTES = 64,
     PARTS = LINE_BYTES / TSI_VECTOR_BYTES,
     AHEAD_BYTES = 2048,
-    // The processor prefetches a run of this length faster than it executes requests to do so.
+    // Intel's processors prefetch a run of this length faster than they execute requests to do so.
     LONG_RUN_BYTES = 4096,
     // Elements of the vector or of the result that are held at a time.
     SPAN = 2048,
@@ -56,7 +56,8 @@ prefetch(const void *at, int64_t ahead_bytes)
 static int64_t
 choose_ahead(int64_t length, int64_t step)
 {
-    return step <= length || length >= LONG_RUN_BYTES ? 0 : (AHEAD_BYTES / length + 1) * step;
+    const bool is_long = length >= LONG_RUN_BYTES && !tsi_kernel_prefers_one_stream();
+    return step <= length || is_long ? 0 : (AHEAD_BYTES / length + 1) * step;
 }
 
 // y += a·x, where `a` has dense rows or is a single row.

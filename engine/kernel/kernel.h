@@ -85,6 +85,10 @@ struct tsi_kernel_term {
     int64_t ahead;
     double scale;
     bool is_square; // each element by itself, instead of by the scale
+    // If not NULL, each row has its own scale, of the elements' type. Only `down` uses these, and
+    // only of the first term.
+    const void *row_scales;
+    int64_t scale_step; // in bytes
 };
 
 // Folds sums of terms[0]·scale + terms[1]·scale, or of the first alone if the second has no data,
@@ -163,6 +167,18 @@ void tsi_kernel_fill(int64_t count, void *out, size_t bytes, struct tsi_scalar s
 void tsi_kernel_copy(int64_t rows, int64_t columns, size_t bytes, void *out, int64_t out_row_step,
                      int64_t out_column_step, const void *in, int64_t in_row_step,
                      int64_t in_column_step);
+
+// Whether memory is best read and written as one stream, as on AMD's processors. Others are faster
+// with several streams side by side. No result depends on this.
+static inline bool
+tsi_kernel_prefers_one_stream(void)
+{
+#if defined(__x86_64__)
+    return __builtin_cpu_is("amd");
+#else
+    return false;
+#endif
+}
 
 // Prefetches `bytes` that lie `ahead` bytes beyond `from`, which may be nowhere.
 void tsi_kernel_prefetch(const void *from, int64_t ahead, int64_t bytes);

@@ -6,6 +6,8 @@
 // are nearly twice as fast as memcpy for blocks larger than the caches. They are not for what
 // somebody reads again soon: that must then come from memory.
 //
+// AMD's processors are faster with a single walk.
+//
 // Only whole lines are stored so. What is before the first and after the last one of `out` is
 // copied as usual.
 //
@@ -105,6 +107,11 @@ tsi_kernel_stream(size_t bytes, void *out, const void *in)
     const size_t before = (size_t)(-(uintptr_t)to % LINE);
     if (bytes < BYTES_MIN) {
         memcpy(out, in, bytes);
+        return;
+    }
+    if (tsi_kernel_prefers_one_stream()) {
+        stream_short(bytes, to, from);
+        stream_fence();
         return;
     }
     memcpy(to, from, before);

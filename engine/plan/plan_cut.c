@@ -196,17 +196,52 @@ tsi_plan_reads_in_place(const struct tsi_plan_builder *builder, const struct tes
     return does;
 }
 
+static bool
+has_transposed_input(const struct tsi_chunk_op *op)
+{
+    bool has = false;
+    for (int i = 0; i < op->input_count; i++) {
+        const struct tsi_index_map *map = &op->inputs[i].map;
+        for (int a = 0; a < map->ndim - 1; a++) {
+            has = has || map->axis[a].axis == op->loop.ndim - 1;
+        }
+    }
+    return has;
+}
+
+// Whether all inputs are in the caller's memory, except for `bytes_max` of computed ones.
+static bool
+reads_mostly_in_place(const struct tsi_plan_builder *builder, const struct tsi_chunk_op *op,
+                      uint64_t bytes_max)
+{
+    uint64_t bytes = 0;
+    for (int i = 0; i < op->input_count; i++) {
+        const struct tsi_chunk_op *source = &builder->ops.items[op->inputs[i].op];
+        const uint64_t own = tsi_saturate_multiply((uint64_t)tsi_grid_element_count(&source->array),
+                                                   tess_dtype_bytes((tess_dtype)source->dtype));
+        bytes = tsi_saturate_add(bytes, source->work == TSI_WORK_FOREIGN ? 0 : own);
+    }
+    return bytes <= bytes_max;
+}
+
 // A large result is made in bands of whole rows if its own chunks are too few to keep the threads
-// busy, or if they write rows so short that neighbours share cache lines.
+// busy, or if their rows are short: memory copies one long span twice as fast as rows of 8 kB that
+// lie apart. Transposes work in rectangles, so they need bands only if neighbouring chunks would
+// share cache lines.
 void
 tsi_plan_cut_result(const struct tsi_plan_builder *builder, const struct tess_array *array,
                     struct tsi_chunk_op *op)
 {
-    enum { BAND_BYTES = 4 << 20, BANDS_MIN = 4, ROW_BYTES_MIN = 1024 };
+    enum {
+        BAND_BYTES = 4 << 20,
+        BANDS_MIN = 4,
+        ROW_BYTES_MIN = 64 << 10,
+        TRANSPOSED_BYTES_MIN = 1024
+    };
     const int64_t bytes = (int64_t)tess_dtype_bytes(array->dtype);
     const int64_t bands = tsi_node_count(array) * bytes / BAND_BYTES;
     if (bands < BANDS_MIN || array->session->whole_bytes < BAND_BYTES ||
-        !tsi_plan_reads_in_place(builder, array, op)) {
+        !array->session->is_local || !reads_mostly_in_place(builder, op, BAND_BYTES / 4)) {
         return;
     }
     int64_t row_bytes = bytes;
@@ -217,7 +252,8 @@ tsi_plan_cut_result(const struct tsi_plan_builder *builder, const struct tess_ar
             break;
         }
     }
-    if (row_bytes >= ROW_BYTES_MIN && tsi_grid_chunk_count(&op->loop) >= BANDS_MIN) {
+    const int64_t least = has_transposed_input(op) ? TRANSPOSED_BYTES_MIN : ROW_BYTES_MIN;
+    if (row_bytes >= least && tsi_grid_chunk_count(&op->loop) >= BANDS_MIN) {
         return;
     }
     int64_t room = BAND_BYTES / bytes;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/function/rows.h"
+#include "engine/kernel/kernel.h"
 
 TSI_ROWS_LOOP void
 copy_apart(unsigned char *out, int64_t step, const unsigned char *in, int64_t count, int64_t bytes)
@@ -63,20 +64,10 @@ assign(const tess_box *result, const int64_t *strides, const tess_box *values, c
     return true;
 }
 
-static void
-find_strides(const tess_box *box, const int64_t *given, int64_t *strides)
-{
-    int64_t dense = (int64_t)tess_dtype_bytes(box->dtype);
-    for (int a = box->ndim - 1; a >= 0; a--) {
-        strides[a] = given != NULL && box->size[a] > 1 ? given[a] : dense;
-        dense *= box->size[a];
-    }
-}
-
 // Copies the axes from `axis` on, in spans that are as long as the strides of both sides allow.
 static void
 copy_spans(const tess_box *box, int axis, unsigned char *out, const int64_t *out_strides,
-           const unsigned char *in, const int64_t *in_strides)
+           const unsigned char *in, const int64_t *in_strides, bool is_streamed)
 {
     int64_t bytes = (int64_t)tess_dtype_bytes(box->dtype);
     bool is_span = true;
@@ -84,12 +75,14 @@ copy_spans(const tess_box *box, int axis, unsigned char *out, const int64_t *out
         is_span = is_span && out_strides[a] == bytes && in_strides[a] == bytes;
         bytes *= box->size[a];
     }
-    if (is_span) {
+    if (is_span && is_streamed) {
+        tsi_kernel_stream((size_t)bytes, out, in);
+    } else if (is_span) {
         memcpy(out, in, (size_t)bytes);
     }
     for (int64_t i = 0; !is_span && i < box->size[axis]; i++) {
         copy_spans(box, axis + 1, out + i * out_strides[axis], out_strides,
-                   in + i * in_strides[axis], in_strides);
+                   in + i * in_strides[axis], in_strides, is_streamed);
     }
 }
 
@@ -109,9 +102,10 @@ tsi_function_paste(tess_task *task)
     const struct tsi_function_task *own = (const struct tsi_function_task *)task;
     int64_t old_strides[TESS_NDIM_MAX] = {0};
     int64_t strides[TESS_NDIM_MAX] = {0};
-    find_strides(old, own->input_strides, old_strides);
-    find_strides(result, own->result_strides, strides);
-    copy_spans(result, 0, result->data, strides, old->data, old_strides);
+    tsi_function_strides(old, own->input_strides, old_strides);
+    tsi_function_strides(result, own->result_strides, strides);
+    copy_spans(result, 0, result->data, strides, old->data, old_strides,
+               tsi_function_is_streamed(task));
     for (int i = 1; i < task->input_count; i++) {
         if (!assign(result, strides, &task->inputs[i], list->slices + 2 * result->ndim * (i - 1))) {
             return tsi_function_refuse(task);

@@ -8,9 +8,12 @@
 
 #include "engine/base/saturate.h"
 #include "engine/function/rows.h"
+#include "engine/kernel/kernel.h"
 
 // Points that are loaded ahead of their turn, so that many wait for memory at once.
 #define AHEAD 32
+// Shorter spans are not worth non-temporal stores.
+#define STREAMED_SPAN_MIN 4096
 
 struct walk {
     const tess_box *result;
@@ -18,7 +21,9 @@ struct walk {
     int last;                     // the axes behind this one are copied as one span
     int64_t span;                 // its bytes
     int64_t steps[TESS_NDIM_MAX]; // in bytes of the source, for each axis of the result
-    const int64_t *offsets;       // of the points, followed by AHEAD zeros
+    int64_t out_steps[TESS_NDIM_MAX];
+    bool is_streamed;
+    const int64_t *offsets; // of the points, followed by AHEAD zeros
 };
 
 TSI_ROWS_LOOP void
@@ -31,23 +36,27 @@ copy_points(unsigned char *out, const unsigned char *in, const int64_t *offsets,
     }
 }
 
-// Copies the axes from `axis` on, and returns the end of what it wrote.
-static unsigned char *
+// Copies the axes from `axis` on.
+static void
 copy_axis(const struct walk *walk, int axis, unsigned char *out, const unsigned char *in)
 {
     if (axis > walk->last) {
-        return (unsigned char *)memcpy(out, in, (size_t)walk->span) + walk->span;
+        if (walk->is_streamed) {
+            tsi_kernel_stream((size_t)walk->span, out, in);
+        } else {
+            memcpy(out, in, (size_t)walk->span);
+        }
+        return;
     }
     const int64_t count = walk->result->size[axis];
-    if (axis == walk->axis && axis == walk->last) {
+    if (axis == walk->axis && axis == walk->last && walk->out_steps[axis] == walk->span) {
         TSI_ROWS_BY_BYTES(copy_points, walk->span, out, in, walk->offsets, count);
-        return out + count * walk->span;
+        return;
     }
     for (int64_t i = 0; i < count; i++) {
-        out = copy_axis(walk, axis + 1, out,
-                        in + (axis == walk->axis ? walk->offsets[i] : i * walk->steps[axis]));
+        copy_axis(walk, axis + 1, out + i * walk->out_steps[axis],
+                  in + (axis == walk->axis ? walk->offsets[i] : i * walk->steps[axis]));
     }
-    return out;
 }
 
 // Adds the indices on one axis of `size` elements, which lie `step` bytes apart, to the offsets.
@@ -86,7 +95,8 @@ plan_walk(struct walk *walk, const tess_box *x, const int64_t *steps, int indexe
         }
         offset += result->start[a] * steps[own];
         walk->steps[a] = steps[own];
-        if (a == walk->last && a > walk->axis && steps[own] == walk->span) {
+        if (a == walk->last && a > walk->axis && steps[own] == walk->span &&
+            walk->out_steps[a] == walk->span) {
             walk->span *= result->size[a];
             walk->last--;
         }
@@ -114,11 +124,11 @@ tsi_function_gather_points(tess_task *task)
         return tsi_function_refuse(task);
     }
     int64_t steps[TESS_NDIM_MAX] = {0};
-    for (int64_t a = x->ndim - 1, step = (int64_t)tess_dtype_bytes(x->dtype); a >= 0; a--) {
-        steps[a] = step;
-        step *= x->size[a];
-    }
+    const struct tsi_function_task *given = (const struct tsi_function_task *)task;
+    tsi_function_strides(x, given->input_strides, steps);
+    tsi_function_strides(result, given->result_strides, walk.out_steps);
     const int64_t first = plan_walk(&walk, x, steps, indexed);
+    walk.is_streamed = walk.span >= STREAMED_SPAN_MIN && tsi_function_is_streamed(task);
     const int64_t count = result->size[walk.axis];
     int64_t *offsets = task->take(task, (size_t)(count + AHEAD) * sizeof *offsets);
     if (first < 0 || offsets == NULL) {

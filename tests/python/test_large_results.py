@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Arrays that are large enough for bands, non-temporal stores and prefetching, against NumPy."""
+
+import numpy as np
+import pytest
+import tessera.array as da
+from cuts import same
+from places import anywhere, cluster  # noqa: F401
+
+DTYPES = ["u1", "i2", "f4", "f8", "c16"]
+
+
+def large(dtype, rows=1031):
+    """A matrix of 17 MB whose rows do not start on cache lines."""
+    columns = 16_500 // np.dtype(dtype).itemsize | 1
+    return np.random.default_rng(1).integers(0, 100, (rows, columns)).astype(dtype)
+
+
+@pytest.mark.parametrize("dtype", DTYPES)
+def test_results_in_bands(dtype):
+    a = large(dtype)
+    x = da.from_array(a, chunks=(400, a.shape[1] // 3))
+    for expression in (
+        lambda xp, y: y + y[::-1] * 2,
+        lambda xp, y: xp.where(y == 7, y[:1], y * y + y),
+        lambda xp, y: y - y.sum(axis=0, dtype=dtype),
+        lambda xp, y: xp.pad(y, ((3, 1), (2, 5)), mode="reflect"),
+        lambda xp, y: xp.roll(y, 5, 1) + 1,
+        lambda xp, y: y.T + 1,
+    ):
+        same(expression(da, x), expression(np, a))
+
+
+def test_only_results_that_are_not_transposed_get_bands():
+    x = da.from_array(np.zeros((2048, 2048)), chunks=512)
+    for y in (x + 1, x - x.mean(axis=0)):
+        assert "8 chunks of (256, 2048)" in y.explain()
+        assert y.chunksize == (512, 512)
+    assert "(256, 2048)" not in (x.T + 1).explain()
+
+
+@pytest.mark.parametrize("dtype", DTYPES)
+def test_takes_and_assignments_write_parts_of_rows(dtype):
+    a = large(dtype)
+    x = da.from_array(a, chunks=(600, a.shape[1] // 2 + 1))
+    rng = np.random.default_rng(2)
+    rows, columns = rng.permutation(len(a)), rng.permutation(a.shape[1])
+    same(x[rows], a[rows])
+    same(x[:, columns], a[:, columns])
+    y, b = x.copy(), a.copy()
+    for i in range(0, len(a), 100):
+        y[i, 3:] = b[i, 3:] = i % 127
+    same(y, b)
+
+
+@pytest.mark.parametrize("axis", [0, 1, 2])
+def test_takes_from_three_axes_write_parts_of_rows(axis):
+    a = np.random.default_rng(3).random((70, 90, 301))
+    index = np.random.default_rng(4).integers(-a.shape[axis], a.shape[axis], a.shape[axis] + 9)
+    for chunks in ((40, 50, 200), (40, 50, -1), (40, -1, 200)):
+        same(da.take(da.from_array(a, chunks=chunks), index, axis), np.take(a, index, axis))
+
+
+@pytest.mark.usefixtures("anywhere")
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+def test_weighted_sums_of_maps_add_rounded_products_in_order(dtype):
+    rng = np.random.default_rng(5)
+    a = rng.standard_normal((39, 130, 131)).astype(dtype)
+    a[5, 0, :2] = np.nan, np.inf
+    weights = rng.standard_normal(78).astype(dtype)[::-2, None, None]
+    want = np.zeros(a.shape[1:])
+    for product in a * weights:
+        want += product
+    for chunks in (-1, (-1, 50, -1), (-1, -1, 70)):
+        x, w = da.from_array(a, chunks=chunks), da.from_array(weights, chunks=-1)
+        for got in ((x * w).sum(axis=0), (w * x).sum(axis=0), da.tensordot(w[:, 0, 0], x, 1)):
+            same(got, want.astype(dtype))
+        same((x * x[:1]).sum(axis=0), np.cumsum(a * a[:1], 0, "f8")[-1].astype(dtype))
