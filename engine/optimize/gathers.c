@@ -84,13 +84,42 @@ compare_indices(const void *a, const void *b)
            (*(const int64_t *)a < *(const int64_t *)b);
 }
 
+// The axis of an input of `x` that has the indices of `axis`; −1 if it has none.
+static int
+input_axis(const struct tess_array *x, int input, int axis)
+{
+    for (int a = 0; a < x->operand[input]->grid.ndim; a++) {
+        if ((x->kind == TSI_NODE_VIEW ? x->view.axis[a] : tsi_slices_result_axis(x, input, a)) ==
+            axis) {
+            return a;
+        }
+    }
+    return -1;
+}
+
+static bool
+may_cross(struct tsi_rewrite *rewrite, const struct tess_array *x, int axis)
+{
+    if (tsi_node_is_leaf(x) || x->kind == TSI_NODE_CALL || x->kind == TSI_NODE_SOURCE) {
+        return tsi_slices_is_source(rewrite, x);
+    }
+    for (int i = 0; i < x->operand_count; i++) {
+        if (tsi_node_count(x->operand[i]) == 0) {
+            return false;
+        }
+    }
+    const int a = x->kind == TSI_NODE_VIEW ? input_axis(x, 0, axis) : -1;
+    return a < 0 || (x->view.offset[a] == 0 && x->view.stride[a] == 1 &&
+                     tsi_axis_equal(&x->operand[0]->grid.axis[a], &x->grid.axis[axis]));
+}
+
 // What `x` takes, if it takes a small part of its input, and each chunk from the matching one.
 static const struct take *
 read_take(struct tsi_rewrite *rewrite, const struct tess_array *x)
 {
     tess_arguments list = {0};
     const int axis = tsi_takes_read(rewrite, x, &list);
-    if (axis < 0 || tsi_node_count(x) == 0) {
+    if (axis < 0 || tsi_node_count(x) == 0 || !may_cross(rewrite, x->operand[0], axis)) {
         return NULL;
     }
     const struct tsi_axis *line = &x->operand[0]->grid.axis[axis];
@@ -110,7 +139,9 @@ read_take(struct tsi_rewrite *rewrite, const struct tess_array *x)
     }
     *take = (struct take){x, axis, count, indices, is_sorted ? NULL : indices + count, *line};
     memcpy(indices, list.integers, (size_t)count * sizeof *indices);
-    qsort(indices, (size_t)count, sizeof *indices, compare_indices);
+    if (!is_sorted) {
+        qsort(indices, (size_t)count, sizeof *indices, compare_indices);
+    }
     for (int64_t k = 0; k < count && !is_sorted; k++) {
         const int64_t *found =
             bsearch(&list.integers[k], indices, (size_t)count, sizeof *indices, compare_indices);
@@ -209,35 +240,6 @@ take_from(struct tsi_rewrite *rewrite, const struct take *take, struct tess_arra
     const struct tsi_axis chunks = count_by_chunk(rewrite, take, &whole->grid.axis[axis], true);
     struct tess_array *rows = gather(rewrite, take, whole, axis, take->indices, &chunks);
     return tsi_rewrite_run(rewrite, take->call, rows, axis, 0, &take->chunks);
-}
-
-// The axis of an input of `x` that has the indices of `axis`; −1 if it has none.
-static int
-input_axis(const struct tess_array *x, int input, int axis)
-{
-    for (int a = 0; a < x->operand[input]->grid.ndim; a++) {
-        if ((x->kind == TSI_NODE_VIEW ? x->view.axis[a] : tsi_slices_result_axis(x, input, a)) ==
-            axis) {
-            return a;
-        }
-    }
-    return -1;
-}
-
-static bool
-may_cross(struct tsi_rewrite *rewrite, const struct tess_array *x, int axis)
-{
-    if (tsi_node_is_leaf(x) || x->kind == TSI_NODE_CALL || x->kind == TSI_NODE_SOURCE) {
-        return tsi_slices_is_source(rewrite, x);
-    }
-    for (int i = 0; i < x->operand_count; i++) {
-        if (tsi_node_count(x->operand[i]) == 0) {
-            return false;
-        }
-    }
-    const int a = x->kind == TSI_NODE_VIEW ? input_axis(x, 0, axis) : -1;
-    return a < 0 || (x->view.offset[a] == 0 && x->view.stride[a] == 1 &&
-                     tsi_axis_equal(&x->operand[0]->grid.axis[a], &x->grid.axis[axis]));
 }
 
 // Any row that a product can leave out is worth it.

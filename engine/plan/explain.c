@@ -37,10 +37,14 @@ add_chunk_shape(const struct tsi_chunk_op *op, struct tsi_text *text)
 {
     int64_t size[TESS_NDIM_MAX] = {0};
     char shape[TSI_SHAPE_TEXT_MAX];
-    for (int a = 0; a < op->loop.ndim; a++) {
-        size[a] = tsi_axis_chunk_size_max(&op->loop.axis[a]);
+    // The loop of some calls only numbers their chunks.
+    const bool is_numbered = op->work == TSI_WORK_CALL && op->result_count == 0 &&
+                             tsi_grid_chunk_elements_max(&op->loop) == 1;
+    const struct tsi_grid *grid = is_numbered ? &op->array : &op->loop;
+    for (int a = 0; a < grid->ndim; a++) {
+        size[a] = tsi_axis_chunk_size_max(&grid->axis[a]);
     }
-    tsi_text_add(text, "%s", tsi_text_shape(shape, op->loop.ndim, size));
+    tsi_text_add(text, "%s", tsi_text_shape(shape, grid->ndim, size));
 }
 
 static void

@@ -11,7 +11,8 @@
 // before it is written to disk it is made a span.
 //
 // A chunk that only a join reads is made at the place of the join's chunk. The join's task then
-// hands it on without reading it.
+// hands it on without reading it. A reshape counts as a join of one array; its chunk must be a
+// span.
 
 #include "engine/runtime/local.h"
 
@@ -69,7 +70,7 @@ count_readers(const struct tsi_program *program, int op)
 static bool
 is_join(const struct tsi_chunk_op *op)
 {
-    return op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_PASS && op->input_count > 1;
+    return op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_PASS;
 }
 
 // Whether a chunk of an input of `join` is all of one chunk of the join, and a part of no other.
@@ -78,17 +79,20 @@ find_joined(const struct tsi_chunk_op *join, const struct tsi_index_map *map,
             const struct tsi_chunk_op *source, int64_t chunk, int64_t *joined)
 {
     struct tsi_chunk_set users = tsi_index_map_users(map, &join->loop, &source->array, chunk);
-    if (source->dtype != join->dtype || source->array.ndim != join->array.ndim ||
-        tsi_chunk_set_count(&users) != 1 || !tsi_chunk_set_next(&users, joined)) {
+    if (source->dtype != join->dtype || tsi_chunk_set_count(&users) != 1 ||
+        !tsi_chunk_set_next(&users, joined)) {
         return false;
     }
     int64_t start[TESS_NDIM_MAX];
     int64_t size[2][TESS_NDIM_MAX];
-    (void)tsi_grid_box(&source->array, chunk, start, size[0]);
-    (void)tsi_grid_box(&join->array, *joined, start, size[1]);
+    const int64_t count = tsi_grid_box(&source->array, chunk, start, size[0]);
+    const int64_t joined_count = tsi_grid_box(&join->array, *joined, start, size[1]);
+    const bool has_same_shape =
+        source->array.ndim == join->array.ndim &&
+        memcmp(size[0], size[1], (size_t)join->array.ndim * sizeof(int64_t)) == 0;
     const struct tsi_chunk_set deps = tsi_index_map_deps(map, &join->loop, &source->array, *joined);
-    return tsi_chunk_set_count(&deps) == 1 &&
-           memcmp(size[0], size[1], (size_t)join->array.ndim * sizeof(int64_t)) == 0;
+    return tsi_chunk_set_count(&deps) == 1 && count == joined_count &&
+           (has_same_shape || tsi_chunk_is_span(&join->array, *joined));
 }
 
 // The chunk of a result that the task of `slot` makes, itself or for a join; else its own chunk.

@@ -61,6 +61,37 @@ def test_takes_from_three_axes_write_parts_of_rows(axis):
         same(da.take(da.from_array(a, chunks=chunks), index, axis), np.take(a, index, axis))
 
 
+def test_explain_shows_the_chunks_of_a_take():
+    y = da.from_array(np.zeros((60, 50)), chunks=20)[np.random.default_rng(6).permutation(60)]
+    assert f"chunks of {y.chunksize} float64" in y.explain().splitlines()[-2]
+
+
+@pytest.mark.usefixtures("anywhere")
+def test_points_behind_other_axes():
+    a = np.arange(5 * 6 * 7 * 8).reshape(5, 6, 7, 8)
+    x = da.from_array(a, chunks=(2, 4, 3, 5))
+    i, j = np.array([[5], [0], [-2]]), np.array([6, 1, 1, 3])
+    for rows in (i, da.from_array(i, chunks=2) + 0):
+        same(x.vindex[:, rows, j], np.moveaxis(a[:, i, j], (1, 2), (0, 1)))
+        same(x.vindex[1:, :, rows, j], np.moveaxis(a[1:, :, i, j], (2, 3), (0, 1)))
+        same(x[2, :, rows, j], a[2, :, i, j])
+        same(x[:, rows, :, j], a[:, i, :, j])
+    with pytest.raises(IndexError, match="out of bounds"):
+        x.vindex[:, [6], [0]]
+
+
+@pytest.mark.parametrize("dtype", DTYPES)
+@pytest.mark.parametrize("chunks", [(4, -1, -1, -1), (1, 5, -1, -1), (4, -1, -1, 40)])
+def test_reshapes_of_computed_results(dtype, chunks):
+    a = np.random.default_rng(7).integers(0, 100, (10, 12, 200, 91)).astype(dtype)
+    x = da.from_array(a, chunks=chunks)
+    y, b = x - x.sum(axis=0, dtype=dtype), a - a.sum(axis=0, dtype=dtype)
+    for shape in ((120, 200, 91), (10, 2400, 91), (10, 12, 2, 100, 91), (-1,)):
+        same(y.reshape(shape), b.reshape(shape))
+    for got, want in zip(da.compute(y.reshape(120, -1), y), (b.reshape(120, -1), b), strict=True):
+        np.testing.assert_array_equal(got, want)
+
+
 @pytest.mark.usefixtures("anywhere")
 @pytest.mark.parametrize("dtype", ["f4", "f8"])
 def test_weighted_sums_of_maps_add_rounded_products_in_order(dtype):

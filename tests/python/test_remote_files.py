@@ -110,6 +110,8 @@ def test_a_file_that_changes_is_an_error(server, chunks):
     for attempt in x.compute, lambda: native(url, "a"):
         with pytest.raises(FileNotFoundError):
             attempt()
+    with pytest.raises(FileNotFoundError, match="no HDF5 or NetCDF file"):
+        native(url, "a")
 
 
 def test_what_cannot_be_read_from_a_server_is_refused(server, tmp_path):

@@ -189,6 +189,24 @@ find_points(struct tsi_builder *builder, tess_array *part, const struct key *key
     return builder->failed == NULL ? count : 0;
 }
 
+// If the indexed axes are neighbours, the points are taken where those axes were and then moved.
+// That transposes the result, which is usually much smaller than `part`.
+static tess_array *
+take_points(tess_array *part, const struct key *key, tess_array *const *points, int count)
+{
+    const int own = __builtin_ctz(key->axes);
+    if (own == key->first || key->axes != tsi_chunking_axes(own, count)) {
+        return tess_take_points(part, points, count, key->first);
+    }
+    tess_array *taken = tess_take_points(move_axes(part, key, true), points, count, own);
+    if (taken->status != TESS_OK) {
+        return taken;
+    }
+    const int added = taken->grid.ndim - (part->grid.ndim - count);
+    const struct key result = {.axes = tsi_chunking_axes(own, added), .first = key->first};
+    return move_axes(taken, &result, false);
+}
+
 tess_array *(tess_getitem)(tess_array *x, tess_indices indices, tess_array *const *arrays,
                            int count, tess_points_order order)
 {
@@ -204,8 +222,7 @@ tess_array *(tess_getitem)(tess_array *x, tess_indices indices, tess_array *cons
         return tsi_builder_end(&builder, tess_compress(part, key.arrays[0], key.first));
     }
     count = find_points(&builder, part, &key, points);
-    return tsi_builder_end(&builder,
-                           count > 0 ? tess_take_points(part, points, count, key.first) : NULL);
+    return tsi_builder_end(&builder, count > 0 ? take_points(part, &key, points, count) : NULL);
 }
 
 tess_array *(tess_setitem)(tess_array *x, tess_indices indices, tess_array *const *arrays,

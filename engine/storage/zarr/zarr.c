@@ -295,7 +295,8 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
                    ? tsi_entry_not_found(name, error)
                    : tsi_error_set(
                          error, TESS_EINVAL,
-                         "there is no array or group '%s': no zarr.json, .zarray or .zgroup",
+                         "there is no %sarray or group '%s': no zarr.json, .zarray or .zgroup",
+                         has_root ? "" : "HDF5 or NetCDF file, and no ",
                          name[0] != '\0' ? name : "/");
     }
     if (status == TESS_OK) {
