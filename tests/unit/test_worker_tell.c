@@ -6,7 +6,7 @@
 
 #include "tests/support/worker_case.h"
 
-enum { PEER = 91, TASK_US = 1000 };
+enum { PEER = 91, TASK_US = 1001 };
 
 // A worker of one thread with the four tasks of operation 0, and `later` ready tasks behind them.
 static void
@@ -64,7 +64,7 @@ expect_reports(uint32_t gather_us, uint32_t later, uint32_t duration_us, const s
     worker_case_fini(&c);
 }
 
-Test(worker_tell, completions_after_the_first_wait_until_another_operation_starts)
+Test(worker_tell, completions_after_the_first_wait_until_a_new_operation_starts)
 {
     expect_reports(8 * TASK_US, 4, TASK_US, (size_t[]){1, 0, 0, 3});
 }

@@ -33,10 +33,11 @@ struct tsi_worker_task;
 
 // What a task of an operation takes, found when the first one starts.
 struct tsi_worker_needs {
-    uint64_t workspace;  // UINT64_MAX: not asked for yet
-    uint64_t cost_ns;    // how long it is expected to take
-    uint64_t even_bytes; // of each output; UINT64_MAX: not all have the same
-    int64_t frontier;    // no task of this chunk number or a higher one was assigned here
+    uint64_t workspace;   // UINT64_MAX: not asked for yet
+    uint64_t cost_ns;     // how long it is expected to take
+    uint64_t even_bytes;  // of each output; UINT64_MAX: not all have the same
+    int64_t frontier;     // no task of this chunk number or a higher one was assigned here
+    uint32_t reported_us; // duration of the last task that was reported; 0: none was
     bool is_short;
     bool is_checked;
     bool waits;
@@ -197,8 +198,6 @@ struct tsi_worker {
     // What the driver is to be told.
     struct tsi_worker_reports done;
     uint32_t gather_us;
-    uint32_t reported_job; // of the last completion that was reported, and its operation
-    int reported_op;
     struct tsi_worker_reports ended;
     TSI_VEC(void *) releases;
     TSI_VEC(const struct tsi_program *) programs;

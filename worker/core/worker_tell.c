@@ -199,8 +199,7 @@ tell_done(struct tsi_worker *worker, struct tsi_worker_action *action)
             continue;
         }
         worker->assignments--;
-        worker->reported_job = task->job->number;
-        worker->reported_op = task->op;
+        task->job->needs[task->op].reported_us = task->completion.duration_us | 1;
         struct tsi_worker_done *done = &worker->batch[worker->batch_count];
         *done = (struct tsi_worker_done){.completion = task->completion,
                                          .handle = task->output->handle};
@@ -240,45 +239,52 @@ tell_copied(struct tsi_worker *worker, struct tsi_worker_action *action)
     return worker->copied_told;
 }
 
+// Whether `task` belongs to `job`, runs only our own arithmetic, and has a known duration.
 static bool
-is_like_reported(const struct tsi_worker *worker, const struct tsi_worker_task *task)
+is_predictable(const struct tsi_worker_task *task, const struct tsi_worker_job *job)
 {
-    return !task->job->detached && task->job->number == worker->reported_job &&
-           task->op == worker->reported_op &&
-           task->job->program->ops[task->op].work == TSI_WORK_TILE;
+    if (task->job != job || job->detached || job->needs[task->op].reported_us == 0) {
+        return false;
+    }
+    const struct tsi_chunk_op *op = &job->program->ops[task->op];
+    return op->work == TSI_WORK_TILE ||
+           (op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_FOLD);
 }
 
 // Whether completions may wait for the next one. Each report wakes the scheduler and two I/O
 // threads, which is costly beside tasks of a millisecond. Waiting is safe while all threads run
-// tile programs like the finished ones, because those end soon, and while enough tasks are ready to
-// cover the scheduler's answer. The first completion of an operation never waits, since the
-// scheduler learns the duration of its tasks and the delay of the connection from it.
+// tasks that will end soon, and enough tasks are ready to cover the scheduler's answer. The first
+// completion of an operation never waits, since the scheduler learns the duration of its tasks and
+// the delay of the connection from it.
 static bool
 may_gather(const struct tsi_worker *worker)
 {
-    // Threads report shorter tasks together anyway. Larger outputs should be consumed soon.
-    enum { DURATION_US_MIN = 100, OUTPUT_BYTES_MAX = 64 << 10 };
+    // Larger outputs should be consumed soon.
+    enum { COUNT_MAX = 16, OUTPUT_BYTES_MAX = 64 << 10 };
     const size_t threads = (size_t)worker->threads;
+    const size_t count = worker->done.count;
     const size_t ready = tsi_worker_queue_count(&worker->ready);
-    if (worker->gather_us == 0 || worker->done.count == 0 || ready < 2 * threads ||
-        ready < worker->done.count || worker->run_count - worker->free_run_count < threads) {
+    if (worker->gather_us == 0 || count == 0 || count > COUNT_MAX || ready < 2 * threads ||
+        ready < count || worker->run_count - worker->free_run_count < threads) {
         return false;
     }
-    uint64_t work_us = worker->done.last->completion.duration_us; // expected of the next task
+    const struct tsi_worker_job *job = worker->done.first->job;
+    uint64_t work_us = 0;
     for (const struct tsi_worker_task *task = worker->done.first; task != NULL;
          task = task->next_report) {
-        work_us += task->completion.duration_us;
-        if (!is_like_reported(worker, task) || task->completion.duration_us < DURATION_US_MIN ||
-            task->completion.bytes > OUTPUT_BYTES_MAX || work_us > worker->gather_us) {
+        if (!is_predictable(task, job) || task->completion.bytes > OUTPUT_BYTES_MAX) {
             return false;
         }
+        work_us += task->completion.duration_us;
     }
     for (size_t run = 0; run < worker->run_count; run++) {
-        if (worker->runs[run] != NULL && !is_like_reported(worker, worker->runs[run])) {
+        const struct tsi_worker_task *task = worker->runs[run];
+        if (task != NULL && !is_predictable(task, job)) {
             return false;
         }
+        work_us += task != NULL ? job->needs[task->op].reported_us : 0;
     }
-    return true;
+    return work_us <= worker->gather_us;
 }
 
 bool
