@@ -41,22 +41,22 @@ tsi_pipeline_find_streams(struct tsi_pipeline *pipeline, int later_parts)
 void
 tsi_pipeline_run_prefetching(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, void *out)
 {
-    const struct tsi_pipeline_streams *const streams = &pipeline->streams;
+    const struct tsi_pipeline_streams streams = pipeline->streams;
     const unsigned char *next[TSI_PIPELINE_STREAMS_MAX];
     int64_t part_bytes[TSI_PIPELINE_STREAMS_MAX];
-    for (int k = 0; k < streams->count; k++) {
-        const struct tsi_step *const load = streams->loads[k];
+    for (int k = 0; k < streams.count; k++) {
+        const struct tsi_step *const load = streams.loads[k];
         const int64_t lines = (at->elements * load->bytes - 1) / LINE_BYTES + 1;
         next[k] = load->view->data + tsi_tiling_offset(pipeline->tiling, at, load->step) +
                   tsi_tiling_ahead(pipeline->tiling, at, load->step);
-        part_bytes[k] = ((lines - 1) / streams->parts + 1) * LINE_BYTES;
+        part_bytes[k] = ((lines - 1) / streams.parts + 1) * LINE_BYTES;
     }
     int call = 0;
-    for (int part = 0; part < streams->parts; part++) {
+    for (int part = 0; part < streams.parts; part++) {
         for (; call < pipeline->call_count && is_load(&pipeline->calls[call]); call++) {
             tsi_pipeline_do(pipeline, &pipeline->calls[call], at, out);
         }
-        for (int k = 0; k < streams->count; k++) {
+        for (int k = 0; k < streams.count; k++) {
             tsi_kernel_prefetch(next[k], part * part_bytes[k], part_bytes[k]);
         }
         if (call < pipeline->call_count) {

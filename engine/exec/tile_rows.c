@@ -56,6 +56,12 @@ find_weights(const struct tsi_run *run, const struct tsi_tiling *tiling,
     return NULL;
 }
 
+static const struct tsi_operand *
+find_rows(const struct tsi_operand *views, const struct tsi_operand *weights)
+{
+    return weights != NULL && weights == views ? &views[1] : views;
+}
+
 // The first axis alone is folded, and the others are one span that is aligned.
 bool
 tsi_tile_rows_are(const struct tsi_run *run, const struct tsi_tiling *tiling,
@@ -65,7 +71,7 @@ tsi_tile_rows_are(const struct tsi_run *run, const struct tsi_tiling *tiling,
         return false;
     }
     const struct tsi_operand *const weights = find_weights(run, tiling, views);
-    const struct tsi_operand *const view = weights == views ? &views[1] : views;
+    const struct tsi_operand *const view = find_rows(views, weights);
     const uint32_t folded = run->op->tile.reduce.axes;
     int64_t stride = (int64_t)view->bytes;
     bool are = (weights != NULL || run->op->input_count == 1) &&
@@ -86,7 +92,7 @@ tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold, const struct
     const int64_t rows = fold->tiling->size[0];
     const int axis = fold->tiling->axis[0];
     const struct tsi_operand *const weights = find_weights(run, fold->tiling, views);
-    const struct tsi_operand *const view = weights == views ? &views[1] : views;
+    const struct tsi_operand *const view = find_rows(views, weights);
     struct tsi_kernel_term terms[2] = {{.step = view->stride[axis], .scale = 1}};
     for (int64_t column = 0; column < fold->accumulators; column += COLUMNS_MAX) {
         const int64_t columns = tsi_number_smaller(fold->accumulators - column, COLUMNS_MAX);
