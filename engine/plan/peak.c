@@ -192,6 +192,23 @@ tsi_estimate_moved(const struct tsi_program *program, int op, int workers)
     return moved < 0x1p63 ? (uint64_t)moved : UINT64_MAX;
 }
 
+// What all tasks of `op` read of an input. A tile program reads only the elements that it uses.
+static uint64_t
+bytes_read(const struct tsi_program *program, const struct tsi_chunk_op *op,
+           const struct tsi_input *input)
+{
+    const struct tsi_chunk_op *source = &program->ops[input->op];
+    const uint64_t chunk = tsi_chunk_op_bytes_max(source);
+    if (source->work == TSI_WORK_FILE) {
+        return chunk;
+    }
+    const uint64_t touched =
+        tsi_saturate_multiply(op->task_count, degree(program, op, input) * chunk);
+    const uint64_t used = tsi_saturate_multiply((uint64_t)tsi_grid_element_count(&op->loop),
+                                                tess_dtype_bytes((tess_dtype)source->dtype));
+    return op->work == TSI_WORK_TILE ? tsi_number_smaller_u64(touched, used) : touched;
+}
+
 struct tsi_estimate
 tsi_estimate(const struct tsi_program *program, const struct tsi_estimate_crew *crew)
 {
@@ -216,14 +233,8 @@ tsi_estimate(const struct tsi_program *program, const struct tsi_estimate_crew *
         estimate.bytes_written = tsi_saturate_add(estimate.bytes_written,
                                                   op->work == TSI_WORK_FOREIGN ? 0 : all_bytes(op));
         for (int k = 0; k < op->input_count; k++) {
-            const struct tsi_chunk_op *source = &program->ops[op->inputs[k].op];
-            const uint64_t chunk = tsi_chunk_op_bytes_max(source);
-            const uint64_t read =
-                source->work == TSI_WORK_FILE
-                    ? chunk
-                    : tsi_saturate_multiply(op->task_count,
-                                            degree(program, op, &op->inputs[k]) * chunk);
-            estimate.bytes_read = tsi_saturate_add(estimate.bytes_read, read);
+            estimate.bytes_read =
+                tsi_saturate_add(estimate.bytes_read, bytes_read(program, op, &op->inputs[k]));
         }
     }
     find_peak(program, peaks, crew, &estimate);

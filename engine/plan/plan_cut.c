@@ -209,39 +209,41 @@ has_transposed_input(const struct tsi_chunk_op *op)
     return has;
 }
 
-// Whether all inputs are in the caller's memory, except for `bytes_max` of computed ones.
-static bool
-reads_mostly_in_place(const struct tsi_plan_builder *builder, const struct tsi_chunk_op *op,
-                      uint64_t bytes_max)
+struct input_bytes {
+    uint64_t computed; // of all inputs that are not in the caller's memory
+    uint64_t touched;  // of the chunks that one band reads, roughly
+};
+
+static struct input_bytes
+measure_inputs(const struct tsi_plan_builder *builder, const struct tsi_chunk_op *op)
 {
-    uint64_t bytes = 0;
+    struct input_bytes bytes = {0};
     for (int i = 0; i < op->input_count; i++) {
         const struct tsi_chunk_op *source = &builder->ops.items[op->inputs[i].op];
-        const uint64_t own = tsi_saturate_multiply((uint64_t)tsi_grid_element_count(&source->array),
+        const uint64_t all = tsi_saturate_multiply((uint64_t)tsi_grid_element_count(&source->array),
                                                    tess_dtype_bytes((tess_dtype)source->dtype));
-        bytes = tsi_saturate_add(bytes, source->work == TSI_WORK_FOREIGN ? 0 : own);
+        const int64_t rows = source->array.ndim > 0 ? source->array.axis[0].count : 1;
+        bytes.computed =
+            tsi_saturate_add(bytes.computed, source->work == TSI_WORK_FOREIGN ? 0 : all);
+        bytes.touched = tsi_saturate_add(bytes.touched, all / (uint64_t)tsi_number_larger(rows, 1));
     }
-    return bytes <= bytes_max;
+    return bytes;
 }
 
 // A large result is made in bands of whole rows if its own chunks are too few to keep the threads
 // busy, or if their rows are short: memory copies one long span twice as fast as rows of 8 kB that
-// lie apart. Transposes work in rectangles, so they need bands only if neighbouring chunks would
-// share cache lines.
+// lie apart. Transposes work in rectangles, and inputs must be copied if a band touches too much of
+// them. These two get bands only if neighbouring chunks would otherwise share cache lines.
 void
 tsi_plan_cut_result(const struct tsi_plan_builder *builder, const struct tess_array *array,
                     struct tsi_chunk_op *op)
 {
-    enum {
-        BAND_BYTES = 4 << 20,
-        BANDS_MIN = 4,
-        ROW_BYTES_MIN = 64 << 10,
-        TRANSPOSED_BYTES_MIN = 1024
-    };
+    enum { BAND_BYTES = 4 << 20, BANDS_MIN = 4, ROW_BYTES_MIN = 64 << 10, SHARED_BYTES_MIN = 1024 };
     const int64_t bytes = (int64_t)tess_dtype_bytes(array->dtype);
     const int64_t bands = tsi_node_count(array) * bytes / BAND_BYTES;
+    const struct input_bytes inputs = measure_inputs(builder, op);
     if (bands < BANDS_MIN || array->session->whole_bytes < BAND_BYTES ||
-        !array->session->is_local || !reads_mostly_in_place(builder, op, BAND_BYTES / 4)) {
+        !array->session->is_local || inputs.computed > BAND_BYTES / 4) {
         return;
     }
     int64_t row_bytes = bytes;
@@ -252,7 +254,8 @@ tsi_plan_cut_result(const struct tsi_plan_builder *builder, const struct tess_ar
             break;
         }
     }
-    const int64_t least = has_transposed_input(op) ? TRANSPOSED_BYTES_MIN : ROW_BYTES_MIN;
+    const bool is_costly = has_transposed_input(op) || inputs.touched > array->session->whole_bytes;
+    const int64_t least = is_costly ? SHARED_BYTES_MIN : ROW_BYTES_MIN;
     if (row_bytes >= least && tsi_grid_chunk_count(&op->loop) >= BANDS_MIN) {
         return;
     }

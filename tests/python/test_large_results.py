@@ -36,6 +36,7 @@ def test_only_results_that_are_not_transposed_get_bands():
     for y in (x + 1, x - x.mean(axis=0)):
         assert "8 chunks of (256, 2048)" in y.explain()
         assert y.chunksize == (512, 512)
+    assert "32.0 MiB read" in (x + 1).explain()
     assert "(256, 2048)" not in (x.T + 1).explain()
 
 
