@@ -57,14 +57,24 @@ def start_side(stack, room, package):
     return start(sys.executable, "celery_programs.py", "seen.json")
 
 
-@pytest.fixture(scope="module")
-def seen(tmp_path_factory):
-    rooms = {package: tmp_path_factory.mktemp("app") for package in ("celery", "tessera.celery")}
+def run_sides(tmp_path_factory, *packages):
+    rooms = {package: tmp_path_factory.mktemp("app") for package in packages}
     with contextlib.ExitStack() as stack:
         programs = {room: start_side(stack, room, package) for package, room in rooms.items()}
         for room, program in programs.items():
             assert program.wait(3 * PATIENCE) == 0, (room / "log").read_text()
     return {name: json.loads((room / "seen.json").read_text()) for name, room in rooms.items()}
+
+
+@pytest.fixture(scope="module")
+def seen(tmp_path_factory):
+    found = run_sides(tmp_path_factory, "celery", "tessera.celery")
+    # Celery itself occasionally times out waiting for a result. Only its side gets a second run.
+    late = [name for name in NAMES if found["celery"][name][-1].startswith("raised TimeoutError")]
+    if late:
+        again = run_sides(tmp_path_factory, "celery")["celery"]
+        found["celery"] |= {name: again[name] for name in late}
+    return found
 
 
 @pytest.mark.parametrize("name", NAMES)
