@@ -71,11 +71,9 @@ dial(struct tsi_guest *guest)
     tsi_error_set(&guest->error, TESS_ECONNECT, "no scheduler answers at %s", connection->address);
     guest->net = tsi_net_new(connection, NULL, &guest->error);
     if (guest->net != NULL) {
-        guest->socket = tsi_net_connect(guest->net, TSI_NET_CONTROL, connection->address,
-                                        connection->scheduler_public, &guest->error);
-    }
-    if (guest->socket != NULL) {
-        guest->monitor = tsi_net_monitor(guest->net, guest->socket, &guest->error);
+        guest->socket =
+            tsi_net_connect_watched(guest->net, TSI_NET_CONTROL, connection->address,
+                                    connection->scheduler_public, &guest->monitor, &guest->error);
     }
     if (guest->monitor == NULL) {
         hang_up(guest, 0);

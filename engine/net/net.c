@@ -261,8 +261,8 @@ tsi_net_bind(struct tsi_net *net, enum tsi_net_use use, const char *address, cha
 }
 
 void *
-tsi_net_connect(struct tsi_net *net, enum tsi_net_use use, const char *address,
-                const char *server_public, struct tsi_error *error)
+tsi_net_connect_watched(struct tsi_net *net, enum tsi_net_use use, const char *address,
+                        const char *server_public, void **monitor, struct tsi_error *error)
 {
     bool ok = true;
     const bool has_key = server_public != NULL && server_public[0] != '\0';
@@ -280,12 +280,28 @@ tsi_net_connect(struct tsi_net *net, enum tsi_net_use use, const char *address,
     if (is_tcp(address) && has_key) {
         set_client_keys(net, socket, server_public, &ok);
     }
-    if (!ok || zmq_connect(socket, address) != 0) {
-        fail_zmq(error, "cannot connect to", address);
+    void *watcher = monitor != NULL ? tsi_net_monitor(net, socket, error) : NULL;
+    if (monitor != NULL && watcher == NULL) {
         zmq_close(socket);
         return NULL;
     }
+    if (!ok || zmq_connect(socket, address) != 0) {
+        fail_zmq(error, "cannot connect to", address);
+        tsi_net_unwatch(socket, watcher);
+        zmq_close(socket);
+        return NULL;
+    }
+    if (monitor != NULL) {
+        *monitor = watcher;
+    }
     return socket;
+}
+
+void *
+tsi_net_connect(struct tsi_net *net, enum tsi_net_use use, const char *address,
+                const char *server_public, struct tsi_error *error)
+{
+    return tsi_net_connect_watched(net, use, address, server_public, NULL, error);
 }
 
 // Removes the file of a bound ipc socket.

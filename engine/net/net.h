@@ -61,6 +61,11 @@ void *tsi_net_bind(struct tsi_net *net, enum tsi_net_use use, const char *addres
 void *tsi_net_connect(struct tsi_net *net, enum tsi_net_use use, const char *address,
                       const char *server_public, struct tsi_error *error);
 
+// The same, and sets `*monitor` to the socket's tsi_net_monitor() on success. The monitor is
+// attached before the socket connects, because libzmq reports a failed handshake only once.
+void *tsi_net_connect_watched(struct tsi_net *net, enum tsi_net_use use, const char *address,
+                              const char *server_public, void **monitor, struct tsi_error *error);
+
 // A socket that becomes readable when a connection of `socket` breaks, or never comes to be though
 // somebody is there. monitor.c has these.
 void *tsi_net_monitor(struct tsi_net *net, void *socket, struct tsi_error *error);

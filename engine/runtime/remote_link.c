@@ -59,12 +59,11 @@ tsi_remote_open_sockets(struct tsi_remote *remote, struct tsi_error *error)
     remote->server = tsi_ports_serve(&ports, remote->net, address, tsi_remote_lookup, remote,
                                      remote->endpoint, error);
     remote->fetcher = tsi_fetcher_new(remote->net, tsi_remote_fetched, remote);
-    remote->socket = remote->server == NULL
-                         ? NULL
-                         : tsi_net_connect(remote->net, TSI_NET_CONTROL, remote->where,
-                                           remote->connection.scheduler_public, error);
-    remote->monitor =
-        remote->socket == NULL ? NULL : tsi_net_monitor(remote->net, remote->socket, error);
+    remote->socket =
+        remote->server == NULL
+            ? NULL
+            : tsi_net_connect_watched(remote->net, TSI_NET_CONTROL, remote->where,
+                                      remote->connection.scheduler_public, &remote->monitor, error);
     if (remote->fetcher == NULL || remote->wake_fd < 0) {
         return tsi_error_set(error, TESS_ENOMEM, "session: out of memory");
     }

@@ -84,11 +84,11 @@ open_sockets(struct tsi_worker_loop *loop, struct tsi_error *error)
     if (loop->fetcher != NULL) {
         tsi_fetcher_bound(loop->fetcher, loop->room.wire_bytes);
     }
-    loop->socket = loop->server == NULL
-                       ? NULL
-                       : tsi_net_connect(loop->net, TSI_NET_CONTROL, connection->address,
-                                         connection->scheduler_public, error);
-    loop->monitor = loop->socket == NULL ? NULL : tsi_net_monitor(loop->net, loop->socket, error);
+    loop->socket =
+        loop->server == NULL
+            ? NULL
+            : tsi_net_connect_watched(loop->net, TSI_NET_CONTROL, connection->address,
+                                      connection->scheduler_public, &loop->monitor, error);
     if (loop->fetcher == NULL) {
         return tsi_error_set(error, TESS_ENOMEM, "out of memory");
     }
