@@ -175,7 +175,7 @@ ask(struct tsi_fetcher *fetcher, struct tsi_source *source)
 {
     while (!tsi_source_ask(source)) {
         struct tsi_fetch *next = source->asking;
-        if (source->socket == NULL || source->monitor == NULL || next == NULL) {
+        if (source->socket == NULL || next == NULL) {
             fail_all(fetcher, source, "cannot connect to the peer");
             break;
         }

@@ -238,13 +238,11 @@ bool
 tsi_source_connect(struct tsi_source *source)
 {
     if (source->socket == NULL) {
-        source->socket = tsi_net_connect(source->net, TSI_NET_DATA, source->endpoint,
-                                         tsi_net_member_public(source->net), NULL);
+        source->socket =
+            tsi_net_connect_watched(source->net, TSI_NET_DATA, source->endpoint,
+                                    tsi_net_member_public(source->net), &source->monitor, NULL);
     }
-    if (source->socket != NULL && source->monitor == NULL) {
-        source->monitor = tsi_net_monitor(source->net, source->socket, NULL);
-    }
-    return source->monitor != NULL;
+    return source->socket != NULL;
 }
 
 static uint64_t

@@ -194,11 +194,9 @@ open_sockets(struct tsi_world *ranks, const struct tsi_connection *connection,
     if (net == NULL) {
         return error->status;
     }
-    ranks->far.scheduler = tsi_net_connect(net, TSI_NET_CONTROL, connection->address,
-                                           connection->scheduler_public, error);
-    if (ranks->far.scheduler != NULL) {
-        ranks->far.scheduler_monitor = tsi_net_monitor(net, ranks->far.scheduler, error);
-    }
+    ranks->far.scheduler =
+        tsi_net_connect_watched(net, TSI_NET_CONTROL, connection->address,
+                                connection->scheduler_public, &ranks->far.scheduler_monitor, error);
     tsi_address_towards(connection->address, host, sizeof host);
     if (ranks->far.scheduler_monitor == NULL ||
         watch(ranks, ranks->far.scheduler_monitor, TSI_SOURCE_SCHEDULER, 0, error) != TESS_OK ||
@@ -231,11 +229,9 @@ tsi_far_link(struct tsi_world *ranks, struct tsi_peer *peer, const char *address
 {
     struct tsi_net *net = ranks->far.net;
     struct tsi_far_link *link = &peer->far;
-    link->socket =
-        tsi_net_connect(net, TSI_NET_CONTROL, address, tsi_net_member_public(net), error);
-    link->monitor = link->socket != NULL ? tsi_net_monitor(net, link->socket, error) : NULL;
-    if (link->monitor == NULL) {
-        hang_up(ranks, &link->socket, &link->monitor);
+    link->socket = tsi_net_connect_watched(net, TSI_NET_CONTROL, address,
+                                           tsi_net_member_public(net), &link->monitor, error);
+    if (link->socket == NULL) {
         return error->status;
     }
     peer->put = put;

@@ -225,6 +225,19 @@ Test(net, a_broken_connection_is_noticed_and_watching_can_end)
     tsi_net_free(NULL);
 }
 
+Test(net, a_watched_connection_that_fails_leaves_no_monitor)
+{
+    const struct tsi_connection connection = {.epoch = 1};
+    struct tsi_error error;
+    char address[256] = "ipc:///";
+    memset(address + 7, 'x', 200); // too long for a Unix socket
+    struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
+    void *monitor = NULL;
+    cr_assert_null(tsi_net_connect_watched(net, TSI_NET_CONTROL, address, NULL, &monitor, &error));
+    cr_assert(monitor == NULL && strstr(error.text, "cannot connect") != NULL, "%s", error.text);
+    tsi_net_free(net); // waits for any socket that is still open
+}
+
 Test(net, tcp_is_open_only_where_somebody_says_so)
 {
     struct tsi_connection connection = {.epoch = 1};
