@@ -39,18 +39,24 @@ start(struct worker_case *c, uint32_t gather_us, uint32_t later)
 
 // Ends the running task, and returns the number of completions that are reported.
 static size_t
-finish(struct worker_case *c, uint32_t duration_us)
+finish_with(struct worker_case *c, uint32_t duration_us, uint64_t bytes)
 {
     worker_case_feed(c, (struct tsi_worker_event){
                             .kind = TSI_WORKER_EXECUTED,
                             .executed = {.status = TESS_OK,
                                          .handle = worker_case_handle(c),
-                                         .bytes = CASE_CHUNK_BYTES,
+                                         .bytes = bytes,
                                          .duration_us = duration_us},
                         });
     worker_case_poll(c);
     const struct worker_case_action *done = worker_case_first(c, TSI_WORKER_REPORT_DONE);
     return done != NULL ? done->action.done.count : 0;
+}
+
+static size_t
+finish(struct worker_case *c, uint32_t duration_us)
+{
+    return finish_with(c, duration_us, CASE_CHUNK_BYTES);
 }
 
 static void
@@ -89,5 +95,15 @@ Test(worker_tell, completions_do_not_wait_for_a_function)
     c.program->ops[0].work = TSI_WORK_CALL;
     cr_assert_eq(finish(&c, TASK_US), 1);
     cr_assert_eq(finish(&c, TASK_US), 1);
+    worker_case_fini(&c);
+}
+
+Test(worker_tell, a_large_output_is_reported_at_once)
+{
+    struct worker_case c;
+    start(&c, 8 * TASK_US, 4);
+    cr_assert_eq(finish(&c, TASK_US), 1);
+    cr_assert_eq(finish_with(&c, TASK_US, 64 << 10), 0);
+    cr_assert_eq(finish_with(&c, TASK_US, (64 << 10) + 1), 2);
     worker_case_fini(&c);
 }

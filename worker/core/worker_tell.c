@@ -199,6 +199,7 @@ tell_done(struct tsi_worker *worker, struct tsi_worker_action *action)
             continue;
         }
         worker->assignments--;
+        // The lowest bit is set because 0 means that no task was reported.
         task->job->needs[task->op].reported_us = task->completion.duration_us | 1;
         struct tsi_worker_done *done = &worker->batch[worker->batch_count];
         *done = (struct tsi_worker_done){.completion = task->completion,
