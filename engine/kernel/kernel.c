@@ -28,6 +28,7 @@ static const struct {
 static struct tsi_kernel_table tables[TABLES_MAX];
 static int table_count;
 static const struct tsi_kernel_table *chosen;
+static bool prefers_one_stream;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static pthread_mutex_t filling = PTHREAD_MUTEX_INITIALIZER;
 
@@ -59,9 +60,24 @@ fill_table(int index)
     return &tables[index];
 }
 
+static bool
+choose_one_stream(void)
+{
+    const char *wanted = getenv("TESSERA_STREAMS");
+    if (wanted != NULL && (strcmp(wanted, "one") == 0 || strcmp(wanted, "several") == 0)) {
+        return strcmp(wanted, "one") == 0;
+    }
+#if defined(__x86_64__)
+    return __builtin_cpu_is("amd");
+#else
+    return false;
+#endif
+}
+
 static void
 choose_table(void)
 {
+    prefers_one_stream = choose_one_stream();
     const char *wanted = getenv("TESSERA_ISA");
     table_count = count_sets();
     int index = table_count - 1;
@@ -83,4 +99,11 @@ tsi_kernel_of(int index)
 {
     (void)pthread_once(&once, choose_table);
     return index >= 0 && index < table_count ? fill_table(index) : NULL;
+}
+
+bool
+tsi_kernel_prefers_one_stream(void)
+{
+    (void)pthread_once(&once, choose_table);
+    return prefers_one_stream;
 }

@@ -169,16 +169,9 @@ void tsi_kernel_copy(int64_t rows, int64_t columns, size_t bytes, void *out, int
                      int64_t in_column_step);
 
 // Whether memory is best read and written as one stream, as on AMD's processors. Others are faster
-// with several streams side by side. No result depends on this.
-static inline bool
-tsi_kernel_prefers_one_stream(void)
-{
-#if defined(__x86_64__)
-    return __builtin_cpu_is("amd");
-#else
-    return false;
-#endif
-}
+// with several streams side by side. The environment variable TESSERA_STREAMS overrides the choice.
+// No result depends on it.
+bool tsi_kernel_prefers_one_stream(void);
 
 // Prefetches `bytes` that lie `ahead` bytes beyond `from`, which may be nowhere.
 void tsi_kernel_prefetch(const void *from, int64_t ahead, int64_t bytes);
