@@ -233,7 +233,8 @@ Test(net, a_watched_connection_that_fails_leaves_no_monitor)
     memset(address + 7, 'x', 200); // too long for a Unix socket
     struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
     void *monitor = NULL;
-    cr_assert_null(tsi_net_connect_watched(net, TSI_NET_CONTROL, address, NULL, &monitor, &error));
+    cr_assert(tsi_net_connect_watched(net, TSI_NET_CONTROL, address, NULL, &monitor, &error) ==
+              NULL);
     cr_assert(monitor == NULL && strstr(error.text, "cannot connect") != NULL, "%s", error.text);
     tsi_net_free(net); // waits for any socket that is still open
 }
