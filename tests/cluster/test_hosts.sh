@@ -3,6 +3,15 @@
 #
 # Hosts that are network namespaces. Two of three workers cannot reach each other: what they send is dropped without a
 # word, as a firewall does, while scheduler and client reach both. The compute goes around, and the log says so.
+
+# `ip netns` leaves a mount at /run/netns, so the test has its own mounts.
+if [ -z "${TEST_HAS_MOUNTS-}" ]; then
+    TEST_HAS_MOUNTS=1
+    export TEST_HAS_MOUNTS
+    unshare --mount true 2>/dev/null || exit 77
+    exec unshare --mount sh "$0"
+fi
+
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
 
