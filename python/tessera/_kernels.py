@@ -2,7 +2,8 @@
 """How a task of the library runs a function of Python's, here or in a worker.
 
 A kernel takes a Task and returns a chunk for each result. It gets copies of its inputs, so it may
-change and keep them: the library's memory is gone when the task ends.
+change and keep them: the library's memory is gone when the task ends. Only a ufunc works on that
+memory directly.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import contextvars
 import functools
 import os
 import sys
+import traceback
 import weakref
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
@@ -22,8 +24,9 @@ from tessera import _core, _describe, _errors, _pickling
 from tessera._captured import Captured
 from tessera._keywords import warn
 from tessera._nested import leaves
-from tessera._recipe import Calls
+from tessera._recipe import Call, Calls
 from tessera._scheduling import Gate
+from tessera._ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
 from tessera.array._apply import Kernel, Task
 from tessera.array._dtypes import fitted
 
@@ -134,7 +137,40 @@ def _write(box: Box | _Relay, value: Any) -> None:
         _view(box)[...] = chunk
 
 
+def _direct_call(kernel: Any, inputs: Sequence[Box], results: Sequence[Box]) -> Call | None:
+    """Return the call of a ufunc, if its result has exactly the declared shape and dtype."""
+    if getattr(kernel, "func", None) is not run_ufunc or not is_ufunc_call(kernel.args[0]):
+        return None
+    (call,), (_, dtype, _, shape) = kernel.args[0], results[0][:4]
+    if len(results) > 1 or not inputs or not shape or any(box[3] != shape for box in inputs):
+        return None
+    return (
+        call if call_ufunc(call, [np.empty(0, box[1]) for box in inputs]).dtype == dtype else None
+    )
+
+
+def _run_directly(call: Call, inputs: Sequence[Box | _Relay], result: Box | _Relay) -> None:
+    """Chunks with gaps are still copied, because a ufunc's bits may depend on its loops' lengths."""
+    blocks, spare = [], None
+    for box in inputs:
+        if not isinstance(box, _Relay) and (view := _view(box)).flags.c_contiguous:
+            blocks.append(view)
+        else:
+            blocks.append(_own_copy(box))
+            spare = blocks[-1] if box[1] == result[1] else spare
+    if isinstance(result, _Relay):
+        result.value = call_ufunc(call, blocks, spare)
+    else:
+        call_ufunc(call, blocks, _view(result))
+
+
 def _run(kernel: Kernel, number: int, inputs: Sequence[Box], results: Sequence[Box]) -> None:
+    if (call := _direct_call(kernel, inputs, results)) is not None:
+        try:
+            return _run_directly(call, inputs, results[0])
+        except BaseException as error:
+            traceback.clear_frames(error.__traceback__)  # they have views of the library's memory
+            raise
     starts, sizes = map(_numbers, results[0][2:4])
     region = tuple(slice(start, start + size) for start, size in zip(starts, sizes, strict=True))
     made = kernel(Task(number, region, list(map(_own_copy, inputs))))
@@ -142,6 +178,7 @@ def _run(kernel: Kernel, number: int, inputs: Sequence[Box], results: Sequence[B
         raise ValueError(f"a function made {len(made)} results where {len(results)} were declared")
     for box, value in zip(results, made, strict=True):
         _write(box, value)
+    return None
 
 
 def _attempt(

@@ -180,7 +180,9 @@ def apply_by_labels(
     if views and any(len(sizes) != len(cuts.get(label, (1,))) for label, sizes in kept.items()):
         # An input that the kernel does not see gives the loop the chunks of new axes.
         views.append(zeros([len(kept.get(label, (1,))) for label in loop], bool, chunks=1))
-    return apply(partial(_with_own_axes, kernel, places), views, results)
+    if len(views) > len(places) or any(own != list(range(len(loop))) for own in places):
+        kernel = partial(_with_own_axes, kernel, places)
+    return apply(kernel, views, results)
 
 
 def apply_to_chunks(kernel: Kernel, inputs: Sequence[Labelled], kept: Cuts, dtype: Any) -> Array:

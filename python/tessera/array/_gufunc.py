@@ -13,6 +13,7 @@ from tessera import _core
 from tessera._modules import offered
 from tessera._recipe import Block, Call, run_all
 from tessera._session import current
+from tessera._ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._apply import Task, declared_dtype, tried
 from tessera.array._blockwise import Cuts, Labelled, apply_by_labels, with_gaps, with_objects
 from tessera.array._chunks import auto_bytes, shape_of, sizes_of
@@ -163,7 +164,8 @@ def apply_gufunc(
     if vectorize:
         func = partial(_vectorized, func, signature, dtypes)
     calls, inputs = with_gaps((func, tuple(map(Block, range(len(args)))), kwargs), inputs)
-    kernel = partial(_run_gufunc, calls, len(outs))
+    is_ufunc = len(outs) == 1 and is_ufunc_call(calls)
+    kernel = partial(run_ufunc, calls) if is_ufunc else partial(_run_gufunc, calls, len(outs))
     if dtypes is None:
         trial = partial(kernel, Task(0, (), [_sample(*one) for one in inputs]))
         dtypes = [np.asarray(one).dtype for one in tried("apply_gufunc", "output_dtypes", trial)]

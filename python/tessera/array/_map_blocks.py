@@ -13,6 +13,7 @@ import numpy as np
 
 from tessera._modules import offered
 from tessera._recipe import Block, Call, run_all
+from tessera._ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._apply import Kernel, Task, place_of, tried
 from tessera.array._blockwise import (
     Cuts,
@@ -223,6 +224,8 @@ def map_blocks(
     layouts = {i: _layout(x, labels, kept) for i, (x, labels) in given.items()}
 
     def kernel_for(kind: Any) -> Callable[[Task], list[Any]]:
+        if is_ufunc_call(calls):
+            return partial(run_ufunc, calls)
         tellers = {
             "block_id": partial(_block_id, [len(axis) for axis in sizes]),
             "block_info": partial(_block_info, layouts, sizes, kind),

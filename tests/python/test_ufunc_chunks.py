@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Ufuncs as functions on chunks, which read and write the library's memory directly."""
+
+import traceback
+import tracemalloc
+
+import numpy as np
+import pytest
+import scipy.special
+import tessera.array as da
+from grids import DTYPES, GRIDS, check, values
+
+DATA = np.random.default_rng(1).random((6, 8))
+CHUNKINGS = [(2, 8), (4, (1, 4, 3))]  # without and with gaps in the caller's memory
+
+
+@pytest.mark.parametrize(("shape", "chunks"), GRIDS)
+def test_a_chain_has_numpys_values_and_leaves_its_input_alone(anywhere, shape, chunks):
+    for dtype in (*DTYPES, "float16", "complex64", "complex128"):
+        data = np.asarray(values(np.random.default_rng(2), shape, dtype))
+        x = da.from_array(data.copy(), chunks)
+        doubled = da.map_blocks(np.add, x, x)
+        chain = doubled.map_blocks(np.absolute).map_blocks(np.greater, 3).map_blocks(np.invert)
+        check(chain, ~(abs(data + data) > 3), exact=True)
+        check(x, data, exact=True)
+
+
+@pytest.mark.parametrize("chunks", CHUNKINGS)
+def test_ufuncs_and_other_functions_alternate(anywhere, chunks):
+    x = da.from_array(DATA, chunks).persist()
+    chain = scipy.special.erf(x).map_blocks(lambda block: np.add(block, 1, out=block))
+    chain = scipy.special.xlogy(2.0, chain.map_blocks(np.sqrt))
+    check(chain, scipy.special.xlogy(2.0, np.sqrt(scipy.special.erf(DATA) + 1)), exact=True)
+    check(x, DATA, exact=True)
+
+
+@pytest.mark.parametrize("chunks", CHUNKINGS)
+def test_a_chunk_that_a_function_keeps_is_not_overwritten(chunks):
+    kept = []
+    x = da.from_array(DATA, chunks).map_blocks(lambda b: kept.append(b) or b, dtype=float)
+    check(x.map_blocks(np.negative).map_blocks(np.floor), np.floor(-DATA))
+    assert kept and all((block > 0).all() for block in kept)
+
+
+@pytest.mark.parametrize("chunks", CHUNKINGS)
+def test_operands_are_broadcast_and_keywords_are_passed(anywhere, chunks):
+    x = da.from_array(DATA, chunks)
+    check(da.map_blocks(np.subtract, x[:1], x), DATA[:1] - DATA)
+    check(scipy.special.xlogy(x[0], x), scipy.special.xlogy(DATA[0], DATA))
+    check(x.map_blocks(np.add, np.float32(2)), DATA + 2)
+    with pytest.raises(TypeError, match="casting rule 'no'"):
+        x.map_blocks(np.add, x.astype("int8"), casting="no", dtype=float).compute()
+
+
+def test_a_result_may_differ_from_its_declared_dtype_or_shape():
+    x = da.from_array(DATA, (2, 8))
+    check(x.map_blocks(np.sqrt, dtype="float32"), np.sqrt(DATA).astype("float32"), exact=True)
+    check(x.map_blocks(np.floor, dtype="int16"), np.zeros(DATA.shape, "int16"))
+    with pytest.raises(TypeError, match="int16"):
+        x.map_blocks(np.sqrt, dtype="int16").compute()
+    np.testing.assert_array_equal(x.map_blocks(np.sqrt, chunks=(3, 8)).compute(), np.sqrt(DATA))
+
+
+def test_masks_and_times_pass_through():
+    masked = np.ma.masked_less(DATA, 0.5)
+    got = da.from_array(masked, (2, 8)).map_blocks(np.negative).compute()
+    assert got.tolist() == (-masked).tolist()
+    times = np.arange(6).astype("m8[s]")
+    np.testing.assert_array_equal(da.from_array(times, 4).map_blocks(np.negative).compute(), -times)
+
+
+def test_an_exception_keeps_no_view_of_a_chunk():
+    x = da.arange(-4, 4, chunks=4)
+    with pytest.raises(ValueError, match="negative integer powers") as caught:
+        da.map_blocks(np.power, x, x).compute()
+    frames = [frame for frame, _ in traceback.walk_tb(caught.tb)]
+    assert [frame.f_locals for frame in frames if frame.f_code.co_name == "call_ufunc"] == [{}]
+
+
+def test_numpy_allocates_no_chunk():
+    x = da.ones(2**21, chunks=2**20).persist()
+    total = scipy.special.expit(x).sum()
+    tracemalloc.start()
+    try:
+        assert total.compute() == pytest.approx(2**21 / (1 + np.exp(-1)))
+        assert tracemalloc.get_traced_memory()[1] < 2**20
+    finally:
+        tracemalloc.stop()
