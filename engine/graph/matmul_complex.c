@@ -11,6 +11,7 @@
 #include "engine/base/saturate.h"
 #include "engine/graph/complex.h"
 #include "engine/graph/describe.h"
+#include "engine/graph/view.h"
 
 // Elements of both operands up to which a task takes the longer of their chunks of the inner axis.
 enum { TAKEN_MAX = 1 << 22 };
@@ -36,6 +37,19 @@ cut_inner_axis(const struct tess_array *x, const struct tess_array *y)
     return tsi_axis_regular(
         x->grid.axis[x->grid.ndim - 1].size,
         taken <= TAKEN_MAX ? length : tsi_number_smaller(longest(x, -1), longest(y, -2)));
+}
+
+// A task needs each operand in one piece. If several tasks read the same blocks of `x`, these are
+// joined once beforehand, and not by each of them.
+static struct tess_array *
+share_blocks(struct tess_array *x, int axis, struct tsi_axis inner, int64_t readers)
+{
+    struct tsi_grid grid = x->grid;
+    if (readers == 1 || grid.axis[grid.ndim + axis].count <= inner.count) {
+        return x;
+    }
+    grid.axis[grid.ndim + axis] = inner;
+    return tsi_view_repeat(x, &grid, "matmul");
 }
 
 // `x` read by a loop whose leading axes begin at `first`, with its matrix on these loop axes. A
@@ -90,7 +104,12 @@ tsi_matmul_complex(struct tess_array *x, struct tess_array *y)
         return NULL;
     }
     const struct tsi_axis inner = cut_inner_axis(x, y);
-    struct tess_array *parts = multiply_blocks(x, y, inner);
+    struct tess_array *left = share_blocks(x, -1, inner, y->grid.axis[y->grid.ndim - 1].count);
+    struct tess_array *right = share_blocks(y, -2, inner, x->grid.axis[x->grid.ndim - 2].count);
+    if (left->status != TESS_OK || right->status != TESS_OK) {
+        return left->status != TESS_OK ? left : right;
+    }
+    struct tess_array *parts = multiply_blocks(left, right, inner);
     const struct tsi_node_reduce sum = {.reduction = TSI_REDUCE_SUM, .axes = 1};
     return inner.count == 1 || parts->status != TESS_OK ? parts
                                                         : tsi_complex_reduce(parts, "matmul", &sum);
