@@ -4,6 +4,7 @@
 // operations. Constants are evaluated by the kernels that a task would use. Only divisors that are
 // powers of two are replaced, since only their reciprocals are exact.
 
+#include <fenv.h>
 #include <math.h>
 
 #include "engine/graph/power.h"
@@ -21,6 +22,9 @@ evaluate(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tess_ar
         in[i] = &inputs[i]->constant;
     }
     const tess_dtype from = inputs[x->operand_count - 1]->dtype;
+    fenv_t env; // the caller may have set another rounding mode than tasks have
+    (void)fegetenv(&env);
+    (void)fesetenv(FE_DFL_ENV);
     if (x->kind == TSI_NODE_MAP) {
         tsi_kernel()->map[x->op][from](1, &draft.constant, in[0], in[1], in[2]);
     } else if (x->kind == TSI_NODE_CAST) {
@@ -28,6 +32,7 @@ evaluate(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tess_ar
     } else {
         draft.constant = inputs[0]->constant;
     }
+    (void)fesetenv(&env);
     return tsi_rewrite_node(rewrite, x, &draft);
 }
 

@@ -4,6 +4,7 @@
 // since the addresses that may be asked and the share of the machine's memory are those of a
 // process.
 
+#include <fenv.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -161,7 +162,11 @@ tess_worker_run(const tess_worker_options *options, char *message, size_t messag
 {
     const tess_worker_options defaults = TESS_WORKER_OPTIONS_INIT;
     struct tsi_error error = {.status = TESS_OK};
+    fenv_t env; // the worker's threads inherit the rounding mode of this one
+    (void)fegetenv(&env);
+    (void)fesetenv(FE_DFL_ENV);
     const tess_status status = run(options != NULL ? options : &defaults, &error);
+    (void)fesetenv(&env);
     if (message != NULL) {
         snprintf(message, message_bytes, "%s%s", status != TESS_OK ? "worker: " : "", error.text);
     }

@@ -70,3 +70,21 @@ Test(api_environment, results_are_those_of_the_standard)
 #endif
     tess_session_close(s);
 }
+
+Test(api_environment, constants_are_evaluated_as_in_a_task)
+{
+    int64_t quotient = -1;
+    double third = 0;
+    set_up_otherwise();
+    tess_session *s = open_embedded(2);
+    tess_array *seven = tess_full_int(s, TESS_SHAPE(1), TESS_CHUNKS(1), TESS_I64, 7);
+    cr_assert_eq(
+        tess_compute(tess_floor_divide(seven, tess_scalar_int(s, 9)), &quotient, sizeof quotient),
+        TESS_OK);
+    cr_assert_eq(tess_compute(tess_divide(seven, tess_scalar(s, 21)), &third, sizeof third),
+                 TESS_OK);
+    cr_assert_eq(quotient, 0);
+    cr_assert_eq(third, 0x1.5555555555555p-2);
+    cr_assert_eq(fegetround(), FE_UPWARD);
+    tess_session_close(s);
+}

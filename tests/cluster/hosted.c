@@ -3,6 +3,7 @@
 // This process as a worker, and as a program whose memory workers read where it is.
 
 #include <dirent.h>
+#include <fenv.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -37,7 +38,9 @@ expect(tess_worker_options given, tess_status wanted, const char *words)
 static void *
 work(void *unused)
 {
+    test_check(fesetround(FE_UPWARD) == 0, "no rounding mode");
     expect(options, TESS_OK, "");
+    test_check(fegetround() == FE_UPWARD, "the rounding mode has changed");
     return unused;
 }
 
@@ -133,6 +136,8 @@ hand_chunks_over(struct test_cluster *cluster, tess_session *session, int32_t *m
     memory[COUNT - 1] = 7;
     test_check(tess_persist(x) == TESS_OK, "persist");
     memory[COUNT - 1] = 0;
+    // This kernel depends on the rounding mode, which work() has changed.
+    expect_sum(session, tess_floor_divide(x, tess_scalar_int(session, 9)), 0);
     test_worker_start(cluster, 1, NULL);
     test_workers_await(cluster, 4);
     take_process_back(thread, TESS_WORKER_LEAVE);
