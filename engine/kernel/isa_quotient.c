@@ -6,9 +6,10 @@
 // fused difference has no error. Quotients beyond 2^51 are left to the C library's fmod(), which is
 // exact too. float32 is computed in float64, whose sums and quotients round to the same float32.
 //
-// Integers below 2^50 in magnitude are divided as floats, by a multiplication if the whole span has
-// one divisor. Adding 1/2 to the magnitude of the dividend keeps the quotient further from an
-// integer than rounding can move it, so truncation gives the exact result.
+// Integers that fit in 50 bits are divided as floats, by a multiplication if the whole span has
+// one divisor. Moving the dividend by 1/2 keeps the quotient further from an integer than rounding
+// can move it, so its floor is exact. Most instruction sets cannot convert vectors of 64-bit
+// integers, so conversions add a bias that puts the integer into the last bits of a float.
 //
 // fmod leaves what has the sign of the dividend; gcd and lcm are those of the magnitudes.
 
@@ -114,12 +115,23 @@ common_multiple(uint64_t x, uint64_t y)
     return divisor == 0 ? 0 : x / divisor * y;
 }
 
-// Whether vectors convert between 64-bit integers and floats.
-#if defined(TSI_ISA_avx512) || defined(__aarch64__)
-#define CONVERTS_INT64 true
-#else
-#define CONVERTS_INT64 false
-#endif
+// Conversions of integers that are smaller in magnitude than a third of `bias`.
+#define CONVERSIONS(F, U, bias)                                                                    \
+    union biased_##F {                                                                             \
+        F number;                                                                                  \
+        U bits;                                                                                    \
+    };                                                                                             \
+    TSI_LANES_INLINE F to_##F(U x)                                                                 \
+    {                                                                                              \
+        return (union biased_##F){.bits = (union biased_##F){(bias)}.bits + x}.number - (bias);    \
+    }                                                                                              \
+    TSI_LANES_INLINE U round_##F(F x)                                                              \
+    {                                                                                              \
+        return (union biased_##F){x + (bias)}.bits - (union biased_##F){(bias)}.bits;              \
+    }
+
+CONVERSIONS(float, uint32_t, 0x1.8p23F)
+CONVERSIONS(double, uint64_t, 0x1.8p52)
 
 enum result { QUOTIENT, REMAINDER, TRUNCATED_REMAINDER };
 
@@ -137,7 +149,7 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
     return q + (x - q * y >= y);
 }
 
-// Floats of type F divide the integers of type T, and I holds their quotients. By 0 all results are
+// Floats of type F divide the integers of type T, and I is as wide as F. By 0 all results are
 // 0. The smallest integer by −1 wraps around, as it does when it is negated.
 #define DIVISION(suffix, T, U, F, I, is_signed)                                                    \
     TSI_LANES_INLINE bool is_negative_##suffix(T x)                                                \
@@ -156,20 +168,29 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
                : result == REMAINDER ? (T)((U)rest + (is_cut ? (U)y : 0))                          \
                                      : rest;                                                       \
     }                                                                                              \
-    TSI_LANES_INLINE F widen_##suffix(T x)                                                         \
+    TSI_LANES_INLINE F nudge_##suffix(T x, T y)                                                    \
     {                                                                                              \
-        return (F)(I)x + (is_negative_##suffix(x) ? (F)-0.5 : (F)0.5);                             \
+        return to_##F((I)x) + (is_negative_##suffix(y) ? (F)-0.5 : (F)0.5);                        \
+    }                                                                                              \
+    TSI_LANES_INLINE T of_ratio_##suffix(T x, T y, F ratio, enum result result)                    \
+    {                                                                                              \
+        const I q = round_##F(ratio - (F)0.5);                                                     \
+        const T rest = (T)((I)x - round_##F(to_##F(q) * to_##F((I)y)));                            \
+        const bool is_cut = (rest != 0) & is_negative_##suffix((T)(x ^ y));                        \
+        return result == QUOTIENT    ? (T)q                                                        \
+               : result == REMAINDER ? rest                                                        \
+                                     : (T)((U)rest - (is_cut ? (U)y : 0));                         \
     }                                                                                              \
     static struct survey survey_##suffix(int64_t count, const T *x, const T *y)                    \
     {                                                                                              \
         T differ = 0;                                                                              \
         T is_odd = 0;                                                                              \
-        uint64_t large = sizeof(T) == 8 && !CONVERTS_INT64 ? UINT64_MAX : 0;                       \
+        uint64_t large = 0;                                                                        \
+        const uint64_t offset = (uint64_t)(is_signed) << 49;                                       \
         for (int64_t i = 0; i < count; i++) {                                                      \
             differ |= y[i] ^ y[0];                                                                 \
             is_odd |= (y[i] == 0) | ((is_signed) && y[i] == (T)-1);                                \
-            large |=                                                                               \
-                sizeof(T) == 8 && CONVERTS_INT64 ? size_##suffix(x[i]) | size_##suffix(y[i]) : 0;  \
+            large |= sizeof(T) == 8 ? ((uint64_t)x[i] + offset) | ((uint64_t)y[i] + offset) : 0;   \
         }                                                                                          \
         return (struct survey){differ == 0 && is_odd == 0, large >> 50 == 0 && is_odd == 0};       \
     }                                                                                              \
@@ -182,14 +203,14 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
             const F inverse = 1 / (F)divisor;                                                      \
             TSI_INDEPENDENT                                                                        \
             for (int64_t i = 0; i < count; i++) {                                                  \
-                r[i] = of_truncated_##suffix(x[i], divisor,                                        \
-                                             (T)(I)(widen_##suffix(x[i]) * inverse), result);      \
+                r[i] = of_ratio_##suffix(x[i], divisor, nudge_##suffix(x[i], divisor) * inverse,   \
+                                         result);                                                  \
             }                                                                                      \
         } else if (survey.is_small) {                                                              \
             TSI_INDEPENDENT                                                                        \
             for (int64_t i = 0; i < count; i++) {                                                  \
-                r[i] = of_truncated_##suffix(x[i], y[i],                                           \
-                                             (T)(I)(widen_##suffix(x[i]) / (F)(I)y[i]), result);   \
+                r[i] = of_ratio_##suffix(x[i], y[i], nudge_##suffix(x[i], y[i]) / to_##F((I)y[i]), \
+                                         result);                                                  \
             }                                                                                      \
         } else if (sizeof(T) == 8 && survey.is_uniform) {                                          \
             const T divisor = y[0];                                                                \
@@ -224,14 +245,14 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
         divide_##suffix(count, out, a, b == NULL ? a : b, result);                                 \
     }
 
-DIVISION(i8, int8_t, uint32_t, float, int32_t, true)
-DIVISION(i16, int16_t, uint32_t, float, int32_t, true)
-DIVISION(i32, int32_t, uint32_t, double, int32_t, true)
-DIVISION(i64, int64_t, uint64_t, double, int64_t, true)
-DIVISION(u8, uint8_t, uint32_t, float, int32_t, false)
-DIVISION(u16, uint16_t, uint32_t, float, int32_t, false)
-DIVISION(u32, uint32_t, uint32_t, double, int64_t, false)
-DIVISION(u64, uint64_t, uint64_t, double, int64_t, false)
+DIVISION(i8, int8_t, uint32_t, float, uint32_t, true)
+DIVISION(i16, int16_t, uint32_t, float, uint32_t, true)
+DIVISION(i32, int32_t, uint32_t, double, uint64_t, true)
+DIVISION(i64, int64_t, uint64_t, double, uint64_t, true)
+DIVISION(u8, uint8_t, uint32_t, float, uint32_t, false)
+DIVISION(u16, uint16_t, uint32_t, float, uint32_t, false)
+DIVISION(u32, uint32_t, uint32_t, double, uint64_t, false)
+DIVISION(u64, uint64_t, uint64_t, double, uint64_t, false)
 
 #define SET(NAME, suffix, T, U)                                                                    \
     table->map[TSI_OP_FLOOR_DIVIDE][TESS_##NAME] = floor_divide_##suffix;                          \
