@@ -19,6 +19,8 @@ def arrangements(count):
     wide = rng.integers(0, top, count, "u8")
     yield from (wide, up, up[::-1], up * 0, up % 7, np.minimum(up, up[::-1]) << 20, 1 << up % 64)
     yield from (top - up % 3 * 2**40, np.where(up % 5 > 0, top, wide), wide >> up % 64)
+    for gap in (2**62 - 500, 2**63):  # clusters near the limit of what is compared as floats
+        yield wide % 5 * np.uint64(gap) + (wide >> 54)
     yield np.where(up == count // 3, top, up % 11)
 
 

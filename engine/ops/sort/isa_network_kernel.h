@@ -5,6 +5,10 @@
 // The network numbers its keys down the columns: key i is in vector i % rows, at lane i / rows.
 // Most comparisons are then between whole vectors and need no shuffle. One transposition at the end
 // puts the keys in the order of memory.
+//
+// AVX2 has a minimum and a maximum of floats, but not of 64-bit integers. Keys within a narrow
+// range are therefore moved into the range of the positive normal floats, which have the order of
+// their bits.
 
 #ifndef TSI_OPS_SORT_ISA_NETWORK_KERNEL_H
 #define TSI_OPS_SORT_ISA_NETWORK_KERNEL_H
@@ -21,18 +25,13 @@
 
 typedef tsi_vector_i64 vector;
 
-// A set of lanes has one bit for each eighth of a vector. Its entry in `orders` lists the eighths,
-// four bits each, with those of the set first.
+// A set of lanes has one bit for each lane. This is the place of lane `i` if the lanes of the set
+// are moved to the front.
 #define PLACE(set, i)                                                                              \
     (((set) >> (i)&1) != 0 ? __builtin_popcount((set) & ((1U << (i)) - 1))                         \
                            : (i) + __builtin_popcount((set) >> (i)))
-#define PUT(set, i) ((uint32_t)(i) << 4 * PLACE(set, i))
-#define ORDER(s) (PUT(s, 1) | PUT(s, 2) | PUT(s, 3) | PUT(s, 4) | PUT(s, 5) | PUT(s, 6) | PUT(s, 7))
 #define ORDERS_4(s) ORDER(s), ORDER((s) + 1), ORDER((s) + 2), ORDER((s) + 3)
 #define ORDERS_16(s) ORDERS_4(s), ORDERS_4((s) + 4), ORDERS_4((s) + 8), ORDERS_4((s) + 12)
-#define ORDERS_64(s) ORDERS_16(s), ORDERS_16((s) + 16), ORDERS_16((s) + 32), ORDERS_16((s) + 48)
-static const uint32_t orders[256] = {ORDERS_64(0U), ORDERS_64(64U), ORDERS_64(128U),
-                                     ORDERS_64(192U)};
 
 INLINE vector
 load(const uint64_t *keys)
@@ -57,12 +56,19 @@ repeat(uint64_t key)
 INLINE int64_t
 count_lanes(unsigned set)
 {
-    return __builtin_popcount(set) / (8 / WIDTH);
+    return __builtin_popcountll(set);
 }
 
 #if defined(TSI_ISA_avx512)
 
 #define LANE_NUMBERS ((vector){0, 1, 2, 3, 4, 5, 6, 7})
+
+// The lanes in their new order for each set, four bits each.
+#define PUT(set, i) ((uint32_t)(i) << 4 * PLACE(set, i))
+#define ORDER(s) (PUT(s, 1) | PUT(s, 2) | PUT(s, 3) | PUT(s, 4) | PUT(s, 5) | PUT(s, 6) | PUT(s, 7))
+#define ORDERS_64(s) ORDERS_16(s), ORDERS_16((s) + 16), ORDERS_16((s) + 32), ORDERS_16((s) + 48)
+static const uint32_t orders[256] = {ORDERS_64(0U), ORDERS_64(64U), ORDERS_64(128U),
+                                     ORDERS_64(192U)};
 
 INLINE unsigned
 find_less(vector a, vector b)
@@ -84,11 +90,11 @@ first_lanes(int64_t count)
     return (__mmask8)_mm512_cmplt_epi64_mask((__m512i)LANE_NUMBERS, _mm512_set1_epi64(count));
 }
 
-// The first `count` keys, followed by the largest key there is.
+// The first `count` keys, followed by `padding`.
 INLINE vector
-load_first(const uint64_t *keys, int64_t count)
+load_first(const uint64_t *keys, int64_t count, vector padding)
 {
-    return (vector)_mm512_mask_loadu_epi64(_mm512_set1_epi64(-1), first_lanes(count), keys);
+    return (vector)_mm512_mask_loadu_epi64((__m512i)padding, first_lanes(count), keys);
 }
 
 INLINE void
@@ -135,6 +141,14 @@ interleave(vector a, vector b, vector *out)
 
 #define LANE_NUMBERS ((vector){0, 1, 2, 3})
 
+// The halves of the lanes in their new order for each set.
+#define PUT(set, i) [PLACE(set, i)] = (UINT64_C(0x200000002) * (i) + UINT64_C(0x100000000))
+#define ORDER(s)                                                                                   \
+    {                                                                                              \
+        PUT(s, 0), PUT(s, 1), PUT(s, 2), PUT(s, 3)                                                 \
+    }
+static _Alignas(vector) const uint64_t orders[16][WIDTH] = {ORDERS_16(0U)};
+
 // AVX2 compares signed integers only.
 INLINE vector
 comparable(vector x)
@@ -145,22 +159,21 @@ comparable(vector x)
 INLINE unsigned
 find_less(vector a, vector b)
 {
-    return (unsigned)_mm256_movemask_ps((__m256)(comparable(a) < comparable(b)));
+    return (unsigned)_mm256_movemask_pd((__m256d)(comparable(a) < comparable(b)));
 }
 
 INLINE vector
 move_to_front(vector x, unsigned set)
 {
-    const __m256i order = _mm256_srlv_epi32(_mm256_set1_epi32((int)orders[set]),
-                                            _mm256_setr_epi32(0, 4, 8, 12, 16, 20, 24, 28));
-    return (vector)_mm256_permutevar8x32_epi32((__m256i)x, order);
+    return (vector)_mm256_permutevar8x32_epi32((__m256i)x, (__m256i)load(orders[set]));
 }
 
 INLINE vector
-load_first(const uint64_t *keys, int64_t count)
+load_first(const uint64_t *keys, int64_t count, vector padding)
 {
     const vector present = LANE_NUMBERS < count;
-    return (vector)_mm256_maskload_epi64((const void *)keys, (__m256i)present) | ~present;
+    return (vector)_mm256_maskload_epi64((const void *)keys, (__m256i)present) |
+           (padding & ~present);
 }
 
 INLINE void
@@ -175,9 +188,21 @@ choose(vector a, vector b, int bit)
     return a ^ ((a ^ b) & ((a > b) ^ ((LANE_NUMBERS & bit) != 0)));
 }
 
+// `b` in lanes whose number has `bit`, and `a` in the others.
+INLINE vector
+blend(__m256d a, __m256d b, int bit)
+{
+    return (vector)(bit == 0   ? a
+                    : bit == 1 ? _mm256_blend_pd(a, b, 0xA)
+                               : _mm256_blend_pd(a, b, 0xC));
+}
+
 INLINE vector
 swap_lanes(vector x, int bits)
 {
+    if (bits == 1) { // faster than a permutation across both halves
+        return (vector)_mm256_permute_pd((__m256d)x, 0x5);
+    }
     return (vector){x[bits], x[1 ^ bits], x[2 ^ bits], x[3 ^ bits]};
 }
 
@@ -192,29 +217,53 @@ interleave(vector a, vector b, vector *out)
 
 #endif
 
+// Returns the result of choose() in `*a`, and the other keys in `*b`.
+INLINE void
+exchange(vector *a, vector *b, int bit, bool as_floats)
+{
+#if defined(TSI_ISA_avx2)
+    if (as_floats) {
+        const __m256d low = _mm256_min_pd((__m256d)*a, (__m256d)*b);
+        const __m256d high = _mm256_max_pd((__m256d)*a, (__m256d)*b);
+        *a = blend(low, high, bit);
+        *b = blend(high, low, bit);
+        return;
+    }
+#endif
+    (void)as_floats;
+    const vector chosen = choose(*a, *b, bit);
+    *b ^= *a ^ chosen;
+    *a = chosen;
+}
+
 // Compares each key with the one whose row differs by `row_bits` and whose lane by `lane_bits`.
 // `lane_bit` is the highest of the latter.
 INLINE void
-compare_all(vector *x, int rows, int row_bits, int lane_bits, int lane_bit)
+compare_all(vector *x, int rows, int row_bits, int lane_bits, int lane_bit, bool as_floats)
 {
     TSI_UNROLL
     for (int r = 0; r < rows; r++) {
         const int other = r ^ row_bits;
         if (r <= other) {
-            const vector a = x[r];
-            const vector b = lane_bits == 0 ? x[other] : swap_lanes(x[other], lane_bits);
-            const vector chosen = choose(a, b, lane_bit);
-            const vector rest = a ^ b ^ chosen;
-            x[other] = lane_bits == 0 ? rest : swap_lanes(rest, lane_bits);
-            x[r] = chosen;
+            vector a = x[r];
+            vector b = lane_bits == 0 ? x[other] : swap_lanes(x[other], lane_bits);
+            exchange(&a, &b, lane_bit, as_floats);
+            x[other] = lane_bits == 0 ? b : swap_lanes(b, lane_bits);
+            x[r] = a;
         }
     }
 }
 
-// Sorts at most WIDTH << row_levels keys.
+#define NARROW_RANGE (UINT64_C(1) << 62)
+#define LEAST_NORMAL (UINT64_C(1) << 52)
+
+// Sorts at most WIDTH << row_levels keys. `least` is NULL, or the start of their narrow range.
 INLINE void
-sort_rows(const uint64_t *keys, int64_t count, uint64_t *out, int row_levels)
+sort_rows(const uint64_t *keys, int64_t count, uint64_t *out, int row_levels, const uint64_t *least)
 {
+    const bool as_floats = least != NULL;
+    const uint64_t offset = as_floats ? LEAST_NORMAL - *least : 0;
+    const vector padding = repeat(as_floats ? *least + NARROW_RANGE : UINT64_MAX);
     const int rows = 1 << row_levels;
     const int levels = row_levels + __builtin_ctz(WIDTH);
     vector x[ROWS_MAX];
@@ -222,16 +271,17 @@ sort_rows(const uint64_t *keys, int64_t count, uint64_t *out, int row_levels)
     for (int r = 0; r < rows; r++) {
         const int64_t at = r * WIDTH;
         const bool is_full = rows > 2 && r < rows / 2;
-        x[r] = comparable(is_full ? load(keys + at) : load_first(keys + at, count - at));
+        const vector some = is_full ? load(keys + at) : load_first(keys + at, count - at, padding);
+        x[r] = as_floats ? (vector)((tsi_vector_u64)some + offset) : comparable(some);
     }
     TSI_UNROLL
     for (int level = 0; level < levels; level++) {
         const int mirror = (2 << level) - 1;
-        compare_all(x, rows, mirror % rows, mirror / rows, (1 << level) / rows);
+        compare_all(x, rows, mirror % rows, mirror / rows, (1 << level) / rows, as_floats);
         TSI_UNROLL
         for (int lower = level - 1; lower >= 0; lower--) {
             const int bit = 1 << lower;
-            compare_all(x, rows, bit % rows, bit / rows, bit / rows);
+            compare_all(x, rows, bit % rows, bit / rows, bit / rows, as_floats);
         }
     }
     TSI_UNROLL
@@ -249,10 +299,11 @@ sort_rows(const uint64_t *keys, int64_t count, uint64_t *out, int row_levels)
     TSI_UNROLL
     for (int r = 0; r < rows; r++) {
         const int64_t at = r * WIDTH;
+        const vector some = as_floats ? (vector)((tsi_vector_u64)x[r] - offset) : comparable(x[r]);
         if (rows > 2 && r < rows / 2) {
-            store(out + at, comparable(x[r]));
+            store(out + at, some);
         } else {
-            store_first(out + at, count - at, comparable(x[r]));
+            store_first(out + at, count - at, some);
         }
     }
 }
@@ -262,13 +313,27 @@ __attribute__((noinline)) static void
 sort_by_network(const uint64_t *keys, int64_t count, uint64_t *out)
 {
     if (count <= 2 * WIDTH) {
-        sort_rows(keys, count, out, 1);
+        sort_rows(keys, count, out, 1, NULL);
     } else if (count <= 4 * WIDTH) {
-        sort_rows(keys, count, out, 2);
+        sort_rows(keys, count, out, 2, NULL);
     } else if (count <= 8 * WIDTH) {
-        sort_rows(keys, count, out, 3);
+        sort_rows(keys, count, out, 3, NULL);
     } else {
-        sort_rows(keys, count, out, 4);
+        sort_rows(keys, count, out, 4, NULL);
+    }
+}
+
+// The same for keys from `least` to `most`.
+__attribute__((noinline)) static void
+sort_range_by_network(const uint64_t *keys, int64_t count, uint64_t *out, uint64_t least,
+                      uint64_t most)
+{
+    if (WIDTH > 4 || most - least > NARROW_RANGE || count <= 4 * WIDTH) {
+        sort_by_network(keys, count, out);
+    } else if (count <= 8 * WIDTH) {
+        sort_rows(keys, count, out, 3, &least);
+    } else {
+        sort_rows(keys, count, out, 4, &least);
     }
 }
 

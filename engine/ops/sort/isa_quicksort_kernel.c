@@ -81,7 +81,7 @@ sift(const uint64_t *keys, int64_t count, struct tsi_keys_range range, uint64_t 
     for (; i + WIDTH <= count; i += WIDTH) {
         const vector some = load(keys + i);
         const unsigned low = find_less(some, repeat(range.least));
-        const unsigned set = ~(low | find_less(repeat(range.most), some)) & UINT8_MAX;
+        const unsigned set = ~(low | find_less(repeat(range.most), some)) & ((1U << WIDTH) - 1);
         store(out + kept, move_to_front(some, set));
         kept += count_lanes(set);
         less += count_lanes(low);
@@ -124,20 +124,33 @@ median_of(uint64_t a, uint64_t b, uint64_t c)
     return low > upper ? low : upper;
 }
 
+// Sample `i` lies at the fractional part of i times the golden ratio. Equal steps would meet the
+// same place in every period of the data, such as the sorted sequences that a merge has put
+// together.
+static inline uint64_t
+sample_of(const uint64_t *keys, int64_t count, uint64_t i)
+{
+    const uint64_t fraction = (i + 1) * UINT64_C(0x9E3779B97F4A7C15) >> 48;
+    return keys[(uint64_t)count * fraction >> 16];
+}
+
+static inline uint64_t
+median_from(const uint64_t *keys, int64_t count, uint64_t i)
+{
+    return median_of(sample_of(keys, count, i), sample_of(keys, count, i + 1),
+                     sample_of(keys, count, i + 2));
+}
+
 static inline uint64_t
 choose_pivot(const uint64_t *keys, int64_t count)
 {
     if (count < SAMPLED_MIN) {
-        const int64_t step = (count - 1) / 8;
-        return median_of(median_of(keys[0], keys[3 * step], keys[6 * step]),
-                         median_of(keys[step], keys[4 * step], keys[7 * step]),
-                         median_of(keys[2 * step], keys[5 * step], keys[8 * step]));
+        return median_of(median_from(keys, count, 0), median_from(keys, count, 3),
+                         median_from(keys, count, 6));
     }
-    // An odd step avoids the usual periods of data.
-    const int64_t step = (count / SAMPLE - 1) | 1;
     uint64_t sample[SAMPLE];
-    for (int64_t i = 0; i < SAMPLE; i++) {
-        sample[i] = keys[i * step + step / 2];
+    for (uint64_t i = 0; i < SAMPLE; i++) {
+        sample[i] = sample_of(keys, count, i);
     }
     sort_by_network(sample, SAMPLE, sample);
     return sample[SAMPLE / 2];
@@ -180,9 +193,10 @@ fill(uint64_t *keys, int64_t count, uint64_t key)
     }
 }
 
-// No key is below `least`. A pivot that equals it separates its own copies, which are then done.
+// The keys are from `least` to `most`. A pivot that equals `least` separates its own copies, which
+// are then done.
 static void
-sort_part(struct part part, uint64_t least, int failures)
+sort_part(struct part part, uint64_t least, uint64_t most, int failures)
 {
     while (part.count > NETWORK_MAX && failures < FAILURES_MAX) {
         const uint64_t pivot = choose_pivot(part.keys, part.count);
@@ -202,7 +216,8 @@ sort_part(struct part part, uint64_t least, int failures)
         if (pivot == least) {
             fill(part.result, below, least);
         } else {
-            sort_part((struct part){part.keys, part.spare, part.result, below}, least, failures);
+            sort_part((struct part){part.keys, part.spare, part.result, below}, least, pivot,
+                      failures);
         }
         part = (struct part){part.keys + below, part.spare + (is_in_place ? 0 : below),
                              part.result + below, above};
@@ -213,14 +228,14 @@ sort_part(struct part part, uint64_t least, int failures)
                                part.count);
         memmove(part.result, part.keys, (size_t)part.count * sizeof *part.keys);
     } else if (part.count > 0) {
-        sort_by_network(part.keys, part.count, part.result);
+        sort_range_by_network(part.keys, part.count, part.result, least, most);
     }
 }
 
 static void
 sort(uint64_t *keys, int64_t count, uint64_t *scratch)
 {
-    sort_part((struct part){keys, scratch, keys, count}, 0, 0);
+    sort_part((struct part){keys, scratch, keys, count}, 0, UINT64_MAX, 0);
 }
 
 const struct tsi_quicksort TSI_ISA_NAME(tsi_quicksort) = {sort, split, sift};
