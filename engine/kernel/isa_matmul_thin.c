@@ -18,6 +18,8 @@ enum {
     STREAMS = 8,
     LINE_BYTES = 64,
     PARTS = LINE_BYTES / TSI_VECTOR_BYTES,
+    // Rows whose sums fit in the registers.
+    ROWS = STREAMS / PARTS,
     AHEAD_BYTES = 2048,
     // Intel's processors prefetch a run of this length faster than they execute requests to do so.
     LONG_RUN_BYTES = 4096,
@@ -89,7 +91,7 @@ choose_ahead(int64_t length, int64_t step)
     {                                                                                              \
         const int64_t line = LINE_BYTES / sizeof(T);                                               \
         const int64_t whole = k - k % line;                                                        \
-        lanes_##T sums[STREAMS][PARTS] = {0};                                                      \
+        lanes_##T sums[ROWS][PARTS] = {0};                                                         \
         for (int64_t l = 0; l < whole; l += line) {                                                \
             TSI_UNROLL                                                                             \
             for (int r = 0; r < rows; r++) {                                                       \
@@ -114,7 +116,7 @@ choose_ahead(int64_t length, int64_t step)
                              int64_t x_step, T *y)                                                 \
     {                                                                                              \
         T buffers[2][SPAN];                                                                        \
-        const int64_t apart = m / STREAMS;                                                         \
+        const int64_t apart = m / ROWS;                                                            \
         for (int64_t l = 0; l < k; l += SPAN) {                                                    \
             const int64_t count = tsi_number_smaller(k - l, SPAN);                                 \
             const T *vector = dense_##T(x + l * x_step, x_step, count, buffers[0]);                \
@@ -122,10 +124,10 @@ choose_ahead(int64_t length, int64_t step)
             const int64_t ahead =                                                                  \
                 choose_ahead(count * (int64_t)sizeof(T), steps.row * (int64_t)sizeof(T));          \
             for (int64_t i = 0; i < apart; i++) {                                                  \
-                dots_##T(STREAMS, count, rows + i * steps.row, apart * steps.row, vector, y + i,   \
+                dots_##T(ROWS, count, rows + i * steps.row, apart * steps.row, vector, y + i,      \
                          apart, ahead);                                                            \
             }                                                                                      \
-            for (int64_t i = STREAMS * apart; i < m; i++) {                                        \
+            for (int64_t i = ROWS * apart; i < m; i++) {                                           \
                 dots_##T(1, count, rows + i * steps.row, 0, vector, y + i, 0, AHEAD_BYTES);        \
             }                                                                                      \
         }                                                                                          \

@@ -2,7 +2,8 @@
 //
 // Both sweeps take the products of a group of columns with one vector while they add multiples of a
 // group to another. The second group is the same or the previous one, so it is still in the cache.
-// Sums are kept in 64 bytes of lanes on every instruction set.
+// Sums are kept in 64 bytes of lanes on every instruction set. Lanes are counted from the end of a
+// column, whose alignment is the same in every step.
 
 #include <string.h>
 
@@ -10,6 +11,11 @@
 #include "engine/ops/linalg/condense_kernel.h"
 
 enum { GROUP = 8, LINE_BYTES = 64, PARTS = LINE_BYTES / TSI_VECTOR_BYTES, AHEAD_BYTES = 512 };
+
+// HELD columns are processed at once, because their sums and weights fit in the registers.
+// Multiples of SUMMED columns are summed before they are added to a vector, so the bits do not
+// depend on HELD.
+enum { SUMMED = 4, HELD = PARTS == 1 ? GROUP : SUMMED };
 
 // The first column of the group that a sweep visits at this turn.
 static int64_t
@@ -20,50 +26,70 @@ group_at(const struct tsi_sweep *sweep, int64_t turn)
 
 // NOLINTBEGIN(bugprone-macro-parentheses): the argument is a type.
 
+#define ADD_TERMS(sum, terms)                                                                      \
+    for (int k = 0; k < HELD; k += SUMMED) {                                                       \
+        (sum) += (terms[k] + terms[k + 1]) + (terms[k + 2] + terms[k + 3]);                        \
+    }
+
 // Over the rows from `first` to `end`: dots[c] += read[c]·v, and w += Σ added[c]·weights[c].
 #define PASS(T)                                                                                    \
     typedef T lanes_##T                                                                            \
         __attribute__((vector_size(TSI_VECTOR_BYTES), aligned(sizeof(T)), may_alias));             \
-    static inline __attribute__((always_inline)) void pass_##T(                                    \
+    static inline __attribute__((always_inline)) void pass_held_##T(                               \
         int64_t first, int64_t end, const T *const *read, const T *v, T *dots,                     \
         const T *const *added, const T *weights, T *restrict w)                                    \
     {                                                                                              \
         enum { LINE = LINE_BYTES / sizeof(T), WIDTH = LINE / PARTS };                              \
-        lanes_##T sums[GROUP][PARTS] = {0};                                                        \
-        int64_t i = first;                                                                         \
-        for (; i + LINE <= end; i += LINE) {                                                       \
+        lanes_##T sums[HELD][PARTS] = {0};                                                         \
+        const T *from[2][HELD]; /* copies, which the stores cannot change */                       \
+        T weight[HELD];                                                                            \
+        for (int c = 0; c < HELD; c++) {                                                           \
+            from[0][c] = read[c];                                                                  \
+            from[1][c] = added[c];                                                                 \
+            weight[c] = weights[c];                                                                \
+        }                                                                                          \
+        const int64_t whole = first + (end - first) % LINE;                                        \
+        for (int64_t i = whole; i < end; i += LINE) {                                              \
             TSI_UNROLL                                                                             \
             for (int p = 0; p < PARTS; p++) {                                                      \
                 const int64_t at = i + p * WIDTH;                                                  \
-                lanes_##T sum = {0};                                                               \
+                lanes_##T terms[HELD];                                                             \
                 TSI_UNROLL                                                                         \
-                for (int c = 0; c < GROUP; c++) {                                                  \
+                for (int c = 0; c < HELD; c++) {                                                   \
                     if (p == 0) { /* NOLINTNEXTLINE */                                             \
                         __builtin_prefetch(                                                        \
-                            (const void *)((uintptr_t)(read[c] + i) + AHEAD_BYTES));               \
+                            (const void *)((uintptr_t)(from[0][c] + i) + AHEAD_BYTES));            \
                     }                                                                              \
                     sums[c][p] +=                                                                  \
-                        *(const lanes_##T *)(read[c] + at) * *(const lanes_##T *)(v + at);         \
-                    sum += *(const lanes_##T *)(added[c] + at) * weights[c];                       \
+                        *(const lanes_##T *)(from[0][c] + at) * *(const lanes_##T *)(v + at);      \
+                    terms[c] = *(const lanes_##T *)(from[1][c] + at) * weight[c];                  \
                 }                                                                                  \
-                *(lanes_##T *)(w + at) += sum;                                                     \
+                ADD_TERMS(*(lanes_##T *)(w + at), terms)                                           \
             }                                                                                      \
         }                                                                                          \
         TSI_UNROLL                                                                                 \
-        for (int c = 0; c < GROUP; c++) {                                                          \
+        for (int c = 0; c < HELD; c++) {                                                           \
             T lane[LINE];                                                                          \
             memcpy(lane, sums[c], sizeof(lane));                                                   \
             for (int l = 0; l < LINE; l += 4) {                                                    \
                 dots[c] += (lane[l] + lane[l + 1]) + (lane[l + 2] + lane[l + 3]);                  \
             }                                                                                      \
         }                                                                                          \
-        for (; i < end; i++) {                                                                     \
-            T sum = 0;                                                                             \
-            for (int c = 0; c < GROUP; c++) {                                                      \
+        for (int64_t i = first; i < whole; i++) {                                                  \
+            T terms[HELD];                                                                         \
+            for (int c = 0; c < HELD; c++) {                                                       \
                 dots[c] += read[c][i] * v[i];                                                      \
-                sum += added[c][i] * weights[c];                                                   \
+                terms[c] = added[c][i] * weights[c];                                               \
             }                                                                                      \
-            w[i] += sum;                                                                           \
+            ADD_TERMS(w[i], terms)                                                                 \
+        }                                                                                          \
+    }                                                                                              \
+    static inline __attribute__((always_inline)) void pass_##T(                                    \
+        int64_t first, int64_t end, const T *const *read, const T *v, T *dots,                     \
+        const T *const *added, const T *weights, T *restrict w)                                    \
+    {                                                                                              \
+        for (int c = 0; c < GROUP; c += HELD) {                                                    \
+            pass_held_##T(first, end, read + c, v, dots + c, added + c, weights + c, w);           \
         }                                                                                          \
     }
 
