@@ -9,10 +9,11 @@
 
 // Who is going to run a program, as far as that is known.
 struct tsi_estimate_crew {
-    int workers;           // at least 1
-    int threads;           // of all of them, at least as many
-    uint64_t memory_bytes; // for chunks, at the one that has least; 0: not known
-    bool is_apart;         // they may be on several hosts
+    int workers;            // at least 1
+    int threads;            // of all of them, at least as many
+    uint64_t memory_bytes;  // for chunks, at the one that has least; 0: not known
+    bool is_apart;          // they may be on several hosts
+    bool reserves_for_blas; // each takes tsi_program_reserve_bytes() from its memory
 };
 
 struct tsi_estimate {

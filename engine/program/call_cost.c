@@ -120,19 +120,14 @@ largest_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op)
     return bytes;
 }
 
-// OpenBLAS packs at most one whole matrix and a block of another, in a buffer of 128 MiB.
 size_t
 tsi_call_library_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
-    const size_t beside_bytes = (size_t)2 << 20;
-    const size_t buffer_bytes = (size_t)128 << 20;
     if (!op->call.uses_blas) {
         return 0;
     }
-    const size_t matrix =
-        tsi_number_smaller_u64(largest_bytes(program, op), all_bytes(program, op));
-    const size_t bytes = tsi_saturate_add(matrix, beside_bytes);
-    return bytes < buffer_bytes ? bytes : buffer_bytes;
+    return tsi_program_packing_bytes(
+        tsi_number_smaller_u64(largest_bytes(program, op), all_bytes(program, op)));
 }
 
 uint32_t

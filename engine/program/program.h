@@ -246,6 +246,12 @@ bool tsi_chunk_op_may_be_thin(const struct tsi_chunk_op *op);
 // of `program`, and keeps afterwards, at most; 0 if there is no such product.
 size_t tsi_program_library_bytes(const struct tsi_program *program);
 
+// The same for a call whose largest matrix has `matrix_bytes`.
+size_t tsi_program_packing_bytes(size_t matrix_bytes);
+
+// What a worker sets aside for that library, if each of its threads takes `library_bytes`.
+uint64_t tsi_program_reserve_bytes(uint64_t library_bytes, int threads);
+
 // How many tasks of `op` should wait for a server at once, for each thread; 0 if they do not wait.
 uint32_t tsi_chunk_op_waits(const struct tsi_program *program, const struct tsi_chunk_op *op);
 

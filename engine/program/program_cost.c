@@ -389,6 +389,23 @@ tsi_program_library_bytes(const struct tsi_program *program)
     return most;
 }
 
+// OpenBLAS packs at most one whole matrix and a block of another, in a buffer of 128 MiB.
+size_t
+tsi_program_packing_bytes(size_t matrix_bytes)
+{
+    const size_t beside_bytes = (size_t)2 << 20;
+    const size_t buffer_bytes = (size_t)128 << 20;
+    const size_t bytes = tsi_saturate_add(matrix_bytes, beside_bytes);
+    return bytes < buffer_bytes ? bytes : buffer_bytes;
+}
+
+uint64_t
+tsi_program_reserve_bytes(uint64_t library_bytes, int threads)
+{
+    const uint64_t code_bytes = (uint64_t)4 << 20;
+    return library_bytes == 0 ? 0 : code_bytes + (uint64_t)threads * library_bytes;
+}
+
 uint64_t
 tsi_chunk_op_cost_ns(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {

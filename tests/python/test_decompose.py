@@ -170,6 +170,38 @@ def test_spectra_in_phases(dtype):
             function(1 / da.eye(200, dtype=dtype)).compute()
 
 
+def tridiagonal(diagonal, beside):
+    return np.diag(diagonal) + beside * (np.eye(len(diagonal), k=1) + np.eye(len(diagonal), k=-1))
+
+
+@pytest.mark.parametrize("dtype", DTYPES)
+def test_eigenvectors_of_halves_with_equal_or_close_eigenvalues(anywhere, dtype):
+    precision = np.finfo(dtype).eps
+    for n in (200, 201):
+        steps = np.arange(n)
+        cases = [
+            tridiagonal(diagonal, beside)
+            for diagonal in (steps * 0, steps * 0 + 2, abs(steps - n // 2), steps % 7, -steps)
+            for beside in (-1, 0, 3 * precision, precision**0.5)
+        ]
+        a = np.array(cases, dtype)
+        values, vectors = da.compute(*linalg.eigh(da.from_array(a, chunks=(7, 90, -1))))
+        assert (np.diff(values) >= 0).all()
+        for one, its_values, its_vectors in zip(a, values, vectors, strict=True):
+            orthonormal(its_vectors)
+            close(its_vectors * its_values @ adjoint(its_vectors), one)
+
+
+@pytest.mark.parametrize("large_count", [30, 100, 170])
+def test_an_independent_block_keeps_its_small_eigenvalues(large_count):
+    n = 200 - large_count
+    a = np.eye(200) * 1e40
+    a[:n, :n] = tridiagonal(np.full(n, 2), -1)
+    want = 4 * np.sin(np.arange(1, n + 1) * np.pi / (2 * n + 2)) ** 2
+    for one in (a, a[::-1, ::-1]):
+        close(linalg.eigh(da.from_array(one, chunks=-1))[0][:n], want)
+
+
 def test_solutions_and_inverses():
     for a, x in each(SQUARE, ("random", "graded", "reversed", "huge", "tiny")):
         n = a.shape[-1]

@@ -204,8 +204,25 @@ def test_large_operands_fit_small_workers():
         for taken, values in zip(built_before, wanted, strict=True):
             np.testing.assert_array_equal(taken.compute(), values)
         for n, is_jacobi in ((1100, False), (2100, True)):
-            plan = da.linalg.eigh(da.ones((n, n), chunks=200))[1].explain()
-            assert (plan.count(" call ") > 3) == is_jacobi
+            assert uses_jacobi(da.linalg.eigh(da.ones((n, n), chunks=200))[1]) == is_jacobi
+
+
+def uses_jacobi(x):
+    return x.explain().count(" call ") > 6
+
+
+@pytest.mark.parametrize(("name", "threads", "limit"), [("eigh", 1, 80), ("svd", 2, 110)])
+def test_the_largest_matrix_that_is_decomposed_whole_fits_its_worker(name, threads, limit):
+    def vectors(n):
+        x = da.random.default_rng(0).random((n, n), dtype="f4", chunks=200)
+        return da.linalg.eigh(x)[1] if name == "eigh" else da.linalg.svd(x, coerce_signs=False)[0]
+
+    small = LocalCluster(n_workers=1, threads_per_worker=threads, memory_limit=f"{limit}MiB")
+    with small, Client(small):
+        n = next(n for n in range(1025, 3000, 10) if uses_jacobi(vectors(n + 10)))
+        assert not uses_jacobi(vectors(n))
+        for _ in range(2):  # the worker reserves memory for OpenBLAS during the first compute
+            assert (vectors(n) ** 2).sum().compute() == pytest.approx(n, rel=1e-4)
 
 
 @pytest.mark.parametrize("chunks", [(73, 40, 100), (73, 7, 100), (73, 40, (1, 60, 39))])

@@ -24,12 +24,12 @@
 #include "engine/base/pages.h"
 #include "engine/base/text.h"
 #include "engine/net/connection.h"
+#include "engine/program/program.h"
 
 #define MIB ((uint64_t)1 << 20)
 
 #define LATER_BYTES (7 * MIB)      // by code that is used later, records, sockets
 #define THREAD_BYTES (3 * MIB / 4) // by a thread: its workspace is 512 KiB
-#define LIBRARY_BYTES (4 * MIB)    // by the code of OpenBLAS
 #define GROUP_BYTES (1 * MIB)      // in a control group: the nanny, and what the kernel charges
 #define CHUNK_BYTES_MIN (4 * MIB)
 #define WIRE_BYTES_MIN (1 * MIB)
@@ -286,7 +286,7 @@ tsi_room_leave(struct tsi_room *room)
 bool
 tsi_room_reserve(struct tsi_room *room, uint64_t bytes, int threads)
 {
-    const uint64_t all = bytes == 0 ? 0 : LIBRARY_BYTES + (uint64_t)threads * bytes;
+    const uint64_t all = tsi_program_reserve_bytes(bytes, threads);
     const uint64_t before = room->chunk_bytes_now;
     if (all <= room->library_bytes) {
         return false;

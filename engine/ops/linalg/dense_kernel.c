@@ -250,6 +250,37 @@ tsi_dense_is_finite(struct tsi_dense x)
     return true;
 }
 
+void
+tsi_dense_scale(tess_dtype part, void *x, int64_t count, int64_t step, double factor)
+{
+    for (int64_t i = 0; part == TESS_F32 && i < count; i += step) {
+        ((float *)x)[i] = (float)(((float *)x)[i] * factor);
+    }
+    for (int64_t i = 0; part == TESS_F64 && i < count; i += step) {
+        ((double *)x)[i] *= factor;
+    }
+}
+
+double
+tsi_dense_normalize(struct tsi_dense x)
+{
+    enum { EXPONENT_MAX = 1000 };
+    const tess_dtype part = tsi_dtype_part(x.dtype);
+    const int64_t count = (int64_t)x.rows * x.columns * (part == x.dtype ? 1 : 2);
+    const void *data = x.data;
+    double largest = 0;
+    for (int64_t i = 0; i < count; i++) {
+        const double magnitude =
+            fabs(part == TESS_F32 ? ((const float *)data)[i] : ((const double *)data)[i]);
+        largest = magnitude > largest ? magnitude : largest;
+    }
+    int exponent = 0;
+    (void)frexp(largest, &exponent);
+    exponent = (int)tsi_number_larger(tsi_number_smaller(exponent, EXPONENT_MAX), -EXPONENT_MAX);
+    tsi_dense_scale(part, x.data, count, 1, ldexp(1, -exponent));
+    return ldexp(1, exponent);
+}
+
 tess_status
 tsi_dense_fail_infinite(tess_task *task)
 {

@@ -85,6 +85,34 @@ void tsi_dense_from_columns(struct tsi_dense x, const void *columns, int step);
 // `x` column by column in the scratch.
 void *tsi_dense_take_columns(struct tsi_dense_job *job, struct tsi_dense x);
 
+// An element of a real matrix.
+static inline double
+tsi_dense_get(struct tsi_dense x, int row, int column)
+{
+    const void *data = x.data;
+    const int64_t at = (int64_t)row * x.step + column;
+    return x.dtype == TESS_F32 ? ((const float *)data)[at] : ((const double *)data)[at];
+}
+
+static inline void
+tsi_dense_set(struct tsi_dense x, int row, int column, double value)
+{
+    void *data = x.data;
+    const int64_t at = (int64_t)row * x.step + column;
+    if (x.dtype == TESS_F32) {
+        ((float *)data)[at] = (float)value;
+    } else {
+        ((double *)data)[at] = value;
+    }
+}
+
+// Multiplies every `step`-th of `count` real numbers.
+void tsi_dense_scale(tess_dtype part, void *x, int64_t count, int64_t step, double factor);
+
+// Divides a matrix without gaps by a power of two near its largest magnitude, and returns that
+// power.
+double tsi_dense_normalize(struct tsi_dense x);
+
 // The magnitude of an element.
 double tsi_dense_magnitude(struct tsi_dense x, int row, int column);
 bool tsi_dense_is_finite(struct tsi_dense x);

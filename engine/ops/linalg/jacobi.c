@@ -29,17 +29,28 @@ enum {
     BLOCKS_MAX = 128,
 };
 
-// Whether each worker is known to have room for so many copies of a chunk of whole matrices.
+// Whether each worker is known to have room for the phases of a chunk of whole matrices.
 static bool
-fits_workers(const tess_array *x, int copies)
+fits_workers(const tess_array *x, int sides, bool wants_vectors)
 {
+    // Copies of the chunk that all phases hold, that one task needs, and that OpenBLAS may pack.
+    const int held = wants_vectors ? 4 * sides : 3 + sides;
+    const int needed = sides == 1 ? 3 : held;
+    const int packed = sides == 1 ? 1 : 3;
     const double n = (double)tsi_matrix_shorter(x);
-    double bytes = copies * n * n * (double)tess_dtype_bytes(x->dtype);
+    double bytes = n * n * (double)tess_dtype_bytes(x->dtype);
     for (int a = 0; a < x->grid.ndim - 2; a++) {
         bytes *= (double)tsi_axis_chunk_size_max(&x->grid.axis[a]);
     }
     struct tsi_backend *backend = x->session->backend;
-    return bytes <= (double)backend->crew(backend).memory_bytes;
+    const struct tsi_estimate_crew crew = backend->crew(backend);
+    if (held * bytes > (double)crew.memory_bytes) {
+        return false;
+    }
+    const uint64_t reserve_bytes = tsi_program_reserve_bytes(
+        tsi_program_packing_bytes((size_t)(packed * bytes)), (crew.threads - 1) / crew.workers + 1);
+    return !crew.reserves_for_blas ||
+           needed * bytes + (double)reserve_bytes <= (double)crew.memory_bytes;
 }
 
 bool
@@ -52,7 +63,7 @@ tsi_jacobi_is_needed(const tess_array *x, int sides, bool wants_vectors)
         (rows <= WHOLE_TILES_MAX * tsi_matrix_tile(x) && n <= TSI_DENSE_ELEMENTS_MAX / n)) {
         return false;
     }
-    return rows > WHOLE_ROWS_MAX || !fits_workers(x, wants_vectors ? 4 * sides : 3 + sides);
+    return rows > WHOLE_ROWS_MAX || !fits_workers(x, sides, wants_vectors);
 }
 
 // The rows of `x` made orthogonal, in any order, with some of zeros among them.

@@ -15,7 +15,7 @@
 #include "engine/kernel/blas.h"
 #include "engine/storage/library.h"
 
-// lapack.h does not declare the routines of BLAS.
+// lapack.h does not declare the routines of BLAS, nor the steps of stedc.
 typedef const void in;
 typedef void gemm(in *, in *, in *, in *, in *, in *, in *, in *, in *, in *, in *, void *, in *,
                   size_t, size_t);
@@ -23,6 +23,12 @@ typedef void herk(in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, 
 typedef void trsm(in *, in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, size_t,
                   size_t, size_t, size_t);
 typedef void gemv(in *, in *, in *, in *, in *, in *, in *, in *, in *, void *, in *, size_t);
+typedef void laed8(in *, int *, in *, in *, void *, void *, in *, int *, void *, in *, void *,
+                   void *, void *, in *, void *, int *, int *, int *, void *, int *, int *, int *);
+typedef void laed9(in *, in *, in *, in *, void *, void *, in *, in *, void *, void *, void *, in *,
+                   int *);
+laed8 slaed8_, dlaed8_;
+laed9 slaed9_, dlaed9_;
 gemv sgemv_, dgemv_, cgemv_, zgemv_;
 gemm sgemm_, dgemm_, cgemm_, zgemm_;
 herk ssyrk_, dsyrk_, cherk_, zherk_;
@@ -36,6 +42,7 @@ trsm strsm_, dtrsm_, ctrsm_, ztrsm_;
     ALL_TYPES(ROW, gesv_) \
     ALL_TYPES(ROW, gemv_) ROW(slarfg_) ROW(dlarfg_) ROW(chetrd_) ROW(zhetrd_) \
     ROW(cgebrd_) ROW(zgebrd_) ROW(sstedc_) ROW(dstedc_) ROW(sbdsdc_) ROW(dbdsdc_) \
+    ROW(slaed8_) ROW(dlaed8_) ROW(slaed9_) ROW(dlaed9_) \
     ROW(ssyrk_) ROW(dsyrk_) ROW(cherk_) ROW(zherk_) \
     ROW(ssyevd_) ROW(dsyevd_) ROW(cheevd_) ROW(zheevd_) ROW(cgeev_) ROW(zgeev_)
 // clang-format on
@@ -228,6 +235,31 @@ tsi_lapack_bdsdc(tess_dtype dtype, char job, int n, void *d, void *e, void *u, v
     int info = 0;
     CALL_PAIR(dtype, sbdsdc_, dbdsdc_, "U", &job, &n, d, e, u, &n, vt, &n, NULL, NULL, work,
               integers, &info, 1, 1);
+    return info;
+}
+
+int
+tsi_lapack_update(tess_dtype dtype, double rho, struct tsi_lapack_update *update)
+{
+    const int n = update->n;
+    const int *solved = &update->solved;
+    union number factor = number_of(dtype, rho);
+    char *poles = update->work;
+    char *weights = poles + (size_t)n * tess_dtype_bytes(dtype);
+    int *integers = update->integers;
+    int info = 0;
+    for (int i = 0; i < n; i++) {
+        integers[i] = 1 + (i < update->cut ? i : i - update->cut);
+    }
+    CALL_PAIR(dtype, slaed8_, dlaed8_, &(int){0}, &update->solved, &n, &n, update->values, NULL, &n,
+              integers, &factor, &update->cut, update->z, poles, NULL, &n, weights, update->order,
+              &update->rotation_count, update->rotated, update->rotations, integers + n,
+              integers + 2 * n, &info);
+    if (info == 0 && *solved > 0) {
+        CALL_PAIR(dtype, slaed9_, dlaed9_, solved, &(int){1}, solved, solved, update->values,
+                  update->square, solved, &factor, poles, weights, update->vectors, &update->step,
+                  &info);
+    }
     return info;
 }
 

@@ -61,6 +61,33 @@ int tsi_lapack_stedc(tess_dtype dtype, char job, int n, void *d, void *e, void *
 int tsi_lapack_bdsdc(tess_dtype dtype, char job, int n, void *d, void *e, void *u, void *vt,
                      void *work, int *integers);
 
+// The eigenproblem of the real matrix diag(values) + |rho|·z·zᵀ of order `n`. Before and from
+// `cut`, the values ascend and `z` has length 1. If rho is negative, the second part of `z` is
+// negated.
+//
+// The eigenvectors are the columns of a product of three factors: plane rotations, a permutation,
+// and an identity matrix whose first `solved` rows and columns are replaced by `vectors`. Indices
+// begin at 1.
+struct tsi_lapack_update {
+    int n;
+    int cut;
+    void *values; // replaced by the eigenvalues, which are not sorted
+    void *z;      // destroyed
+    int rotation_count;
+    int *rotated;    // two indices for each rotation
+    void *rotations; // a cosine and a sine for each
+    int *order;
+    int solved;
+    void *vectors;
+    int step;      // of `vectors`
+    void *square;  // workspace of n·n elements
+    void *work;    // of 2·n elements
+    int *integers; // of 3·n integers
+};
+
+// Solves it by laed8 and laed9.
+int tsi_lapack_update(tess_dtype dtype, double rho, struct tsi_lapack_update *update);
+
 // The elements of `work` that the three below need for m × n.
 int64_t tsi_lapack_work(tess_dtype dtype, int64_t m, int64_t n, bool has_vectors);
 

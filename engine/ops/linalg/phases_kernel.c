@@ -7,7 +7,6 @@
 // gaps, also where the dtype is complex. The second result has the vectors of each side of that
 // real matrix as columns, followed by one row of values.
 
-#include <math.h>
 #include <string.h>
 
 #include "engine/base/dtype.h"
@@ -15,43 +14,6 @@
 #include "engine/ops/linalg/condense_kernel.h"
 #include "engine/ops/linalg/dense_kernel.h"
 #include "engine/ops/linalg/lapack_kernel.h"
-
-static double
-real_at(tess_dtype part, const void *x, int64_t i)
-{
-    return part == TESS_F32 ? ((const float *)x)[i] : ((const double *)x)[i];
-}
-
-// Multiplies every `step`-th of `count` real numbers.
-static void
-scale(tess_dtype part, void *x, int64_t count, int64_t step, double factor)
-{
-    for (int64_t i = 0; part == TESS_F32 && i < count; i += step) {
-        ((float *)x)[i] = (float)(((float *)x)[i] * factor);
-    }
-    for (int64_t i = 0; part == TESS_F64 && i < count; i += step) {
-        ((double *)x)[i] *= factor;
-    }
-}
-
-// Divides a dense matrix by a power of two near its largest magnitude, and returns that power.
-static double
-normalize(struct tsi_dense x)
-{
-    enum { EXPONENT_MAX = 1000 };
-    const tess_dtype part = tsi_dtype_part(x.dtype);
-    const int64_t count = (int64_t)x.rows * x.columns * (part == x.dtype ? 1 : 2);
-    double largest = 0;
-    for (int64_t i = 0; i < count; i++) {
-        const double magnitude = fabs(real_at(part, x.data, i));
-        largest = magnitude > largest ? magnitude : largest;
-    }
-    int exponent = 0;
-    (void)frexp(largest, &exponent);
-    exponent = (int)tsi_number_larger(tsi_number_smaller(exponent, EXPONENT_MAX), -EXPONENT_MAX);
-    scale(part, x.data, count, 1, ldexp(1, -exponent));
-    return ldexp(1, exponent);
-}
 
 static int
 factor_rows(int n)
@@ -91,7 +53,8 @@ store_right_side(struct tsi_dense factors, const struct tsi_condense *made)
     const tess_dtype part = tsi_dtype_part(made->dtype);
     tsi_dense_from_columns(tsi_dense_rows(factors, 0, made->n), made->a, made->n);
     if (part != made->dtype) {
-        scale(part, made->scalars[1] + tess_dtype_bytes(part), 2 * (int64_t)made->n - 1, 2, -1);
+        tsi_dense_scale(part, made->scalars[1] + tess_dtype_bytes(part), 2 * (int64_t)made->n - 1,
+                        2, -1);
     }
     shift_reflections(factors, made->n, made->scalars[1]);
     add_triangles(factors, made->n, made->scalars[1]);
@@ -124,7 +87,7 @@ condense(struct tsi_dense_job *job, int sides)
     if (!tsi_dense_is_finite(a)) {
         return tsi_dense_fail_infinite(job->task);
     }
-    const double factor = normalize(a);
+    const double factor = tsi_dense_normalize(a);
     struct tsi_condense made = {.dtype = job->dtype,
                                 .n = n,
                                 .a = a.data,
@@ -142,8 +105,8 @@ condense(struct tsi_dense_job *job, int sides)
         store_right_side(tsi_dense_rows(result, factor_rows(n), n), &made);
     }
     add_triangles(a, n, made.scalars[0]);
-    scale(tsi_dtype_part(a.dtype), made.diagonal, n, 1, factor);
-    scale(tsi_dtype_part(a.dtype), made.beside, n, 1, factor);
+    tsi_dense_scale(tsi_dtype_part(a.dtype), made.diagonal, n, 1, factor);
+    tsi_dense_scale(tsi_dtype_part(a.dtype), made.beside, n, 1, factor);
     return TESS_OK;
 }
 
