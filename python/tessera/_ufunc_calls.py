@@ -8,13 +8,15 @@ needs no private copies of its chunks.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera._modules import offered
 from tessera._recipe import Block, Call, run_all
-from tessera.array._apply import Task
+
+if TYPE_CHECKING:
+    from tessera.array._apply import Task
 
 
 def is_ufunc_call(calls: Sequence[Call]) -> bool:
