@@ -9,6 +9,7 @@ import pytest
 import scipy.special
 import tessera.array as da
 from grids import DTYPES, GRIDS, check, values
+from tessera.distributed import Client
 
 DATA = np.random.default_rng(1).random((6, 8))
 CHUNKINGS = [(2, 8), (4, (1, 4, 3))]  # without and with gaps in the caller's memory
@@ -86,3 +87,39 @@ def test_numpy_allocates_no_chunk():
         assert tracemalloc.get_traced_memory()[1] < 2**20
     finally:
         tracemalloc.stop()
+
+
+def test_a_ufunc_is_the_first_function_of_a_new_worker():
+    with Client(n_workers=1, threads_per_worker=1):
+        check(da.from_array(DATA, 4).map_blocks(np.negative), -DATA)
+
+
+@pytest.mark.parametrize("name", ["round", "exp2", "cbrt", "log1p", "expm1"])
+def test_functions_that_numpy_also_has_keep_scipys_dtypes(name):
+    function = getattr(scipy.special, name)
+    for dtype in (*DTYPES, "float16"):
+        data = np.array([0, 2.5, 20], dtype)
+        check(function(da.from_array(data, 2)), function(data))
+
+
+def test_python_numbers_adapt_to_the_arrays(anywhere):
+    special = scipy.special
+    for function in (special.boxcox, special.jv, special.eval_legendre):
+        for dtype in ("uint8", "int64", "float32", "float64"):
+            data = (DATA * 9 + 1).astype(dtype)
+            x = da.from_array(data, 4)
+            check(function(x, 0.3), function(data, 0.3), exact=True)
+            check(function(2, x), function(2, data), exact=True)
+            check(function(x, 0.3, dtype="f8"), function(data, 0.3, dtype="f8"), exact=True)
+
+
+def test_scipys_ufuncs_keep_masks(anywhere):
+    data = np.ma.masked_less(DATA, 0.5)
+    for function in (
+        scipy.special.erf,
+        scipy.special.round,
+        lambda x: scipy.special.sici(x)[1],
+        lambda x: scipy.special.xlogy(x[0], x),
+        lambda x: scipy.special.xlogy(x.data, x),
+    ):
+        assert function(da.from_array(data, 4)).compute().tolist() == function(data).tolist()

@@ -343,6 +343,14 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         return np.asanyarray(self.compute(), dtype)
 
     def __array_ufunc__(self, ufunc: np.ufunc, method: str, *inputs: Any, **options: Any) -> Any:
+        if _protocol.is_foreign(ufunc):
+            is_clear = clearness(inputs, options)
+            if method != "__call__" or ufunc.signature or ("out" in options and not is_clear):
+                return NotImplemented
+            made = _of_elements("", ufunc, inputs, options)
+            for part in leaves(made, MaskedArray):
+                part._was_clear = is_clear
+            return made
         found = getattr(getattr(da, ufunc.__name__, None), method, None)
         return NotImplemented if found is None else found(*inputs, **options)
 
