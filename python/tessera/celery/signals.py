@@ -156,9 +156,16 @@ worker_shutdown = Signal("worker_shutdown")
 beat_init = Signal("beat_init")
 
 
+# How the names of Celery's signals begin. Other names must raise AttributeError, because pickle
+# searches all modules for a function that does not name its own.
+_PREFIXES = (
+    *("after_setup_", "beat_", "celeryd_", "eventlet_", "heartbeat_", "import_modules"),
+    *("setup_logging", "task_", "user_preload_", "worker_"),
+)
+
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> Any:
-        if name.startswith("_"):
+        if not name.startswith(_PREFIXES):
             raise AttributeError(name)
         raise ImportError(str(NotSupported(f"the signal {name}")))
