@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Ufuncs as functions on chunks, which read and write the library's memory directly."""
 
+import importlib
+import pickle
 import traceback
 import tracemalloc
 
@@ -123,3 +125,8 @@ def test_scipys_ufuncs_keep_masks(anywhere):
         lambda x: scipy.special.xlogy(x.data, x),
     ):
         assert function(da.from_array(data, 4)).compute().tolist() == function(data).tolist()
+
+
+def test_pickle_finds_a_ufunc_beside_the_signals_of_celery():
+    assert not hasattr(importlib.import_module("tessera.celery.signals"), "erf")
+    assert pickle.loads(pickle.dumps(scipy.special.erf)) is scipy.special.erf

@@ -12,7 +12,7 @@ from tessera.mpi._errors import unsupported
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> Any:
-        if name.startswith("__"):
+        if not name.endswith("Executor"):  # pickle searches all modules for some functions
             raise AttributeError(name)
         error = unsupported(f"mpi4py.futures.{name}")
         raise ImportError(f"{error}; tessera.distributed.Client has submit() and map()")
