@@ -22,6 +22,7 @@ from tessera.array._apply import Task
 from tessera.array._array import METHODS, Array
 from tessera.array._convert import WEAK, asarray, is_operand, unusual_operand
 from tessera.array._dtypes import cast_exactly, constant
+from tessera.array._foreign import apply_foreign, is_foreign
 from tessera.array._missing import attribute_error
 from tessera.array._operators import COMPARISONS, OPERATORS, SIGNS
 
@@ -343,14 +344,11 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         return np.asanyarray(self.compute(), dtype)
 
     def __array_ufunc__(self, ufunc: np.ufunc, method: str, *inputs: Any, **options: Any) -> Any:
-        if _protocol.is_foreign(ufunc):
-            is_clear = clearness(inputs, options)
-            if method != "__call__" or ufunc.signature or ("out" in options and not is_clear):
+        if is_foreign(ufunc):
+            if method != "__call__" or ufunc.signature:
                 return NotImplemented
-            made = _of_elements("", ufunc, inputs, options)
-            for part in leaves(made, MaskedArray):
-                part._was_clear = is_clear
-            return made
+            # The representation of a ufunc cannot be mistaken for the name of a NumPy function.
+            return apply(repr(ufunc), partial(apply_foreign, ufunc, method), inputs, options)
         found = getattr(getattr(da, ufunc.__name__, None), method, None)
         return NotImplemented if found is None else found(*inputs, **options)
 

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import importlib
-import sys
 import warnings
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
@@ -14,15 +13,14 @@ import numpy as np
 from tessera import _core, _pickling
 from tessera._collections import Objects
 from tessera.array._adapt import refusal
-from tessera.array._convert import WEAK, asarray, is_operand
-from tessera.array._elementwise import FUNCTIONS
+from tessera.array._convert import is_operand
+from tessera.array._foreign import apply_foreign, is_foreign
 from tessera.array._missing import NEAREST
 
 if TYPE_CHECKING:
     from types import ModuleType
 
 API_VERSION = "2025.12"
-NUMPY_UFUNCS = "numpy.core.umath" if np.__version__.startswith("1.") else "numpy._core.umath"
 
 
 def _module() -> ModuleType:
@@ -46,50 +44,14 @@ def _has_own_way(value: Any) -> bool:
     return hasattr(type(value), "__array_ufunc__") and not is_operand(value)
 
 
-def _is_from(module: str, ufunc: np.ufunc) -> bool:
-    return getattr(sys.modules.get(module), ufunc.__name__, None) is ufunc
-
-
-def is_foreign(ufunc: np.ufunc) -> bool:
-    """Whether a ufunc may differ from the function of its name in this package."""
-    is_internal = ufunc.__name__ in FUNCTIONS and _is_from(NUMPY_UFUNCS, ufunc)
-    return not (is_internal or _is_from("numpy", ufunc))
-
-
-def _loop_dtypes(ufunc: np.ufunc, inputs: Any) -> Any:
-    """The dtypes that NumPy converts the inputs to. Python's numbers adapt to the arrays."""
-    kinds = [type(x) if type(x) in (int, float, complex) else asarray(x).dtype for x in inputs]
-    return ufunc.resolve_dtypes((*kinds, *[None] * ufunc.nout))[: ufunc.nin]
-
-
-def _call_foreign(ufunc: np.ufunc, *inputs: Any, **options: Any) -> Any:
-    """Call a ufunc of another library. It runs on chunks, unless it is one of the functions that
-    SciPy shares with NumPy, which differ only in their dtypes."""
-    name = ufunc.__name__
-    if name in FUNCTIONS and _is_from("scipy.special", ufunc):
-        pairs = zip(inputs, _loop_dtypes(ufunc, inputs), strict=True)
-        return getattr(_module(), name)(*(asarray(x, dtype) for x, dtype in pairs), **options)
-    if "out" in options:
-        raise _refuse(f"{name}(out=)")
-    if any(type(x) in WEAK for x in inputs) and options.get("dtype") is None:
-        inputs = tuple(
-            dtype.type(x) if type(x) in WEAK and dtype.kind in "iufc" else x
-            for x, dtype in zip(inputs, _loop_dtypes(ufunc, inputs), strict=True)
-        )
-    signature = ufunc.signature or "->".join(",".join(["()"] * n) for n in (ufunc.nin, ufunc.nout))
-    return _module().apply_gufunc(ufunc, signature, *inputs, **options)
-
-
 def apply_ufunc(ufunc: np.ufunc, method: str, inputs: Any, options: dict[str, Any]) -> Any:
     """`ufunc` on arrays of which one is of Tessera. One of NumPy's is the operation of that name
     here; one of another library, such as SciPy or Numba, runs as a function on chunks."""
     if any(map(_has_own_way, (*inputs, *options.get("out", ())))):
         return NotImplemented
-    name = ufunc.__name__
     if is_foreign(ufunc):
-        if method != "__call__":
-            raise _refuse(f"{name}.{method}")
-        return _call_foreign(ufunc, *inputs, **options)
+        return apply_foreign(ufunc, method, *inputs, **options)
+    name = ufunc.__name__
     found = getattr(getattr(_module(), name, None), method, None)
     if found is None:
         raise _refuse(name if method == "__call__" else f"{name}.{method}")
