@@ -116,6 +116,23 @@ describe_stages(const tess_arguments *arguments)
     return stages;
 }
 
+// Takes the exception that is set. It comes from outside the user's function, as when a worker
+// cannot import the package.
+static PyObject *
+describe_exception(void)
+{
+    PyObject *type;
+    PyObject *error;
+    PyObject *trace;
+    PyErr_Fetch(&type, &error, &trace);
+    PyErr_NormalizeException(&type, &error, &trace);
+    PyObject *text = PyUnicode_FromFormat("Python cannot run it: %R", error);
+    Py_XDECREF(type);
+    Py_XDECREF(error);
+    Py_XDECREF(trace);
+    return text;
+}
+
 // The task's `user` names the function of tessera._kernels that runs a stage. That returns None, or
 // why the task failed.
 static tess_status
@@ -137,6 +154,7 @@ run_task(tess_task *task)
     tsi_py_interrupt_leave(&interruptible);
     tess_status status = TESS_OK;
     if (failure != Py_None) {
+        failure = failure != NULL ? failure : describe_exception();
         const char *text = failure != NULL ? PyUnicode_AsUTF8AndSize(failure, NULL) : NULL;
         status = task->fail(task, TESS_EINVAL, "%s", text != NULL ? text : "Python cannot run it");
     }

@@ -130,3 +130,10 @@ def test_scipys_ufuncs_keep_masks(anywhere):
 def test_pickle_finds_a_ufunc_beside_the_signals_of_celery():
     assert not hasattr(importlib.import_module("tessera.celery.signals"), "erf")
     assert pickle.loads(pickle.dumps(scipy.special.erf)) is scipy.special.erf
+
+
+def test_a_failure_outside_the_function_is_described(monkeypatch):
+    x = da.ones(4).map_blocks(lambda block: block)
+    monkeypatch.delattr("tessera._kernels.run_stages")
+    with pytest.raises(ValueError, match=r"Python cannot run it: AttributeError.*run_stages"):
+        x.compute()
