@@ -4,13 +4,13 @@
 //
 // The first result has the reflections of each side as tsi_dense_qr stores them, followed by one
 // row for the diagonal and one for the elements beside it. These two hold real numbers without
-// gaps, also where the dtype is complex. The second result has the vectors of each side of that
-// real matrix as columns, followed by one row of values.
+// gaps, also where the dtype is complex. The second result ends with the values of that real
+// matrix in one row. For an SVD, the vectors of each side may come first, as columns. Eigenvectors
+// are computed in halves_kernel.c.
 
 #include <string.h>
 
 #include "engine/base/dtype.h"
-#include "engine/base/number.h"
 #include "engine/ops/linalg/condense_kernel.h"
 #include "engine/ops/linalg/dense_kernel.h"
 #include "engine/ops/linalg/lapack_kernel.h"
@@ -124,33 +124,33 @@ bidiagonal(struct tsi_dense_job *job)
 }
 TSI_DENSE_FUNCTION(bidiagonal, bidiagonal, for_condensing)
 
-// Real numbers of workspace: LAPACK needs one square for one side and three for two.
+// Real numbers of workspace for LAPACK.
 static int64_t
-work_count(int64_t n, int64_t sides)
+work_count(int64_t n, bool has_vectors)
 {
-    return (sides > 0 ? 2 * sides - 1 : 0) * n * n + 8 * n;
+    return (has_vectors ? 3 * n * n : 0) + 8 * n;
 }
 
 static int64_t
 for_dividing(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
 {
     const int64_t n = input.columns;
-    const int64_t reals = work_count(n, (result.rows - 1) / tsi_number_larger(n, 1));
+    const int64_t reals = work_count(n, result.rows > 1);
     return (tsi_dtype_part(dtype) == dtype ? reals : reals / 2 + 1) + 9 * n + 8;
 }
 
 // The values of the real matrix in the two rows of the input and, if the result has room for them,
-// its vectors.
+// its singular vectors.
 static tess_status
 divide(struct tsi_dense_job *job, int sides)
 {
     const struct tsi_dense result = job->matrix[1];
     const int n = result.columns;
     const bool has_vectors = result.rows > 1;
-    if (job->matrix[0].rows != 2 || (has_vectors && result.rows != sides * n + 1)) {
+    if (job->matrix[0].rows != 2 || (has_vectors && (sides == 1 || result.rows != 2 * n + 1))) {
         return tsi_function_refuse(job->task);
     }
-    const int count = (int)work_count(n, has_vectors ? sides : 0);
+    const int count = (int)work_count(n, has_vectors);
     const struct tsi_dense values = tsi_dense_rows(result, result.rows - 1, 1);
     struct tsi_dense beside = values;
     beside.data = tsi_dense_take(job, n);
@@ -163,8 +163,8 @@ divide(struct tsi_dense_job *job, int sides)
         return tsi_dense_fail_infinite(job->task);
     }
     const int info =
-        sides == 1 ? tsi_lapack_stedc(result.dtype, has_vectors ? 'I' : 'N', n, values.data,
-                                      beside.data, result.data, work, count, integers)
+        sides == 1 ? tsi_lapack_stedc(result.dtype, 'N', n, values.data, beside.data, result.data,
+                                      work, count, integers)
                    : tsi_lapack_bdsdc(result.dtype, has_vectors ? 'I' : 'N', n, values.data,
                                       beside.data, result.data,
                                       tsi_dense_at(result, has_vectors ? n : 0, 0), work, integers);
