@@ -329,8 +329,10 @@ class Client(Work):
         return self.__aenter__().__await__()
 
     def __del__(self) -> None:
-        with contextlib.suppress(Exception):
+        try:  # noqa: SIM105, because this module may have lost its imports when Python exits
             self._close()
+        except Exception:
+            pass
 
     def __reduce__(self) -> Any:
         raise TypeError("a Client cannot be pickled; inside a call, get_client() returns one")

@@ -110,6 +110,17 @@ def test_the_exit_of_a_forked_child_leaves_the_cluster_alone(tmp_path):
     assert (done.returncode, done.stdout) == (0, "True 7\n")
 
 
+def test_a_client_that_outlives_its_module_is_silent(tmp_path, capfd):
+    code = f"""if True:
+        import json, sys
+        import tessera.distributed
+        sys.kept = json, tessera.distributed  # Python clears these in the reverse order
+        json.kept = tessera.distributed.Client(n_workers=0, timeout={PATIENCE})
+    """
+    done = run(tmp_path, code)
+    assert (done.returncode, capfd.readouterr().err) == (0, "")
+
+
 def test_a_client_of_an_address_works_in_forked_children(tmp_path):
     (tmp_path / "chores.py").write_text(MODULE)
     with Daemons(tmp_path) as daemons:
