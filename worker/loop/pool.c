@@ -40,6 +40,7 @@ struct tsi_pool {
     struct tsi_waiters *waiters;
     uint64_t started_ns;   // the loop's: expected time of what was started and nobody was woken for
     uint64_t here_from_ns; // likewise: the loop executes nothing before
+    bool has_woken;        // likewise: the ring may still hold runs that threads were woken for
     struct thread threads[TSI_THREADS_MAX];
     int thread_count;
     int fd;
@@ -259,6 +260,7 @@ void
 tsi_pool_start(struct tsi_pool *pool, uint32_t run, uint64_t cost_ns)
 {
     const uint64_t room = UINT64_MAX - pool->started_ns;
+    pool->has_woken = pool->has_woken && tsi_ring_count(&pool->attempts.ring) > 0;
     pool->started_ns += cost_ns < room ? cost_ns : room;
     tsi_attempts_start(&pool->attempts, run);
 }
@@ -275,8 +277,9 @@ bool
 tsi_pool_run_here(struct tsi_pool *pool)
 {
     struct tsi_attempt_batch batch;
+    // A thread counts as idle until it is awake, and the run that it was woken for may be long.
     if (tsi_ring_count(&pool->attempts.ring) == 0 || pool->started_ns > HERE_NS ||
-        pool->attempts.waiting_count > 0 ||
+        pool->has_woken || pool->attempts.waiting_count > 0 ||
         atomic_load_explicit(&pool->idle, memory_order_relaxed) < pool->thread_count) {
         return false;
     }
@@ -302,6 +305,7 @@ tsi_pool_wake(struct tsi_pool *pool, bool has_more)
     atomic_store_explicit(&pool->has_more, has_more, memory_order_relaxed);
     pool->started_ns = 0;
     const uint32_t started = tsi_ring_count(&pool->attempts.ring);
+    pool->has_woken = started > 0;
     if (started == 0) {
         return;
     }
