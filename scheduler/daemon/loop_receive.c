@@ -482,6 +482,7 @@ tsi_loop_receive(struct tsi_loop *loop)
         zmq_msg_t frames[TSI_NET_FRAMES_MAX];
         const int count = tsi_net_receive(loop->socket, &route, frames, TSI_NET_FRAMES_MAX);
         if (count == 0) {
+            loop->read_all_ns = tsi_clock_ns();
             return;
         }
         for (int k = 0; k < count; k++) {

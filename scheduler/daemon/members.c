@@ -21,9 +21,9 @@
 // How long a member may take to send its number back.
 #define CONFIRM_NS (15 * TSI_SECOND)
 
-// How long a worker whose connection broke may wait for the word of who watches over it, who has to
-// connect first; but never so long that it counts as silent.
-#define OBITUARY_NS (2 * TSI_SECOND)
+// The longest delay before an unreachable member is dismissed. It is shortened if the member would
+// otherwise count as silent.
+#define GRACE_NS (2 * TSI_SECOND)
 
 // Routes are 5 bytes, those that the transport makes: a number.
 static uint64_t
@@ -292,14 +292,16 @@ tsi_members_bury(struct tsi_loop *loop, const struct tsi_obituary *obituary)
     }
 }
 
-// Whether it is time to let a member go that shall leave. Who is watched over is given
-// a moment, for the word of how it died to come first.
+// Returns whether to dismiss the member now. Sending fails as soon as a connection closes, while
+// the member's last messages, such as GOODBYE, may still be unread. The scheduler waits for those,
+// and for a nanny's report of how its worker died.
 static bool
 is_gone(struct tsi_loop *loop, const struct tsi_member *member)
 {
     const uint64_t half = loop->options->worker_ttl_ns / 2;
-    const uint64_t patience = half < OBITUARY_NS ? half : OBITUARY_NS;
-    const uint64_t until = member->leaves_ns + (member->is_watched ? patience : 0);
+    const uint64_t patience = half < GRACE_NS ? half : GRACE_NS;
+    const bool expects_more = member->is_watched || loop->read_all_ns <= member->leaves_ns;
+    const uint64_t until = member->leaves_ns + (expects_more ? patience : 0);
     if (member->leaves_by == NULL) {
         return false;
     }

@@ -479,9 +479,12 @@ test_nothing_was_refused(void)
 {
     for (int i = 0; i < log_count; i++) {
         char *text = read_log(logs[i]);
-        const bool is_refused = text != NULL && strstr(text, "dropped a frame") != NULL;
+        const char *line = text != NULL ? strstr(text, "dropped a frame") : NULL;
+        if (line != NULL) { // it may precede the part of the log that a failure shows
+            test_check(false, "%s: a member's message was refused: %.*s", logs[i],
+                       (int)strcspn(line, "\n"), line);
+        }
         free(text);
-        test_check(!is_refused, "%s: a member's message was refused", logs[i]);
     }
 }
 
