@@ -17,6 +17,12 @@
 // Room for the registers of usual tasks; pages that no task touches cost nothing.
 #define BLOCK_BYTES ((size_t)512 << 10)
 
+// How far beyond a register kernels may prefetch.
+#define MARGIN_BYTES ((size_t)32 << 10)
+
+// No supported system has smaller pages.
+#define PAGE_BYTES ((size_t)4 << 10)
+
 // Lies before the memory that it stands for.
 struct tsi_scratch_extra {
     struct tsi_scratch_extra *next;
@@ -24,6 +30,7 @@ struct tsi_scratch_extra {
 };
 
 static _Thread_local unsigned char *thread_block;
+static _Thread_local size_t touched_bytes; // of that block
 static pthread_once_t key_once = PTHREAD_ONCE_INIT;
 static pthread_key_t key;
 static bool has_key;
@@ -133,6 +140,17 @@ take_extra(struct tsi_scratch *scratch, size_t bytes)
     return memory + TSI_BUF_ALIGN;
 }
 
+// A prefetch from a page that was never touched walks the page tables every time, which can make a
+// kernel ten times slower. This function writes only to bytes that no task has been given yet.
+static void
+touch_pages(const struct tsi_scratch *scratch)
+{
+    while (touched_bytes < scratch->used + MARGIN_BYTES && touched_bytes < BLOCK_BYTES) {
+        touched_bytes += PAGE_BYTES;
+        scratch->block[touched_bytes - 1] = 0;
+    }
+}
+
 void *
 tsi_scratch_take(struct tsi_scratch *scratch, size_t bytes)
 {
@@ -143,6 +161,7 @@ tsi_scratch_take(struct tsi_scratch *scratch, size_t bytes)
         if (scratch->block != NULL) {
             unsigned char *const memory = scratch->block + scratch->used;
             scratch->used += (bytes + TSI_BUF_ALIGN - 1) / TSI_BUF_ALIGN * TSI_BUF_ALIGN;
+            touch_pages(scratch);
             return memory;
         }
     }

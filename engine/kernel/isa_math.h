@@ -17,7 +17,8 @@
 #define TSI_MATH_ROUND 0x1.8p52
 
 // How many elements ahead of their use lines are prefetched. These functions read memory too slowly
-// for the processor's own prefetching to start in time. A prefetch beyond the span does no harm.
+// for the processor's own prefetching to start in time. A prefetch beyond the span is safe, but is
+// slow if the page was never touched (see engine/exec/scratch.c).
 #define TSI_MATH_AHEAD 1024
 
 // A mask has one truth value per lane. Masks are combined with &, | and ^.
