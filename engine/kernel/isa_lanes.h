@@ -251,18 +251,13 @@ tsi_lanes_pick(const double table[16], tsi_vector_u64 index)
     return (tsi_vector_f64)_mm512_permutex2var_pd(_mm512_loadu_pd(table), (__m512i)index,
                                                   _mm512_loadu_pd(table + 8));
 #elif defined(TSI_ISA_avx2)
-    // Permutations of words, since a gather is several times slower on many processors.
-    const __m256i twice = _mm256_shuffle_epi32((__m256i)(index << 1), 0xA0);
-    const __m256i words = _mm256_or_si256(twice, _mm256_set1_epi64x(INT64_C(1) << 32));
-    __m256d part[4];
-    TSI_UNROLL
-    for (int k = 0; k < 4; k++) {
-        part[k] = (__m256d)_mm256_permutevar8x32_ps((__m256)_mm256_loadu_pd(table + 4 * k), words);
-    }
-    const __m256d is_odd = (__m256d)(index << 61);
-    return (tsi_vector_f64)_mm256_blendv_pd(_mm256_blendv_pd(part[0], part[1], is_odd),
-                                            _mm256_blendv_pd(part[2], part[3], is_odd),
-                                            (__m256d)(index << 60));
+    // On many processors, separate loads are faster than a gather or four permutations.
+    index &= 15;
+    const __m256d low = _mm256_blend_pd(_mm256_broadcast_sd(table + index[0]),
+                                        _mm256_broadcast_sd(table + index[1]), 2);
+    const __m256d high = _mm256_blend_pd(_mm256_broadcast_sd(table + index[2]),
+                                         _mm256_broadcast_sd(table + index[3]), 8);
+    return (tsi_vector_f64)_mm256_blend_pd(low, high, 12);
 #else
     return (tsi_vector_f64){table[index[0] & 15], table[index[1] & 15]};
 #endif
