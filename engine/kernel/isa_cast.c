@@ -29,13 +29,32 @@
     }                                                                                              \
     CAST(from, to, F, T, cut_##from##_##to(x))
 
+// If F represents both limits of T exactly, the value is clamped as a float. That is faster,
+// because no masks have to be narrowed to the width of T. With constant limits, gcc would bring the
+// masks back by converting before it compares.
+#define CLAMP(from, to, F, T, smallest, largest)                                                   \
+    static void cast_##from##_##to(int64_t count, void *out, const void *in)                       \
+    {                                                                                              \
+        static const volatile F limits[] = {(smallest), (largest), 0};                             \
+        const F low = limits[0];                                                                   \
+        const F high = limits[1];                                                                  \
+        const F zero = limits[2];                                                                  \
+        T *r = out;                                                                                \
+        const F *xs = in;                                                                          \
+        TSI_INDEPENDENT                                                                            \
+        for (int64_t i = 0; i < count; i++) {                                                      \
+            const F number = (smallest) == 0 || xs[i] == xs[i] ? xs[i] : zero;                     \
+            const F raised = number > low ? number : low;                                          \
+            r[i] = (T)(int32_t)(raised < high ? raised : high);                                    \
+        }                                                                                          \
+    }
+
 #define CUT_ALL(from, F)                                                                           \
-    CUT(from, i8, F, int8_t, INT8_MIN, INT8_MAX, 0x1p7)                                            \
-    CUT(from, i16, F, int16_t, INT16_MIN, INT16_MAX, 0x1p15)                                       \
-    CUT(from, i32, F, int32_t, INT32_MIN, INT32_MAX, 0x1p31)                                       \
+    CLAMP(from, i8, F, int8_t, INT8_MIN, INT8_MAX)                                                 \
+    CLAMP(from, i16, F, int16_t, INT16_MIN, INT16_MAX)                                             \
+    CLAMP(from, u8, F, uint8_t, 0, UINT8_MAX)                                                      \
+    CLAMP(from, u16, F, uint16_t, 0, UINT16_MAX)                                                   \
     CUT(from, i64, F, int64_t, INT64_MIN, INT64_MAX, 0x1p63)                                       \
-    CUT(from, u8, F, uint8_t, 0, UINT8_MAX, 0x1p8)                                                 \
-    CUT(from, u16, F, uint16_t, 0, UINT16_MAX, 0x1p16)                                             \
     CUT(from, u32, F, uint32_t, 0, UINT32_MAX, 0x1p32)                                             \
     CUT(from, u64, F, uint64_t, 0, UINT64_MAX, 0x1p64)
 
@@ -63,6 +82,8 @@ TSI_FOR_NUMBER(TO_FLOAT)
 TSI_FOR_INTEGER(TO_INTEGER)
 CUT_ALL(f32, float)
 CUT_ALL(f64, double)
+CUT(f32, i32, float, int32_t, INT32_MIN, INT32_MAX, 0x1p31)
+CLAMP(f64, i32, double, int32_t, INT32_MIN, INT32_MAX)
 
 #define SET(FROM, from, TO, to) table->cast[TESS_##FROM][TESS_##TO] = cast_##from##_##to;
 

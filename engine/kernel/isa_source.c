@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sources that count: arange, linspace, eye. Every element is computed from its own index, in
-// float64 or in wrapping 64-bit integers, never from the element before it.
+// Sources that count: arange, linspace, eye. Every float is computed from its own index in float64,
+// so rounding errors do not accumulate. Integers are exact, and wrap around.
 
 #include "engine/kernel/isa.h"
 
@@ -58,10 +58,10 @@ real_of(uint64_t index)
                                 const struct tsi_source_params *params)                            \
     {                                                                                              \
         T *r = out;                                                                                \
-        const uint64_t start = (uint64_t)params->ia;                                               \
-        const uint64_t step = (uint64_t)params->ib;                                                \
-        for (int64_t t = 0; t < count; t++) {                                                      \
-            r[t] = (T)(start + (uint64_t)index_at(index, t) * step);                               \
+        const uint64_t step = (uint64_t)index.stride * (uint64_t)params->ib;                       \
+        U value = (U)((uint64_t)params->ia + (uint64_t)index.first * (uint64_t)params->ib);        \
+        for (int64_t t = 0; t < count; t++, value += (U)step) {                                    \
+            r[t] = (T)value;                                                                       \
         }                                                                                          \
     }
 
