@@ -55,12 +55,20 @@ find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates,
                      uint64_t bins)                                                                \
     {                                                                                              \
         type spare = 0;                                                                            \
-        for (int64_t i = 0; i < count; i++) {                                                      \
+        int64_t i = 0;                                                                             \
+        while (i + LINE_WORDS <= count) {                                                          \
             __builtin_prefetch((const char *)(labels + i) + AHEAD_BYTES);                          \
             __builtin_prefetch((const char *)(weights + i) + AHEAD_BYTES);                         \
+            _Pragma("GCC unroll 8") for (int k = 0; k < LINE_WORDS; k++, i++)                      \
+            {                                                                                      \
+                *(labels[i] < bins ? sums + labels[i] : &spare) += (weight);                       \
+            }                                                                                      \
+        }                                                                                          \
+        for (; i < count; i++) {                                                                   \
             *(labels[i] < bins ? sums + labels[i] : &spare) += (weight);                           \
         }                                                                                          \
     }
+#define LINE_WORDS 8
 #define AHEAD_BYTES 2048
 ADD_TILE(add_ones, uint64_t, 1)
 ADD_TILE(add_integers, uint64_t, weights[i])
