@@ -120,7 +120,7 @@ def test_histograms_of_points():
     same(da.histogram(x, 5, (0, x.max()))[0], np.histogram(data, 5, (0, data.max()))[0])
 
 
-@pytest.mark.parametrize("bins", [1, 9, 600_000])
+@pytest.mark.parametrize("bins", [1, 9, 600_000, 2_200_000])
 def test_bincount(bins):
     data = np.random.default_rng(6).integers(0, bins, 2000)
     x = da.from_array(data, 90)
@@ -128,6 +128,18 @@ def test_bincount(bins):
     same(da.bincount(x, x), np.bincount(data, data))
     same(da.bincount(x, length=1), np.bincount(data)[:1])
     same(da.bincount(x[:0]), np.bincount(data[:0]))
+
+
+@pytest.mark.parametrize("bins", [(30, 20), (1500, 1400)])
+@pytest.mark.parametrize("chunks", [70, 2900])
+def test_histograms_with_more_bins_than_a_chunk_has_elements(bins, chunks):
+    data = np.random.default_rng(7).integers(-50, 1100, (3, 3000)) / 1024
+    x, y, weights = (da.from_array(row, chunks) for row in data)
+    limits = [(0, 1), (0, 1)]
+    for mine, theirs in ((None, None), (weights, data[2])):
+        counts = da.histogram2d(x, y, bins, limits, weights=mine)[0].compute()
+        wanted = np.histogram2d(*data[:2], bins, limits, weights=theirs)[0]
+        np.testing.assert_array_equal(counts, wanted)
 
 
 def of_group(line, places, func):

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A histogram is a group-by whose labels are the bins of the elements, counted in C order.
-// If the bins are few, each task instead counts its elements in one pass (tally_kernel.c), and the
-// counts of the tasks are summed.
+// Unless the bins are very many, each task instead counts its elements in one pass
+// (tally_kernel.c), and the counts of the tasks are summed.
 
 #include <inttypes.h>
 
@@ -11,7 +11,10 @@
 #include "engine/ops/builder.h"
 #include "engine/ops/sort/search_kernel.h"
 
-// Elements that a task must have for each bin, unless it has all elements.
+// The most bins that one task counts, and the most weights that it adds in sequence.
+#define ONE_PASS_MAX (1 << 21)
+
+// Elements for each bin in the tasks into which a large chunk is split.
 #define ELEMENTS_A_BIN 4
 
 // Points, and the edges of each of their `count` coordinates. Without edges, there is one
@@ -93,7 +96,16 @@ suits_one_pass(const struct space *space, tess_array *weights, int64_t bins)
     return bins > 0 && tsi_node_count(x) > 0 && x->grid.ndim > 0 &&
            2 * space->count < TESS_INPUTS_MAX &&
            (space->edges != NULL || tsi_dtype_kind(tsi_dtype_part(x->dtype)) != TSI_KIND_FLOAT) &&
-           bins <= tsi_chunking_elements(x, 0, 1) / ELEMENTS_A_BIN;
+           bins <= ONE_PASS_MAX;
+}
+
+// Each task clears and returns all bins, so it should have an element for each bin.
+static int64_t
+choose_task_elements(const tess_array *x, int64_t bins)
+{
+    const int64_t wanted = tsi_number_smaller(ELEMENTS_A_BIN * bins, ONE_PASS_MAX);
+    const int64_t unsplit = tsi_number_smaller(tsi_grid_chunk_elements_max(&x->grid), wanted);
+    return tsi_number_larger(tsi_chunking_elements(x, 0, 1), tsi_number_larger(unsplit, bins));
 }
 
 static tess_array *
@@ -103,7 +115,7 @@ count_in_one_pass(const struct space *space, tess_array *weights, int64_t bins)
     struct tsi_grid grid = first->grid;
     // Chunks that are large enough stay as they are. With weights they are cut, since a long chain
     // of additions would lose accuracy.
-    const int64_t elements = tsi_chunking_elements(first, 0, 1);
+    const int64_t elements = choose_task_elements(first, bins);
     if (weights != NULL || tsi_grid_chunk_elements_max(&grid) < elements ||
         tsi_grid_chunk_count(&grid) < TSI_STEP_FANIN) {
         tsi_chunking_fit(&grid, UINT32_MAX, elements);
