@@ -61,7 +61,11 @@ is_low(struct tsi_builder *builder, const struct tsi_grid *grid, int64_t k)
 {
     const int64_t low = -grid->axis[grid->ndim - 2].size;
     const int64_t high = grid->axis[grid->ndim - 1].size;
-    const struct tess_array draft = {.dtype = TESS_I64,
+    // No distance exceeds the sum of both sizes, and narrow integers are compared faster.
+    const tess_dtype dtype = high <= INT16_MAX + low   ? TESS_I16
+                             : high <= INT32_MAX + low ? TESS_I32
+                                                       : TESS_I64;
+    const struct tess_array draft = {.dtype = dtype,
                                      .grid = *grid,
                                      .source = {.source = TSI_SOURCE_ARANGE,
                                                 .params = {.ib = 1},
