@@ -88,3 +88,37 @@ def test_arange_takes_stop_by_name():
     for options in ({}, {"start": 1, "stop": 4}):
         with pytest.raises(TypeError, match="arange: pass stop"):
             da.arange(**options)
+
+
+@pytest.mark.parametrize(
+    ("bounds", "dtype"),
+    [
+        ((2**64 - 3, 2**64), "u8"),
+        ((2**64 - 3, 2**64), "f8"),
+        ((0, 2**64, 2**64 // 10), "u8"),
+        ((2 - 2**63, -1 - 2**63, -1), "i8"),
+        ((2**64 - 1, 0, 1 - 2**64), "u8"),
+        ((-5, 7, 2**70), "i1"),
+        ((2**70, 0), "i4"),
+        ((0, 2**80, 2**77), "f4"),
+    ],
+)
+def test_arange_with_arguments_beyond_64_bits(bounds, dtype):
+    got = da.arange(*bounds, dtype=dtype, chunks=2).compute()
+    np.testing.assert_array_equal(got, np.array(range(*bounds), dtype), strict=True)
+
+
+@pytest.mark.parametrize("bounds", [(2**64 - 1, 2**64 + 1), (0, 2**70)])
+def test_arange_refuses_values_and_lengths_beyond_64_bits(bounds):
+    with pytest.raises(OverflowError, match=r"arange: .* does not fit"):
+        da.arange(*bounds, dtype="u8")
+
+
+@pytest.mark.parametrize("size", [2**15 - 4, 2**15 - 1, 2**31 - 4, 2**31 - 1])
+def test_corners_of_large_triangles(size):
+    for k in (-2 * size, 2 - size, 0, 1, 2 * size):
+        x = da.tri(size, 3, k=k, dtype=bool, chunks=size // 3)
+        for row in (0, size - 3):
+            got = x[row : row + 3].compute()
+            wanted = np.arange(3) - np.arange(row, row + 3)[:, None] <= k
+            np.testing.assert_array_equal(got, wanted)

@@ -58,6 +58,20 @@ def _range_of_times(start: Any, stop: Any, step: Any, chunks: Chunks, dtype: Any
     return encoded(arange(*counts, chunks=chunks, dtype="int64"), unit)
 
 
+def _range_beyond_64_bits(
+    start: int, step: int, count: int, chunks: Chunks, dtype: np.dtype[Any]
+) -> Array:
+    """Return a range whose bounds or step the engine's integers cannot represent."""
+    index = arange(count, chunks=chunks, dtype="u8")
+    if dtype.kind not in "iu":
+        return (index * float(step) + float(start)).astype(dtype)
+    # As in NumPy, the first two values must fit, and later ones wrap around.
+    for value in (start, start + step)[:count]:
+        if not np.iinfo(dtype).min <= value <= np.iinfo(dtype).max:
+            raise OverflowError(f"arange: {value} does not fit {dtype}")
+    return (index * np.uint64(step % 2**64) + np.uint64(start % 2**64)).astype(dtype)
+
+
 def arange(
     start: Any = None,
     /,
@@ -114,6 +128,8 @@ def arange(
         count = 0
     elif whole:
         count = max(0, -((int(first) - int(last)) // int(step)))
+        if count < 2**63 and not all(-(2**63) <= int(n) < 2**64 for n in (first, last, step)):
+            return _range_beyond_64_bits(int(first), int(step), count, chunks, kind)
     else:
         count = max(0, math.ceil((last - first) / step))
         if count != max(0, math.ceil((float(last) - float(first)) / step)):  # ends beyond 2**53
