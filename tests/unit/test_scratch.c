@@ -9,18 +9,17 @@
 #include <unistd.h>
 
 #include "engine/exec/scratch.h"
-#include "engine/kernel/isa_math.h"
 
 Test(scratch, the_pages_that_kernels_prefetch_are_resident)
 {
-    enum { REGISTERS = 20, BYTES = 16000 };
+    enum { REGISTERS = 20, BYTES = 16000, AHEAD_BYTES = 16384 };
     const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
     struct tsi_scratch scratch;
     tsi_scratch_open(&scratch);
     for (int i = 0; i < REGISTERS; i++) {
         unsigned char *const memory = tsi_scratch_take(&scratch, BYTES);
         cr_assert(memory != NULL);
-        const unsigned char *const end = memory + BYTES + TSI_MATH_AHEAD * sizeof(double);
+        const unsigned char *const end = memory + BYTES + AHEAD_BYTES;
         for (unsigned char *at = memory + page - (uintptr_t)memory % page; at < end; at += page) {
             unsigned char state = 0;
             cr_assert(mincore(at, 1, &state) == 0 && (state & 1) != 0);
