@@ -11,6 +11,9 @@
 
 #include "engine/base/file_state.h"
 
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "engine/base/checksum.h"
@@ -62,8 +65,35 @@ tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now
            ((changed & CONTENT_BITS) == 0 && (changed & STATUS_BITS) != 0);
 }
 
-bool
-tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now)
+// Whether `path` or a directory above it may have been renamed since `since_ns`. That moves its
+// time of change but not that of writing, and it writes to the directory above. The files inside
+// keep their times.
+static bool
+was_moved(const char *path, int64_t since_ns)
 {
-    return tsi_file_state_is_same(then, now) || ns_of(now->st_ctim) < then->seen_ns;
+    char parent[PATH_MAX];
+    snprintf(parent, sizeof parent, "%s", path);
+    bool is_suspect = false;
+    for (char *slash = parent + strlen(parent); slash != NULL; slash = strrchr(parent, '/')) {
+        struct stat info;
+        *slash = '\0';
+        if (stat(parent[0] != '\0' ? parent : "/", &info) != 0) {
+            return true;
+        }
+        const int64_t changed_ns = ns_of(info.st_ctim);
+        if (is_suspect && ns_of(info.st_mtim) >= since_ns) {
+            return true;
+        }
+        is_suspect = changed_ns >= since_ns && changed_ns != ns_of(info.st_mtim);
+    }
+    return false;
+}
+
+bool
+tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now, const char *path)
+{
+    if (tsi_file_state_is_same(then, now)) {
+        return true;
+    }
+    return ns_of(now->st_ctim) < then->seen_ns && (path == NULL || !was_moved(path, then->seen_ns));
 }

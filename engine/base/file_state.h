@@ -24,7 +24,9 @@ struct tsi_file_state tsi_file_state_of(const struct stat *info);
 bool tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now);
 
 // The same where `then` comes from another host: that may have read a copy of its own, with another
-// inode and other times. It is taken for the same file unless it was changed since then.
-bool tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now);
+// inode and other times. It is taken for the same file unless it was changed since then, or a
+// directory on its `path` has been renamed into place. `path` may be NULL if that is checked apart.
+bool tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now,
+                            const char *path);
 
 #endif

@@ -332,9 +332,10 @@ add_file(struct tsi_files *files, const char *name, const struct tsi_npy_header 
 // Whether a file in the state `now` may be the one that the program was made of.
 static bool
 is_expected(const struct tsi_files *files, const struct tsi_file_state *then,
-            const struct stat *now)
+            const struct stat *now, const char *path)
 {
-    return files->are_own ? tsi_file_state_is_same(then, now) : tsi_file_state_is_copy(then, now);
+    return files->are_own ? tsi_file_state_is_same(then, now)
+                          : tsi_file_state_is_copy(then, now, path);
 }
 
 tess_status
@@ -348,7 +349,7 @@ tsi_files_acquire(struct tsi_files *files, const struct tsi_chunk_op *op,
     if (stat(name, &now) != 0) {
         return tsi_error_set(error, TESS_EIO, "cannot open %s: %s", name, strerror(errno));
     }
-    if (!is_expected(files, &op->file.state, &now)) {
+    if (!is_expected(files, &op->file.state, &now, name)) {
         return fail_changed(name, error);
     }
     (void)pthread_mutex_lock(&files->mutex);

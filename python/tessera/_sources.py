@@ -13,6 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera._captured import Captured
 from tessera._collections import Objects
+from tessera._locations import file_locations, identity, is_zarr_array, location_of
 from tessera._nested import leaves
 from tessera._recipe import Recipe
 from tessera._session import current
@@ -20,7 +21,7 @@ from tessera._session import current
 WRAPPERS_MAX = 16
 
 
-def _unwrapped(value: Any) -> Any:
+def unwrapped(value: Any) -> Any:
     """Return the array behind the lazy wrappers of xarray."""
     for _ in range(WRAPPERS_MAX):
         if not type(value).__module__.startswith("xarray."):
@@ -32,46 +33,18 @@ def _unwrapped(value: Any) -> Any:
     return value
 
 
-def store_location(store: Any, path: str = "") -> str:
-    """Return one spelling for `path` in a directory, at a URL, in a mapper or in a Zarr store."""
-    if isinstance(store, (str, os.PathLike)):
-        pass
-    elif hasattr(store, "fs"):
-        store = store.fs.unstrip_protocol(store.root if hasattr(store, "root") else store.path)
-    elif hasattr(store, "root"):
-        store = store.root
-    else:
-        return f"{store}/{path}".rstrip("/")
-    text = os.path.join(os.fspath(store).removeprefix("file://"), path.strip("/"))
-    return text.rstrip("/") if "://" in text else os.path.realpath(os.path.expanduser(text))
+def _member_name(value: Any) -> str | None:
+    """Return the name of a variable in its file, without its group, or None if it is not known."""
+    name = getattr(value, "variable_name", None) or getattr(value, "name", None)
+    return name.rpartition("/")[2] if isinstance(name, str) and not is_zarr_array(value) else None
 
 
-def zarr_location(value: Any) -> str | None:
-    """Return where an array of zarr-python is stored, or None for any other object."""
-    where = getattr(_unwrapped(value), "store_path", None)
-    return None if where is None else store_location(where.store, where.path)
-
-
-def _place(value: Any) -> tuple[str | None, Any]:
-    """Return the file or store that holds the elements of `value`, and their name in it."""
-    library = type(value).__module__.partition(".")[0]
-    if (location := zarr_location(value)) is not None:
-        return location, None
-    if library == "tessera" and (source := getattr(value, "source", value)) is not value:
-        return _place(source)
-    if library == "tessera" and (path := getattr(value, "path", None)):  # of a fallback reader
-        return os.path.realpath(path), id(value)
-    if library == "h5py" and hasattr(value, "file"):
-        return os.path.realpath(value.file.filename), hash(value.id)
-    if library == "netCDF4" and hasattr(value, "group"):
-        return os.path.realpath(value.group().filepath()), value.name
-    if path := getattr(getattr(value, "datastore", None), "_filename", None):  # of xarray
-        return os.path.realpath(path), value.variable_name
-    base = value
-    while isinstance(base, np.ndarray) and not isinstance(base, np.memmap):
-        base = base.base
-    is_mapped = isinstance(base, np.memmap) and base.filename is not None
-    return (os.path.realpath(base.filename), None) if is_mapped else (None, id(value))
+def _may_be_same_member(one: Any, other: Any) -> bool:
+    """Whether two objects that read the same file may have elements in common."""
+    if type(one).__module__.startswith("h5py.") and type(other) is type(one):
+        return bool(one.id == other.id)
+    names = _member_name(one), _member_name(other)
+    return None in names or names[0] == names[1]
 
 
 class Sources:
@@ -92,16 +65,28 @@ class Sources:
         """The array-like objects that Python tasks read."""
         found = (x for one in self._lenders for x in getattr(one, "objects", [one]))
         captured = (one.original for one in leaves(list(self._recipe.calls), Captured))
-        return [_unwrapped(x) for x in (*found, *captured) if hasattr(x, "shape")]
+        return [unwrapped(x) for x in (*found, *captured) if hasattr(x, "shape")]
 
     @functools.cached_property
-    def _places(self) -> set[tuple[str | None, Any]]:
-        return set(map(_place, self.objects))
+    def _located(self) -> list[tuple[str, Any]]:
+        distinct = {id(x): x for x in self.objects}.values()
+        return [(location, x) for x in distinct for location in file_locations(x)]
 
     @functools.cached_property
-    def paths(self) -> set[str]:
+    def _readers(self) -> dict[object, list[Any]]:
+        found: dict[object, list[Any]] = {}
+        for location, x in self._located:
+            found.setdefault(identity(location), []).append(x)
+        return found
+
+    @property
+    def locations(self) -> list[str]:
         """The files and stores that are read through objects of other libraries."""
-        return {path for path, _ in self._places if path is not None}
+        return [location for location, _ in self._located]
+
+    def has_reader_of(self, location: Any) -> bool:
+        """Whether an object of another library reads the file or the Zarr array at `location`."""
+        return identity(location_of(location)) in self._readers
 
     def without(self, x: Any) -> Sources:
         """Return the sources of all arrays but the handle `x`."""
@@ -113,8 +98,7 @@ class Sources:
 
     def include_path(self, location: Any) -> bool:
         """Whether the file or the Zarr array at `location` is known to be read."""
-        path = os.fsdecode(location)
-        return self.opened(path) or not self.paths.isdisjoint((path, os.path.realpath(path)))
+        return self.opened(location) or self.has_reader_of(location)
 
     def may_include_path(self, location: Any) -> bool:
         """The same, but a function without input arrays may read anything."""
@@ -123,10 +107,13 @@ class Sources:
 
     def include(self, target: Any) -> bool:
         """Whether elements of an object that takes assignments are read."""
-        target = _unwrapped(target)
-        path, name = _place(target)
-        if (path, name) in self._places or (path is not None and self.opened(path)):
+        target = unwrapped(target)
+        if any(x is target for x in self.objects):
             return True
+        for location in file_locations(target):
+            readers = self._readers.get(identity(location), ())
+            if self.opened(location) or any(_may_be_same_member(x, target) for x in readers):
+                return True
         memory = (x for x in self.objects if isinstance(x, np.ndarray))
         return isinstance(target, np.ndarray) and any(
             np.may_share_memory(x, target) for x in memory

@@ -7,74 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/base/map.h"
-#include "engine/graph/walk.h"
+#include "engine/ops/io/source.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/zarr/storing.h"
-
-// Whether `node` is a file or a call that names `path`, followed by the character `next`.
-static bool
-names(const tess_array *node, const char *path, char next)
-{
-    char text[TSI_PATH_MAX + 1];
-    const size_t count = (size_t)snprintf(text, sizeof text, "%s%c", path, next);
-    if (node->kind == TSI_NODE_FILE) {
-        return strncmp(node->file.path, text, count) == 0;
-    }
-    return node->kind == TSI_NODE_CALL &&
-           memmem(node->call.words, node->call.word_count * sizeof(int64_t), text, count) != NULL;
-}
-
-// Whether `x` is made of what is at `path`, even by way of a persisted array, whose chunks may be
-// made again. When memory is out it is taken to.
-static bool
-reads_from(const tess_array *x, const char *path)
-{
-    struct tsi_map seen = {0};
-    TSI_VEC(const tess_array *) stack = {0};
-    bool reads = !tsi_vec_push(&stack, x);
-    while (!reads && stack.count > 0) {
-        const tess_array *node = tsi_vec_pop(&stack);
-        reads = names(node, path, '\0');
-        for (int i = 0; i < node->operand_count && !reads; i++) {
-            const uint64_t key = (uintptr_t)node->operand[i];
-            reads = tsi_map_get(&seen, key) == NULL &&
-                    !(tsi_map_put(&seen, key, 0) && tsi_vec_push(&stack, node->operand[i]));
-        }
-    }
-    tsi_map_fini(&seen);
-    tsi_vec_fini(&stack);
-    return reads;
-}
-
-struct search {
-    char path[TSI_PATH_MAX];
-    bool is_found;
-};
-
-static void
-look_for_path(void *context, const tess_array *node)
-{
-    struct search *search = context;
-    const bool may_read = node->kind == TSI_NODE_FILE || node->kind == TSI_NODE_CALL;
-    if (may_read && (names(node, search->path, '\0') || names(node, search->path, '/'))) {
-        search->is_found = true;
-    }
-}
-
-bool
-tess_store_is_source(tess_array *const *arrays, int count, const char *location)
-{
-    struct tsi_location found;
-    struct search search = {.is_found = false};
-    bool is_valid = arrays != NULL &&
-                    tsi_dataset_locate(&found, search.path, location, &(tess_server_options){0},
-                                       NULL, NULL, NULL) == TESS_OK;
-    for (int i = 0; i < count && is_valid; i++) {
-        is_valid = tess_array_status(arrays[i]) == TESS_OK;
-    }
-    return is_valid && (!tsi_walk_nodes(arrays, count, look_for_path, &search) || search.is_found);
-}
 
 // Names a temporary array inside of the one that is written into.
 static tess_status
@@ -99,7 +34,7 @@ make_independent(tess_array *x, tess_storing *storing, const tess_store_options 
     const struct tsi_layout *layout = &storing->entry->layout;
     const bool is_harmless = storing->mode <= TESS_STORE_REPLACE ||
                              (storing->mode == TESS_STORE_APPEND && !layout->is_sharded);
-    if (is_harmless || !reads_from(x, layout->location.path)) {
+    if (is_harmless || !tsi_source_feeds(layout->location.path, x)) {
         return x;
     }
     char copy[TSI_PATH_MAX];

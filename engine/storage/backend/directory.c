@@ -120,7 +120,7 @@ is_unchanged(const struct tsi_objects *objects, const char *key)
     const struct tsi_file_state *state = &objects->location->state;
     struct stat info;
     return state->mark == 0 || (fstatat(objects->root.descriptor, key, &info, 0) == 0 &&
-                                tsi_file_state_is_copy(state, &info));
+                                tsi_file_state_is_copy(state, &info, NULL));
 }
 
 static tess_status

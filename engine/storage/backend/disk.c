@@ -139,7 +139,7 @@ tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *st
         return tsi_npy_file_failed(error, "read", file->name);
     }
     const struct stat identity = S_ISDIR(now.st_mode) ? identity_of(file) : now;
-    if (now.st_nlink > 0 && tsi_file_state_is_copy(state, &identity)) {
+    if (now.st_nlink > 0 && tsi_file_state_is_copy(state, &identity, file->name)) {
         return TESS_OK;
     }
     return tsi_error_set(error, TESS_EFORMAT, "%s has changed since it was opened", file->name);

@@ -18,7 +18,7 @@ from tessera._captured import Captured
 from tessera._collections import Masked, Objects, lazy_variables
 from tessera._delayed import Delayed
 from tessera._patches import Function, with_module, wraps
-from tessera._xarray_guard import check_target
+from tessera._xarray_guard import check_target, check_targets, note_manager
 
 WRITERS = "xarray.backends." + ("writers" if find_spec("xarray.backends.writers") else "api")
 
@@ -249,14 +249,21 @@ def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     return usual(*args, **keywords)
 
 
+@wraps("xarray.backends:CachingFileManager.__init__")
+def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) -> None:
+    """xarray does not remember which file it opened, only the path."""
+    usual(manager, *args, **keywords)
+    note_manager(manager, is_copy=keywords.get("manager_id") is not None)
+
+
 @wraps("xarray:save_mfdataset", everywhere=True)
 def _save_files(usual: Function, /, *args: Any, **keywords: Any) -> Any:
-    """`compute=False` needs Dask."""
+    """One dataset may be saved over the source of another, and `compute=False` needs Dask."""
     given = dict(inspect.signature(usual).bind(*args, **keywords).arguments)
-    if given.get("compute", True) or module_available("dask"):
-        return usual(*args, **keywords)
     datasets, paths, groups = given.pop("datasets"), given.pop("paths"), given.pop("groups", None)
-    if not any(map(lazy_variables, datasets)):
+    check_targets(datasets, paths, given.get("mode", "w"))
+    is_deferred = not given.get("compute", True) and not module_available("dask")
+    if not is_deferred or not any(map(lazy_variables, datasets)):
         return usual(*args, **keywords)
     options = given.pop("kwargs", {}) | given
     files = list(zip(datasets, paths, groups or [None] * len(datasets), strict=True))

@@ -20,10 +20,11 @@ from tessera._captured import Captured
 from tessera._collections import ARRAYS, Masked, Objects
 from tessera._delayed import Delayed, delayed, has_retries
 from tessera._keywords import warn, warn_unknown
+from tessera._locations import is_zarr_array
 from tessera._modules import offered
 from tessera._recipe import Recipe
 from tessera._scheduling import OPTIONS
-from tessera._sources import Sources, zarr_location
+from tessera._sources import Sources, unwrapped
 from tessera._tokens import with_name
 from tessera._values import Promise
 from tessera._writes import Write, deferred
@@ -72,6 +73,7 @@ class _Destination:
             raise ValueError("store: the target is read-only")
         self.parts, self.target, self.lock = _parts(source, target), target, lock
         self.x, self.has_own_lock = self.parts[0], is_given
+        self.is_zarr = is_zarr_array(unwrapped(target))
         self.region = Region(region, self.x.shape, target)
         self.spans = [list(pairwise([0, *accumulate(sizes)])) for sizes in self.x.chunks]
         self.turn: Any = _partial_chunks if self._splits_chunks() else contextlib.nullcontext()
@@ -79,7 +81,7 @@ class _Destination:
 
     def _splits_chunks(self) -> bool:
         """Whether a chunk covers only a part of a chunk or shard of a Zarr target."""
-        if zarr_location(self.target) is None or not hasattr(self.target, "chunks"):
+        if not self.is_zarr or not hasattr(self.target, "chunks"):
             return False
         units = getattr(self.target, "shards", None) or self.target.chunks
         for axis, (unit, size) in enumerate(zip(units, self.target.shape, strict=True)):
@@ -128,7 +130,7 @@ class _Destination:
     def _begin_natively(self) -> tuple[Any, Any] | None:
         """Whole chunks of Zarr need no lock, but one that the caller gave is still held."""
         spans = self.region.spans.values()
-        if zarr_location(self.target) is None or self.turn is _partial_chunks or self.has_own_lock:
+        if not self.is_zarr or self.turn is _partial_chunks or self.has_own_lock:
             return None
         if len(self.target.shape) != self.x.ndim or any(step != 1 for _, step in spans):
             return None

@@ -92,7 +92,7 @@ class ZarrWrite(Write):
         if not is_in_place or not read.include_path(self.place):
             return False
         # The library itself handles an array that it reads from the one that it writes.
-        return self.place in read.paths or read.without(self.x).include_path(self.place)
+        return read.has_reader_of(self.place) or read.without(self.x).include_path(self.place)
 
     def begin_staged(self, persisted: Sequence[Any]) -> None:
         self._run.staged = persisted[0]  # commit() writes it

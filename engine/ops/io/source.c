@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A call that reads a store has the paths among the texts of its recipe. They are free of symbolic
+// links, but a hard link or a bind mount still gives a file a second name. So paths that differ are
+// also compared by device and inode.
+
+#include "engine/ops/io/source.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "engine/base/map.h"
+#include "engine/base/vec.h"
+#include "engine/graph/call_words.h"
+#include "engine/graph/walk.h"
+#include "engine/storage/dataset.h"
+
+struct search {
+    const char *path;
+    struct stat info; // all zero if the path is a URL, or does not exist
+    bool is_found;
+};
+
+static struct search
+search_for(const char *path)
+{
+    struct search search = {.path = path};
+    if (path[0] != '/' || stat(path, &search.info) != 0) {
+        search.info = (struct stat){0};
+    }
+    return search;
+}
+
+static bool
+has_inode(const struct search *search, const char *path)
+{
+    struct stat info;
+    return stat(path, &info) == 0 && info.st_dev == search->info.st_dev &&
+           info.st_ino == search->info.st_ino;
+}
+
+// Whether the absolute `path` is another name of the file, or lies in the directory.
+static bool
+is_alias(const struct search *search, const char *path)
+{
+    if (S_ISREG(search->info.st_mode)) {
+        // Most files are told apart by their last names, which saves a system call for each.
+        const bool is_namesake = strcmp(strrchr(path, '/'), strrchr(search->path, '/')) == 0;
+        return (is_namesake || search->info.st_nlink > 1) && has_inode(search, path);
+    }
+    char parent[TSI_PATH_MAX];
+    snprintf(parent, sizeof parent, "%s", path);
+    while (S_ISDIR(search->info.st_mode) && parent[0] != '\0') {
+        if (has_inode(search, parent)) {
+            return true;
+        }
+        *strrchr(parent, '/') = '\0';
+    }
+    return false;
+}
+
+static bool
+is_within(const struct search *search, const char *path)
+{
+    const size_t length = strlen(search->path);
+    if (strncmp(path, search->path, length) == 0 && (path[length] == '\0' || path[length] == '/')) {
+        return true;
+    }
+    return path[0] == '/' && is_alias(search, path);
+}
+
+static bool
+is_read_by(const struct search *search, const tess_array *node)
+{
+    if (node->kind != TSI_NODE_CALL) {
+        return node->kind == TSI_NODE_FILE && is_within(search, node->file.path);
+    }
+    struct tsi_call_words words;
+    tsi_call_words_take(node, &words);
+    const char *text = words.call.arguments.bytes;
+    size_t left = words.call.arguments.byte_count;
+    for (size_t length = 0; left > 0 && (length = strnlen(text, left)) < left; left -= length + 1) {
+        if (length < TSI_PATH_MAX && is_within(search, text)) {
+            return true;
+        }
+        text += length + 1;
+    }
+    return false;
+}
+
+bool
+tsi_source_feeds(const char *path, const tess_array *x)
+{
+    const struct search search = search_for(path);
+    struct tsi_map seen = {0};
+    TSI_VEC(const tess_array *) stack = {0};
+    bool reads = !tsi_vec_push(&stack, x);
+    while (!reads && stack.count > 0) {
+        const tess_array *node = tsi_vec_pop(&stack);
+        reads = is_read_by(&search, node);
+        for (int i = 0; i < node->operand_count && !reads; i++) {
+            const uint64_t key = (uintptr_t)node->operand[i];
+            reads = tsi_map_get(&seen, key) == NULL &&
+                    !(tsi_map_put(&seen, key, 0) && tsi_vec_push(&stack, node->operand[i]));
+        }
+    }
+    tsi_map_fini(&seen);
+    tsi_vec_fini(&stack);
+    return reads;
+}
+
+static void
+look_at(void *context, const tess_array *node)
+{
+    struct search *search = context;
+    search->is_found = search->is_found || is_read_by(search, node);
+}
+
+bool
+tess_store_is_source(tess_array *const *arrays, int count, const char *location)
+{
+    struct tsi_location found;
+    char path[TSI_PATH_MAX];
+    bool is_valid =
+        arrays != NULL && tsi_dataset_locate(&found, path, location, &(tess_server_options){0},
+                                             NULL, NULL, NULL) == TESS_OK;
+    for (int i = 0; i < count && is_valid; i++) {
+        is_valid = tess_array_status(arrays[i]) == TESS_OK;
+    }
+    if (!is_valid) {
+        return false;
+    }
+    struct search search = search_for(path);
+    return !tsi_walk_nodes(arrays, count, look_at, &search) || search.is_found;
+}
