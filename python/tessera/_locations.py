@@ -141,7 +141,9 @@ def store_locations(store: Any, path: str = "", depth: int = 0) -> list[str]:
         is_named = isinstance(field, str) and name in FILE_FIELDS
         if isinstance(field, os.PathLike) or (not inner and field and (is_named or is_absolute)):
             found.append(_joined(location_of(field), path))
-    return found or [_joined(one, path) for one in _files_behind(store) or [f"object://{id(store)}"]]
+    return found or [
+        _joined(one, path) for one in _files_behind(store) or [f"object://{id(store)}"]
+    ]
 
 
 def is_zarr_array(value: Any) -> bool:

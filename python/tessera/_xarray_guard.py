@@ -100,7 +100,9 @@ def check_target(name: str, arguments: dict[str, Any]) -> None:
     is_tree, name = name.startswith("_datatree_"), name.removeprefix("_datatree_")
     mode = arguments.get("mode")
     if name == "to_zarr":
-        stores = [x for x in (arguments.get("store"), arguments.get("chunk_store")) if x is not None]
+        stores = [
+            x for x in (arguments.get("store"), arguments.get("chunk_store")) if x is not None
+        ]
         group = arguments.get("group") or ""
         targets = [x for one in stores for x in store_locations(one, group)] if mode == "w" else []
     else:
@@ -110,7 +112,9 @@ def check_target(name: str, arguments: dict[str, Any]) -> None:
 
 def check_targets(datasets: Any, paths: Any, mode: str) -> None:
     """Raise if `save_mfdataset` would empty a file that any of the datasets reads."""
-    if isinstance(datasets, Collection) and isinstance(paths, Collection):  # xarray refuses anything else
+    if isinstance(datasets, Collection) and isinstance(
+        paths, Collection
+    ):  # xarray refuses anything else
         targets = [location for path in paths for location in file_locations(path)]
         known = [one for one in datasets if hasattr(one, "variables")]
         _check("save_mfdataset", known, targets, mode != "a")

@@ -79,7 +79,7 @@ def _is_encoded_alike(array: Any, entry: Entry) -> bool:
     then, now = ([repr(attrs.get(name)) for name in CODING] for attrs in (array.attrs, entry.attrs))
     if entry.refusal or entry.time_type or array.dtype.kind not in "biufc":
         return then == now
-    layouts = [(x.dtype.newbyteorder("="), tuple(x.chunks or ())) for x in (array, entry)]
+    layouts = [(np.dtype(x.dtype).newbyteorder("="), tuple(x.chunks or ())) for x in (array, entry)]
     first, second = (x.fill_value or 0 for x in (array, entry))
     return then == now and layouts[0] == layouts[1] and np.array_equal(first, second, True)
 
@@ -102,7 +102,9 @@ def stored_array(data: Any, chunks: Any) -> Any:
         return None
     if type(data).__name__ == "ZarrArrayWrapper":
         return _of_zarr(data, chunks)
-    return _of_netcdf(data, chunks) if hasattr(getattr(data, "datastore", None), "_manager") else None
+    return (
+        _of_netcdf(data, chunks) if hasattr(getattr(data, "datastore", None), "_manager") else None
+    )
 
 
 def _masked(x: Any, encoded_fill_values: Any, decoded_fill_value: Any, dtype: Any) -> Any:

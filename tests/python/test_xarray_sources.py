@@ -228,9 +228,11 @@ def test_no_dataset_is_saved_over_the_source_of_another(tmp_path):
     paths = [tmp_path / "a.nc", tmp_path / "b.nc"]
     for path in paths:
         xr.Dataset({"v": ("x", VALUES)}).to_netcdf(path, engine="scipy")
-    with xr.open_dataset(paths[1], engine="scipy", chunks=4, **OURS) as ds:
-        with pytest.raises(PermissionError, match=r"save_mfdataset: .* from .*b\.nc"):
-            xr.save_mfdataset([ds, xr.Dataset()], paths)
+    with (
+        xr.open_dataset(paths[1], engine="scipy", chunks=4, **OURS) as ds,
+        pytest.raises(PermissionError, match=r"save_mfdataset: .* from .*b\.nc"),
+    ):
+        xr.save_mfdataset([ds, xr.Dataset()], paths)
     for path in paths:
         np.testing.assert_array_equal(xr.load_dataset(path).v, VALUES)
 
