@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 
 import tessera.array as da
+from tessera.array import _time_statistics as statistics
 from tessera.array._call import make
 from tessera.array._reduce import STATISTICS
 
@@ -50,30 +51,74 @@ def _members(codes: Any, size: int, is_exact: bool) -> Iterator[tuple[Any, Any]]
 
 def _quantile_of_runs(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:
     """Each group is a short run, so it is brought together without the rest of the axis."""
-    empty = da.full((len(q), *x.shape[:-1], 1), np.nan, np.result_type(x.dtype, 1.0))
-    parts, places = [empty], np.zeros(size, np.int64)
+    is_time = x.dtype.kind in "mM"
+    missing = (
+        np.array("NaT", x.dtype) if is_time else np.array(np.nan, np.result_type(x.dtype, 1.0))
+    )
+    parts = [da.full((1 if q is None else len(q), *x.shape[:-1], 1), missing)]
+    places = np.zeros(size, np.int64)
     for groups, table in _members(codes, size, is_exact=True):
         places[groups] = sum(part.shape[-1] for part in parts) + np.arange(len(groups))
-        parts.append((da.nanquantile if skips else da.quantile)(x[..., table], q, axis=-1))
+        if q is None:
+            parts.append((da.nanmedian if skips else da.median)(x[..., table], -1)[None])
+        else:
+            parts.append((da.nanquantile if skips else da.quantile)(x[..., table], q, axis=-1))
     return da.concatenate(parts, -1)[..., places]
 
 
-def _quantile(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:
-    if isinstance(codes, np.ndarray) and codes.ndim == 1:
-        kept = codes[codes >= 0]
-        if np.all(np.diff(kept) >= 0) and len(np.unique(np.bincount(kept))) <= LENGTHS_MAX:
-            made = _quantile_of_runs(x, codes, size, np.ravel(q), skips)
-            return made if np.ndim(q) else made[0]
-    by, axis = da.asarray(codes), x.ndim - codes.ndim
-    parts = [make.groupby_quantile(x, by, axis, size, float(one), skips) for one in np.ravel(q)]
-    return da.stack(parts) if np.ndim(q) else parts[0]
+def _quantile_of_times(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:
+    """Sort by group and time, and pick the neighbours of each quantile. A `q` of None is the median."""
+    line, codes = x.reshape(*x.shape[: x.ndim - codes.ndim], codes.size), codes.ravel()
+    if codes.size == 0:
+        return da.full(
+            (1 if q is None else len(q), *line.shape[:-1], size), np.array("NaT", x.dtype)
+        )
+    by = da.asarray(codes)
+    by = da.broadcast_to(da.where((by < 0) | (by >= size), size, by), line.shape, line.chunks)
+    ordered = da.take_along_axis(line.view(np.int64), da.lexsort([line, by]), -1)
+    lengths = _of_numbers(da.ones(codes.size, bool), codes, size, "sum", {})
+    count = _of_numbers(~is_missing(line), codes, size, "sum", {})
+    starts, parts = da.cumsum(lengths) - lengths, []
+    for share in [0.5] if q is None else q:
+        *ranks, between = statistics.ranks(count, lengths, float(share), skips)
+        places = (da.minimum(starts + rank, codes.size - 1) for rank in ranks)
+        low, high = (da.take_along_axis(ordered, place, -1) for place in places)
+        if q is None:
+            parts.append(statistics.midpoint(low, high, x.dtype))
+        else:
+            parts.append(statistics.interpolated(low, high, between))
+    return da.where(lengths > 0, da.stack(parts), NAT).view(x.dtype)
+
+
+def _has_runs(codes: Any) -> bool:
+    if not isinstance(codes, np.ndarray) or codes.ndim != 1:
+        return False
+    kept = codes[codes >= 0]
+    return bool(np.all(np.diff(kept) >= 0)) and len(np.unique(np.bincount(kept))) <= LENGTHS_MAX
+
+
+def _quantile(x: Any, codes: Any, size: int, name: str, q: Any, skips: bool) -> Any:
+    shares: Any = np.ravel(q).astype(float)
+    if not np.all((shares >= 0) & (shares <= 1)):
+        raise ValueError(f"groupby: q must be in the range [0, 1], not {q}")
+    if name == "median" and x.dtype.kind == "m":  # which NumPy rounds otherwise than a quantile
+        shares = None
+    if _has_runs(codes):
+        made = _quantile_of_runs(x, codes, size, shares, skips)
+    elif x.dtype.kind in "mM":
+        made = _quantile_of_times(x, codes, size, shares, skips)
+    else:
+        by, axis = da.asarray(codes), x.ndim - codes.ndim
+        parts = [make.groupby_quantile(x, by, axis, size, float(one), skips) for one in shares]
+        return da.stack(parts) if np.ndim(q) else parts[0]
+    return made if np.ndim(q) else made[0]
 
 
 def _of_numbers(x: Any, codes: Any, size: int, func: str, options: dict[str, Any]) -> Any:
     """`codes` has the shape of the last axes of `x`."""
     name, skips = func.removeprefix("nan"), func.startswith("nan")
     if name == "quantile" or (name == "median" and x.dtype.kind != "c"):
-        return _quantile(x, codes, size, options["q"] if name == "quantile" else 0.5, skips)
+        return _quantile(x, codes, size, name, options.get("q", 0.5), skips)
     rest = x.ndim - codes.ndim, size, STATISTICS.index(name), skips, options.get("ddof", 0)
     if isinstance(codes, np.ndarray) and codes.shape == x.shape[-1:] and codes.size <= LISTED_MAX:
         return make.groupby_list(x, codes.tolist(), *rest)
@@ -93,19 +138,29 @@ def _end(x: Any, codes: Any, size: int, func: str) -> Any:
 
 
 def _of_times(x: Any, codes: Any, size: int, func: str, options: dict[str, Any]) -> Any:
-    name, ticks = func.removeprefix("nan"), x.view(np.int64)
-    if name in ("min", "max"):
-        shift = int(func in ("nanmin", "max"))  # which makes NaT the largest integer
-        found = _of_numbers(ticks - shift, codes, size, name, {}) + shift
-        return found.view(x.dtype)
-    is_shifted = name in ("mean", "median", "quantile")
-    if not is_shifted and not name.startswith("arg") and (name, x.dtype.kind) != ("sum", "m"):
+    """Times are reduced as integers, because a float has fewer digits than they do."""
+    name, skips, ticks = func.removeprefix("nan"), func.startswith("nan"), x.view(np.int64)
+
+    def reduced(values: Any, how: str) -> Any:
+        return _of_numbers(values, codes, size, how, {})
+
+    if name in ("median", "quantile"):
+        return _of_numbers(x, codes, size, func, options)
+    if name.endswith(("min", "max")):
+        shift = int(name.endswith("min") == skips)  # which makes NaT the largest integer
+        found = reduced(ticks - shift, name)
+        if name in ("min", "max"):
+            return (found + shift).view(x.dtype)
+        return da.where(reduced(ticks != NAT, "any"), found, -1) if skips else found
+    if name != "mean" and (name, x.dtype.kind) != ("sum", "m"):
         raise TypeError(f"groupby: {func} is not defined for {x.dtype}")
-    origin = ticks.max() if name != "sum" and x.size else 0  # floats have fewer digits than ticks
-    found = _of_numbers(da.where(is_missing(x), np.nan, ticks - origin), codes, size, func, options)
-    if name.startswith("arg"):
-        return found
-    return da.where(da.isnan(found), NAT, found.astype(np.int64) + origin).view(x.dtype)
+    known = da.where(ticks == NAT, 0, ticks)
+    made = reduced(known, "sum")
+    if name == "mean":
+        count = reduced(ticks != NAT, "sum")
+        estimate = reduced(known.astype(float), "sum") / count
+        made = statistics.mean(made, estimate, count, x.dtype)
+    return (made if skips else da.where(reduced(ticks == NAT, "any"), NAT, made)).view(x.dtype)
 
 
 def _of_any_dtype(x: Any, codes: Any, size: int, func: str, options: dict[str, Any]) -> Any:

@@ -187,6 +187,9 @@ def _quantile(
     x, shares, method = asarray(a), _shares(name, q, whole), interpolation or method
     if method not in METHODS:
         raise ValueError(f"{name}: method must be one of {', '.join(METHODS)}, not {method!r}")
+    is_at_ends = whole == 1 and not isinstance(q, _core.Array) and np.asarray(q).dtype.kind in "iu"
+    if method == "linear" and is_at_ends and x.dtype.kind in "iu":  # NumPy returns elements then
+        method = "lower"
     axes = axes_of(axis, x.ndim, name)
     dtype = _dtype_by_shares(x, q) if METHODS.index(method) < METHODS.index("lower") else None
     made = routine(name)(asarray(x, dtype), shares, (axes, keepdims), METHODS.index(method))

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
@@ -75,6 +76,8 @@ def of_some(
         return of_some("sum", x.astype(bool), folded, where, initial)
     if name == "ptp":
         return _range_of_some(x, folded, where, initial)
+    if x.dtype.kind in "mM" and type(initial) is float and math.isinf(initial):
+        initial = np.array(np.iinfo(np.int64).max * (1 if initial > 0 else -1)).view(x.dtype)
     plain = name.removeprefix("nan")
     made = make.reduce_where(
         x, folded, STATISTICS.index(plain), mask_of(where), optional(initial), plain != name, ddof

@@ -17,12 +17,14 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera.array import _time_statistics as statistics
 from tessera.array._call import make, routine
 from tessera.array._convert import WEAK, asarray
 from tessera.array._create import arange
 from tessera.array._elementwise import FUNCTIONS, where
 from tessera.array._encoded import encoded, stored
 from tessera.array._reduce import FUNCTIONS_OF_TABLE as REDUCTIONS
+from tessera.array._reduce import STATISTICS
 from tessera.array._shape import moveaxis
 from tessera.array._time_units import NAT, counts_of_floats
 
@@ -96,10 +98,18 @@ def elementwise(name: str, *operands: Any) -> Any:
     return encoded(_scaled(name.removeprefix("floor_"), *pair), result)
 
 
-def _sum(x: Any, **axes: Any) -> Any:
+def _has_nat(counts: Any, **options: Any) -> Any:
+    return REDUCTIONS["any"](counts == NAT, **options)
+
+
+def _total(name: str, x: Any, **options: Any) -> Any:
+    """The sum or mean of durations. `options` are `axis`, `keepdims` and perhaps `where`."""
     counts = stored(x)
-    has_nat = REDUCTIONS["any"](counts == NAT, **axes)
-    return encoded(where(has_nat, NAT, REDUCTIONS["sum"](counts, **axes)), x.dtype)
+    made = REDUCTIONS["sum"](counts, **options)
+    if name == "mean":
+        count = REDUCTIONS["count_nonzero"](counts == counts, **options)
+        made = statistics.mean(made, REDUCTIONS["mean"](counts, **options), count, x.dtype)
+    return encoded(where(_has_nat(counts, **options), NAT, made), x.dtype)
 
 
 def reduction(name: str, x: Any, **axes: Any) -> Any:
@@ -115,9 +125,37 @@ def reduction(name: str, x: Any, **axes: Any) -> Any:
         return reduction("max", x, **axes) - reduction("min", x, **axes)
     if plain not in ("sum", "mean") or x.dtype.kind != "m":
         return NotImplemented
-    if plain == "sum":
-        return _sum(x, **axes)
-    return _sum(x, **axes) / REDUCTIONS["count_nonzero"](stored(x) == stored(x), **axes)
+    return _total(plain, x, **axes)
+
+
+def _reduce_where(
+    x: Any, folded: Any, statistic: int, chosen: Any, initial: Any, skips: bool, ddof: float
+) -> Any:
+    """Reduce the `chosen` times and `initial`, with NaT treated as `reduction` treats it."""
+    name, counts = STATISTICS[statistic], stored(x)
+    if x.dtype.kind not in "mM" or (initial is not None and initial.dtype.kind in "fc"):
+        return NotImplemented
+    first = None if initial is None else asarray(initial, x.dtype)
+    options = {
+        "axis": folded[0],
+        "keepdims": folded[1],
+        "where": True if chosen is None else chosen,
+    }
+    if name == "count":
+        return REDUCTIONS["count_nonzero"]((counts != NAT) | (not skips), **options)
+    if name in ("any", "all"):
+        return make.reduce_where(x.astype(bool), folded, statistic, chosen, initial, False, 0)
+    if name in ("min", "max", "argmin", "argmax"):
+        shift = int(name == "argmax" or (name, skips) in (("max", False), ("min", True)))
+        first = None if first is None else stored(first) - shift
+        made = make.reduce_where(counts - shift, folded, statistic, chosen, first, False, 0)
+        return made if name.startswith("arg") else encoded(made + shift, x.dtype)
+    if name not in ("sum", "mean", "median") or x.dtype.kind != "m":
+        return NotImplemented
+    if name != "median":
+        return _total(name, x, **options) if first is None else _total(name, x, **options) + first
+    made = stored(_median("nanmedian", encoded(where(chosen, counts, NAT), x.dtype), folded))
+    return encoded(made if skips else where(_has_nat(counts, **options), NAT, made), x.dtype)
 
 
 def _alike(*arrays: Any) -> list[Any]:
@@ -189,18 +227,15 @@ def _fill_forward(x: Any, axis: int) -> Any:
 
 
 def _around_shares(name: str, x: Any, shares: Any, folded: Any) -> tuple[Any, Any, Any]:
-    """Return the elements below and above each quantile, and how far it lies between them."""
+    """Return the counts below and above each quantile, and how far it lies between them."""
     axes = tuple(range(x.ndim)) if folded[0] is None else folded[0]
     kept = [size for axis, size in enumerate(x.shape) if axis not in axes]
     length = math.prod(x.shape[axis] for axis in axes)
     lines = moveaxis(x, axes, tuple(range(-len(axes), 0))).reshape((*kept, length))
     count = FUNCTIONS["isfinite"](lines).sum(-1, keepdims=True)
-    places = FUNCTIONS["maximum"](count - 1, 0) * make.ravel(shares)
-    if not name.startswith("nan"):  # NaT is sorted last
-        places = where(count < length, length - 1, places)
-    below, ordered = FUNCTIONS["floor"](places), make.sort(lines, -1, False)
-    ranks = below.astype("int64"), FUNCTIONS["ceil"](places).astype("int64")
-    found = *(make.take_along_axis(ordered, rank, -1) for rank in ranks), places - below
+    *ranks, between = statistics.ranks(count, length, make.ravel(shares), name.startswith("nan"))
+    ordered = stored(make.sort(lines, -1, False))
+    found = *(make.take_along_axis(ordered, rank, -1) for rank in ranks), between
     shape = (
         [1 if axis in axes else size for axis, size in enumerate(x.shape)] if folded[1] else kept
     )
@@ -212,14 +247,14 @@ def _median(name: str, x: Any, folded: Any) -> Any:
     if x.dtype.kind != "m":
         return NotImplemented
     low, high, _ = _around_shares(name, x, asarray(0.5), folded)
-    return where(low == high, low, (low + high) / 2)
+    return encoded(statistics.midpoint(low, high, x.dtype), x.dtype)
 
 
 def _quantile(name: str, x: Any, q: Any, folded: Any, method: int) -> Any:
     if method != 0:
         raise TypeError(f"{name}: only the method 'linear' is supported for {x.dtype}")
-    low, high, t = _around_shares(name, x, q / (100 if "percent" in name else 1), folded)
-    return where(t < 0.5, low + (high - low) * t, high - (high - low) * (1 - t))
+    around = _around_shares(name, x, q / (100 if "percent" in name else 1), folded)
+    return encoded(statistics.interpolated(*around), x.dtype)
 
 
 ROUTINES: dict[str, Rule] = {
@@ -234,6 +269,7 @@ ROUTINES: dict[str, Rule] = {
         name: partial(_quantile, name)
         for name in ("quantile", "nanquantile", "percentile", "nanpercentile")
     },
+    "reduce_where": _reduce_where,
     "isin": _isin,
     "union1d": lambda a, b: make.unique(make.concatenate([a.ravel(), b.ravel()], 0), True),
     "intersect1d": partial(_distinct_where, True),

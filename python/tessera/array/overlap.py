@@ -13,6 +13,8 @@ from functools import partial
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
+
 from tessera._modules import offered
 from tessera.array._adapt import has_mask
 from tessera.array._apply import Halo, Task, place_of
@@ -83,7 +85,7 @@ def _with_constant(halo: Halo, value: Any) -> Halo:
 
 
 def _widened_axis(x: Any, axis: int, halo: Halo) -> Any:
-    """Widen one axis of an encoded array, whose constant the engine cannot take as a float."""
+    """Widen one axis by a constant of any dtype. The engine takes only floats."""
 
     def widened(y: Any, value: float) -> Any:
         own = _with_constant(halo, value)
@@ -95,11 +97,17 @@ def _widened_axis(x: Any, axis: int, halo: Halo) -> Any:
     return where(is_outside, constant(time_scalar(halo[3]), x.dtype), widened(x, 0))
 
 
+def _is_float(value: Any) -> bool:
+    """Whether a float holds a boundary exactly."""
+    number = np.asarray(value).item()
+    return isinstance(number, float) or (isinstance(number, int) and abs(number) <= 2**53)
+
+
 def _widened(x: Any, halos: Sequence[Halo]) -> Any:
     if has_mask(x):
         mask = _widened(x.mask, [_with_constant(halo, 0) for halo in halos])
         return x.like(_widened(x.data, halos), mask)
-    if x._encoded is None:
+    if x._encoded is None and all(_is_float(halo[3]) for halo in halos):
         return _passed(x, [_with_constant(halo, float(halo[3])) for halo in halos])
     for axis, halo in enumerate(halos):
         x = _widened_axis(x, axis, halo)
