@@ -458,3 +458,28 @@ def test_a_numeric_fill_attribute_masks_in_xarray(tmp_path, version, dtype):
     np.testing.assert_array_equal(
         xr.load_dataset(tmp_path, engine="zarr", consolidated=False).t, [0, np.nan, 2] * 2
     )
+
+
+@pytest.mark.parametrize("dtype", ["f4", "c16", "M8[s]", "U3"])
+@pytest.mark.parametrize("axis", [0, 1, -1])
+def test_a_stack_has_each_slab_in_c_order(tmp_path, axis, dtype):
+    a = np.arange(60).reshape(3, 4, 5).astype(dtype)
+    x = da.from_array(a, ((2, 0, 1), (1, 3), (2, 2, 1)))
+    da.to_npy_stack(tmp_path, x, axis)
+    slabs = np.split(a, np.cumsum(x.chunks[axis])[:-1], axis)
+    assert len(list(tmp_path.iterdir())) == len(slabs) + 1
+    for number, slab in enumerate(slabs):
+        loaded = np.load(tmp_path / f"{number}.npy")
+        np.testing.assert_array_equal(loaded, slab, strict=True)
+        assert loaded.flags.c_contiguous
+
+
+def test_a_stack_is_computed_once_and_a_failure_leaves_nothing(tmp_path):
+    calls = []
+    x = da.arange(60.0, chunks=2).map_blocks(lambda b: calls.append(1) or b, meta=np.empty(0))
+    da.to_npy_stack(tmp_path / "a", x - x.mean())
+    assert len(calls) <= 2 * x.npartitions
+    same(da.from_npy_stack(tmp_path / "a"), np.arange(60) - 29.5)
+    with pytest.raises(ZeroDivisionError):
+        da.to_npy_stack(tmp_path / "b", x.map_blocks(lambda b: 1 // 0, meta=np.empty(0)))
+    assert not list((tmp_path / "b").iterdir())

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import shutil
 from collections.abc import Sequence
@@ -115,3 +116,26 @@ def save_npy(x: Array, path: Any, quick: bool) -> None:
             os.fsync(descriptor)
         finally:
             os.close(descriptor)
+
+
+def save_slabs(x: Array, axis: int, paths: Sequence[str], scratch: str) -> None:
+    """Write the chunks of `x` along `axis` to one NPY file each, with a single compute of `x`.
+
+    The file `scratch` gets all slabs, one after another. It is cut off as they are copied from its
+    end, so the disk needs room for only one slab more than the array.
+    """
+    if len(paths) == 1:
+        x.to_npy(paths[0], quick=True)
+        return
+    order = [axis, *(a for a in range(x.ndim) if a != axis)]
+    try:
+        x.transpose(order).to_npy(scratch, quick=True)
+        offset = os.path.getsize(scratch)
+        for path, size in zip(reversed(paths), reversed(x.chunks[axis]), strict=True):
+            shape = (*x.shape[:axis], size, *x.shape[axis + 1 :])
+            offset -= math.prod(shape) * x.itemsize
+            save_npy(open_raw(scratch, x.dtype, shape, offset, order, "auto"), path, True)
+            os.truncate(scratch, offset)
+    finally:
+        if os.path.exists(scratch):
+            os.unlink(scratch)

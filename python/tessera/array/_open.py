@@ -18,7 +18,7 @@ from tessera.array._entry import Entry as Entry
 from tessera.array._entry import NativeDataset, entry_of
 from tessera.array._files import native_text
 from tessera.array._join import concatenate, stack
-from tessera.array._npy import has_encoded, open_raw
+from tessera.array._npy import has_encoded, open_raw, save_slabs
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -51,7 +51,7 @@ def open_store(
         The path of a group or an array inside the store. The default is the root.
     decode_cf : bool, default False
         Apply the attributes `_FillValue`, `missing_value`, `scale_factor`, `add_offset` and
-        `_Unsigned`, as xarray does.
+        `_Unsigned`, as xarray does. They then move from an entry's `attrs` to its `encoding`.
     missing_is_error : bool, default False
         Treat a missing Zarr chunk as an error, instead of reading it as the fill value.
     storage_options : dict, optional
@@ -284,7 +284,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     Notes
     -----
     The files get their final names only when all have been written, so `x` may be computed from the
-    files that it replaces.
+    files that it replaces. The array is computed once, into a temporary file that is then split.
 
     Examples
     --------
@@ -296,7 +296,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     import pickle
 
     x, folder = asarray(x, copy=None), os.path.expanduser(dirname)
-    sizes, axis, start = x.chunks[axis], axis % x.ndim, 0
+    sizes, axis = x.chunks[axis], axis % x.ndim
     os.makedirs(folder, exist_ok=True)
     if os.path.exists(f"{folder}/{len(sizes)}.npy"):
         raise FileExistsError(f"to_npy_stack: {folder} already holds a stack with more files")
@@ -305,9 +305,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     prefix = f"{folder}/.{os.urandom(8).hex()}"
     partials = [f"{prefix}.{name}.partial" for name in names]
     try:
-        for path, size in zip(partials, sizes, strict=False):
-            x[(slice(None),) * axis + (slice(start, start + size),)].to_npy(path, quick=True)
-            start += size
+        save_slabs(x, axis, partials[:-1], f"{prefix}.partial")
         with open(partials[-1], "wb") as file:
             pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)
         for path, name in zip(partials, names, strict=True):
