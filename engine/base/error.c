@@ -9,22 +9,48 @@
 #include <stdio.h>
 #include <string.h>
 
-tess_status
-tsi_error_set(struct tsi_error *error, tess_status status, const char *format, ...)
+static TESS_PRINTF(4, 0) void fill(struct tsi_error *error, tess_status status, bool is_unsupported,
+                                   const char *format, va_list arguments)
 {
-    if (error == NULL) {
-        return status;
-    }
     char text[TSI_ERROR_TEXT_MAX];
-    va_list arguments;
-    va_start(arguments, format);
+    if (error == NULL) {
+        return;
+    }
     if (vsnprintf(text, sizeof text, format, arguments) < 0) {
         text[0] = '\0';
     }
-    va_end(arguments);
     error->status = status;
+    error->is_unsupported = is_unsupported;
     memcpy(error->text, text, strlen(text) + 1);
+}
+
+tess_status
+tsi_error_set(struct tsi_error *error, tess_status status, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    fill(error, status, false, format, arguments);
+    va_end(arguments);
     return status;
+}
+
+tess_status
+tsi_error_unsupported(struct tsi_error *error, tess_status status, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    fill(error, status, true, format, arguments);
+    va_end(arguments);
+    return status;
+}
+
+tess_status
+tsi_error_copy(struct tsi_error *error, const struct tsi_error *cause)
+{
+    if (error != NULL && error != cause) {
+        *error = *cause;
+    }
+    return cause->status;
 }
 
 void

@@ -70,6 +70,7 @@ tsi_session_fail(struct tess_session *session, tess_status status, const char *t
     if (session != NULL) {
         const char *copy = tsi_texts_keep(&session->texts, text);
         session->error = copy != NULL ? copy : tess_status_text(status);
+        session->is_unsupported = false;
         if (session->options.on_error != NULL) {
             session->options.on_error(session->options.on_error_user, status, session->error);
         }

@@ -52,6 +52,7 @@ struct tess_session {
     void *pack_user;
     tess_status status;   // not TESS_OK: failed or closed
     const char *error;    // the last message, "" if none
+    bool is_unsupported;  // as in struct tsi_error, of that failure
     uint64_t next_id;     // of nodes
     uint32_t next_stream; // of random arrays
     // What one task may read of other tasks' chunks only to write longer spans of a file: as there

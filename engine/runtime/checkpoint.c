@@ -191,7 +191,7 @@ tsi_checkpoint_plan_snapshots(struct tess_future *future)
         if (op->work != TSI_WORK_FOREIGN || op->task_count == 0) {
             continue;
         }
-        struct tsi_error error = {TESS_ENOMEM, "out of memory"};
+        struct tsi_error error = {.status = TESS_ENOMEM, .text = "out of memory"};
         struct tsi_stash *stash = tsi_stash_new(session->backend->room, op, op->task_base, &error);
         if (stash != NULL && tsi_vec_push(&future->snapshots, stash)) {
             session->stashed_bytes += op_bytes(op);

@@ -114,7 +114,7 @@ static tess_status
 run_remote(struct tess_future *future, enum cover cover, struct tsi_node_lineage *lineage)
 {
     struct tess_session *session = future->session;
-    struct tsi_error error = {TESS_ECANCELLED, "cancelled"};
+    struct tsi_error error = {.status = TESS_ECANCELLED, .text = "cancelled"};
     tess_status status = tsi_checkpoint_inputs(future, lineage);
     if (status != TESS_OK) {
         return status;

@@ -104,7 +104,7 @@ remote_attach(struct tsi_backend *backend, struct tess_future *future, uint64_t 
     const struct tsi_remote_command command = {
         .wish = TSI_REMOTE_ATTACH, .future = future, .token = token};
     if (!post((struct tsi_remote *)backend, &command)) {
-        const struct tsi_error error = {TESS_ENOMEM, "out of memory"};
+        const struct tsi_error error = {.status = TESS_ENOMEM, .text = "out of memory"};
         fail_future(future, &error);
     }
 }

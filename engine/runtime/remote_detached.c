@@ -11,9 +11,9 @@
 #include "engine/runtime/remote.h"
 
 const struct tsi_error tsi_remote_kept_lost = {
-    TESS_ELOST,
-    "compute: the scheduler that held a persisted array of this session is gone, and the chunks "
-    "are lost; release the array with tess_release() to have it computed again"};
+    .status = TESS_ELOST,
+    .text = "compute: the scheduler that held a persisted array of this session is gone, and the "
+            "chunks are lost; release the array with tess_release() to have it computed again"};
 
 uint64_t
 tsi_remote_name_job(const struct tsi_remote *remote, uint32_t number)

@@ -79,7 +79,8 @@ copy_array(struct tsi_shell *shell, const char *name, const struct tsi_entry *en
 {
     struct tsi_cf_copy copy = {.format = shell->writing.format,
                                .is_decoded =
-                                   shell->reading.decode_cf && !tsi_cf_is_exact_time(entry)};
+                                   shell->reading.decode_cf && !tsi_cf_is_exact_time(entry),
+                               .has_labels = entry->labels != NULL};
     const bool needs_plain = copy.is_decoded != shell->reading.decode_cf;
     tess_store_options options = shell->writing;
     tess_status status = tsi_cf_copy(entry, &copy, &shell->error);
@@ -136,6 +137,36 @@ copy_group(struct tsi_shell *shell, const char *name, const struct tsi_entry *en
     return status;
 }
 
+static void
+tell_omissions(struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
+{
+    for (void *at = json_object_iter(entry->attribute_dtypes); at != NULL;
+         at = json_object_iter_next(entry->attribute_dtypes, at)) {
+        if (json_is_null(json_object_iter_value(at))) {
+            leave_out(shell, name, json_object_iter_key(at), "which is neither numbers nor text");
+        }
+    }
+    for (size_t i = 0; i < json_array_size(entry->enum_attributes); i++) {
+        fprintf(stderr, "tessera-store: /%s: left out: the labels of the attribute '%s'\n", name,
+                json_string_value(json_array_get(entry->enum_attributes, i)));
+        shell->has_left_out = true;
+    }
+}
+
+// The user has asked for a format without metadata, so this is no failure.
+static void
+tell_loss_in_npy(const struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
+{
+    struct tsi_cf cf;
+    const bool is_packed =
+        !shell->reading.decode_cf && tsi_cf_read(entry, &cf, NULL) == TESS_OK &&
+        (cf.mask_count > 0 || cf.has_scale || cf.has_offset || cf.meant != entry->told.dtype);
+    if (is_packed || entry->labels != NULL || json_object_size(tsi_entry_shown(entry)) > 0) {
+        fprintf(stderr, "tessera-store: /%s: note: NPY holds no attributes or labels%s\n", name,
+                is_packed ? "; the values stay masked or packed unless you pass --decode-cf" : "");
+    }
+}
+
 tess_status
 tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entry)
 {
@@ -144,15 +175,11 @@ tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entr
         return tsi_error_set(&shell->error, TESS_EDTYPE, "%s is not written", entry->time_type);
     }
     if (tsi_shell_writes_npy(shell)) {
+        tell_loss_in_npy(shell, name, whole);
         return (tess_save_npy)((tess_dataset_array)(shell->session, shell->source, name,
                                                     (tess_chunks){0}),
                                shell->target);
     }
-    for (void *at = json_object_iter(whole->attribute_dtypes); at != NULL;
-         at = json_object_iter_next(whole->attribute_dtypes, at)) {
-        if (json_is_null(json_object_iter_value(at))) {
-            leave_out(shell, name, json_object_iter_key(at), "which is neither numbers nor text");
-        }
-    }
+    tell_omissions(shell, name, whole);
     return (entry->is_group ? copy_group : copy_array)(shell, name, whole);
 }

@@ -23,9 +23,12 @@ each_value(const json_t *value, bool (*visit)(const json_t *, void *), void *con
 static const json_t *
 find(const tess_entry *entry, const char *name)
 {
-    return entry != NULL && name != NULL
-               ? json_object_get(((const struct tsi_entry *)entry)->attributes, name)
-               : NULL;
+    const struct tsi_entry *whole = (const struct tsi_entry *)entry;
+    if (entry == NULL || name == NULL) {
+        return NULL;
+    }
+    const json_t *shown = json_object_get(tsi_entry_shown(whole), name);
+    return shown != NULL ? shown : json_object_get(whole->attributes, name);
 }
 
 // In Zarr 2 the fill value stands for the attribute.
@@ -39,8 +42,8 @@ is_fill_value(const tess_entry *entry, const char *name)
 const char *
 tess_entry_attribute_name(const tess_entry *entry, int64_t index)
 {
-    json_t *all =
-        entry != NULL && index >= 0 ? ((const struct tsi_entry *)entry)->attributes : NULL;
+    const struct tsi_entry *whole = (const struct tsi_entry *)entry;
+    json_t *all = entry != NULL && index >= 0 ? tsi_entry_shown(whole) : NULL;
     void *at = json_object_iter(all);
     for (int64_t i = 0; i < index && at != NULL; i++) {
         at = json_object_iter_next(all, at);
@@ -48,8 +51,8 @@ tess_entry_attribute_name(const tess_entry *entry, int64_t index)
     if (at != NULL) {
         return json_object_iter_key(at);
     }
-    return index == (int64_t)json_object_size(all) && is_fill_value(entry, FILL_VALUE) ? FILL_VALUE
-                                                                                       : NULL;
+    const bool has_fill = is_fill_value(entry, FILL_VALUE) && whole->decoded_attributes == NULL;
+    return has_fill && index == (int64_t)json_object_size(all) ? FILL_VALUE : NULL;
 }
 
 struct search {

@@ -11,6 +11,7 @@
 #include "engine/storage/backend/url.h"
 #include "engine/storage/hdf5/hdf5_catalog.h"
 #include "engine/storage/netcdf/netcdf3.h"
+#include "engine/storage/netcdf/packing.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/recognize.h"
 
@@ -196,5 +197,8 @@ tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struc
     tsi_objects_close(&objects);
     (*entry)->is_decoded = dataset->decodes_cf;
     (*entry)->layout.missing_is_error = dataset->missing_is_error;
+    if (status == TESS_OK && dataset->decodes_cf) {
+        status = tsi_packing_remove(*entry, error);
+    }
     return status == TESS_OK ? tsi_entry_finish(*entry, error) : status;
 }

@@ -30,6 +30,10 @@ tess_entry_free(tess_entry *told)
     if (entry != NULL) {
         json_decref(entry->attributes);
         json_decref(entry->attribute_dtypes);
+        json_decref(entry->decoded_attributes);
+        json_decref(entry->encoding);
+        json_decref(entry->labels);
+        json_decref(entry->enum_attributes);
         tsi_vec_fini(&entry->members.list);
         tsi_arena_fini(&entry->arena);
         tsi_free(entry);
@@ -113,6 +117,12 @@ tsi_entry_check_flat(struct tsi_entry *entry, uint64_t end)
     }
 }
 
+json_t *
+tsi_entry_shown(const struct tsi_entry *entry)
+{
+    return entry->decoded_attributes != NULL ? entry->decoded_attributes : entry->attributes;
+}
+
 tess_status
 tsi_entry_finish(struct tsi_entry *entry, struct tsi_error *error)
 {
@@ -128,9 +138,12 @@ tsi_entry_finish(struct tsi_entry *entry, struct tsi_error *error)
         ordered != NULL && count == entry->members.list.count ? ordered : told->members;
     told->member_count = (int64_t)entry->members.list.count;
     told->refusal = entry->refusal.status != TESS_OK ? entry->refusal.text : NULL;
-    told->attributes = tsi_json_print(&entry->arena, entry->attributes);
+    told->is_unsupported = told->refusal != NULL && entry->refusal.is_unsupported;
+    told->attributes = tsi_json_print(&entry->arena, tsi_entry_shown(entry));
+    told->encoding =
+        entry->encoding != NULL ? tsi_json_print(&entry->arena, entry->encoding) : "{}";
     told->attribute_dtypes = tsi_json_print(&entry->arena, entry->attribute_dtypes);
-    return told->attributes != NULL && told->attribute_dtypes != NULL &&
+    return told->attributes != NULL && told->encoding != NULL && told->attribute_dtypes != NULL &&
                    (count == 0 || ordered != NULL)
                ? TESS_OK
                : tsi_entry_no_memory(error);

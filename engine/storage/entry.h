@@ -20,11 +20,16 @@ struct tsi_entry {
     tess_entry told; // the first member
     struct tsi_arena arena;
     struct tsi_names members;
-    json_t *attributes;
+    json_t *attributes; // as they are stored
     json_t *attribute_dtypes;
-    bool has_order;    // the members were added as they were made
-    bool fill_is_mask; // xarray takes the fill value for _FillValue
-    int single_count;  // of scale_factor and add_offset, those that are float32
+    // The next four are NULL where they do not apply.
+    json_t *decoded_attributes; // if the CF conventions are applied
+    json_t *encoding;           // the stored attributes that this removes or changes
+    json_t *labels;             // of an enumeration, each with its value
+    json_t *enum_attributes;    // the names of attributes whose values have labels
+    bool has_order;             // the members were added as they were made
+    bool fill_is_mask;          // xarray takes the fill value for _FillValue
+    int single_count;           // of scale_factor and add_offset, those that are float32
     // An array that is not understood still has an entry, so that its group can be looked at.
     struct tsi_error refusal;
     struct tsi_padding padding;
@@ -52,6 +57,9 @@ void tsi_entry_unpad(struct tsi_padding padding, tess_dtype dtype, void *element
 
 // Refuses a flat array that does not end before `end`.
 void tsi_entry_check_flat(struct tsi_entry *entry, uint64_t end);
+
+// The attributes that describe the array as its dataset returns it.
+json_t *tsi_entry_shown(const struct tsi_entry *entry);
 
 // Completes what is told. Fails with TESS_ENOMEM.
 tess_status tsi_entry_finish(struct tsi_entry *entry, struct tsi_error *error);

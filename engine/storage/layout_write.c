@@ -34,12 +34,14 @@ struct tsi_layout_memory
 tsi_layout_write_memory(const struct tsi_layout *layout)
 {
     const uint64_t object_count = (uint64_t)layout->is_sharded + layout->may_merge;
+    const size_t request_count =
+        object_bytes_max(layout) > TSI_OBJECTS_PART_BYTES_MIN ? TSI_OBJECTS_PARTS_MAX : 1;
     return (struct tsi_layout_memory){
         .own_bytes = layout->codecs.room_bytes + layout->codecs.spare_bytes +
                      layout->index_codecs.room_bytes + layout->index_codecs.spare_bytes +
                      object_count * object_bytes_max(layout),
         .library_bytes = tsi_codecs_library_bytes(&layout->codecs, true) +
-                         tsi_backend_of(&layout->location)->request_bytes,
+                         request_count * tsi_backend_of(&layout->location)->request_bytes,
     };
 }
 

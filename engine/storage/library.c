@@ -15,15 +15,15 @@ load(struct tsi_library *library, struct tsi_error *error)
 {
     void *handle = tsi_loader_open(library->files);
     if (handle == NULL) {
-        return tsi_error_set(error, TESS_EINVAL, "the library %s is needed: %s", library->files,
-                             dlerror());
+        return tsi_error_unsupported(error, TESS_EINVAL, "the library %s is needed: %s",
+                                     library->files, dlerror());
     }
     char *field = library->table;
     for (const char *symbol = library->symbols; *symbol != '\0'; symbol += strlen(symbol) + 1) {
         void *address = dlsym(handle, symbol);
         if (address == NULL) {
-            return tsi_error_set(error, TESS_EINVAL, "the library %s has no %s", library->files,
-                                 symbol);
+            return tsi_error_unsupported(error, TESS_EINVAL, "the library %s has no %s",
+                                         library->files, symbol);
         }
         memcpy(field, &address, sizeof address);
         field += sizeof address;

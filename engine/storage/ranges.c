@@ -98,9 +98,10 @@ tsi_ranges_discover(const struct tsi_objects *objects, struct tsi_location *loca
         status == TESS_OK && !get.is_missing && get.bytes > 0 && get.into[0] != '<';
     if (is_file && (size < get.bytes ||
                     size > (get.is_whole ? WITHOUT_RANGES_BYTES_MAX : TSI_RECIPE_SIZE_MAX))) {
-        status = tsi_error_set(error, TESS_EFORMAT,
-                               "a large file is not supported on a server that does not send "
-                               "ranges and sizes; download it first");
+        status =
+            tsi_error_unsupported(error, TESS_EFORMAT,
+                                  "a large file is not supported on a server that does not send "
+                                  "ranges and sizes; download it first");
     } else if (is_file) {
         struct timespec now = {0};
         (void)clock_gettime(CLOCK_REALTIME, &now);

@@ -180,10 +180,10 @@ recognize_remote_file(struct tess_dataset *dataset, struct tsi_error *error)
         if (status == TESS_OK && tsi_dataset_is_netcdf(dataset)) {
             dataset->location = location;
         } else if (status == TESS_OK && is_other_file(&ranges)) {
-            status =
-                tsi_error_set(error, TESS_EFORMAT,
-                              "files other than HDF5 and NetCDF are not supported on a server%s",
-                              guess_other(&ranges));
+            status = tsi_error_unsupported(
+                error, TESS_EFORMAT,
+                "files other than HDF5 and NetCDF are not supported on a server%s",
+                guess_other(&ranges));
         }
         tsi_ranges_fini(&ranges);
     }
@@ -251,7 +251,7 @@ recognize_remote(struct tess_dataset *dataset, const struct tsi_objects *objects
     if (!tsi_dataset_is_netcdf(dataset) && of_file != TESS_EFORMAT) {
         return status;
     }
-    return of_file == TESS_OK ? TESS_OK : tsi_error_set(error, of_file, "%s", second.text);
+    return of_file == TESS_OK ? TESS_OK : tsi_error_copy(error, &second);
 }
 
 tess_status

@@ -38,8 +38,10 @@ TESS_BEGIN
 typedef struct tess_server_options {
     bool anonymous;            // do not sign requests, even if keys are available
     bool forbidden_is_missing; // treat 403 as a missing object, for unlistable buckets
-    int attempts;              // attempts per request, up to 20 (default 5)
-    int timeout_ms;            // time allowed without progress (default 30 s)
+    // Attempts per request, up to 20. The default is AWS_MAX_ATTEMPTS for S3. Without that, a
+    // request is repeated for a time that depends on the failure; see docs/stores.md.
+    int attempts;
+    int timeout_ms; // time allowed without progress (default 30 s)
 } tess_server_options;
 
 // The endpoint and credentials for S3. Fields that are NULL are looked up as by the AWS command
@@ -60,7 +62,7 @@ typedef struct tess_open_options {
     // the chunks follow those of the store.
     tess_chunks chunks;
     // Apply `_FillValue`, `missing_value`, `scale_factor`, `add_offset` and `_Unsigned`, as xarray
-    // does.
+    // does. Entries then have the attributes of the decoded array.
     bool decode_cf;
     // Fail with TESS_EFORMAT for a missing Zarr chunk, instead of using the fill value.
     bool missing_is_error;
@@ -118,6 +120,12 @@ typedef struct tess_entry {
     int deflate_level;
     bool has_shuffle;    // whether the HDF5 shuffle filter is used
     bool has_fletcher32; // whether the HDF5 Fletcher-32 checksum is used
+    // Whether the `refusal` is for a feature that Tessera lacks, rather than for damage.
+    bool is_unsupported;
+    // A JSON object with the stored attributes that `decode_cf` has applied or converted. The
+    // applied ones are absent from `attributes`, where `valid_range`, `valid_min` and `valid_max`
+    // are decoded like the elements.
+    const char *encoding;
 } tess_entry;
 
 // Opens the store at `location` as a dataset. The `chunks` option is ignored. On failure, sets
@@ -143,7 +151,8 @@ TESS_API void tess_entry_free(tess_entry *entry);
 // last attribute.
 //
 // This and the other attribute functions accept NULL and do not use a session. The strings that
-// they return are UTF-8 and are owned by the entry.
+// they return are UTF-8 and are owned by the entry. An attribute that `decode_cf` has applied is
+// not listed, but the other functions still find it by its name.
 TESS_API const char *tess_entry_attribute_name(const tess_entry *entry, int64_t index);
 
 // Returns the number of values in an attribute: 1 for a number or a string, or the total number of
@@ -287,6 +296,17 @@ TESS_NODISCARD TESS_API tess_status tess_store_group(tess_session *session, cons
 // consolidated.
 TESS_NODISCARD TESS_API tess_status tess_consolidate(tess_session *session, const char *location);
 
+// Consolidates like tess_consolidate(), with the `server`, `s3`, `s3_profile` and `durable` of the
+// options.
+TESS_NODISCARD TESS_API tess_status tess_consolidate_with(tess_session *session,
+                                                          const char *location,
+                                                          const tess_store_options *options);
+
+// Returns true if the last failure of `session` came from opening a store, or from beginning to
+// write one, that needs a feature or a library which Tessera lacks. Another library may then
+// succeed. Returns false for damage, for denied access and for the failures of tasks.
+TESS_API bool tess_store_is_unsupported(const tess_session *session);
+
 // Sets the S3 options that this process uses for locations below `prefix`, such as "s3://bucket".
 // NULL options remove the setting. Nothing is sent to a cluster: workers use their own environment.
 // Fails with TESS_EINVAL for a different URL scheme, or if only one of the two keys is given.
@@ -307,5 +327,6 @@ TESS_END
 #define tess_store_commit(...) TESS_SITED_STATUS((tess_store_commit)(__VA_ARGS__))
 #define tess_store_group(...) TESS_SITED_STATUS((tess_store_group)(__VA_ARGS__))
 #define tess_consolidate(...) TESS_SITED_STATUS((tess_consolidate)(__VA_ARGS__))
+#define tess_consolidate_with(...) TESS_SITED_STATUS((tess_consolidate_with)(__VA_ARGS__))
 
 #endif

@@ -61,17 +61,52 @@ end_waiting(struct tsi_py_session *home, PyThreadState *state)
     tess_session_watch(home->session, tsi_py_watch, NULL);
 }
 
+// Gives the exception that is set the attribute `is_unsupported`, by which a fallback is chosen.
+static void
+mark_unsupported(void)
+{
+    PyObject *type = NULL;
+    PyObject *error = NULL;
+    PyObject *trace = NULL;
+    PyErr_Fetch(&type, &error, &trace);
+    PyErr_NormalizeException(&type, &error, &trace);
+    if (error != NULL) {
+        (void)PyObject_SetAttrString(error, "is_unsupported", Py_True);
+    }
+    PyErr_Restore(type, error, trace);
+}
+
 // Ends a call into the session; false with an exception set if it failed.
 static bool
 leave(struct tsi_py_session *home, tess_status status)
 {
     char text[TSI_PY_TEXT_MAX];
     snprintf(text, sizeof text, "%s", tess_session_error(home->session));
+    const bool is_unsupported = tess_store_is_unsupported(home->session);
     tsi_py_leave(home);
     if (status != TESS_OK && PyErr_Occurred() == NULL) {
         tsi_py_raise(status, text);
+        if (is_unsupported) {
+            mark_unsupported();
+        }
     }
     return PyErr_Occurred() == NULL;
+}
+
+// Ends a call that has made `x`, as tsi_py_made() does.
+static PyObject *
+leave_with(struct tsi_py_session *home, tess_array *x)
+{
+    const bool is_unsupported = tess_array_status(x) != TESS_OK && PyErr_Occurred() == NULL &&
+                                tess_store_is_unsupported(home->session);
+    PyObject *made = tsi_py_made(home, x);
+    if (is_unsupported) {
+        mark_unsupported();
+    }
+    if (PyErr_Occurred() != NULL) {
+        Py_CLEAR(made); // a signal came when the call was nearly over
+    }
+    return made;
 }
 
 static void
@@ -132,7 +167,7 @@ static PyObject *
 dict_of(const tess_entry *entry)
 {
     // clang-format off
-    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN}",
+    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN sN ss}",
         "format", entry->format,
         "attributes", entry->attributes,
         "is_group", PyBool_FromLong(entry->is_group),
@@ -150,7 +185,9 @@ dict_of(const tess_entry *entry)
         "ordered_members", tuple_of(NULL, entry->ordered_members, entry->member_count),
         "deflate_level", entry->deflate_level,
         "has_shuffle", PyBool_FromLong(entry->has_shuffle),
-        "has_fletcher32", PyBool_FromLong(entry->has_fletcher32));
+        "has_fletcher32", PyBool_FromLong(entry->has_fletcher32),
+        "is_unsupported", PyBool_FromLong(entry->is_unsupported),
+        "encoding", entry->encoding);
     // clang-format on
 }
 
@@ -220,7 +257,7 @@ dataset_array(PyObject *module, PyObject *args)
     PyThreadState *state = begin_waiting(home);
     tess_array *x = (tess_dataset_array)(home->session, dataset, name, chunks);
     end_waiting(home, state);
-    return tsi_py_made(home, x);
+    return leave_with(home, x);
 }
 
 // The characters of a tuple of bytes and None, with room for TESS_NDIM_MAX more that are NULL. The
@@ -318,9 +355,27 @@ store_group(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = PyEval_SaveThread();
+    PyThreadState *state = begin_waiting(home);
     const tess_status status = (tess_store_group)(home->session, location, name, &writing.options);
-    PyEval_RestoreThread(state);
+    end_waiting(home, state);
+    return leave(home, status) ? Py_NewRef(Py_None) : NULL;
+}
+
+static PyObject *
+consolidate(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    const char *location = NULL;
+    struct writing writing;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&yO&:consolidate", tsi_py_home, &home, &location, convert_writing,
+                          &writing) ||
+        !tsi_py_enter(home)) {
+        return NULL;
+    }
+    PyThreadState *state = begin_waiting(home);
+    const tess_status status = (tess_consolidate_with)(home->session, location, &writing.options);
+    end_waiting(home, state);
     return leave(home, status) ? Py_NewRef(Py_None) : NULL;
 }
 
@@ -356,7 +411,7 @@ store_begin(PyObject *module, PyObject *args)
         tess_array *bytes =
             (tess_store_begin)(x->array, location, name, &writing.options, &storing);
         PyEval_RestoreThread(state);
-        made = tsi_py_made(home, bytes);
+        made = leave_with(home, bytes);
     }
     PyMem_Free(dimensions);
     PyObject *capsule = made != NULL ? PyCapsule_New(storing, STORING, free_storing) : NULL;
@@ -421,6 +476,8 @@ PyMethodDef tsi_py_store_methods[] = {
      "open_stack(session, paths, axis, new_axis, chunks, /)\n--\n\n"},
     {"store_group", store_group, METH_VARARGS,
      "store_group(session, location, name, options, /)\n--\n\n"},
+    {"consolidate", consolidate, METH_VARARGS,
+     "consolidate(session, location, options, /)\n--\n\n"},
     {"store_begin", store_begin, METH_VARARGS,
      "store_begin(session, location, name, options, x, dimensions=..., /)\n--\n\n"
      "Returns the write, which is freed with its last reference, and the array to compute."},

@@ -18,6 +18,7 @@ import weakref
 from typing import IO
 
 from tessera import _janitor
+from tessera._fsspec_config import worker_variables
 from tessera._pickling import STDERR_VARIABLE
 from tessera._programs import path_of
 
@@ -54,6 +55,7 @@ class Daemon:
     def __init__(self, words: list[str], room: str, *, is_silent: bool) -> None:
         name = words[0]
         environment = {"TESSERA_PYTHON": sys.executable, **os.environ, **import_paths()}
+        environment = worker_variables() | environment
         environment["XDG_RUNTIME_DIR"] = room
         with open(pathlib.Path(room, f"{name}.log"), "ab") as log, contextlib.ExitStack() as stack:
             passed = []

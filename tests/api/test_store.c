@@ -416,3 +416,47 @@ Test(store, an_array_like_another_must_fit_its_description)
     tess_dataset_close(dataset);
     end();
 }
+
+Test(store, the_attributes_of_a_decoded_array_do_not_describe_the_packed_one)
+{
+    const int16_t packed[] = {4, -1, -6};
+    tess_dataset *dataset = NULL;
+    tess_entry *entry = NULL;
+    double numbers[2] = {0};
+    begin(0);
+    succeeds(tess_store(
+        tess_from_memory(session, packed, TESS_I16, TESS_SHAPE(3), NULL, TESS_CHUNKS(2)), at("a"),
+        NULL,
+        STORING(.attributes =
+                    "{\"scale_factor\": 0.5, \"_FillValue\": -1, \"valid_range\": [-6, 4]}")));
+
+    succeeds(tess_dataset_open(session, at("a"), OPENING(.decode_cf = true), &dataset));
+    succeeds(tess_dataset_describe(session, dataset, NULL, &entry));
+    succeeds(tess_store(tess_dataset_array(session, dataset, NULL, TESS_CHUNKS_AUTO), at("b"), NULL,
+                        STORING(.attributes = entry->attributes)));
+
+    has_bytes(tess_open(session, at("b"), NULL, OPENING(.decode_cf = true)), (double[]){2, NAN, -3},
+              3 * sizeof(double));
+    cr_assert_str_eq(tess_entry_attribute_name(entry, 0), "valid_range");
+    cr_assert(tess_entry_attribute_name(entry, 1) == NULL);
+    succeeds(tess_entry_attribute_numbers(entry, "valid_range", TESS_F64, numbers, 2));
+    cr_assert(numbers[0] == -3 && numbers[1] == 2);
+    succeeds(tess_entry_attribute_numbers(entry, "scale_factor", TESS_F64, numbers, 1));
+    cr_assert(numbers[0] == 0.5 && strstr(entry->encoding, "scale_factor") != NULL);
+    tess_entry_free(entry);
+    tess_dataset_close(dataset);
+    end();
+}
+
+Test(store, what_is_unsupported_is_told_from_damage)
+{
+    begin(0);
+    tess_array *x = noise(2, 3, TESS_I16);
+    cr_assert_eq(tess_store(x, at("a"), NULL, STORING(.codecs = "[\"bytes\", \"pcodec\"]")),
+                 TESS_EFORMAT);
+    cr_assert(tess_store_is_unsupported(session));
+    put("zarr.json", "{", 1);
+    fails(tess_open(session, room, NULL, NULL), TESS_EFORMAT, "not valid JSON");
+    cr_assert(!tess_store_is_unsupported(session) && !tess_store_is_unsupported(NULL));
+    end();
+}

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A server of a directory on loopback, which checks signatures as S3 does, and fails on request."""
 
+import base64
 import contextlib
 import hashlib
 import hmac
@@ -8,10 +9,20 @@ import re
 import ssl
 import threading
 import urllib.parse
+import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 from daemons import PATIENCE
+
+
+def md5_of(content):
+    return base64.b64encode(hashlib.md5(content).digest()).decode()
+
+
+def failure(code, more=""):
+    return f"<Error><Code>{code}</Code>{more}</Error>".encode()
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -128,15 +139,40 @@ class Handler(BaseHTTPRequestHandler):
             path.with_name(".new").rename(path)
         return 200
 
+    def complete(self, path, parts):
+        listed = ElementTree.fromstring(self.content).findall("{*}Part")
+        tags = [(int(one.findtext("{*}PartNumber")), one.findtext("{*}ETag")) for one in listed]
+        if tags != [(number, f'"{md5_of(parts[number])}"') for number in sorted(parts)]:
+            return 400, failure("InvalidPart")
+        if any(len(parts[number]) < 5 * 2**20 for number, _ in tags[:-1]):
+            return 400, failure("EntityTooSmall")
+        del self.server.uploads[self.query["uploadId"]]
+        code = self.put(path, b"".join(parts[number] for number, _ in tags))
+        return code, b"<?xml version='1.0'?>" + b" " * 5000 + b"<CompleteMultipartUploadResult/>"
+
+    def upload(self, path):
+        """The answer to a request of a multipart upload. Its id has characters to be escaped."""
+        uploads = self.server.uploads
+        if "uploads" in self.query:
+            uploads[name := f"{uuid.uuid4()}&+/="] = {}
+            return 200, f"<Result><UploadId>{escape(name)}</UploadId></Result>".encode()
+        if (parts := uploads.get(self.query["uploadId"])) is None:
+            return 404, failure("NoSuchUpload")
+        if self.command == "PUT":
+            parts[int(self.query["partNumber"])] = self.content
+            return 200, b"", {"ETag": f'"{md5_of(self.content)}"'}
+        if self.command == "DELETE":
+            del uploads[self.query["uploadId"]]
+            return (204,)
+        return self.complete(path, parts)
+
     def serve(self):
         target, _, query = self.path[1:].partition("?")
         self.key = urllib.parse.unquote(target)
         self.query = dict(urllib.parse.parse_qsl(query, keep_blank_values=True))
         server, key = self.server, self.key
-        path, content = (
-            server.root / key,
-            self.rfile.read(int(self.headers.get("Content-Length", 0))),
-        )
+        path = server.root / key
+        self.content = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         server.log.append((key, self.headers))
         fault = next(server.faults.get(key, iter(())), None)
         if isinstance(fault, threading.Barrier):
@@ -149,10 +185,16 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(fault, headers={"Location": f"{server.moved_to}/moved"})
         elif fault == "silent":
             self.close_connection = True
+        elif self.command in ("PUT", "POST") and self.headers["Content-MD5"] != md5_of(
+            self.content
+        ):
+            self.answer(400, failure("BadDigest"))
+        elif self.query.keys() & {"uploads", "uploadId"}:
+            self.answer(*self.upload(path))
         elif "list-type" in self.query:
             self.send_listing(path)
         elif self.command == "PUT":
-            self.answer(self.put(path, content))
+            self.answer(self.put(path, self.content))
         elif not path.is_file():
             self.answer(server.code_of_missing)
         elif self.command == "DELETE":
@@ -161,7 +203,7 @@ class Handler(BaseHTTPRequestHandler):
         else:
             self.send_object(path.read_bytes(), fault)
 
-    do_GET = do_PUT = do_DELETE = serve
+    do_GET = do_POST = do_PUT = do_DELETE = serve
 
 
 class Server(ThreadingHTTPServer):
@@ -179,6 +221,7 @@ class Server(ThreadingHTTPServer):
         self.log = []
         self.faults = {}  # for a key, an iterator of what happens to its next requests
         self.hook = lambda request: None  # may return the code, body and headers of the answer
+        self.uploads = {}  # the parts of each multipart upload that has not ended
         self.page_keys = 1000
         self.keys = None
         self.code_of_missing = 404

@@ -19,7 +19,7 @@ import tessera.array as da
 import zarr
 from cuts import same
 from daemons import PATIENCE, Daemons
-from object_server import Server
+from object_server import Server, failure
 from tessera.array._storage_options import is_native
 from tessera.distributed import Client
 from test_servers import KEYS, server  # noqa: F401
@@ -59,10 +59,6 @@ sso_session = lab
 [profile program]
 credential_process = false
 """
-
-
-def failure(code, more=""):
-    return f"<Error><Code>{code}</Code>{more}</Error>".encode()
 
 
 def signers(server):

@@ -130,3 +130,13 @@ def test_workers_sign_with_their_own_profile(bucket, tmp_path):
             with pytest.raises(PermissionError, match="--allow-url"):
                 da.to_zarr(A, "s3://data/private", "a", lab)
     same(da.from_zarr("s3://data/shared", "a", lab), A)
+
+
+def test_a_large_object_is_uploaded_in_parts(bucket, tmp_path, monkeypatch):
+    monkeypatch.setenv("AWS_PROFILE", "lab")
+    (tmp_path / ".aws/config").write_text("[profile lab]\ns3 =\n  multipart_threshold = 6MB\n")
+    a = np.random.default_rng(0).integers(256, size=9 * 2**20, dtype="u1")
+    da.to_zarr(a, "s3://data/large é", chunks=-1, codecs=None)
+    sizes = [path.stat().st_size >> 20 for path in sorted((bucket / "large é").rglob("part.*"))]
+    assert sizes == [8, 1]
+    same(da.from_zarr("s3://data/large é"), a)

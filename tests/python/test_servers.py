@@ -16,6 +16,7 @@ import zarr
 from cuts import same
 from daemons import PATIENCE, Daemons
 from object_server import Server
+from tessera._programs import path_of
 from tessera.distributed import Client
 from test_zarr import A, equal
 
@@ -30,7 +31,9 @@ KEYS = {
 @pytest.fixture
 def server(tmp_path, monkeypatch):
     for name in list(os.environ):
-        if name.startswith(("AWS_", "CURL_", "SSL_")) or name.lower().endswith("_proxy"):
+        if name.startswith(
+            ("AWS_", "CURL_", "SSL_", "REQUESTS_", "FSSPEC_")
+        ) or name.lower().endswith("_proxy"):
             monkeypatch.delenv(name)
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     monkeypatch.setenv("HOME", str(tmp_path))
@@ -156,7 +159,9 @@ def secure_server(root, name):
     return Server(root, tls), str(certificate)
 
 
-@pytest.mark.parametrize("variable", ["AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE"])
+@pytest.mark.parametrize(
+    "variable", ["AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE", "REQUESTS_CA_BUNDLE"]
+)
 def test_tls_with_a_certificate_that_is_trusted(server, monkeypatch, variable):
     secure, certificate = secure_server(server.root, "IP:127.0.0.1")
     with secure:
@@ -167,6 +172,34 @@ def test_tls_with_a_certificate_that_is_trusted(server, monkeypatch, variable):
         monkeypatch.setenv(variable, certificate)
         da.from_zarr("s3://shards")[3:].to_zarr("s3://written")
     equal(zarr.open(server.root / "written")[...], A[3:])
+
+
+@pytest.mark.parametrize("variable", ["SSL_CERT_DIR", "REQUESTS_CA_BUNDLE"])
+def test_tls_with_a_directory_of_certificates(server, tmp_path, monkeypatch, variable):
+    secure, certificate = secure_server(server.root, "IP:127.0.0.1")
+    (folder := tmp_path / "trusted").mkdir()
+    shutil.copy(certificate, folder)
+    subprocess.run(["openssl", "rehash", folder], check=True)
+    monkeypatch.setenv(variable, str(folder))
+    with secure:
+        same(da.from_zarr(secure.url, "plain"), A)
+
+
+@pytest.mark.parametrize(
+    "place", ["/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/conda/ssl/cacert.pem"]
+)
+def test_tls_finds_the_certificates_of_another_system(server, place):
+    secure, certificate = secure_server(server.root, "IP:127.0.0.1")
+    script = f"""
+        mount -t tmpfs none /etc && mkdir -p {os.path.dirname(place)} && cp {certificate} {place}
+        CONDA_PREFIX=/etc/conda REQUESTS_CA_BUNDLE=/etc/absent.pem exec "$@"
+    """
+    private = ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, "sh"]
+    if subprocess.run([*private, "true"], check=False).returncode:
+        pytest.skip("this system has no private mount namespaces")
+    with secure:
+        words = [*private, path_of("tessera-store"), "list", f"{secure.url}/plain"]
+        assert "chunks" in subprocess.check_output(words, text=True, timeout=PATIENCE)
 
 
 def test_tls_refuses_the_certificate_of_another_host(server, monkeypatch):

@@ -365,3 +365,15 @@ def test_a_damaged_header_of_netcdf3_in_a_file_object_is_a_value_error():
             except ValueError:
                 refused += 1
     assert refused > 100
+
+
+def test_the_words_in_a_name_do_not_choose_a_fallback(tmp_path):
+    path = tmp_path / "the codec x is not supported"
+    zarr.create_array(path, data=np.arange(4))
+    with pytest.raises(ValueError, match=r"exists|already") as raised:
+        da.ones(4).to_zarr(path)
+    assert "not supported" in str(raised.value)
+    (path / "zarr.json").write_text("{")
+    with pytest.raises(ValueError, match="not valid JSON") as raised:
+        da.from_zarr(path)
+    assert not hasattr(raised.value, "__notes__")

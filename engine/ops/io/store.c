@@ -16,6 +16,8 @@
 // Of the elements of such a task, at most. Those of a server are as large as automatic chunks.
 #define DISK_TASK_BYTES (INT64_C(4) << 20)
 #define AUTO_TASK_BYTES (INT64_C(16) << 20)
+// How long a request of a write runs before it may be cancelled.
+#define WRITE_DELAY_NS 1000000000
 
 void
 tsi_store_put_excerpt(struct tsi_recipe *recipe, int ndim, const int64_t *start,
@@ -32,14 +34,31 @@ tsi_store_put_excerpt(struct tsi_recipe *recipe, int ndim, const int64_t *start,
 tess_array *
 tsi_store_fail(tess_session *session, tess_status status, const struct tsi_error *error)
 {
-    return tsi_node_fail(session, status, "store", "%s", error->text);
+    tess_array *failed = tsi_node_fail(session, status, "store", "%s", error->text);
+    if (session != NULL) {
+        session->is_unsupported = error->is_unsupported;
+    }
+    return failed;
 }
 
 void
 tsi_store_watch(const tess_session *session)
 {
     tsi_transfer_watch(session != NULL ? session->watch : NULL,
-                       session != NULL ? session->watch_user : NULL);
+                       session != NULL ? session->watch_user : NULL, 0);
+}
+
+void
+tsi_store_watch_write(const tess_session *session)
+{
+    tsi_transfer_watch(session != NULL ? session->watch : NULL,
+                       session != NULL ? session->watch_user : NULL, WRITE_DELAY_NS);
+}
+
+bool
+tess_store_is_unsupported(const tess_session *session)
+{
+    return session != NULL && session->is_unsupported;
 }
 
 tess_status
@@ -50,6 +69,9 @@ tsi_store_report(tess_session *session, const char *name, tess_status status,
         tess_array *bad = tsi_node_bad_session(session, name);
         tess_array_free(tsi_owner_give(
             bad != NULL ? bad : tsi_node_fail(session, status, name, "%s", error->text)));
+        if (bad == NULL) {
+            session->is_unsupported = error->is_unsupported;
+        }
     }
     return status;
 }

@@ -33,4 +33,7 @@ tess_status tsi_store_report(tess_session *session, const char *name, tess_statu
 // Lets the watch of `session` cancel this thread's waits for servers, until it is called with NULL.
 void tsi_store_watch(const tess_session *session);
 
+// The same for the steps of a write, which are cut short only if the server keeps them waiting.
+void tsi_store_watch_write(const tess_session *session);
+
 #endif

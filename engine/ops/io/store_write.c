@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/graph/session.h"
 #include "engine/ops/io/source.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/zarr/storing.h"
@@ -117,13 +118,17 @@ begin(tess_array *x, const char *location, const char *name, const tess_store_op
         draft.chunks.size[a] = tsi_axis_chunk_size_max(&x->grid.axis[a]);
     }
     tess_status status = tsi_store_options(&own, sizeof own, options, &error);
+    tsi_store_watch_write(x->session);
     status = status == TESS_OK ? tsi_storing_open(storing, location, name, &own,
                                                   own.mode <= TESS_STORE_REPLACE, &error)
                                : status;
     status = status == TESS_OK ? tsi_storing_prepare(storing, &draft, &own, &error) : status;
+    tsi_store_watch(NULL);
     if (status == TESS_OK) {
         tess_array *bytes = write_chunks(make_independent(x, storing, &own), storing);
+        tsi_store_watch_write(x->session);
         status = bytes->status == TESS_OK ? tsi_storing_start(storing, &error) : TESS_OK;
+        tsi_store_watch(NULL);
         if (status == TESS_OK) {
             return bytes;
         }
@@ -191,8 +196,10 @@ tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
     }
     const bool copies = tsi_backend_of(&storing->location)->is_remote && !storing->is_committed &&
                         storing->mode == TESS_STORE_REPLACE && storing->fresh[0] != '\0';
+    tsi_store_watch_write(session);
     tess_status status = copies ? copy_into_place(session, storing, &error) : TESS_OK;
     status = status == TESS_OK ? tsi_storing_commit(storing, &error) : status;
+    tsi_store_watch(NULL);
     storing->is_committed = true;
     if (status != TESS_OK && storing->keeps_scratch) {
         tsi_error_prefix(&error, "the new array was left in '%s'", storing->fresh);
@@ -206,7 +213,12 @@ tess_status(tess_store)(tess_array *x, const char *location, const char *name,
     tess_storing *storing = NULL;
     uint64_t stored_bytes = 0;
     tess_array *bytes = tess_store_begin(x, location, name, options, &storing);
+    const bool is_unsupported =
+        bytes->status != TESS_OK && tess_store_is_unsupported(bytes->session);
     tess_status status = tess_compute(bytes, &stored_bytes, sizeof stored_bytes);
+    if (is_unsupported) {
+        bytes->session->is_unsupported = true; // the compute has reported the failure again
+    }
     status = status == TESS_OK ? tess_store_commit(bytes->session, storing) : status;
     tess_storing_free(storing);
     tess_array_free(bytes);
@@ -220,6 +232,7 @@ finish(tess_session *session, const char *name, tess_storing *storing, tess_stat
 {
     status =
         in_store(storing, status == TESS_OK ? tsi_storing_commit(storing, error) : status, error);
+    tsi_store_watch(NULL);
     tess_storing_free(storing);
     return tsi_store_report(session, name, status, error);
 }
@@ -232,22 +245,36 @@ tess_status(tess_store_group)(tess_session *session, const char *location, const
     struct tsi_error error;
     tess_status status = storing != NULL ? tsi_store_options(&own, sizeof own, options, &error)
                                          : tsi_entry_no_memory(&error);
+    tsi_store_watch_write(session);
     status =
         status == TESS_OK ? tsi_storing_open(storing, location, name, &own, true, &error) : status;
     status = status == TESS_OK ? tsi_storing_group(storing, &own, &error) : status;
     return finish(session, "store_group", storing, status, &error);
 }
 
-tess_status(tess_consolidate)(tess_session *session, const char *location)
+tess_status(tess_consolidate_with)(tess_session *session, const char *location,
+                                   const tess_store_options *options)
 {
     tess_storing *storing = tsi_calloc(1, sizeof *storing);
+    tess_store_options given = {0};
     struct tsi_error error;
     if (storing == NULL) {
         return tsi_store_report(session, "consolidate", tsi_entry_no_memory(&error), &error);
     }
-    tess_status status =
-        tsi_storing_open(storing, location, NULL, &(tess_store_options){0}, false, &error);
+    tess_status status = tsi_store_options(&given, sizeof given, options, &error);
+    const tess_store_options own = {.durable = given.durable,
+                                    .server = given.server,
+                                    .s3 = given.s3,
+                                    .s3_profile = given.s3_profile};
+    tsi_store_watch_write(session);
+    status =
+        status == TESS_OK ? tsi_storing_open(storing, location, NULL, &own, false, &error) : status;
     status =
         status == TESS_OK ? tsi_zarr_consolidate(&storing->objects, storing->name, &error) : status;
     return finish(session, "consolidate", storing, status, &error);
+}
+
+tess_status(tess_consolidate)(tess_session *session, const char *location)
+{
+    return (tess_consolidate_with)(session, location, NULL);
 }

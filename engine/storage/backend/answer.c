@@ -17,11 +17,7 @@ enum {
     UNAUTHORIZED = 401,
     FORBIDDEN = 403,
     NOT_FOUND = 404,
-    TOO_SLOW = 408,
     BEYOND_THE_END = 416,
-    TOO_MANY = 429,
-    SERVER_FAILED = 500,
-    NOT_IMPLEMENTED = 501,
 };
 
 // A body that nobody wants is read so far, to keep the connection.
@@ -150,6 +146,9 @@ tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head)
         change_plan(answer, &answer->plan.omits_range);
         return;
     }
+    if (get == NULL && tag != NULL && strlen(tag) < sizeof answer->tag) {
+        memcpy(answer->tag, tag, strlen(tag) + 1);
+    }
     if (!brings_object(answer)) {
         return;
     }
@@ -184,6 +183,13 @@ static void
 keep(struct tsi_answer *answer, const unsigned char *data, size_t bytes)
 {
     struct tsi_get *get = answer->get;
+    if (answer->expected != NULL) {
+        if (memcmp(answer->expected + answer->kept_bytes, data, bytes) != 0) {
+            refuse(answer, TESS_EFORMAT, "it has other content");
+        }
+        answer->kept_bytes += bytes;
+        return;
+    }
     if (answer->grows && answer->kept_bytes + bytes > answer->room_bytes) {
         unsigned char *more = tsi_realloc(get->into, 2, answer->kept_bytes + bytes);
         if (more == NULL) {
@@ -199,15 +205,27 @@ keep(struct tsi_answer *answer, const unsigned char *data, size_t bytes)
     }
 }
 
+// While S3 completes an upload, it sends blanks to keep the connection.
+static void
+keep_document(struct tsi_answer *answer, struct tsi_span body)
+{
+    size_t *count = &answer->document_bytes;
+    for (size_t i = 0; i < body.bytes && *count < sizeof answer->document - 1; i++) {
+        if (body.data[i] > ' ' || (*count > 0 && answer->document[*count - 1] != '>')) {
+            answer->document[(*count)++] = (char)body.data[i];
+        }
+    }
+}
+
 bool
 tsi_answer_take(struct tsi_answer *answer, struct tsi_span body)
 {
     const uint64_t before = answer->seen_bytes;
     answer->seen_bytes += body.bytes;
+    if (!brings_object(answer) || answer->is_listing) {
+        keep_document(answer, body);
+    }
     if (!brings_object(answer)) {
-        for (size_t i = 0; i < body.bytes && before + i < sizeof answer->complaint - 1; i++) {
-            answer->complaint[before + i] = (char)body.data[i];
-        }
         answer->is_enough = answer->seen_bytes > UNWANTED_BYTES_MAX;
     } else if (answer->is_counting) {
         if (answer->seen_bytes > COUNTED_BYTES_MAX) {
@@ -227,61 +245,80 @@ tsi_answer_take(struct tsi_answer *answer, struct tsi_span body)
     return answer->refusal == TESS_OK && !answer->is_enough;
 }
 
-// Whether S3's name for a failure, which ends at a '<', is one that its own clients retry.
-static bool
-is_transient(const char *cause)
+const char *
+tsi_answer_element(const struct tsi_answer *answer, const char *name, size_t *length)
 {
-    static const char *const names[] = {"RequestTimeout<",
-                                        "RequestTimeoutException<",
-                                        "SlowDown<",
-                                        "InternalError<",
-                                        "Throttling<",
-                                        "ThrottlingException<",
-                                        "RequestThrottled<",
-                                        "RequestLimitExceeded<",
-                                        "BandwidthLimitExceeded<",
-                                        "PriorRequestNotComplete<",
-                                        "OperationAborted<",
-                                        "IncompleteBody<",
-                                        "ConditionalRequestConflict<"};
-    bool is = false;
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        is |= strncmp(cause, names[i], strlen(names[i])) == 0;
+    for (const char *at = answer->document; (at = strchr(at, '<')) != NULL;) {
+        const size_t name_length = strcspn(++at, " \t\r\n/>");
+        const char *end = strchr(at, '>');
+        if (end != NULL && name_length == strlen(name) && memcmp(at, name, name_length) == 0) {
+            *length = strcspn(end + 1, "<");
+            return end + 1;
+        }
     }
-    return is;
+    *length = 0;
+    return NULL;
+}
+
+bool
+tsi_answer_is_whole(const struct tsi_answer *answer)
+{
+    return answer->get != NULL && answer->code == WHOLE && answer->expected == NULL &&
+           !answer->is_encoded && !answer->is_enough && answer->kept_bytes == answer->seen_bytes;
+}
+
+// S3 sends the status 200 before it knows the outcome of a slow request.
+static bool
+hides_failure(const struct tsi_answer *answer)
+{
+    size_t length = 0;
+    return tsi_answer_element(answer, "Error", &length) != NULL ||
+           (answer->result != NULL && tsi_answer_element(answer, answer->result, &length) == NULL);
+}
+
+static bool
+is_cause(const char *cause, size_t length, const char *name)
+{
+    return length == strlen(name) && memcmp(cause, name, length) == 0;
 }
 
 // Of an answer without an object. S3 names the cause, by which a key that is not there is told from
 // a bucket that is not, and from credentials that have expired.
 static tess_status
-judge_code(const struct tsi_answer *answer, struct tsi_error *error)
+judge_code(struct tsi_answer *answer, struct tsi_error *error)
 {
     const int code = answer->code;
-    const char *cause = strstr(answer->complaint, "<Code>");
-    cause = cause != NULL ? cause + strlen("<Code>") : "";
-    const int length = (int)strspn(cause, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
-    const bool is_hidden = code == FORBIDDEN && answer->forbidden_is_missing &&
-                           (length == 0 || strstr(cause, "AccessDenied<") == cause);
+    const bool is_success = code / 100 == WHOLE / 100;
+    size_t length = 0;
+    const char *cause = tsi_answer_element(answer, "Code", &length);
+    cause = cause != NULL ? cause : "";
+    length = strspn(cause, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
+    const bool is_access_denied = is_cause(cause, length, "AccessDenied");
+    const bool is_hidden =
+        code == FORBIDDEN && answer->forbidden_is_missing && (length == 0 || is_access_denied);
     if (answer->get != NULL &&
-        (is_hidden || (code == NOT_FOUND && strstr(cause, "NoSuchBucket<") != cause))) {
+        (is_hidden || (code == NOT_FOUND && !is_cause(cause, length, "NoSuchBucket")))) {
         answer->get->is_missing = true;
         return TESS_OK;
     }
-    if (answer->get == NULL && code / 100 == WHOLE / 100) {
+    if (answer->get == NULL && is_success && !hides_failure(answer)) {
         return TESS_OK;
     }
     if (code == BEYOND_THE_END) {
         return tsi_error_set(error, TESS_EFORMAT, TOO_SHORT);
     }
-    const bool may_pass = code == TOO_SLOW || code == TOO_MANY || is_transient(cause) ||
-                          (code >= SERVER_FAILED && code != NOT_IMPLEMENTED);
-    const bool is_denied = code == UNAUTHORIZED || code == FORBIDDEN;
+    const bool is_cut_short = is_success && length == 0 && hides_failure(answer);
+    answer->kind = is_cut_short ? TSI_RETRY_TRANSIENT : tsi_retry_classify(code, cause, length);
+    const bool is_denied = code == UNAUTHORIZED || code == FORBIDDEN || is_access_denied;
     return tsi_error_set(error,
-                         may_pass    ? TESS_RUNNING
-                         : is_denied ? TESS_EACCESS
-                                     : TESS_EIO,
-                         "the server answered %d%s%.*s", code, length > 0 ? " " : "", length,
-                         cause);
+                         answer->kind != TSI_RETRY_PERMANENT ? TESS_RUNNING
+                         : is_denied                         ? TESS_EACCESS
+                                                             : TESS_EIO,
+                         "the server answered %d%s%.*s", code,
+                         is_cut_short ? " without a result"
+                         : length > 0 ? " "
+                                      : "",
+                         (int)length, cause);
 }
 
 tess_status
@@ -294,10 +331,11 @@ tsi_answer_end(struct tsi_answer *answer, const char *trouble, struct tsi_error 
     if (trouble != NULL && !answer->is_enough) {
         return tsi_error_set(error, TESS_RUNNING, "%s", trouble);
     }
-    if (!brings_object(answer)) {
-        const char *region =
-            answer->region[0] == '\0' ? strstr(answer->complaint, "<Region>") : NULL;
-        note_region(answer, region != NULL ? region + strlen("<Region>") : NULL, '<');
+    if (!brings_object(answer) || hides_failure(answer)) {
+        size_t length = 0;
+        if (answer->region[0] == '\0') {
+            note_region(answer, tsi_answer_element(answer, "Region", &length), '<');
+        }
         return judge_code(answer, error);
     }
     if (answer->is_counting && answer->seen_bytes > 0) {

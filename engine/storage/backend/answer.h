@@ -6,6 +6,7 @@
 #define TSI_STORAGE_BACKEND_ANSWER_H
 
 #include "engine/storage/backend/objects.h"
+#include "engine/storage/backend/retry.h"
 
 // How an object is requested, after what earlier answers have shown. It begins as all zero.
 struct tsi_answer_plan {
@@ -27,10 +28,14 @@ struct tsi_answer_head {
     const char *region; // x-amz-bucket-region
 };
 
-// Begin each attempt with the first four fields and zeros.
+// Begin each attempt with the fields up to `plan`, and zeros.
 struct tsi_answer {
     struct tsi_get *get; // NULL for the answer to a change
     bool grows;          // the request has no memory of its own
+    bool is_listing;
+    const unsigned char
+        *expected;      // NULL, or what the object is compared with instead of being kept
+    const char *result; // NULL, or an element that the answer to a POST must have
     bool forbidden_is_missing;
     struct tsi_answer_plan plan;
     bool has_new_plan; // the request is to be sent again, which does not count as an attempt
@@ -45,7 +50,11 @@ struct tsi_answer {
     bool is_enough;      // the rest of the body does not matter
     tess_status refusal; // of what has come so far
     const char *reason;
-    char complaint[1024]; // the beginning of a body that tells of a failure
+    enum tsi_retry_kind kind;      // of a failure that may pass
+    char tag[TSI_OBJECTS_TAG_MAX]; // the ETag of a change, or ""
+    // The beginning of a body that is no object, without the blanks between its elements.
+    char document[2048];
+    size_t document_bytes;
 };
 
 // Whether the request has a Range header, and whether its body is to be decoded before it is given
@@ -60,6 +69,13 @@ void tsi_answer_fail_decoding(struct tsi_answer *answer);
 
 // More of the body; false if no more is wanted.
 bool tsi_answer_take(struct tsi_answer *answer, struct tsi_span body);
+
+// The text at the start of the first element `name` in the document, and its length; NULL if there
+// is no such element.
+const char *tsi_answer_element(const struct tsi_answer *answer, const char *name, size_t *length);
+
+// Whether all of an object has been kept, as the server has it.
+bool tsi_answer_is_whole(const struct tsi_answer *answer);
 
 // The verdict; `trouble` is why the transfer did not end well, or NULL. TESS_RUNNING, with a
 // message, is a failure that may pass.

@@ -6,12 +6,14 @@
 #include "engine/storage/backend/aws.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "engine/base/saturate.h"
 #include "engine/storage/backend/ini.h"
 
 #define FILE_BYTES_MAX ((off_t)16 << 20)
@@ -192,6 +194,73 @@ complete(const struct profile *profile, struct tsi_aws_settings *settings, bool 
                : find_keys(profile, s3, error);
 }
 
+static tess_status
+refuse_setting(const char *names, const char *value, const char *wanted, struct tsi_error *error)
+{
+    return tsi_error_set(error, TESS_EINVAL, "%s in the AWS profile is '%.100s', but must be %s",
+                         names, value, wanted);
+}
+
+// To the command line "8MB" and "8MiB" are the same.
+static tess_status
+read_size(const struct profile *profile, const char *name, uint64_t *bytes, struct tsi_error *error)
+{
+    static const char *const units[] = {"", "", "KB", "KiB", "MB", "MiB", "GB", "GiB", "TB", "TiB"};
+    const char *text = either(tsi_ini_find(&profile->config, profile->section, "s3", name), NULL);
+    if (text == NULL) {
+        return TESS_OK;
+    }
+    char *unit = NULL;
+    const long long count = strtoll(text, &unit, 10);
+    for (size_t i = 0; i < sizeof units / sizeof units[0] && count > 0; i++) {
+        if (strcasecmp(unit + strspn(unit, " "), units[i]) == 0) {
+            *bytes = tsi_saturate_multiply((uint64_t)count, UINT64_C(1) << i / 2 * 10);
+            return TESS_OK;
+        }
+    }
+    return refuse_setting(name, text, "a size such as 64MB", error);
+}
+
+static bool
+is_word(const char *text, const char *word)
+{
+    return text != NULL && strcasecmp(text, word) == 0;
+}
+
+static tess_status
+read_transfer(const struct profile *profile, struct tsi_aws_transfer *transfer,
+              struct tsi_error *error)
+{
+    const char *attempts = either(getenv("AWS_MAX_ATTEMPTS"), setting_of(profile, "max_attempts"));
+    const char *mode = either(getenv("AWS_RETRY_MODE"), setting_of(profile, "retry_mode"));
+    const char *validation = either(getenv("AWS_RESPONSE_CHECKSUM_VALIDATION"),
+                                    setting_of(profile, "response_checksum_validation"));
+    char *end = NULL;
+    const long count = attempts != NULL ? strtol(attempts, &end, 10) : 0;
+    if (attempts != NULL && (count < 1 || count > INT_MAX || end[strspn(end, " ")] != '\0')) {
+        return refuse_setting("AWS_MAX_ATTEMPTS or max_attempts", attempts, "a positive integer",
+                              error);
+    }
+    transfer->attempts = (int)count;
+    transfer->is_adaptive = is_word(mode, "adaptive");
+    if (mode != NULL && !transfer->is_adaptive && !is_word(mode, "standard") &&
+        !is_word(mode, "legacy")) {
+        return refuse_setting("AWS_RETRY_MODE or retry_mode", mode, "legacy, standard or adaptive",
+                              error);
+    }
+    transfer->skips_validation = is_word(validation, "when_required");
+    if (validation != NULL && !transfer->skips_validation &&
+        !is_word(validation, "when_supported")) {
+        return refuse_setting("AWS_RESPONSE_CHECKSUM_VALIDATION or response_checksum_validation",
+                              validation, "when_supported or when_required", error);
+    }
+    const tess_status status =
+        read_size(profile, "multipart_threshold", &transfer->threshold_bytes, error);
+    return status == TESS_OK
+               ? read_size(profile, "multipart_chunksize", &transfer->part_bytes, error)
+               : status;
+}
+
 // A profile that the call has not named must not keep it from reading a public bucket, or from
 // using the keys in the environment. Its failure is told only if the server then refuses.
 static tess_status
@@ -218,10 +287,11 @@ tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings, boo
     struct tsi_error cause;
     const tess_status opened = open_profile(arena, name, &profile, &cause);
     tess_status status = defer(arena, settings, opened, &cause, error);
+    const struct profile none = {.name = "", .section = ""};
+    const struct profile *usable = opened == TESS_OK ? &profile : &none;
+    status = status == TESS_OK ? read_transfer(usable, &settings->transfer, error) : status;
     if (status == TESS_OK) {
-        const struct profile none = {.name = "", .section = ""};
-        const tess_status completed =
-            complete(opened == TESS_OK ? &profile : &none, settings, needs_keys, &cause);
+        const tess_status completed = complete(usable, settings, needs_keys, &cause);
         settings->s3.access_key = completed == TESS_OK ? settings->s3.access_key : NULL;
         status = defer(arena, settings, completed, &cause, error);
     }

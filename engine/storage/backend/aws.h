@@ -6,10 +6,20 @@
 #define TSI_STORAGE_BACKEND_AWS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "engine/base/arena.h"
 #include "engine/base/error.h"
 #include "tessera/store.h"
+
+// How requests are repeated, checked and split. A setting that is not given is zero.
+struct tsi_aws_transfer {
+    int attempts;
+    bool is_adaptive;         // throttling of one request holds back the others
+    bool skips_validation;    // checksums of downloads are neither requested nor compared
+    uint64_t threshold_bytes; // of a multipart upload
+    uint64_t part_bytes;
+};
 
 // A setting that is not given is NULL.
 struct tsi_aws_settings {
@@ -17,12 +27,14 @@ struct tsi_aws_settings {
     const char *profile;
     const char *certificates; // a file
     const char *trouble;      // why the profile of the environment could not be used
+    struct tsi_aws_transfer transfer;
 };
 
 // Fills in what `settings` leaves open, with the precedence of the AWS command line. Keys are
 // looked for only if `needs_keys`. New texts are in `arena`. If `settings` names a profile, it
 // fails with TESS_EFORMAT for a malformed file, and with TESS_EACCESS if the profile does not exist
-// or its keys cannot be had. Otherwise these set `trouble`.
+// or its keys cannot be had. Otherwise these set `trouble`. Fails with TESS_EINVAL for an invalid
+// setting of transfers.
 tess_status tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings,
                              bool needs_keys, struct tsi_error *error);
 

@@ -23,6 +23,9 @@ enum tsi_backend_id { TSI_BACKENDS(TSI_BACKEND_ID) TSI_BACKEND_COUNT };
 #define TSI_OBJECTS_ATTEMPTS_MAX 20
 #define TSI_OBJECTS_GETS_MAX 64
 #define TSI_OBJECTS_TAG_MAX 128
+// An object above this size may be written in parts, of which so many are under way at once.
+#define TSI_OBJECTS_PART_BYTES_MIN ((uint64_t)5 << 20)
+#define TSI_OBJECTS_PARTS_MAX 8
 
 // Where objects are, and how they are requested. It holds no secret.
 struct tsi_location {

@@ -13,7 +13,6 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/vec.h"
-#include "engine/storage/backend/aws.h"
 #include "engine/storage/lock.h"
 
 #define S3 "s3://"
@@ -144,11 +143,31 @@ tsi_bucket_choose(const char *url, const tess_s3_options *options, const char *p
     return choice->id != 0 ? status : no_memory(error);
 }
 
+// The options of a call do not reach a worker. One that a client has started has that client's
+// configuration in these variables instead, which unlike those of AWS affect no other library.
+static void
+take_variables(struct tsi_bucket_choice choice, struct tsi_aws_settings *given)
+{
+    const struct tsi_aws_settings own = {.s3 = {.endpoint = getenv("TESSERA_S3_ENDPOINT_URL"),
+                                                .region = getenv("TESSERA_S3_REGION_NAME"),
+                                                .access_key = getenv("TESSERA_S3_KEY"),
+                                                .secret_key = getenv("TESSERA_S3_SECRET"),
+                                                .session_token = getenv("TESSERA_S3_TOKEN")},
+                                         .profile = getenv("TESSERA_S3_PROFILE")};
+    if (is_same(own.s3.endpoint, "") || mark_of_endpoint(own.s3.endpoint) == choice.endpoint) {
+        *given = own;
+    }
+}
+
 // Copies the options of the call, or else those of the longest prefix. False when memory is out.
 static bool
-find_given(struct tsi_arena *arena, const char *url, uint64_t id, struct tsi_aws_settings *given)
+find_given(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
+           struct tsi_aws_settings *given)
 {
     size_t longest = 0;
+    if (choice.id != 0) {
+        take_variables(choice, given);
+    }
     tsi_lock_take(TSI_LOCK_URLS);
     for (size_t i = 0; i < settings.count; i++) {
         const struct setting *setting = &settings.items[i];
@@ -158,7 +177,7 @@ find_given(struct tsi_arena *arena, const char *url, uint64_t id, struct tsi_aws
         }
     }
     for (size_t i = 0; i < choices.count; i++) {
-        *given = choices.items[i].id == id ? choices.items[i].given : *given;
+        *given = choices.items[i].id == choice.id ? choices.items[i].given : *given;
     }
     const bool is_copied = copy_options(arena, given);
     tsi_lock_give(TSI_LOCK_URLS);
@@ -204,7 +223,7 @@ resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
            bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
 {
     struct tsi_aws_settings found = {.profile = NULL};
-    const tess_status status = find_given(arena, url, choice.id, &found)
+    const tess_status status = find_given(arena, url, choice, &found)
                                    ? tsi_aws_complete(arena, &found, !is_anonymous, error)
                                    : no_memory(error);
     if (status != TESS_OK) {
@@ -229,6 +248,7 @@ resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
                                strncmp(server->region, "cn-", 3) == 0 ? ".cn" : "");
     server->certificates = found.certificates;
     server->trouble = found.trouble;
+    server->transfer = found.transfer;
     if (!is_anonymous && found.s3.access_key != NULL && found.s3.secret_key != NULL) {
         server->key = found.s3.access_key;
         server->secret = found.s3.secret_key;

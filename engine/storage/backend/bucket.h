@@ -8,6 +8,7 @@
 #ifndef TSI_STORAGE_BACKEND_BUCKET_H
 #define TSI_STORAGE_BACKEND_BUCKET_H
 
+#include "engine/storage/backend/aws.h"
 #include "engine/storage/backend/url.h"
 #include "tessera/store.h"
 
@@ -41,6 +42,7 @@ struct tsi_bucket_server {
     const char *certificates; // a file, or NULL
     const char *trouble;      // with the profile, or NULL
     uint64_t mark;            // identifies the bucket
+    struct tsi_aws_transfer transfer;
 };
 
 // Texts are in `arena`. Fails as tsi_aws_complete(), and with TESS_EACCESS if another process has

@@ -8,6 +8,7 @@
 #include "engine/base/checksum.h"
 #include "engine/storage/backend/listing.h"
 #include "engine/storage/backend/transfer.h"
+#include "engine/storage/backend/upload.h"
 
 // A thousand keys of the greatest length, with every character escaped, are less than this.
 #define PAGE_BYTES_MAX ((size_t)16 << 20)
@@ -24,15 +25,6 @@ get_objects(const struct tsi_objects *objects, struct tsi_get *gets, int count,
             .key = gets[i].key, .answer = {.get = &gets[i], .grows = gets[i].into == NULL}};
     }
     return tsi_transfer_run(objects, requests, count, error);
-}
-
-static tess_status
-put_object(const struct tsi_objects *objects, const char *key, struct tsi_span content,
-           const char *tag, struct tsi_error *error)
-{
-    struct tsi_request request = {
-        .key = key, .content = content, .tag = tag[0] != '\0' ? tag : NULL};
-    return tsi_transfer_run(objects, &request, 1, error);
 }
 
 static tess_status
@@ -67,7 +59,8 @@ get_page(const struct lister *lister, const char *token, struct tsi_listing *pag
     const char *prefix = tsi_url_escape(arena, lister->prefix);
     const char *from = tsi_url_escape(arena, token);
     struct tsi_get get = {.key = "listing", .bytes = PAGE_BYTES_MAX};
-    struct tsi_request request = {.key = get.key, .answer = {.get = &get, .grows = true}};
+    struct tsi_request request = {.key = get.key,
+                                  .answer = {.get = &get, .grows = true, .is_listing = true}};
     if (prefix != NULL && from != NULL) {
         request.query = tsi_arena_printf(
             arena, "%s%s%s%slist-type=2&prefix=%s", from[0] != '\0' ? "continuation-token=" : "",
@@ -201,6 +194,6 @@ const struct tsi_backend tsi_backend_http = {
     .list = list_bucket,
     .can_list = is_bucket,
     .walk = walk_bucket,
-    .put = put_object,
+    .put = tsi_upload_put,
     .remove = remove_objects,
 };

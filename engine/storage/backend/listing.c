@@ -58,8 +58,8 @@ character_of(const char *name)
 }
 
 // No reference is shorter than its character.
-static bool
-unescape(char *text)
+bool
+tsi_listing_unescape(char *text)
 {
     char *out = text;
     while (out != NULL && *text != '\0') {
@@ -104,9 +104,9 @@ close_element(struct parser *parser, const char *name, char *text)
 {
     bool is_good = parser->depth > 0 && strcmp(parser->open[parser->depth - 1], name) == 0;
     if (is_in(parser, "Contents", "Key") || is_in(parser, "CommonPrefixes", "Prefix")) {
-        is_good = is_good && unescape(text) && add_name(parser, text);
+        is_good = is_good && tsi_listing_unescape(text) && add_name(parser, text);
     } else if (is_in(parser, "NextContinuationToken", NULL)) {
-        is_good = is_good && unescape(text);
+        is_good = is_good && tsi_listing_unescape(text);
         parser->page->token = text[0] != '\0' ? text : NULL;
     } else if (is_in(parser, "IsTruncated", NULL)) {
         parser->is_truncated = strcmp(text, "false") != 0;

@@ -18,4 +18,7 @@ struct tsi_listing {
 tess_status tsi_listing_parse(struct tsi_listing *page, struct tsi_span body, const char *prefix,
                               struct tsi_error *error);
 
+// Replaces the character references in a text of XML, in place. False if one is invalid.
+bool tsi_listing_unescape(char *text);
+
 #endif

@@ -9,8 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "engine/base/clock.h"
+#include "engine/base/saturate.h"
+#include "engine/storage/backend/trust.h"
 #include "tessera/version.h"
 
 #define REDIRECTS_MAX 10
@@ -50,6 +52,71 @@ tsi_request_read_head(struct tsi_request *request)
                                              .region = header_of(request, "x-amz-bucket-region")};
         tsi_answer_begin(&request->answer, &head);
     }
+}
+
+// Google lists its checksums, as in "crc32c=AAAAAA==,md5=...", in one header or in several.
+static const char *
+google_checksum(const struct tsi_request *request)
+{
+    const char *stored = header_of(request, "x-goog-stored-content-encoding");
+    struct curl_header *header = NULL;
+    for (size_t i = 0; (stored == NULL || strcmp(stored, "identity") == 0) &&
+                       tsi_curl.curl_easy_header(request->easy, "x-goog-hash", i, CURLH_HEADER, -1,
+                                                 &header) == CURLHE_OK;
+         i++) {
+        const char *found = strstr(header->value, "crc32c=");
+        if (found != NULL) {
+            return found + strlen("crc32c=");
+        }
+    }
+    return NULL;
+}
+
+// The checksum of an object that was uploaded in parts may be one of their checksums. It then ends
+// with their number, as in "-3", and cannot be compared.
+bool
+tsi_request_is_corrupt(const struct tsi_request *request, const struct tsi_route *route)
+{
+    static const char *const names[TSI_DIGEST_COUNT] = {
+        [TSI_DIGEST_CRC32C] = "x-amz-checksum-crc32c",
+        [TSI_DIGEST_CRC32] = "x-amz-checksum-crc32",
+        [TSI_DIGEST_CRC64NVME] = "x-amz-checksum-crc64nvme",
+        [TSI_DIGEST_SHA1] = "x-amz-checksum-sha1",
+        [TSI_DIGEST_SHA256] = "x-amz-checksum-sha256",
+        [TSI_DIGEST_MD5] = "Content-MD5"};
+    const struct tsi_answer *answer = &request->answer;
+    if (!tsi_answer_is_whole(answer) || route->server.transfer.skips_validation) {
+        return false;
+    }
+    const char *type = header_of(request, "x-amz-checksum-type");
+    if (type != NULL && strcmp(type, "COMPOSITE") == 0) {
+        return false;
+    }
+    const struct tsi_span object = {answer->get->into, answer->kept_bytes};
+    for (enum tsi_digest_kind kind = 0; kind < TSI_DIGEST_COUNT; kind++) {
+        char own[TSI_DIGEST_TEXT_MAX];
+        const char *told = header_of(request, names[kind]);
+        told = told == NULL && kind == TSI_DIGEST_CRC32C ? google_checksum(request) : told;
+        // Some servers send MD5 in hexadecimal, which has another length.
+        if (told != NULL && strchr(told, '-') == NULL && tsi_digest_text(kind, object, own) &&
+            strcspn(told, ", ") == strlen(own)) {
+            return strncmp(told, own, strlen(own)) != 0;
+        }
+    }
+    return false;
+}
+
+uint64_t
+tsi_request_asked_pause_ns(const struct tsi_request *request)
+{
+    curl_off_t seconds = 0;
+    tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_RETRY_AFTER, &seconds);
+    if (seconds > 0) {
+        return tsi_saturate_multiply((uint64_t)seconds, TSI_SECOND);
+    }
+    const char *text = header_of(request, "x-amz-retry-after");
+    const long long milliseconds = text != NULL ? strtoll(text, NULL, 10) : 0;
+    return milliseconds > 0 ? tsi_saturate_multiply((uint64_t)milliseconds, TSI_MILLISECOND) : 0;
 }
 
 static int64_t
@@ -96,7 +163,9 @@ set_method(const struct tsi_request *request)
     }
     if (get == NULL) {
         return set_text(request->easy, CURLOPT_CUSTOMREQUEST,
-                        request->content.data != NULL ? "PUT" : "DELETE");
+                        request->answer.result != NULL  ? "POST"
+                        : request->content.data != NULL ? "PUT"
+                                                        : "DELETE");
     }
     if (get->offset < 0) {
         snprintf(range, sizeof range, "-%zu", get->bytes);
@@ -110,41 +179,6 @@ set_method(const struct tsi_request *request)
     // No encoding is asked for, but libcurl then decodes one that the object is stored with.
     return !tsi_answer_is_decoded(&request->answer) ||
            set_text(request->easy, CURLOPT_ACCEPT_ENCODING, "identity");
-}
-
-// libcurl itself heeds none of the variables by which other programs are told whom to trust.
-// A bundled libcurl does not know where this system keeps its certificates.
-static bool
-set_system_trust(CURL *easy)
-{
-    static const char *const files[] = {"/etc/ssl/certs/ca-certificates.crt", // Debian, Arch
-                                        "/etc/pki/tls/certs/ca-bundle.crt",   // Red Hat
-                                        "/etc/ssl/ca-bundle.pem",             // SUSE
-                                        "/etc/ssl/cert.pem"};
-    char *own = NULL;
-    if (tsi_curl.curl_easy_getinfo(easy, CURLINFO_CAINFO, &own) != CURLE_OK || own == NULL ||
-        access(own, R_OK) == 0) {
-        return true;
-    }
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
-        if (access(files[i], R_OK) == 0) {
-            return set_text(easy, CURLOPT_CAINFO, files[i]);
-        }
-    }
-    return true;
-}
-
-static bool
-set_trust(const struct tsi_bucket_server *server, CURL *easy)
-{
-    const char *const files[] = {server->certificates, getenv("CURL_CA_BUNDLE"),
-                                 getenv("SSL_CERT_FILE")};
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
-        if (files[i] != NULL && files[i][0] != '\0') {
-            return set_text(easy, CURLOPT_CAINFO, files[i]);
-        }
-    }
-    return set_system_trust(easy);
 }
 
 static bool
@@ -169,6 +203,22 @@ sign(struct tsi_route *route, CURL *easy, struct curl_slist **headers)
            set_text(easy, CURLOPT_PASSWORD, server->secret);
 }
 
+// Content-MD5 is the one checksum that all servers of S3's protocol verify. S3 reports the checksum
+// of an object only on request.
+static bool
+add_checksums(const struct tsi_request *request, struct tsi_route *route,
+              struct curl_slist **headers)
+{
+    const struct tsi_answer *answer = &request->answer;
+    if (request->md5[0] != '\0') {
+        return add_header(&route->arena, headers, "content-md5", request->md5);
+    }
+    const bool asks = answer->get != NULL && !answer->is_listing &&
+                      !tsi_answer_asks_range(answer) && route->server.region != NULL &&
+                      !request->is_elsewhere && !route->server.transfer.skips_validation;
+    return !asks || add_header(&route->arena, headers, "x-amz-checksum-mode", "ENABLED");
+}
+
 static bool
 set_headers(struct tsi_request *request, struct tsi_route *route)
 {
@@ -178,6 +228,7 @@ set_headers(struct tsi_request *request, struct tsi_route *route)
                                       tag[0] == '*' ? "if-none-match" : "if-match", tag)) &&
            (request->content.data == NULL ||
             add_header(&route->arena, &headers, "content-type", "application/octet-stream")) &&
+           add_checksums(request, route, &headers) &&
            (route->server.key == NULL || request->is_elsewhere ||
             sign(route, request->easy, &headers)) &&
            tsi_curl.curl_easy_setopt(request->easy, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
@@ -192,9 +243,12 @@ first_url(const struct tsi_request *request, struct tsi_route *route)
     if (request->query == NULL && request->key[0] == '\0' && objects->prefix[0] == '\0') {
         return route->server.base; // the location is a file
     }
-    if (request->query == NULL) {
-        return tsi_url_join(arena, tsi_url_join(arena, route->server.base, objects->prefix),
-                            request->key);
+    if (!request->answer.is_listing) {
+        const char *url = tsi_url_join(
+            arena, tsi_url_join(arena, route->server.base, objects->prefix), request->key);
+        return url != NULL && request->query != NULL
+                   ? tsi_arena_printf(arena, "%s?%s", url, request->query)
+                   : url;
     }
     const char *bucket = tsi_url_in_bucket(objects->location->path);
     const char *endpoint = route->server.endpoint;
@@ -216,6 +270,9 @@ tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
     CURL *easy = request->easy;
     request->answer = (struct tsi_answer){.get = request->answer.get,
                                           .grows = request->answer.grows,
+                                          .is_listing = request->answer.is_listing,
+                                          .expected = request->answer.expected,
+                                          .result = request->answer.result,
                                           .forbidden_is_missing =
                                               route->objects->location->forbidden_is_missing &&
                                               request->query == NULL,
@@ -227,7 +284,8 @@ tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
     tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEDATA, request);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    return set_text(easy, CURLOPT_PROTOCOLS_STR, "http,https") && set_trust(&route->server, easy) &&
+    return set_text(easy, CURLOPT_PROTOCOLS_STR, "http,https") &&
+           tsi_trust_set(easy, &route->server) &&
            set_text(easy, CURLOPT_USERAGENT, "tessera/" TESS_VERSION_TEXT) &&
            set_text(easy, CURLOPT_URL, request->url) && set_headers(request, route) &&
            set_method(request);

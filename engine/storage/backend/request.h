@@ -7,13 +7,17 @@
 
 #include "engine/storage/backend/answer.h"
 #include "engine/storage/backend/curl.h"
+#include "engine/storage/backend/digest.h"
 
-// Set the first four fields as needed, and `get` and `grows` of the answer; zero the rest.
+// Set the first five fields as needed, and those of the answer up to `result`; zero the rest. A
+// request is a GET if its answer has a `get`, a POST if that has a `result`, a PUT if it has
+// content, and otherwise a DELETE.
 struct tsi_request {
-    const char *key;
-    const char *query;       // for the bucket itself; `key` then only names the request in messages
+    const char *key;         // of a listing, it only names the request in messages
+    const char *query;       // sorted and escaped, or NULL
     struct tsi_span content; // of a change
     const char *tag;         // of its condition, or NULL
+    bool is_cleanup;         // it is sent in spite of a cancellation
     struct tsi_answer answer;
     CURL *easy;         // while it runs
     const char *url;    // NULL: that of the key
@@ -21,8 +25,9 @@ struct tsi_request {
     bool is_elsewhere;  // it was redirected away from the endpoint, and is not signed any more
     bool is_done;
     int redirects;
-    int failures;
-    uint64_t since_ns; // of its last progress; while it waits, the end of its pause
+    struct tsi_retry retry;
+    char md5[TSI_DIGEST_TEXT_MAX]; // of the content, or ""
+    uint64_t since_ns;             // of its last progress; while it waits, the end of its pause
     curl_off_t moved_bytes;
     char trouble[CURL_ERROR_SIZE];
 };
@@ -42,6 +47,12 @@ bool tsi_request_prepare(struct tsi_request *request, struct tsi_route *route);
 
 // Gives the answer its head, unless it has it.
 void tsi_request_read_head(struct tsi_request *request);
+
+// Whether the object of an answer that was accepted differs from a checksum in its headers.
+bool tsi_request_is_corrupt(const struct tsi_request *request, const struct tsi_route *route);
+
+// The pause that the server asks for, or 0.
+uint64_t tsi_request_asked_pause_ns(const struct tsi_request *request);
 
 // Adds the dates of an answer that was accepted.
 void tsi_request_note_dates(const struct tsi_request *request, struct tsi_witness_dates *dates);

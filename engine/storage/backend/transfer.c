@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The requests of one call run side by side on the calling thread, which holds no core meanwhile.
-// Each is tried again, after a pause that doubles, while its failure is one that may pass.
-// Connections are kept between calls.
+// Each is tried again as retry.h decides. Connections are kept between calls.
 
 #include "engine/storage/backend/transfer.h"
 
 #include <string.h>
 
+#include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/gate.h"
 #include "engine/base/number.h"
 
-#define ATTEMPTS 5
 #define TIMEOUT_MS 30000
-#define FIRST_PAUSE_MS 50
-#define PAUSE_DOUBLINGS_MAX 7
+// The timeout of a request without a connection, unless the user has set one.
+#define CONNECT_TIMEOUT_NS (5 * TSI_SECOND)
+// After a turn that took longer, this process was suspended, and the server is not to blame.
+#define SUSPENSION_NS TSI_SECOND
+#define THROTTLED_BUCKETS_MAX 64
 // How often pauses, silences and the task's cancellation are looked at.
 #define TURN_MS 20
 // A request that moves less than this within its timeout has stalled.
@@ -31,12 +33,29 @@
 struct batch {
     struct tsi_route route;
     struct tsi_curl_pool *pool;
-    int attempts;
-    uint64_t timeout_ns;
+    struct tsi_retry_policy policy;
+    uint64_t connect_timeout_ns;
     int open_count;
+    uint64_t start_ns;
+    uint64_t turn_ns;      // when the last turn began
     uint64_t cancelled_ns; // when the cancellation was first seen
     struct tsi_error *error;
 };
+
+// Why an attempt did not end well.
+struct trouble {
+    const char *text; // NULL: it did
+    bool is_unreachable;
+    uint64_t stalled_ns;
+};
+
+// In the adaptive retry mode, no request of this process for a bucket starts before this time.
+static _Atomic uint64_t *
+quiet_until_ns(const struct batch *batch)
+{
+    static _Atomic uint64_t times[THROTTLED_BUCKETS_MAX];
+    return &times[(batch->route.server.mark >> 1) % THROTTLED_BUCKETS_MAX];
+}
 
 static tess_status
 start(struct batch *batch, struct tsi_request *request)
@@ -65,21 +84,27 @@ stop(struct batch *batch, struct tsi_request *request)
     }
 }
 
-// Pauses differ by up to a half, so that the requests that failed together do not return together.
-// The server may ask for a longer one, up to the timeout.
-static uint64_t
-pause_ns(const struct batch *batch, const struct tsi_request *request)
+// Lets the request wait for its next attempt; false if it gets none.
+static bool
+postpone(struct batch *batch, struct tsi_request *request, struct trouble trouble)
 {
-    curl_off_t asked_s = 0;
-    tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_RETRY_AFTER, &asked_s);
-    const uint64_t asked_ns =
-        tsi_number_smaller_u64(asked_s > 0 ? (uint64_t)asked_s : 0, INT32_MAX) * TSI_SECOND;
-    const int doublings =
-        request->failures <= PAUSE_DOUBLINGS_MAX ? request->failures - 1 : PAUSE_DOUBLINGS_MAX;
-    const uint64_t usual_ns = FIRST_PAUSE_MS * TSI_MILLISECOND << doublings;
-    const uint64_t scattered = tsi_clock_ns() * UINT64_C(0x9E3779B97F4A7C15);
-    return tsi_number_larger_u64(usual_ns, tsi_number_smaller_u64(asked_ns, batch->timeout_ns)) +
-           scattered % (usual_ns / 2);
+    const uint64_t seed[] = {tsi_clock_ns(), (uintptr_t)request};
+    const struct tsi_retry_failure failure = {.kind = trouble.is_unreachable ? TSI_RETRY_UNREACHABLE
+                                                                             : request->answer.kind,
+                                              .stalled_ns = trouble.stalled_ns,
+                                              .asked_ns = tsi_request_asked_pause_ns(request),
+                                              .random = tsi_checksum(seed, sizeof seed)};
+    uint64_t pause_ns = 0;
+    if (!tsi_retry_next(&batch->policy, &request->retry, failure, &pause_ns)) {
+        return false;
+    }
+    request->since_ns = seed[0] + pause_ns;
+    if (batch->route.server.transfer.is_adaptive && failure.kind == TSI_RETRY_THROTTLED &&
+        *quiet_until_ns(batch) < request->since_ns) {
+        *quiet_until_ns(batch) = request->since_ns;
+    }
+    tsi_request_rewind(request);
+    return true;
 }
 
 static const char *
@@ -102,11 +127,17 @@ advice_for(struct batch *batch, tess_status status)
 
 // Ends the request, or leaves it to be started again.
 static tess_status
-judge(struct batch *batch, struct tsi_request *request, const char *trouble)
+judge(struct batch *batch, struct tsi_request *request, struct trouble trouble)
 {
     const struct tsi_answer *answer = &request->answer;
     struct tsi_error verdict;
-    const tess_status status = tsi_answer_end(&request->answer, trouble, &verdict);
+    const size_t limit = answer->get != NULL ? answer->get->bytes : 0;
+    tess_status status = tsi_answer_end(&request->answer, trouble.text, &verdict);
+    if (status == TESS_OK && answer->get != NULL &&
+        tsi_request_is_corrupt(request, &batch->route)) {
+        answer->get->bytes = limit;
+        status = tsi_error_set(&verdict, TESS_RUNNING, "it does not match the server's checksum");
+    }
     if (status == TESS_OK ||
         (answer->get == NULL && request->content.data == NULL && answer->code == NOT_FOUND)) {
         if (batch->route.objects->dates != NULL) {
@@ -133,17 +164,14 @@ judge(struct batch *batch, struct tsi_request *request, const char *trouble)
                              request->key[0] != '\0' ? ": " : "", verdict.text,
                              advice_for(batch, status));
     }
-    if (++request->failures >= batch->attempts) {
-        return tsi_error_set(batch->error, TESS_EIO, "%s: %s (attempt %d)", request->key,
-                             verdict.text, request->failures);
-    }
-    request->since_ns = tsi_clock_ns() + pause_ns(batch, request);
-    tsi_request_rewind(request);
-    return TESS_OK;
+    return postpone(batch, request, trouble)
+               ? TESS_OK
+               : tsi_error_set(batch->error, TESS_EIO, "%s: %s (attempt %d)", request->key,
+                               verdict.text, request->retry.failures);
 }
 
 static tess_status
-finish(struct batch *batch, struct tsi_request *request, const char *trouble)
+finish(struct batch *batch, struct tsi_request *request, struct trouble trouble)
 {
     tsi_request_read_head(request);
     const tess_status status = judge(batch, request, trouble);
@@ -151,25 +179,45 @@ finish(struct batch *batch, struct tsi_request *request, const char *trouble)
     return status;
 }
 
+static bool
+is_due(const struct batch *batch, const struct tsi_request *request, uint64_t now)
+{
+    const bool is_held = batch->route.server.transfer.is_adaptive && !request->is_cleanup &&
+                         now < *quiet_until_ns(batch);
+    return !request->is_done && now >= request->since_ns && !is_held && batch->cancelled_ns == 0;
+}
+
 // Starts a request whose time has come, and ends one that has stalled.
 static tess_status
-attend(struct batch *batch, struct tsi_request *request)
+attend(struct batch *batch, struct tsi_request *request, uint64_t suspended_ns)
 {
     const uint64_t now = tsi_clock_ns();
     if (request->easy == NULL) {
-        const bool is_due =
-            !request->is_done && now >= request->since_ns && tsi_curl_admit(batch->pool);
-        return is_due ? start(batch, request) : TESS_OK;
+        return is_due(batch, request, now) && tsi_curl_admit(batch->pool) ? start(batch, request)
+                                                                          : TESS_OK;
     }
     curl_off_t moved_bytes = 0;
+    curl_off_t connected_us = 0;
     tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_SIZE_UPLOAD_T, &moved_bytes);
+    tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_PRETRANSFER_TIME_T, &connected_us);
     moved_bytes += (curl_off_t)request->answer.seen_bytes;
-    if (moved_bytes >= request->moved_bytes + PROGRESS_BYTES) {
+    // The blanks that S3 sends while it completes an upload are few.
+    const curl_off_t least_bytes = request->answer.result != NULL ? 1 : PROGRESS_BYTES;
+    request->since_ns = tsi_number_smaller_u64(request->since_ns + suspended_ns, now);
+    if (moved_bytes >= request->moved_bytes + least_bytes) {
         request->moved_bytes = moved_bytes;
         request->since_ns = now;
     }
-    const bool has_stalled = now - request->since_ns > batch->timeout_ns;
-    return has_stalled ? finish(batch, request, "the server has stalled") : TESS_OK;
+    const bool is_connected = connected_us > 0;
+    // Each attempt to connect gets more time, in case the network is only slow.
+    const uint64_t limit_ns = tsi_number_smaller_u64(
+        batch->policy.timeout_ns,
+        is_connected ? UINT64_MAX
+                     : batch->connect_timeout_ns + (uint64_t)request->retry.failures * TSI_SECOND);
+    const struct trouble stall = {is_connected ? "the server has stalled"
+                                               : "the attempt to connect has stalled",
+                                  !is_connected, limit_ns};
+    return now - request->since_ns > limit_ns ? finish(batch, request, stall) : TESS_OK;
 }
 
 // What another attempt would not change is told at once.
@@ -185,49 +233,68 @@ take_result(struct batch *batch, struct tsi_request *request, CURLcode result)
         tsi_request_read_head(request);
         tsi_answer_fail_decoding(&request->answer);
     }
-    const char *trouble =
+    const char *text =
         request->trouble[0] != '\0' ? request->trouble : tsi_curl.curl_easy_strerror(result);
-    return finish(batch, request, result == CURLE_OK ? NULL : trouble);
+    if (result == CURLE_URL_MALFORMAT || result == CURLE_UNSUPPORTED_PROTOCOL) {
+        return tsi_error_set(batch->error, TESS_EIO, "%s: %s", request->key, text);
+    }
+    const bool is_unreachable =
+        result == CURLE_COULDNT_RESOLVE_HOST || result == CURLE_COULDNT_RESOLVE_PROXY ||
+        result == CURLE_COULDNT_CONNECT || result == CURLE_SSL_CONNECT_ERROR;
+    return finish(batch, request,
+                  (struct trouble){result == CURLE_OK ? NULL : text, is_unreachable, 0});
 }
 
 static _Thread_local struct {
     tsi_transfer_watcher *watch;
     void *user;
+    uint64_t delay_ns;
+    bool has_cancelled;
     uint64_t start_ns;
     uint64_t next_ns;
 } watcher;
 
 void
-tsi_transfer_watch(tsi_transfer_watcher *watch, void *user)
+tsi_transfer_watch(tsi_transfer_watcher *watch, void *user, uint64_t delay_ns)
 {
+    watcher.delay_ns = delay_ns;
+    watcher.has_cancelled = false;
     watcher.watch = watch;
     watcher.user = user;
     watcher.start_ns = tsi_clock_ns();
     watcher.next_ns = watcher.start_ns + WATCH_NS;
 }
 
+// Once the watcher has cancelled, so are the later requests of the same call.
 static bool
-is_interrupted(void)
+is_interrupted(const struct batch *batch)
 {
     const uint64_t now = tsi_clock_ns();
-    if (watcher.watch == NULL || now < watcher.next_ns) {
+    if (watcher.watch == NULL || now - batch->start_ns < watcher.delay_ns) {
         return false;
     }
-    watcher.next_ns = now + WATCH_NS;
-    const tess_progress progress = {.tasks_total = 1, .elapsed_ns = now - watcher.start_ns};
-    return watcher.watch(watcher.user, &progress) == 0;
+    if (!watcher.has_cancelled && now >= watcher.next_ns) {
+        const tess_progress progress = {.tasks_total = 1, .elapsed_ns = now - watcher.start_ns};
+        watcher.next_ns = now + WATCH_NS;
+        watcher.has_cancelled = watcher.watch(watcher.user, &progress) == 0;
+    }
+    return watcher.has_cancelled;
 }
 
 static bool
-ends_by_cancellation(struct batch *batch, const struct tsi_request *first)
+ends_by_cancellation(struct batch *batch, const struct tsi_request *requests, int count)
 {
     const tess_task *task = batch->route.objects->task;
-    if (task != NULL ? !task->is_cancelled(task) : !is_interrupted()) {
+    if (requests[0].is_cleanup ||
+        (task != NULL ? !task->is_cancelled(task) : !is_interrupted(batch))) {
         return false;
     }
     const uint64_t now = tsi_clock_ns();
+    bool is_uploading = false;
+    for (int i = 0; i < count; i++) {
+        is_uploading |= requests[i].content.data != NULL && requests[i].easy != NULL;
+    }
     batch->cancelled_ns = batch->cancelled_ns != 0 ? batch->cancelled_ns : now;
-    const bool is_uploading = first->content.data != NULL && first->easy != NULL;
     return !is_uploading || now - batch->cancelled_ns > GRACE_NS;
 }
 
@@ -260,11 +327,13 @@ run_batch(struct batch *batch, struct tsi_request *requests, int count)
         return tsi_error_set(batch->error, TESS_ENOMEM, "no memory to ask for %s", requests[0].key);
     }
     while (status == TESS_OK && batch->open_count > 0) {
-        if (ends_by_cancellation(batch, requests)) {
+        const uint64_t turn_ns = tsi_clock_ns() - batch->turn_ns;
+        batch->turn_ns += turn_ns;
+        if (ends_by_cancellation(batch, requests, count)) {
             status = tsi_error_set(batch->error, TESS_ECANCELLED, "cancelled");
         }
         for (int i = 0; i < count && status == TESS_OK; i++) {
-            status = attend(batch, &requests[i]);
+            status = attend(batch, &requests[i], turn_ns > SUSPENSION_NS ? turn_ns : 0);
         }
         status = status == TESS_OK ? turn(batch) : status;
     }
@@ -284,16 +353,25 @@ tsi_transfer_run(const struct tsi_objects *objects, struct tsi_request *requests
     if (status != TESS_OK || count <= 0) {
         return status;
     }
+    for (int i = 0; i < count; i++) {
+        if (requests[i].content.data != NULL) {
+            tsi_digest_text(TSI_DIGEST_MD5, requests[i].content, requests[i].md5);
+        }
+    }
+    const uint64_t given_ns = (uint64_t)location->timeout_ms * TSI_MILLISECOND;
     struct batch batch = {
         .route = {.objects = objects},
-        .attempts = location->attempts > 0 ? location->attempts : ATTEMPTS,
-        .timeout_ns = (uint64_t)(location->timeout_ms > 0 ? location->timeout_ms : TIMEOUT_MS) *
-                      TSI_MILLISECOND,
+        .policy = {.timeout_ns = given_ns > 0 ? given_ns : TIMEOUT_MS * TSI_MILLISECOND,
+                   .is_in_task = objects->task != NULL},
+        .connect_timeout_ns = given_ns > 0 ? given_ns : CONNECT_TIMEOUT_NS,
         .open_count = count,
         .error = error,
     };
+    batch.start_ns = batch.turn_ns = tsi_clock_ns();
     tsi_gate_pause();
     status = tsi_request_resolve(&batch.route, error);
+    batch.policy.attempts =
+        location->attempts > 0 ? location->attempts : batch.route.server.transfer.attempts;
     status = status == TESS_OK ? run_batch(&batch, requests, count) : status;
     tsi_arena_fini(&batch.route.arena);
     tsi_gate_resume();

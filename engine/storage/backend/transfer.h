@@ -13,8 +13,8 @@ tess_status tsi_transfer_run(const struct tsi_objects *objects, struct tsi_reque
                              int count, struct tsi_error *error);
 
 // Lets `watch` cancel the requests of this thread that belong to no task, as tess_session_watch()
-// describes it. NULL ends that.
+// describes it, once they have taken `delay_ns`. NULL ends that.
 typedef int tsi_transfer_watcher(void *user, const tess_progress *progress);
-void tsi_transfer_watch(tsi_transfer_watcher *watch, void *user);
+void tsi_transfer_watch(tsi_transfer_watcher *watch, void *user, uint64_t delay_ns);
 
 #endif

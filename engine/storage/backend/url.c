@@ -85,7 +85,7 @@ tsi_url_check_form(const char *url, struct tsi_error *error)
 {
     const bool is_bucket = tsi_url_in_bucket(url) != NULL;
     if (!is_bucket && !is_web(url)) {
-        return tsi_error_set(
+        return tsi_error_unsupported(
             error, TESS_EINVAL,
             "addresses of '%.*s' are not supported; those of http, https, s3 and gs are",
             (int)strcspn(url, ":"), url);

@@ -299,9 +299,9 @@ tsi_zip_locate(const struct tsi_disk_file *file, const struct tsi_zip_member *me
         return tsi_error_set(error, TESS_EFORMAT, "%s is encrypted", member->name);
     }
     if (member->method != TSI_ZIP_STORED && member->method != TSI_ZIP_DEFLATED) {
-        return tsi_error_set(error, TESS_EFORMAT,
-                             "%s has the zip method %d, which is not supported", member->name,
-                             member->method);
+        return tsi_error_unsupported(error, TESS_EFORMAT,
+                                     "%s has the zip method %d, which is not supported",
+                                     member->name, member->method);
     }
     const tess_status status =
         tsi_disk_read(file, (int64_t)member->header_offset, sizeof header, header, error);

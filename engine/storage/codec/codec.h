@@ -104,4 +104,6 @@ tess_status tsi_codecs_encode(const struct tsi_codecs *codecs, struct tsi_span *
 // Continues `*sum`, zlib's CRC-32, which begins as 0. Fails as tsi_library_load().
 tess_status tsi_codec_crc32(struct tsi_span span, uint32_t *sum, struct tsi_error *error);
 
+uint32_t tsi_codec_crc32c(struct tsi_span span);
+
 #endif

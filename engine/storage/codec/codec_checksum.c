@@ -43,8 +43,8 @@ crc32c_words(uint64_t sum, const unsigned char *data, size_t bytes)
 }
 #endif
 
-static uint32_t
-crc32c(struct tsi_span span)
+uint32_t
+tsi_codec_crc32c(struct tsi_span span)
 {
     uint32_t sum = UINT32_MAX;
     size_t at = 0;
@@ -100,7 +100,7 @@ sum_of(const struct tsi_codec_step *step, struct tsi_span span, uint32_t *sum)
 {
     const enum tsi_codec_kind kind = step->codec->kind;
     if (kind == TSI_CODEC_CRC32C || kind == TSI_CODEC_FLETCHER32) {
-        *sum = kind == TSI_CODEC_CRC32C ? crc32c(span) : fletcher32(span);
+        *sum = kind == TSI_CODEC_CRC32C ? tsi_codec_crc32c(span) : fletcher32(span);
         return TESS_OK;
     }
     const tess_status status = tsi_library_load(&sums_library, step->error);

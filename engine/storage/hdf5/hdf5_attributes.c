@@ -168,6 +168,59 @@ is_hidden(const char *name, bool is_of_scale)
     return is;
 }
 
+// h5py stores booleans as an enumeration, whose labels need not be kept.
+static bool
+has_labels(hid_t type, tess_dtype dtype)
+{
+    return dtype != TESS_NONE && dtype != TESS_BOOL && tsi_hdf5.H5Tget_class(type) == H5T_ENUM;
+}
+
+tess_status
+tsi_hdf5_labels(hid_t type, struct tsi_entry *entry, struct tsi_error *error)
+{
+    bool is_big_endian = false;
+    const tess_dtype dtype = tsi_hdf5_dtype(type, &is_big_endian);
+    const int count = has_labels(type, dtype) ? tsi_hdf5.H5Tget_nmembers(type) : 0;
+    int failures = 0;
+    entry->labels = count > 0 ? json_object() : NULL;
+    for (int i = 0; i < count && failures == 0; i++) {
+        uint64_t value[2] = {0};
+        char *name = tsi_hdf5.H5Tget_member_name(type, (unsigned)i);
+        json_t *label = name != NULL ? tsi_json_of_text(name, strlen(name)) : NULL;
+        failures |= tsi_hdf5.H5Tget_member_value(type, (unsigned)i, value) < 0;
+        tsi_kernel_swap(is_big_endian ? 1 : 0, value, tess_dtype_bytes(dtype));
+        tsi_entry_unpad(tsi_hdf5_padding(type), dtype, value, 1);
+        failures |= json_object_set_new(entry->labels, json_string_value(label),
+                                        tsi_json_of_element(value, dtype, false));
+        json_decref(label);
+        tsi_hdf5.H5free_memory(name);
+    }
+    return failures == 0 ? TESS_OK : tsi_entry_no_memory(error);
+}
+
+// A mask has the type of its variable, whose labels are kept.
+static tess_status
+note_labels(hid_t object, const char *name, tess_dtype dtype, struct tsi_entry *entry,
+            struct tsi_error *error)
+{
+    if (dtype == TESS_NONE || tsi_dtype_kind(dtype) == TSI_KIND_FLOAT ||
+        strcmp(name, "_FillValue") == 0 || strcmp(name, "missing_value") == 0) {
+        return TESS_OK;
+    }
+    const hid_t attribute = tsi_hdf5.H5Aopen(object, name, H5P_DEFAULT);
+    const hid_t type = tsi_hdf5.H5Aget_type(attribute);
+    const bool has = has_labels(type, dtype);
+    tsi_hdf5_drop(type);
+    tsi_hdf5_drop(attribute);
+    if (has && entry->enum_attributes == NULL) {
+        entry->enum_attributes = json_array();
+    }
+    return !has || json_array_append_new(entry->enum_attributes,
+                                         tsi_json_of_text(name, strlen(name))) == 0
+               ? TESS_OK
+               : tsi_entry_no_memory(error);
+}
+
 tess_status
 tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *error)
 {
@@ -180,6 +233,7 @@ tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *err
             tess_dtype dtype = TESS_NONE;
             json_t *value = tsi_hdf5_value_of(object, name, &dtype);
             status = tsi_entry_set_attribute(entry, name, value, dtype, error);
+            status = status == TESS_OK ? note_labels(object, name, dtype, entry, error) : status;
         }
     }
     tsi_hdf5_names_fini(&names);

@@ -37,4 +37,7 @@ bool tsi_hdf5_is_bare_dimension(hid_t object);
 
 bool tsi_hdf5_is_scale(hid_t object);
 
+// Gives the entry the labels of `type`, if that is an enumeration. Fails with TESS_ENOMEM.
+tess_status tsi_hdf5_labels(hid_t type, struct tsi_entry *entry, struct tsi_error *error);
+
 #endif

@@ -91,7 +91,8 @@ open_other(struct file *file)
     const struct tsi_ranges *first = tsi_hdf5_input->ranges;
     if (first->is_remote) {
         struct tsi_error error;
-        tsi_error_set(&error, TESS_EFORMAT, "links to other files are not supported on a server");
+        tsi_error_unsupported(&error, TESS_EFORMAT,
+                              "links to other files are not supported on a server");
         tsi_hdf5_note_failure(&error);
         return false;
     }

@@ -88,7 +88,7 @@ add_filter(struct tsi_entry *entry, hid_t creation, unsigned index)
     }
     layout->is_for_library = true;
     if (tsi_hdf5.H5Zfilter_avail(number) <= 0) {
-        return tsi_error_set(
+        return tsi_error_unsupported(
             refusal, TESS_EFORMAT,
             "the filter '%s' (%d) is not supported without a plug-in of HDF5, in HDF5_PLUGIN_PATH",
             name, number);
@@ -193,10 +193,10 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
     entry->told.dtype = layout->dtype = tsi_hdf5_dtype(type, &is_big_endian);
     if (layout->dtype == TESS_NONE) {
         const H5T_class_t kind = tsi_hdf5.H5Tget_class(type);
-        tsi_error_set(&entry->refusal, TESS_EDTYPE, "elements of %s type have no dtype",
-                      kind == H5T_STRING     ? "a string"
-                      : kind == H5T_COMPOUND ? "a compound"
-                                             : "its");
+        tsi_error_unsupported(&entry->refusal, TESS_EDTYPE, "elements of %s type have no dtype",
+                              kind == H5T_STRING     ? "a string"
+                              : kind == H5T_COMPOUND ? "a compound"
+                                                     : "its");
         check_strings(dataset, type);
         return;
     }
@@ -218,8 +218,9 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
     layout->keys = is_remote ? TSI_KEYS_HDF5 : TSI_KEYS_PLAIN;
     tsi_flat_order(layout->shape.ndim, false, layout->order);
     if (is_remote && (kind == H5D_VIRTUAL || has_outside_files)) {
-        tsi_error_set(&entry->refusal, TESS_EFORMAT,
-                      "virtual and externally stored datasets are not supported on a server");
+        tsi_error_unsupported(
+            &entry->refusal, TESS_EFORMAT,
+            "virtual and externally stored datasets are not supported on a server");
     } else if (kind == H5D_CONTIGUOUS && !has_outside_files &&
                tsi_hdf5.H5Dget_storage_size(dataset) > 0) {
         tsi_entry_set_flat(entry, file, (int64_t)tsi_hdf5.H5Dget_offset(dataset), false,
@@ -284,8 +285,8 @@ describe_dataset(struct tsi_hdf5_scales *scales, hid_t dataset, struct tsi_entry
     int64_t size[H5S_MAX_RANK] = {0};
     const int ndim = tsi_hdf5_sizes(dataset, size, &entry->told.unlimited);
     if (ndim < 0 || ndim > TESS_NDIM_MAX) {
-        tsi_error_set(&entry->refusal, TESS_ESHAPE, "it has no shape of at most %d axes",
-                      TESS_NDIM_MAX);
+        tsi_error_unsupported(&entry->refusal, TESS_ESHAPE, "it has no shape of at most %d axes",
+                              TESS_NDIM_MAX);
         return TESS_OK;
     }
     entry->told.shape.ndim = ndim;
@@ -301,6 +302,7 @@ describe_dataset(struct tsi_hdf5_scales *scales, hid_t dataset, struct tsi_entry
     if (status == TESS_OK) {
         const hid_t type = tsi_hdf5.H5Dget_type(dataset);
         set_storage(entry, dataset, type, &file);
+        status = tsi_hdf5_labels(type, entry, error);
         tsi_hdf5_drop(type);
     }
     if (entry->told.dtype != TESS_NONE &&
@@ -338,8 +340,8 @@ tsi_hdf5_entry_fill(struct tsi_hdf5_scales *scales, hid_t file, const char *name
             entry->refusal = cause;
             return TESS_OK;
         }
-        return tsi_error_set(error, TESS_EINVAL, "there is no array or group '%s' (%s)", name,
-                             cause.text);
+        return (cause.is_unsupported ? tsi_error_unsupported : tsi_error_set)(
+            error, TESS_EINVAL, "there is no array or group '%s' (%s)", name, cause.text);
     }
     tess_status status = tsi_hdf5_attributes(object, entry, error);
     if (status == TESS_OK) {

@@ -80,8 +80,9 @@ tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error)
 {
     tess_status status = tsi_library_load(&library, error);
     if (status == TESS_OK && (iterate == NULL || read_chunk == NULL)) {
-        status = tsi_error_set(error, TESS_EINVAL, "the library %s has no %s", library.files,
-                               iterate == NULL ? "H5Literate" : "H5Dread_chunk");
+        status =
+            tsi_error_unsupported(error, TESS_EINVAL, "the library %s has no %s", library.files,
+                                  iterate == NULL ? "H5Literate" : "H5Dread_chunk");
     }
     status = status == TESS_OK ? lock_input(input, error) : status;
     if (status != TESS_OK) {
@@ -137,7 +138,7 @@ tell_cause(unsigned depth, const H5E_error2_t *cause, void *error)
         return 0;
     }
     if (strstr(cause->desc, "version number") != NULL) {
-        tsi_error_set(
+        tsi_error_unsupported(
             error, TESS_EFORMAT,
             "its format is not supported: the installed HDF5 %u.%u is too old for it (%s)",
             tsi_hdf5_version / 100, tsi_hdf5_version % 100, cause->desc);
@@ -151,8 +152,7 @@ tess_status
 tsi_hdf5_fail(struct tsi_error *error)
 {
     if (has_failed()) {
-        return tsi_error_set(error, tsi_hdf5_input->failure.status, "%s",
-                             tsi_hdf5_input->failure.text);
+        return tsi_error_copy(error, &tsi_hdf5_input->failure);
     }
     tsi_error_set(error, TESS_EFORMAT, "HDF5 cannot read it");
     tsi_hdf5.H5Ewalk2(H5E_DEFAULT, H5E_WALK_UPWARD, tell_cause, error);

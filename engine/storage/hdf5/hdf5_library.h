@@ -55,7 +55,8 @@
     ROW(H5PLprepend) ROW(H5Lexists) ROW(H5Dget_num_chunks) ROW(H5Pget_virtual_count) \
     ROW(H5Pget_virtual_filename) ROW(H5Pget_virtual_dsetname) ROW(H5Pfill_value_defined) \
     ROW(H5Pget_virtual_vspace) ROW(H5Sget_select_bounds) ROW(H5FDregister) ROW(H5Tregister) \
-    ROW(H5Tget_tag) ROW(H5Tset_tag) ROW(H5Iget_file_id) ROW(H5Fget_vfd_handle) ROW(H5Tget_offset)
+    ROW(H5Tget_tag) ROW(H5Tset_tag) ROW(H5Iget_file_id) ROW(H5Fget_vfd_handle) ROW(H5Tget_offset) \
+    ROW(H5Tget_member_value)
 // clang-format on
 
 extern struct tsi_hdf5 {

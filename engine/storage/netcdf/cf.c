@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
+#include "engine/base/text.h"
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
@@ -100,13 +101,20 @@ decoded_dtype(const struct tsi_cf *cf, int single_count)
                                                                    : TESS_F64;
 }
 
+bool
+tsi_cf_applies(const struct tsi_entry *entry)
+{
+    const tess_dtype stored = entry->told.dtype;
+    return stored != TESS_BOOL && tsi_dtype_part(stored) == stored && entry->told.time_type == NULL;
+}
+
 tess_status
 tsi_cf_read(const struct tsi_entry *entry, struct tsi_cf *cf, struct tsi_error *error)
 {
     const tess_dtype stored = entry->told.dtype;
     const char *is_unsigned = tsi_json_text(entry->attributes, "_Unsigned");
     *cf = (struct tsi_cf){.meant = stored, .decoded = stored};
-    if (stored == TESS_BOOL || tsi_dtype_part(stored) != stored || entry->told.time_type != NULL) {
+    if (!tsi_cf_applies(entry)) {
         return TESS_OK;
     }
     if (tsi_dtype_kind(stored) == TSI_KIND_SIGNED && strcmp(is_unsigned, "true") == 0) {
@@ -188,13 +196,41 @@ move_mask(const struct tsi_entry *entry, struct tsi_cf_copy *copy, json_t *attri
                                                     mask_of_format_3(mask, entry->told.dtype)) == 0;
 }
 
+// Zarr has no enumerations. The flags of the CF conventions stand for one if their names are free
+// and its labels are single words. False when memory is out.
+static bool
+add_labels(json_t *labels, json_t *attributes)
+{
+    struct tsi_text meanings = {0};
+    json_t *values = json_array();
+    bool are_flags = json_object_get(attributes, "flag_values") == NULL &&
+                     json_object_get(attributes, "flag_meanings") == NULL &&
+                     json_object_get(attributes, "flag_masks") == NULL;
+    int failures = 0;
+    for (void *at = json_object_iter(labels); at != NULL; at = json_object_iter_next(labels, at)) {
+        const char *label = json_object_iter_key(at);
+        are_flags &= label[0] != '\0' && strpbrk(label, " \t\r\n") == NULL;
+        tsi_text_add(&meanings, "%s%s", json_array_size(values) > 0 ? " " : "", label);
+        failures |= json_array_append(values, json_object_iter_value(at));
+    }
+    if (are_flags) {
+        failures |= json_object_set(attributes, "flag_values", values);
+        failures |= json_object_set_new(attributes, "flag_meanings",
+                                        json_string(tsi_text_chars(&meanings)));
+    } else if (json_object_get(attributes, TSI_CF_LABELS) == NULL) {
+        failures |= json_object_set(attributes, TSI_CF_LABELS, labels);
+    }
+    const bool is_added = failures == 0 && !meanings.failed;
+    json_decref(values);
+    tsi_text_fini(&meanings);
+    return is_added;
+}
+
 tess_status
 tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy, struct tsi_error *error)
 {
-    static const char *const applied[] = {"_FillValue", "missing_value", "scale_factor",
-                                          "add_offset", "_Unsigned"};
     const bool is_real = tsi_dtype_part(entry->told.dtype) == entry->told.dtype;
-    json_t *attributes = json_copy(entry->attributes);
+    json_t *attributes = json_copy(copy->is_decoded ? tsi_entry_shown(entry) : entry->attributes);
     copy->has_dimensions = entry->told.shape.ndim == 0;
     for (int a = 0; a < entry->told.shape.ndim; a++) {
         copy->has_dimensions |= entry->told.dimensions[a] != NULL;
@@ -203,10 +239,7 @@ tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy, struct tsi_
     if (copy->has_fill) {
         memcpy(copy->fill, entry->told.fill_value, tess_dtype_bytes(entry->told.dtype));
     }
-    for (size_t i = 0; i < sizeof applied / sizeof *applied && is_real && copy->is_decoded; i++) {
-        json_object_del(attributes, applied[i]);
-    }
-    if (attributes != NULL &&
+    if (attributes != NULL && (!copy->has_labels || add_labels(entry->labels, attributes)) &&
         (copy->is_decoded || !is_real || move_mask(entry, copy, attributes))) {
         copy->attributes = tsi_json_print(&copy->arena, attributes);
     }
@@ -274,6 +307,7 @@ tsi_cf_apply_like(const struct tsi_zarr_draft *draft, tess_store_options *option
     const struct tsi_entry *entry = (const struct tsi_entry *)options->like;
     const bool has_same_dtype = draft->dtype == entry->told.dtype;
     copy->is_decoded = entry->is_decoded || !has_same_dtype;
+    copy->has_labels = entry->labels != NULL && (has_same_dtype || entry->is_decoded);
     tess_status status = check_like(entry, draft, options, error);
     status = status == TESS_OK ? tsi_cf_copy(entry, copy, error) : status;
     if (status == TESS_OK && options->attributes != NULL) {

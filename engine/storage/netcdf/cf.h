@@ -8,6 +8,8 @@
 #include "engine/storage/zarr/zarr.h"
 
 #define TSI_CF_MASKS_MAX 16
+// The attribute of a copy for labels that cannot be flags.
+#define TSI_CF_LABELS "enum_labels"
 
 // Elements are taken as `meant`, become `decoded`, are NaN where they equal a mask, and are scaled.
 struct tsi_cf {
@@ -22,13 +24,17 @@ struct tsi_cf {
     double offset;
 };
 
+// Booleans, complex numbers and NumPy's times are not decoded.
+bool tsi_cf_applies(const struct tsi_entry *entry);
+
 // Fails with TESS_EFORMAT for an attribute that is no number.
 tess_status tsi_cf_read(const struct tsi_entry *entry, struct tsi_cf *cf, struct tsi_error *error);
 
-// A copy of an array in Zarr. Begin with the first two fields and zeros.
+// A copy of an array in Zarr. Begin with the first three fields and zeros.
 struct tsi_cf_copy {
     int format;
     bool is_decoded; // it gets the elements with the conventions applied
+    bool has_labels; // it gets those of the entry's enumeration
     struct tsi_arena arena;
     const char *attributes;
     bool has_dimensions;

@@ -246,7 +246,8 @@ finish_variable(struct tsi_netcdf3 *header, uint64_t record_count)
     }
     tsi_entry_check_flat(entry, (uint64_t)size);
     if (entry->told.dtype == TESS_NONE) {
-        tsi_error_set(&entry->refusal, TESS_EDTYPE, "elements of the type 'char' have no dtype");
+        tsi_error_unsupported(&entry->refusal, TESS_EDTYPE,
+                              "elements of the type 'char' have no dtype");
     }
 }
 
@@ -328,7 +329,8 @@ describe_variable(struct tsi_netcdf3 *header)
     struct tsi_entry *entry = header->entry;
     const struct facts facts = take_variable(header, true);
     if (facts.told.shape.ndim > TESS_NDIM_MAX) {
-        tsi_error_set(&entry->refusal, TESS_ESHAPE, "it has more than %d axes", TESS_NDIM_MAX);
+        tsi_error_unsupported(&entry->refusal, TESS_ESHAPE, "it has more than %d axes",
+                              TESS_NDIM_MAX);
     } else if (header->status == TESS_OK) {
         entry->told = facts.told;
         for (int a = 0; a < facts.told.shape.ndim; a++) {

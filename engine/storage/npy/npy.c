@@ -146,7 +146,8 @@ read_descr(struct reader *reader)
 {
     struct piece descr = {0};
     if (take(reader, '[') || take(reader, '(')) {
-        return tsi_error_set(reader->error, TESS_EDTYPE, "NPY elements with fields have no dtype");
+        return tsi_error_unsupported(reader->error, TESS_EDTYPE,
+                                     "NPY elements with fields have no dtype");
     }
     if (!read_string(reader, &descr)) {
         return malformed(reader, "descr is not a string");
@@ -159,8 +160,8 @@ read_descr(struct reader *reader)
     dtype = dtype != TESS_NONE ? dtype : dtype_spelled(code, codes, sizeof codes / sizeof codes[0]);
     dtype = dtype != TESS_NONE ? dtype : dtype_spelled(text, names, sizeof names / sizeof names[0]);
     if (dtype == TESS_NONE) {
-        return tsi_error_set(reader->error, TESS_EDTYPE, "NPY elements of type '%s' have no dtype",
-                             text);
+        return tsi_error_unsupported(reader->error, TESS_EDTYPE,
+                                     "NPY elements of type '%s' have no dtype", text);
     }
     reader->header->dtype = dtype;
     reader->header->swapped = is_big_endian && tess_dtype_bytes(dtype) > 1;
@@ -220,8 +221,8 @@ read_shape(struct reader *reader)
             return malformed(reader, "shape is not a tuple of integers");
         }
         if (shape.ndim == TESS_NDIM_MAX) {
-            return tsi_error_set(reader->error, TESS_ESHAPE, "NPY header: more than %d axes",
-                                 TESS_NDIM_MAX);
+            return tsi_error_unsupported(reader->error, TESS_ESHAPE,
+                                         "NPY header: more than %d axes", TESS_NDIM_MAX);
         }
         const tess_status status = read_size(reader, &shape.size[shape.ndim]);
         if (status != TESS_OK) {

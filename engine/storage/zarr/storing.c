@@ -134,8 +134,7 @@ parse_node(struct tess_storing *storing, struct tsi_error *error)
 {
     tsi_zarr_parse(&storing->node, storing->entry);
     const struct tsi_error *refusal = &storing->entry->refusal;
-    return refusal->status == TESS_OK ? TESS_OK
-                                      : tsi_error_set(error, refusal->status, "%s", refusal->text);
+    return refusal->status == TESS_OK ? TESS_OK : tsi_error_copy(error, refusal);
 }
 
 tess_status

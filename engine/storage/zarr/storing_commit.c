@@ -21,6 +21,8 @@
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/zarr/storing.h"
 
+#define CLEANUP_ATTEMPTS 3
+
 // A directory that stays locked for so many pauses is locked by another program, such as flock(1).
 #define LOCK_PAUSES 5000
 #define LOCK_PAUSE_US 1000
@@ -286,6 +288,10 @@ tidy_up(struct tess_storing *storing)
     tsi_hold_give(&storing->hold);
     if (tsi_backend_of(&storing->location)->is_remote) {
         if (storing->fresh[0] != '\0' && !storing->keeps_scratch) {
+            // Nothing can cancel this, so it does not wait long for a server that is failing.
+            if (storing->location.attempts == 0) {
+                storing->location.attempts = CLEANUP_ATTEMPTS;
+            }
             (void)tsi_zarr_remove(&storing->objects, storing->fresh, NULL, NULL);
         }
         return;

@@ -80,6 +80,18 @@ get_documents(const struct tsi_objects *objects, struct tsi_get gets[KEY_COUNT],
     return is_found ? TESS_OK : status;
 }
 
+// Some writers store the absence of attributes so.
+static bool
+is_null(const struct tsi_get *get)
+{
+    json_t *value = get->bytes < 16
+                        ? json_loadb((const char *)get->into, get->bytes, JSON_DECODE_ANY, NULL)
+                        : NULL;
+    const bool is = json_is_null(value);
+    json_decref(value);
+    return is;
+}
+
 tess_status
 tsi_zarr_fetch(const struct tsi_objects *objects, const char *name, struct tsi_zarr_node *node,
                struct tsi_error *error)
@@ -93,9 +105,10 @@ tsi_zarr_fetch(const struct tsi_objects *objects, const char *name, struct tsi_z
     }
     tess_status status = get_documents(&inside, gets, error);
     for (int i = 0; i < KEY_COUNT && status == TESS_OK; i++) {
-        status = gets[i].is_missing ? TESS_OK
-                                    : tsi_json_parse((struct tsi_span){gets[i].into, gets[i].bytes},
-                                                     keys[i], &found[i], error);
+        status = gets[i].is_missing || (i == ATTRIBUTES_2 && is_null(&gets[i]))
+                     ? TESS_OK
+                     : tsi_json_parse((struct tsi_span){gets[i].into, gets[i].bytes}, keys[i],
+                                      &found[i], error);
         // Consolidated metadata that is damaged counts as none, so that it can be made anew.
         status = i == SUMMARY_2 && status == TESS_EFORMAT ? TESS_OK : status;
     }

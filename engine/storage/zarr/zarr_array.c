@@ -4,6 +4,7 @@
 // field that is passed over may change what the bytes mean. Only format 2 says that other fields of
 // its documents are to be ignored.
 
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/storage/zarr/zarr.h"
@@ -16,8 +17,8 @@
 static tess_status
 refuse(struct tsi_entry *entry, const char *what, const char *name)
 {
-    return tsi_error_set(&entry->refusal, TESS_EFORMAT, "the %s '%.100s' is not supported", what,
-                         name);
+    return tsi_error_unsupported(&entry->refusal, TESS_EFORMAT, "the %s '%.100s' is not supported",
+                                 what, name);
 }
 
 static tess_status
@@ -43,8 +44,8 @@ read_shape(struct tsi_entry *entry, const struct tsi_zarr_node *node)
 {
     const size_t ndim = json_array_size(json_object_get(node->document, "shape"));
     if (ndim > TESS_NDIM_MAX) {
-        return tsi_error_set(&entry->refusal, TESS_ESHAPE, "it has more than %d axes",
-                             TESS_NDIM_MAX);
+        return tsi_error_unsupported(&entry->refusal, TESS_ESHAPE, "it has more than %d axes",
+                                     TESS_NDIM_MAX);
     }
     const json_t *names = node->format == 3
                               ? json_object_get(node->document, "dimension_names")
@@ -85,12 +86,30 @@ read_dtype(struct tsi_entry *entry, const struct tsi_zarr_node *node, bool *is_b
         told->time_type = tsi_arena_printf(&entry->arena, "%s%s",
                                            name[1] == 'M' ? "datetime64" : "timedelta64", name + 3);
     } else {
-        return tsi_error_set(&entry->refusal, TESS_EDTYPE,
-                             "elements of the type '%.100s' have no dtype",
-                             name[0] != '\0' ? name : "structured");
+        return tsi_error_unsupported(&entry->refusal, TESS_EDTYPE,
+                                     "elements of the type '%.100s' have no dtype",
+                                     name[0] != '\0' ? name : "structured");
     }
     told->dtype = TESS_I64;
     return told->time_type != NULL ? TESS_OK : tsi_entry_no_memory(&entry->refusal);
+}
+
+// Some writers put a number in quotes.
+static bool
+read_quoted(const json_t *value, tess_dtype dtype, uint64_t element[2])
+{
+    char list[128];
+    json_t *parsed = NULL;
+    const int length = tsi_json_is_text(value) && dtype != TESS_BOOL
+                           ? snprintf(list, sizeof list, "[%s]", json_string_value(value))
+                           : 0;
+    const struct tsi_span text = {(const unsigned char *)list, (size_t)length};
+    const bool is_read = length > 0 && text.bytes < sizeof list &&
+                         tsi_json_parse(text, "", &parsed, NULL) == TESS_OK &&
+                         json_array_size(parsed) == 1 &&
+                         tsi_json_element(json_array_get(parsed, 0), dtype, element);
+    json_decref(parsed);
+    return is_read;
 }
 
 static tess_status
@@ -101,14 +120,18 @@ read_fill(struct tsi_entry *entry, const struct tsi_zarr_node *node)
     if (node->format == 2 && (value == NULL || json_is_null(value))) {
         // Other readers may take anything for a chunk that is left out.
         layout->keeps_fill = true;
+        layout->fill[0] = entry->told.time_type != NULL ? (uint64_t)INT64_MIN : 0;
         return TESS_OK;
     }
     if (entry->told.time_type != NULL &&
         strcmp(tsi_json_text(node->document, "fill_value"), "NaT") == 0) {
         layout->fill[0] = (uint64_t)INT64_MIN;
-    } else if (!tsi_json_element(value, layout->dtype, layout->fill)) {
-        return tsi_error_set(&entry->refusal, TESS_EFORMAT, "'fill_value' is not a valid %s",
-                             tess_dtype_name(layout->dtype));
+    } else if (!tsi_json_element(value, layout->dtype, layout->fill) &&
+               !read_quoted(value, layout->dtype, layout->fill)) {
+        // zarr-python accepts further spellings.
+        return tsi_error_unsupported(&entry->refusal, TESS_EFORMAT,
+                                     "'fill_value' is not a valid %s",
+                                     tess_dtype_name(layout->dtype));
     }
     entry->told.fill_value = layout->fill;
     // In an array that is not made for xarray, 0 is only the default.
@@ -217,7 +240,7 @@ tsi_zarr_parse(const struct tsi_zarr_node *node, struct tsi_entry *entry)
     entry->told.is_group = !node->is_array;
     if (json_is_object(attributes) && json_object_update(entry->attributes, attributes) != 0) {
         tsi_entry_no_memory(&entry->refusal);
-    } else if (json_integer_value(json_object_get(node->document, "zarr_format")) != node->format) {
+    } else if (json_number_value(json_object_get(node->document, "zarr_format")) != node->format) {
         tsi_error_set(&entry->refusal, TESS_EFORMAT, "'zarr_format' in %s is not %d",
                       tsi_zarr_document_key(node), node->format);
     } else if ((node->format == 2 || check_fields(entry, node->document, fields) == TESS_OK) &&

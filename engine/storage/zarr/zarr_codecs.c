@@ -64,9 +64,11 @@ tsi_zarr_sizes(const json_t *object, const char *key, int ndim, int64_t *size,
         size[a] = json_integer_value(value);
         is_good = json_is_integer(value) && size[a] >= 0 && size[a] <= TSI_RECIPE_SIZE_MAX;
     }
-    return is_good ? TESS_OK
-                   : tsi_error_set(error, TESS_EFORMAT,
-                                   "'%s' is not a list with one size for each axis", key);
+    // zarr-python takes a bare number for the size of a single axis.
+    return is_good
+               ? TESS_OK
+               : (json_is_integer(list) ? tsi_error_unsupported : tsi_error_set)(
+                     error, TESS_EFORMAT, "'%s' is not a list with one size for each axis", key);
 }
 
 const char *
@@ -80,8 +82,8 @@ static void
 refuse(struct chain *chain, const char *why)
 {
     if (chain->status == TESS_OK) {
-        chain->status = tsi_error_set(chain->error, TESS_EFORMAT,
-                                      "the codec '%.100s' is not supported%s", chain->name, why);
+        chain->status = tsi_error_unsupported(
+            chain->error, TESS_EFORMAT, "the codec '%.100s' is not supported%s", chain->name, why);
     }
 }
 
@@ -90,9 +92,9 @@ static void
 refuse_field(struct chain *chain, const char *field)
 {
     if (chain->status == TESS_OK && field != NULL) {
-        chain->status =
-            tsi_error_set(chain->error, TESS_EFORMAT,
-                          "the codec '%s' is not supported with this '%.100s'", chain->name, field);
+        chain->status = tsi_error_unsupported(chain->error, TESS_EFORMAT,
+                                              "the codec '%s' is not supported with this '%.100s'",
+                                              chain->name, field);
     }
 }
 
@@ -227,7 +229,12 @@ add_known(struct chain *chain, const struct known *known)
         codec.variant = json_is_true(setting(chain, "checksum"));
     } else if (codec.kind == TSI_CODEC_SHUFFLE) {
         // To NetCDF a size of 0 means that of the elements.
+        const bool was_good = chain->status == TESS_OK;
         codec.width = take_int(chain, "elementsize", 4, 0, INT_MAX);
+        if (was_good && chain->status != TESS_OK && chain->error != NULL) {
+            // numcodecs accepts a size that is invalid, and returns wrong numbers.
+            chain->error->is_unsupported = false;
+        }
         codec.width = codec.width > 0 ? codec.width : (int)tess_dtype_bytes(chain->dtype);
     } else if (codec.kind == TSI_CODEC_LZMA) {
         take_int(chain, "format", 1, 1, 1); // xz, which describes itself
@@ -352,7 +359,7 @@ tsi_zarr_codecs(const struct tsi_zarr_node *node, bool is_big_endian, struct tsi
                    : read_format_3(&chain, list);
     }
     if (list != NULL && !json_is_null(list) && !json_is_array(list)) {
-        return tsi_error_set(error, TESS_EFORMAT, "'filters' is not a list");
+        return tsi_error_unsupported(error, TESS_EFORMAT, "'filters' is not a list");
     }
     add_swap(&chain, is_big_endian);
     for (size_t i = 0; i < json_array_size(list); i++) {

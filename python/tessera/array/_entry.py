@@ -7,7 +7,6 @@ Another reader is asked only for what the library lacks. Damage and denied acces
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
@@ -18,15 +17,12 @@ from tessera._secrets import StorageOptions
 from tessera.array._chunks import Chunks, normalize
 from tessera.array._encoded import encoded
 from tessera.array._files import File, is_url, library, split_at_file
-from tessera.array._storage_options import server_of
+from tessera.array._packing import without_packing
+from tessera.array._storage_options import server_of, with_configuration
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
 
-# The words with which the library refuses something that is not damaged.
-LACKING = re.compile(
-    r"not supported|ha(s|ve) no dtype|the library \S+ (is needed|has no)|(more than|at most) \d+ axes"
-)
 UNDESCRIBED = {
     **dict.fromkeys(("refusal", "time_type", "chunks", "shards", "source", "fill", "dtype")),
     **dict.fromkeys(("members", "shape", "dimensions"), ()),
@@ -35,10 +31,15 @@ UNDESCRIBED = {
 }
 
 
-def is_lacking(reason: Any) -> bool:
+class UnsupportedRefusal(str):
+    """The refusal of an entry that is not damaged. It has the mark of the library's exceptions."""
+
+    is_unsupported = True
+
+
+def is_lacking(reason: object) -> bool:
     """Whether a refusal or an error of the library is one that another reader may overcome."""
-    # numcodecs accepts a shuffle of a wrong size, and returns wrong numbers.
-    return LACKING.search(str(reason)) is not None and "'elementsize'" not in str(reason)
+    return getattr(reason, "is_unsupported", False) is True
 
 
 class NativeDataset:
@@ -52,7 +53,8 @@ class NativeDataset:
         missing_is_error: bool = False,
     ) -> None:
         self.location, self.decode_cf, self.missing_is_error = location, decode_cf, missing_is_error
-        self.options = StorageOptions(storage_options or {})
+        self.given = StorageOptions(storage_options or {})  # to which fsspec adds its own
+        self.options = StorageOptions(with_configuration(location, storage_options))
         self._handle: object = None
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -72,7 +74,11 @@ class NativeDataset:
         told = _core.dataset_describe(_session.current(), self.handle, os.fsencode(name))
         fill = told["fill_value"]
         return told | {
+            "refusal": UnsupportedRefusal(told["refusal"])
+            if told["is_unsupported"]
+            else told["refusal"],
             "attrs": json.loads(told["attributes"]),
+            "encoding": json.loads(told["encoding"]),
             "attr_dtypes": json.loads(told["attribute_dtypes"]),
             "fill": np.frombuffer(fill, told["dtype"])[0] if fill else None,
             "source": None,
@@ -150,7 +156,10 @@ class ForeignDataset:
         if source is not None:
             known |= {"shape": tuple(source.shape), "dtype": source.dtype}
         order = {"members": tuple(sorted(members)), "ordered_members": members}
-        return UNDESCRIBED | known | told | order
+        told = UNDESCRIBED | known | told | order | {"encoding": {}}
+        if self.decode_cf and source is not None and source.dtype.kind in "iuf":
+            told["attrs"], told["encoding"] = without_packing(told["attrs"], source.dtype)
+        return told
 
 
 class Entry:
@@ -169,7 +178,10 @@ class Entry:
     members, ordered_members : tuple of str
         The names of the members of a group, sorted and in the order of the store.
     attrs : dict
-        The attributes.
+        The attributes. With `decode_cf`, they describe the decoded array: they lack those that were
+        applied, and `valid_range`, `valid_min` and `valid_max` are decoded like the elements.
+    encoding : dict
+        The stored attributes that `decode_cf` has removed or converted.
     attr_dtypes : dict
         The stored dtypes of the attributes, if the format records them.
     shape : tuple of int
@@ -201,7 +213,10 @@ class Entry:
         self.name = name.strip("/")
         self.format: str = told["format"]
         self.attrs: dict[str, Any] = told["attrs"]
-        self.attr_dtypes: dict[str, str | None] = told["attr_dtypes"]
+        self.encoding: dict[str, Any] = told["encoding"]
+        self.attr_dtypes: dict[str, str | None] = {
+            key: dtype for key, dtype in told["attr_dtypes"].items() if key not in self.encoding
+        }
         self.ordered_members: tuple[str, ...] = told["ordered_members"]
         self.deflate_level: int = told["deflate_level"]
         self.has_shuffle: bool = told["has_shuffle"]
@@ -283,6 +298,7 @@ def or_else(refusal: Exception, attempt: Callable[[], Any]) -> Any:
     except PermissionError:
         raise
     except Exception as error:  # each library has its own kinds
+        vars(refusal)["is_unsupported"] = False  # so that no caller tries the fallback again
         refusal.add_note(f"The fallback failed too: {type(error).__name__}: {error}")
         raise refusal from error
 
@@ -291,7 +307,7 @@ def _through_fsspec(dataset: NativeDataset) -> ForeignDataset:
     from tessera.array._fallback import dataset_of
 
     flags = dataset.decode_cf, dataset.missing_is_error
-    return dataset_of(dataset.location, dataset.options, *flags)
+    return dataset_of(dataset.location, dataset.given, *flags)
 
 
 def entry_of(dataset: NativeDataset, name: str) -> Entry:

@@ -78,7 +78,7 @@ def dataset_of(
 
 def attributes_of(entry: Entry) -> dict[str, Any]:
     """Return the attributes with their dtypes, and the fill value where xarray looks for it."""
-    attrs = dict(entry.attrs)
+    attrs = entry.attrs | entry.encoding
     for name, dtype in entry.attr_dtypes.items():
         if dtype is None:
             warn(

@@ -15,7 +15,7 @@ from urllib.parse import unquote
 from tessera._keywords import warn
 from tessera._secrets import StorageOptions, without_secrets
 from tessera._session import is_embedded
-from tessera.array._storage_options import is_native
+from tessera.array._storage_options import is_native, with_configuration
 from tessera.utils import SerializableLock
 
 HDF5_SIGNATURE = b"\x89HDF\r\n\x1a\n"
@@ -73,8 +73,18 @@ def native_text(location: Any, storage_options: Mapping[str, Any] | None) -> str
         return text
     if "://" not in text or not is_native(text):
         return None
-    # If nothing else can take the options, the library's error names the one that it lacks.
-    return text if is_native(text, storage_options) or not _has_file_system(text) else None
+    options = with_configuration(text, storage_options)
+    if is_native(text, options):
+        return text
+    if _has_file_system(text):
+        return None
+    for name in sorted(options.keys() - (storage_options or {}).keys()):
+        if not is_native(text, {name: options[name]}):
+            raise TypeError(
+                f"the option {name!r} in fsspec's configuration needs fsspec's own file system for "
+                f"{text.partition(':')[0]}://, which is not installed"
+            )
+    return text  # nothing else can take the options, so the library names the one that it lacks
 
 
 def split_at_file(path: str) -> tuple[str, str]:

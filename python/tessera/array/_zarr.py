@@ -20,10 +20,10 @@ from tessera._writes import deferred, perform
 from tessera.array import _zarr_python
 from tessera.array._chunks import Chunks
 from tessera.array._convert import asarray, from_array
-from tessera.array._entry import Entry, NativeDataset, entry_of
+from tessera.array._entry import Entry, NativeDataset, entry_of, is_lacking
 from tessera.array._files import is_url, native_text, text_of
 from tessera.array._open import open_store
-from tessera.array._storage_options import server_of
+from tessera.array._storage_options import server_of, with_configuration
 from tessera.array._store import store
 from tessera.array._zarr_settings import (
     APPEND,
@@ -44,9 +44,6 @@ if TYPE_CHECKING:
 
 __all__ = ["consolidate_zarr", "from_zarr", "to_zarr", "to_zarr_group"]
 
-# How a write is refused, before anything is computed, if only zarr-python can do it.
-NOT_WRITTEN = re.compile(r"the (codec|chunk_key_encoding|chunk_grid) .* is not supported")
-
 
 def _location_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | None:
     """Return the path or URL by which the library reaches `url`, or None if it cannot."""
@@ -54,7 +51,8 @@ def _location_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | N
         return text_of(f"{url.store.root}/{url.path}")
     text = text_of(url)
     # Keys cannot be added to a URL with a query. The library refuses that, and a password.
-    is_plain = not storage_options and re.match(r"https?://", text or "") is not None
+    is_web = text is not None and re.match(r"https?://", text) is not None
+    is_plain = is_web and not with_configuration(str(text), storage_options)
     return text if is_plain else native_text(url, storage_options)
 
 
@@ -192,8 +190,9 @@ def _converted(x: Array, stored: Array, url: Any) -> Array:
 
 
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
-    options = Options(REPLACE if how.overwrite else CREATE, server=server_of(how.storage_options))
-    location, storage_options = _absolute(location), copy.deepcopy(how.storage_options)
+    storage_options = copy.deepcopy(with_configuration(location, how.storage_options))
+    options = Options(REPLACE if how.overwrite else CREATE, server=server_of(storage_options))
+    location = _absolute(location)
     stored = partial(from_zarr, location, how.component, storage_options)
     if how.mode == "r+":
         open_store(location, storage_options=storage_options)
@@ -365,7 +364,7 @@ def to_zarr(
         try:
             return _write_natively(x, location, how, dict(settings))
         except ValueError as error:
-            if NOT_WRITTEN.search(str(error)) is None or hasattr(error, "__notes__"):
+            if not is_lacking(error):
                 raise
             refusal = error
         if find_spec("zarr") is None:
@@ -406,12 +405,12 @@ def to_zarr_group(
         where = _zarr_python.store_of(url, storage_options, False)
         _zarr_python.write_group(where, component, attributes, zarr_format)
         return
-    server = server_of(storage_options)
+    server = server_of(with_configuration(location, storage_options))
     options = Options(server=server, format=zarr_format or 0, attributes=as_json(attributes))
     _core.store_group(current(), os.fsencode(location), os.fsencode(component or ""), options)
 
 
-def consolidate_zarr(url: Any) -> None:
+def consolidate_zarr(url: Any, storage_options: Mapping[str, Any] | None = None) -> None:
     """Collect the metadata of all members of a Zarr group in the group itself.
 
     Readers can then list the group with one request. Later native writes of Tessera keep the
@@ -421,13 +420,16 @@ def consolidate_zarr(url: Any) -> None:
     ----------
     url : str, path-like or store
         The group, as in `to_zarr`.
+    storage_options : dict, optional
+        Options for a remote store, as in `to_zarr`.
 
     Notes
     -----
     Dask does not have this function.
     """
-    location = _location_of(url, None)
+    location = _location_of(url, storage_options)
     if location is None:
-        _zarr_python.consolidate(_zarr_python.store_of(url, None, False))
+        _zarr_python.consolidate(_zarr_python.store_of(url, storage_options, False))
     else:
-        _core.routines.consolidate(location)
+        options = Options(server=server_of(with_configuration(location, storage_options)))
+        _core.consolidate(current(), os.fsencode(location), options)

@@ -115,7 +115,9 @@ def with_settings(
         zarr_format == 2 and keys.get("name") == "v2" and keys.get("separator", ".") in (".", "/")
     )
     if keys and not is_old and (zarr_format == 2 or {"separator": "/"} | keys != DEFAULT_KEYS):
-        raise ValueError(f"to_zarr: the chunk_key_encoding {chunk_key_encoding} is not supported")
+        error = ValueError(f"to_zarr: the chunk_key_encoding {chunk_key_encoding} is not supported")
+        vars(error)["is_unsupported"] = True  # as the library marks what zarr-python may write
+        raise error
     return options._replace(
         durable=durable,
         keep_fill=write_empty_chunks,

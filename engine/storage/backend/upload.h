@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writes one object to a server, with one request or in parts.
+
+#ifndef TSI_STORAGE_BACKEND_UPLOAD_H
+#define TSI_STORAGE_BACKEND_UPLOAD_H
+
+#include "engine/storage/backend/backend.h"
+
+// The `put` of struct tsi_backend.
+tess_status tsi_upload_put(const struct tsi_objects *objects, const char *key,
+                           struct tsi_span content, const char *tag, struct tsi_error *error);
+
+#endif
