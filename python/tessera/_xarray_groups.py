@@ -38,6 +38,15 @@ def _func(name: str, dtype: Any, skipna: bool | None) -> str:
     return f"nan{name}" if skipna and name not in ("count", "any", "all") else name
 
 
+def _dims(groups: Any, dim: Any) -> tuple[Hashable, ...]:
+    """Return the dimensions that the argument `dim` of a grouped reduction names."""
+    known, own = groups._original_obj.dims, groups.encoded.codes.dims
+    dims = own if dim is None else known if dim is ... else [dim] if isinstance(dim, str) else dim
+    if any(one not in own and one not in known for one in dims):
+        raise ValueError(f"groupby: cannot reduce over dimensions {dim}")
+    return tuple(dims)
+
+
 def _keeps_attrs(options: Any) -> bool:
     wish = options.get("keep_attrs")
     return bool(xarray.get_options()["keep_attrs"] if wish is None else wish)
@@ -87,7 +96,7 @@ def _with_labels(groups: Any, made: Any, options: Any) -> Any:
 def reduce(groups: Any, name: str, dim: Any, options: Any) -> Any:
     """Return the reduction `name` of a GroupBy, or None if it is one for xarray to do."""
     obj, own = groups._original_obj, groups.encoded.codes.dims
-    dims = list(own) if dim in (None, [groups._group_dim]) else list(groups._parse_dim(dim))
+    dims = list(own) if dim in (None, [groups._group_dim]) else list(_dims(groups, dim))
     is_array = isinstance(obj, xarray.DataArray)
     variables = {None: obj.variable} if is_array else {k: v.variable for k, v in obj.items()}
     if options.get("numeric_only") and not is_array:
@@ -144,7 +153,7 @@ def scan(groups: Any, name: str, dim: Any, options: Any) -> Any:
         options.keys() - OPTIONS
         or groups._by_chunked
         or codes.ndim > 1
-        or groups._parse_dim(dim) != codes.dims
+        or _dims(groups, dim) != codes.dims
         or (codes.data < 0).any()
         or any(x.dtype.kind not in "biufc" or codes.dims[0] not in x.dims for x in variables)
     ):

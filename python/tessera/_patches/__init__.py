@@ -2,28 +2,82 @@
 """The functions of other libraries that Tessera wraps, because they have no hook for them.
 
 Each wrapper calls the library's own function unless an array or a delayed value of Tessera is
-involved. A module of this package is imported when its library is.
+involved. A module of this package is imported when its library is. A wrapper that does not fit the
+installed release is left out, and `tessera._releases` warns of it.
 """
 
 from __future__ import annotations
 
 import builtins
 import functools
-import importlib
-import sys
+import inspect
 import types
 from collections.abc import Callable
+from inspect import Parameter
 from typing import Any
 
-from tessera._keywords import warn
+from tessera import _imports, _releases
 
 Function = Callable[..., Any]
 
+MODULES = {"xarray": ("xarray", "xarray_objects"), "flox": ("flox",)}
+POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
+MISSING = (AttributeError, ImportError)  # how a wrapper fails if an internal is gone
 
-def _wrapped(usual: Function, wrapper: Function) -> Function:
+_watched: set[str] = set()
+
+
+def watch() -> None:
+    """Patch each library as soon as it is imported."""
+    for library in sorted(MODULES.keys() - _watched):
+        _watched.add(library)
+        modules = [f"{__name__}.{name}" for name in MODULES[library]]
+        _imports.when_imported(library, functools.partial(_releases.adapt, library, *modules))
+
+
+def _fits(wrapper: Function, usual: Function) -> bool:
+    """Whether `wrapper` takes every call of `usual`, and gives the arguments the same meaning.
+
+    The parameters that the wrapper names must have the library's names, except for the first.
+    """
+    ours = list(inspect.signature(wrapper).parameters.values())[1:]
+    theirs = list(inspect.signature(usual).parameters.values())
+    named, given = ([p.name for p in some if p.kind in POSITIONAL] for some in (ours, theirs))
+    if len(given) < len(named) or named[1:] != given[1 : len(named)]:
+        return False
+    needed = set[Any]()
+    for other in theirs[len(named) :]:
+        if other.kind in (*POSITIONAL, Parameter.VAR_POSITIONAL):
+            needed.add(Parameter.VAR_POSITIONAL)
+        if other.kind not in (Parameter.POSITIONAL_ONLY, Parameter.VAR_POSITIONAL):
+            needed.add(Parameter.VAR_KEYWORD)
+    return needed <= {one.kind for one in ours}
+
+
+def _guarded(usual: Function, wrapper: Function, place: str) -> Function:
+    """Return a function that calls `wrapper`, or `usual` if the wrapper lacks an internal."""
+    first = next(iter(inspect.signature(usual).parameters), "")
+
+    @functools.wraps(usual)
+    def marking(*args: Any, **keywords: Any) -> Any:
+        try:
+            return usual(*args, **keywords)
+        except MISSING as error:
+            vars(error)["_is_of_library"] = True  # so that the call is not repeated
+            raise
+
     @functools.wraps(usual)
     def call(*args: Any, **keywords: Any) -> Any:
-        return wrapper(usual, *args, **keywords)
+        if not args and first in keywords:
+            args = (keywords.pop(first),)
+        try:
+            return wrapper(marking, *args, **keywords)
+        except MISSING as error:
+            if "_is_of_library" in vars(error):
+                raise
+            made = usual(*args, **keywords)
+            _releases.report(place, f"lacks what the wrapper of {place} needs ({error})")
+            return made
 
     return call
 
@@ -32,21 +86,10 @@ def _forward(*args: Any, _tessera_wrapper: Function, **keywords: Any) -> Any:
     return _tessera_wrapper(*args, **keywords)
 
 
-def _wrap_in_place(function: Any, wrapper: Function) -> None:
-    usual = types.FunctionType(function.__code__, function.__globals__, None, function.__defaults__)
-    usual.__kwdefaults__ = function.__kwdefaults__
-    function.__code__, function.__defaults__ = _forward.__code__, None
-    function.__kwdefaults__ = {"_tessera_wrapper": functools.partial(wrapper, usual)}
-    function.__wrapped__ = usual
-
-
-def with_module(function: Any, name: str, module: types.ModuleType) -> Function:
-    """Return a copy of a function in whose own body `import name` gives `module`."""
-
-    def find(wanted: str, *args: Any) -> Any:
-        return module if wanted == name else builtins.__import__(wanted, *args)
-
-    scope = function.__globals__ | {"__builtins__": vars(builtins) | {"__import__": find}}
+def with_globals(function: Any, **names: Any) -> Function:
+    """Return a copy of a library's function in whose own body some global names are replaced."""
+    function = inspect.unwrap(function)
+    scope = function.__globals__ | names if names else function.__globals__
     made = types.FunctionType(
         function.__code__, scope, None, function.__defaults__, function.__closure__
     )
@@ -54,29 +97,54 @@ def with_module(function: Any, name: str, module: types.ModuleType) -> Function:
     return made
 
 
-def wraps(*places: str, everywhere: bool = False) -> Callable[[Function], Function]:
+def with_module(function: Any, name: str, module: Any) -> Function:
+    """Return a copy of a library's function in whose own body `import name` gives `module`."""
+
+    def find(wanted: str, *args: Any) -> Any:
+        return module if wanted == name else builtins.__import__(wanted, *args)
+
+    return with_globals(function, __builtins__=vars(builtins) | {"__import__": find})
+
+
+def _wrap_in_place(function: Any, wrapper: Function, place: str) -> None:
+    usual: Any = types.FunctionType(
+        function.__code__, function.__globals__, None, function.__defaults__
+    )
+    usual.__kwdefaults__ = function.__kwdefaults__
+    vars(usual).update(vars(function))
+    call = _guarded(usual, wrapper, place)
+    function.__code__, function.__defaults__ = _forward.__code__, None
+    function.__kwdefaults__ = {"_tessera_wrapper": call}
+    function.__wrapped__ = usual
+
+
+def _install(place: str, wrapper: Function, everywhere: bool) -> None:
+    owner, name = _releases.locate(place)
+    usual = getattr(owner, name)
+    if not _fits(wrapper, usual):
+        _releases.report(place, f"has other parameters for {place}")
+    elif everywhere and isinstance(usual, types.FunctionType) and usual.__closure__ is None:
+        _wrap_in_place(usual, wrapper, place)
+    else:
+        setattr(owner, name, _guarded(usual, wrapper, place))
+
+
+def wraps(
+    *places: str, everywhere: bool = False, optional: bool = False
+) -> Callable[[Function], Function]:
     """Replace "module:attribute" by the decorated function, which gets the original first.
 
     With `everywhere` the function object is changed, so that this also holds for modules that have
-    imported it by name.
+    imported it by name. With `optional`, releases that lack the function need no wrapper.
     """
 
     def install(wrapper: Function) -> Function:
         for place in places:
-            module, _, path = place.partition(":")
-            *owners, name = path.split(".")
-            try:
-                owner = functools.reduce(getattr, owners, importlib.import_module(module))
-                usual = getattr(owner, name)
-            except (ImportError, AttributeError):
-                library = module.partition(".")[0]
-                version = getattr(sys.modules[library], "__version__", "")
-                warn(f"Tessera is not compatible with {library} {version}, which has no {place}")
-                continue
-            if everywhere and getattr(usual, "__closure__", ()) is None:
-                _wrap_in_place(usual, wrapper)
-            else:
-                setattr(owner, name, _wrapped(usual, wrapper))
+            if _releases.has(place):
+                with _releases.reporting(place):
+                    _install(place, wrapper, everywhere)
+            elif not optional:
+                _releases.report(place, f"has no {place}")
         return wrapper
 
     return install

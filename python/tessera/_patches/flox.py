@@ -23,7 +23,7 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
     return getattr(_flox, usual.__name__)(array, *by, **keywords)
 
 
-@wraps("flox:is_supported_aggregation", everywhere=True)
+@wraps("flox:is_supported_aggregation", everywhere=True, optional=True)
 def _is_supported(usual: Function, /, array: Any, *args: Any, **keywords: Any) -> Any:
     like = np.empty(0) if isinstance(array, (_core.Array, Objects)) else array
     return usual(like, *args, **keywords)

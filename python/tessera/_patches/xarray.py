@@ -3,36 +3,40 @@
 
 from __future__ import annotations
 
+import functools
+import importlib
 import inspect
-from importlib.util import find_spec
+import types
 from typing import Any
 
 import numpy as np
-from xarray.core.duck_array_ops import where_method
-from xarray.core.indexing import _outer_to_numpy_indexer
-from xarray.core.options import OPTIONS
-from xarray.namedarray.utils import module_available
+import xarray
 
 from tessera import _core
 from tessera._captured import Captured
 from tessera._collections import Masked, Objects, lazy_variables
 from tessera._delayed import Delayed
-from tessera._patches import Function, with_module, wraps
-from tessera._xarray_guard import check_target, check_targets, note_manager
+from tessera._patches import Function, with_globals, with_module, wraps
+from tessera._releases import has, internal
+from tessera._xarray_guard import check_target
 
-WRITERS = "xarray.backends." + ("writers" if find_spec("xarray.backends.writers") else "api")
+where_method = internal("xarray.core.duck_array_ops:where_method")
+outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer")
+is_duck_dask_array = internal("xarray.namedarray.utils:is_duck_dask_array")
+module_available = internal("xarray.namedarray.utils:module_available")
 
+WRITERS = "xarray.backends.writers"
 
-# Modules that load an array unless it is one of Dask's.
+# Modules that load an array unless it is one of Dask's. Those of the second kind do so only in
+# some releases.
 ASKING_FOR_DASK = (
-    "backends.common",
     "coding.times",
-    "computation.fit",
     "computation.rolling",
     "computation.weighted",
     "core.accessor_dt",
     "core.variable",
 )
+SOMETIMES_ASKING = ("backends.common", "computation.fit", "conventions")
 
 
 def _is_ours(x: Any) -> bool:
@@ -46,11 +50,23 @@ def _runs_python() -> bool:
 
 
 @wraps(*(f"xarray.{module}:is_duck_dask_array" for module in ASKING_FOR_DASK))
+@wraps(*(f"xarray.{module}:is_duck_dask_array" for module in SOMETIMES_ASKING), optional=True)
 def _is_lazy(usual: Function, /, x: Any) -> Any:
     return (_is_ours(x) and _runs_python()) or usual(x)
 
 
-@wraps("xarray.core.variable:is_0d_dask_array")
+if not has("xarray.computation.fit:is_duck_dask_array"):
+
+    @wraps("xarray:Dataset.polyfit")
+    def _fit_lazily(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
+        """Here the fit asks for Dask in a module whose other functions must get the true answer."""
+        if lazy_variables(ds):
+            is_lazy = functools.partial(_is_lazy, is_duck_dask_array)
+            usual = with_globals(usual, is_duck_dask_array=is_lazy)
+        return usual(ds, *args, **keywords)
+
+
+@wraps("xarray.core.variable:is_0d_dask_array", optional=True)
 def _is_lazy_scalar(usual: Function, /, x: Any) -> Any:
     """An index without dimensions drops its dimension."""
     return x.ndim == 0 if _is_ours(x) else usual(x)
@@ -104,9 +120,9 @@ def _full_like(
 
 
 @wraps("xarray.core.duck_array_ops:push", everywhere=True)
-def _fill_forward(usual: Function, /, array: Any, n: Any, axis: int, **keywords: Any) -> Any:
+def _fill_forward(usual: Function, /, array: Any, n: Any, axis: int, *args: Any, **more: Any) -> Any:
     if not _is_ours(array):
-        return usual(array, n, axis, **keywords)
+        return usual(array, n, axis, *args, **more)
     from tessera.array import push
 
     return push(array, n, axis)
@@ -135,10 +151,10 @@ def _interpolate_linearly(
 
 
 @wraps("xarray.core.missing:apply_ufunc")
-def _interpolate(usual: Function, /, func: Function, x: Any, *coords: Any, **keywords: Any) -> Any:
+def _interpolate(usual: Function, /, func: Function, *args: Any, **keywords: Any) -> Any:
     """xarray declares the dtype of the input, but most of SciPy's methods return a wider one."""
-    options = keywords.get("kwargs", {})
-    is_interp = "interp_func" in options and not keywords["vectorize"]
+    options, (x, *coords) = keywords.get("kwargs") or {}, args
+    is_interp = "interp_func" in options and not keywords.get("vectorize")
     if is_interp and any(map(lazy_variables, (x, *coords))) and x.dtype.char in "efF":
         count = len(coords) // 2  # the old coordinates are followed by the new ones
         size = 6 + (options["interp_kwargs"].get("order") or 0)
@@ -210,7 +226,7 @@ def _set_outer(usual: Function, /, adapter: Any, indexer: Any, value: Any) -> No
     """xarray would pair the lists of an outer index."""
     key = indexer.tuple
     if _is_ours(adapter.array) and any(isinstance(one, np.ndarray) for one in key):
-        adapter.array[_outer_to_numpy_indexer(indexer, adapter.array.shape)] = value
+        adapter.array[outer_to_numpy_indexer(indexer, adapter.array.shape)] = value
     else:
         usual(adapter, indexer, value)
 
@@ -234,7 +250,7 @@ def _close(writes: Any, store: Any) -> None:
     store.close()
 
 
-@wraps(f"{WRITERS}:delayed_close_after_writes")
+@wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True, optional=True)
 def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
     """xarray needs Dask for `compute=False`, and Dask would run each write as a plan of its own."""
     if not isinstance(writes, Delayed) and (writes is not None or module_available("dask")):
@@ -242,32 +258,51 @@ def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
     return Delayed(_close, writes, Captured(store, by_reference=True))
 
 
-@wraps(*(f"{WRITERS}:{kind}to_{end}" for kind in ("", "_datatree_") for end in ("netcdf", "zarr")))
+def _delayed(value: Any) -> Any:
+    """`dask.delayed` for the writers, which pass a list of writes or the function that closes one."""
+
+    def close_by_dask(writes: Any, store: Any) -> Any:
+        return importlib.import_module("dask").delayed(value)(writes, store)
+
+    if callable(value):
+        return functools.partial(_close_after_writes, close_by_dask)
+    if module_available("dask"):
+        return importlib.import_module("dask").delayed(value)
+    return Delayed(list, value)
+
+
+def _deferring(writer: Function) -> Function:
+    return with_module(writer, "dask", types.SimpleNamespace(delayed=_delayed))
+
+
+CLOSES_APART = has(f"{WRITERS}:delayed_close_after_writes")  # or else each writer imports Dask
+
+
+@wraps(
+    *(f"{WRITERS}:{kind}to_{end}" for kind in ("", "_datatree_") for end in ("netcdf", "zarr")),
+    everywhere=True,
+)
 def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     """xarray empties its target before it reads the first variable."""
-    check_target(usual.__name__, inspect.signature(usual).bind(*args, **keywords).arguments)
+    given = inspect.signature(usual).bind(*args, **keywords).arguments
+    check_target(usual.__name__, given)
+    if not CLOSES_APART and not given.get("compute", True) and _may_defer(args[0]):
+        usual = _deferring(usual)
     return usual(*args, **keywords)
 
 
-@wraps("xarray.backends:CachingFileManager.__init__")
-def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) -> None:
-    """xarray does not remember which file it opened, only the path."""
-    usual(manager, *args, **keywords)
-    note_manager(manager, is_copy=keywords.get("manager_id") is not None)
+def _may_defer(*datasets: Any) -> bool:
+    """Whether the deferred write of some datasets is Tessera's to do, and not Dask's."""
+    return any(map(lazy_variables, datasets)) or not module_available("dask")
 
 
 @wraps("xarray:save_mfdataset", everywhere=True)
-def _save_files(usual: Function, /, *args: Any, **keywords: Any) -> Any:
-    """One dataset may be saved over the source of another, and `compute=False` needs Dask."""
-    given = dict(inspect.signature(usual).bind(*args, **keywords).arguments)
-    datasets, paths, groups = given.pop("datasets"), given.pop("paths"), given.pop("groups", None)
-    check_targets(datasets, paths, given.get("mode", "w"))
-    is_deferred = not given.get("compute", True) and not module_available("dask")
-    if not is_deferred or not any(map(lazy_variables, datasets)):
-        return usual(*args, **keywords)
-    options = given.pop("kwargs", {}) | given
-    files = list(zip(datasets, paths, groups or [None] * len(datasets), strict=True))
-    return Delayed(list, [ds.to_netcdf(path, group=group, **options) for ds, path, group in files])
+def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) -> Any:
+    """`compute=False` needs Dask."""
+    given = inspect.signature(usual).bind(datasets, *args, **keywords).arguments
+    if not given.get("compute", True) and _may_defer(*datasets):
+        usual = _deferring(usual)
+    return usual(datasets, *args, **keywords)
 
 
 @wraps("xarray:Variable.chunk", "xarray:Dataset.chunk")
@@ -328,7 +363,7 @@ def _reduce_groups(usual: Function, /, groups: Any, func: Any, dim: Any = None, 
 def _quantile_of_groups(
     usual: Function, /, groups: Any, q: Any, dim: Any = None, **more: Any
 ) -> Any:
-    has_flox = OPTIONS["use_flox"] and module_available("flox")
+    has_flox = xarray.get_options()["use_flox"] and module_available("flox")
     if _has_lazy_groups(groups) and not has_flox and more.get("method", "linear") == "linear":
         from tessera._xarray_groups import reduce
 

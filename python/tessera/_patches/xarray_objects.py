@@ -14,20 +14,25 @@ import operator
 from typing import Any
 
 import numpy as np
-from xarray.computation import nanops
-from xarray.core import duck_array_ops, groupby
+from xarray.core import duck_array_ops
 
 from tessera import _pickling
 from tessera._collections import Objects, lazy_variables
 from tessera._delayed import Delayed
 from tessera._patches import Function, wraps
 from tessera._patches.xarray import WRITERS, _is_ours, _loaded
+from tessera._releases import internal
 from tessera.array._adapt import ObjectsError
 from tessera.array._compute import compute
 from tessera.array._convert import is_of_numbers
 from tessera.array._object_grid import starts_with_date
 
-LAZY_REDUCTIONS = [getattr(duck_array_ops, f) for f in ("max", "min", "mean", "first", "last")]
+nan_minmax_object = internal("xarray.computation.nanops:_nan_minmax_object")
+resolve_group = internal("xarray.core.groupby:_resolve_group")
+
+LAZY_REDUCTIONS = [
+    internal(f"xarray.core.duck_array_ops:{name}") for name in ("max", "min", "mean", "first", "last")
+]
 INCOMPLETE_DTYPES = [np.dtype(code) for code in ("S", "U", "M8", "m8")]
 WRITTEN_AT_ONCE_BYTES = 2**20  # of a variable of times or of fixed-width strings
 
@@ -90,7 +95,7 @@ def _microseconds(block: Any) -> Any:
 
 
 def _extreme(func: str, fill_value: Any, block: Any, axis: Any, keepdims: bool) -> Any:
-    found = nanops._nan_minmax_object(func, fill_value, block[None], tuple(a + 1 for a in axis))
+    found = nan_minmax_object(func, fill_value, block[None], tuple(a + 1 for a in axis))
     return np.expand_dims(found[0, ...], axis) if keepdims else found[0, ...]
 
 
@@ -198,7 +203,7 @@ def _take_label(usual: Function, /, label: Any, *args: Any, **keywords: Any) -> 
     return usual(label.compute() if is_lazy else label, *args, **keywords)
 
 
-@wraps(f"{WRITERS}:dump_to_store")
+@wraps(f"{WRITERS}:dump_to_store", everywhere=True)
 def _load_before_writing(usual: Function, /, ds: Any, store: Any, *args: Any, **more: Any) -> Any:
     """xarray chooses units, dtypes and widths for a file only from elements that are in memory."""
     ds = ds.copy() if any(map(_is_non_numeric, ds.variables.values())) else ds
@@ -215,7 +220,7 @@ def _find_groups(usual: Function, /, resolved: Any) -> None:
     """xarray wants the labels or bin edges of a lazy variable, such as `ds.name.str.len()`."""
     bins = getattr(resolved.grouper, "bins", None)
     if getattr(resolved.grouper, "labels", ()) is None or isinstance(bins, int):
-        group = groupby._resolve_group(resolved.obj, resolved.group)
+        group = resolve_group(resolved.obj, resolved.group)
         is_refused = (bins is None or isinstance(bins, int)) and not _pickling.is_serving_dask
         is_lazy = lazy_variables(group) and _is_ours(group.data)
         if is_lazy and (is_refused or not is_of_numbers(group.dtype)):

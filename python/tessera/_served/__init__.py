@@ -15,7 +15,7 @@ from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any
 
-from tessera import _imports, _pickling
+from tessera import _imports, _patches, _pickling, _releases
 
 DASK_VERSION = "2026.11.0"  # whose interface is followed
 VERSIONS = {"dask": DASK_VERSION, "distributed": DASK_VERSION, "dask_jobqueue": "0.9.0"}
@@ -142,7 +142,8 @@ def install() -> None:
     sys.meta_path.insert(0, _Finder())
     sys.path.insert(1, SHIMS)  # children of multiprocessing inherit the path, but not the finder
     for name in ("joblib", "xarray"):
-        _imports.when_imported(name, partial(importlib.import_module, f"{__name__}.{name}"))
+        _imports.when_imported(name, partial(_releases.adapt, name, f"{__name__}.{name}"))
+    _patches.watch()  # now, because a library may import dask.array while it is half loaded
 
 
 def replace_shim(name: str) -> None:
