@@ -181,7 +181,7 @@ class Delayed(Deferred, DaskCollection):
         return types.MethodType(self, instance) if is_method else self
 
     def __getattr__(self, name: str) -> Delayed:
-        is_dasks = name in ("dask", "expr") and self._is_asked_by_dask()
+        is_dasks = name in ("dask", "expr", "optimize") and self._is_asked_by_dask()
         if is_dasks and name == "dask":
             return self.__dask_graph__()  # type: ignore[no-any-return]
         if is_dasks or name.startswith("_"):

@@ -3,11 +3,16 @@
 
 from __future__ import annotations
 
+import inspect
 from typing import Any
 
 import numpy as np
 
 import tessera.array as da
+from tessera._releases import internal
+
+# Since 2026.12, xarray casts SciPy's result to the dtype of the input.
+KEEPS_DTYPE = "dtype" in inspect.signature(internal("xarray.core.missing:_interpnd")).parameters
 
 
 def _is_plain(labels: Any) -> bool:
@@ -47,5 +52,6 @@ def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
     data = x.data
     for dim, (old, new) in labels.items():
         data = _linear(data, x.get_axis_num(dim), old.values, new.values)
+        data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
     chunks = tuple(-1 if dim in labels else cut for dim, cut in zip(x.dims, x.chunks, strict=True))
     return type(x)(dims, data.rechunk(chunks), x.attrs)

@@ -38,7 +38,7 @@ def _of_zarr(where: Any, group: str, options: dict[str, Any]) -> Any:
     if options.get("consolidated") is None:
         try:
             return _of_zarr(where, group, options | {"consolidated": True})
-        except ValueError:
+        except (KeyError, ValueError):  # of zarr-python 2 and 3
             return _of_zarr(where, group, options | {"consolidated": False})
     return backends.ZarrStore.open_group(where, group=group or None, **options)
 
@@ -158,28 +158,46 @@ def of_gzip(location: Any) -> Any:
     return backends.ScipyDataStore(location) if is_compressed and os.path.isfile(location) else None
 
 
-def variable_names(peer: Any) -> list[str]:
-    if not isinstance(peer, backends.ZarrStore):
-        return list(peer.ds.variables)
+def _members(peer: Any) -> Any:
+    """Return the arrays and groups of a Zarr peer by name. Recent releases of xarray keep them."""
+    if hasattr(peer, "members"):
+        return peer.members
+    return dict(peer.zarr_group.arrays()) | dict(peer.zarr_group.groups())
+
+
+def _zarr_names(peer: Any, of_arrays: bool) -> list[str]:
+    names = [name for name, node in _members(peer).items() if _is_array(node) == of_arrays]
     # Without consolidated metadata, zarr-python's order depends on the timing of its requests.
-    is_ordered = peer.zarr_group.metadata.consolidated_metadata is not None
-    return list(peer.array_keys()) if is_ordered else sorted(peer.array_keys())
+    is_ordered = getattr(_metadata(peer.zarr_group), "consolidated_metadata", None) is not None
+    return names if is_ordered else sorted(names)
+
+
+def _is_array(node: Any) -> bool:
+    return hasattr(type(node), "shape")  # a group of zarr-python 2 has its members as attributes
+
+
+def _metadata(node: Any) -> Any:
+    """Return the metadata of an array or a group, or None with zarr-python 2."""
+    return node.metadata if hasattr(type(node), "metadata") else None
+
+
+def variable_names(peer: Any) -> list[str]:
+    is_zarr = isinstance(peer, backends.ZarrStore)
+    return _zarr_names(peer, True) if is_zarr else list(peer.ds.variables)
 
 
 def group_names(peer: Any) -> list[str]:
-    if not isinstance(peer, backends.ZarrStore):
-        return list(peer.ds.groups)
-    names = [name for name, node in peer.members.items() if not hasattr(node, "shape")]
-    return names if peer.zarr_group.metadata.consolidated_metadata is not None else sorted(names)
+    is_zarr = isinstance(peer, backends.ZarrStore)
+    return _zarr_names(peer, False) if is_zarr else list(peer.ds.groups)
 
 
 def variable_of(peer: Any, name: str) -> Any:
     """Return an undecoded variable, or None for a Zarr array without dimension names."""
     if not isinstance(peer, backends.ZarrStore):
         return peer.open_store_variable(name, peer.ds.variables[name])
-    array = peer.members[name]
-    names = getattr(array.metadata, "dimension_names", array.attrs.get("_ARRAY_DIMENSIONS"))
-    is_named = (names is not None or array.metadata.zarr_format == 3) and (
+    array = getattr(peer, "members", peer.zarr_group)[name]
+    names = getattr(_metadata(array), "dimension_names", array.attrs.get("_ARRAY_DIMENSIONS"))
+    is_named = (names is not None or getattr(_metadata(array), "zarr_format", 2) == 3) and (
         len(names or ()) == array.ndim and all(names or ())
     )
     return peer.open_store_variable(name) if is_named else None

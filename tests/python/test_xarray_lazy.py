@@ -14,7 +14,7 @@ import tessera.array  # noqa: F401
 import xarray as xr
 from places import Source
 from tessera.distributed import Client
-from xarray.groupers import BinGrouper, SeasonGrouper, TimeResampler, UniqueGrouper
+from xarray.groupers import BinGrouper, TimeResampler, UniqueGrouper
 
 PEER = os.environ.get("XARRAY_PEER", "tessera")
 CHUNKS = {"time": 13, "y": 3, "x": 5}
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
 
 def weather():
     rng = np.random.default_rng(3)
-    dims, time = ("time", "y", "x"), xr.date_range("2001-01-01", periods=48, freq="15D", unit="ns")
+    dims, time = ("time", "y", "x"), xr.date_range("2001-01-01", periods=48, freq="15D").as_unit("ns")
     t = np.where(rng.random((48, 4, 5)) < 0.2, np.nan, rng.normal(10, 3, (48, 4, 5)))
     t[:3, 0, 0] = np.nan
     variables = {"t": (dims, t, {"units": "K"}), "n": (dims, rng.integers(0, 9, t.shape))}
@@ -102,7 +102,7 @@ GROUPED = {
     "min_count": lambda ds: ds.t.groupby(MONTH).sum(min_count=4),
     "no attributes": lambda ds: ds.groupby("time.year").mean(keep_attrs=False),
     "mixed": lambda ds: ds.assign(w=ds.y * 2, d=ds.time.dt.day).groupby("time.year").sum(),
-    "season": lambda ds: ds.t.groupby(time=SeasonGrouper(["DJF", "MAM", "JJA", "SON"])).mean(),
+    "season": lambda ds: ds.t.groupby(time=xr.groupers.SeasonGrouper(["DJF", "MAM", "JJA", "SON"])).mean(),
     "median": lambda ds: whole(ds).groupby("time.season").median(),
     "quantile": lambda ds: whole(ds.t).groupby("time.season").quantile([0.1, 0.5]),
     "one quantile": lambda ds: whole(ds).resample(time="YS").quantile(0.3),

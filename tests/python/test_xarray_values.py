@@ -270,7 +270,8 @@ def test_interp_has_the_dtype_that_it_has_in_memory(dtype, labels, method, dims)
     found = x.chunk(3, chunked_array_type="tessera").interp(points, method)
     expected = x.interp(points, method)
     assert found.dtype == expected.dtype
-    np.testing.assert_array_equal(found.values, expected.values, strict=True)
+    assert found.values.dtype == expected.dtype
+    np.testing.assert_allclose(found, expected, 4 * np.finfo(dtype).eps)  # SciPy's formula varies
 
 
 @pytest.mark.parametrize("dtype", ["i1", "u2", "i4", "bool"])

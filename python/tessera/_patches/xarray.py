@@ -100,6 +100,24 @@ def _encode_times(usual: Function, /, times: Any, *args: Any, **keywords: Any) -
     return usual(times, *args, **keywords)
 
 
+def _map_times(func: Function, times: Any, *args: Any, **keywords: Any) -> Any:
+    from tessera.xarray import TesseraManager
+
+    if keywords.get("dtype") is np.datetime64:  # which lacks the unit
+        keywords["dtype"] = times.dtype
+    return TesseraManager().map_blocks(func, times, *args, **keywords)
+
+
+@wraps(
+    *(f"xarray.core.accessor_dt:{f}" for f in ("_get_date_field", "_round_field", "_strftime"))
+)
+def _access_chunks(usual: Function, /, values: Any, *args: Any, **keywords: Any) -> Any:
+    """Until 2026.4, xarray imports `map_blocks` from Dask and does not ask the chunk manager."""
+    if _is_ours(values):
+        usual = with_module(usual, "dask.array", types.SimpleNamespace(map_blocks=_map_times))
+    return usual(values, *args, **keywords)
+
+
 @wraps("xarray.core.variable:as_compatible_data", everywhere=True)
 def _unmask(usual: Function, /, data: Any, *args: Any, **keywords: Any) -> Any:
     """xarray turns the mask of NumPy's and Dask's arrays into NaN."""
@@ -148,6 +166,21 @@ def _interpolate_linearly(
         if (made := interpolated(var, indexes_coords)) is not None:
             return made
     return usual(var, indexes_coords, method, **keywords)
+
+
+@wraps("xarray.core.missing:interp_func", optional=True)
+def _interpolate_by_blocks(
+    usual: Function, /, var: Any, x: Any, new_x: Any, method: str, kwargs: Any
+) -> Any:
+    """xarray 2024.11 declares the dtype of the input, as described below."""
+    if _is_ours(var) and x and var.dtype.char in "efF":
+        size = 6 + (kwargs.get("order") or 0)
+        dtypes = [one.dtype if one.dtype.kind in "iuf" else float for one in (*x, *new_x)]
+        old = [xarray.Variable("old", np.arange(size, dtype=dtype)) for dtype in dtypes[: len(x)]]
+        new = [xarray.Variable("new", np.ones(1, dtype)) for dtype in dtypes[len(x) :]]
+        sample = usual(np.ones((size,) * len(x), var.dtype), old, new, method, dict(kwargs))
+        var = var.astype(sample.dtype)
+    return usual(var, x, new_x, method, kwargs)
 
 
 @wraps("xarray.core.missing:apply_ufunc")
@@ -361,13 +394,17 @@ def _reduce_groups(usual: Function, /, groups: Any, func: Any, dim: Any = None, 
 
 @wraps("xarray.core.groupby:GroupBy.quantile")
 def _quantile_of_groups(
-    usual: Function, /, groups: Any, q: Any, dim: Any = None, **more: Any
+    usual: Function, /, groups: Any, q: Any, dim: Any = None, *args: Any, **more: Any
 ) -> Any:
+    if args:  # which xarray deprecates
+        return usual(groups, q, dim, *args, **more)
     has_flox = xarray.get_options()["use_flox"] and module_available("flox")
     if _has_lazy_groups(groups) and not has_flox and more.get("method", "linear") == "linear":
         from tessera._xarray_groups import reduce
 
         options = {"q": np.asarray(q, float), **more}
+        if options.get("keep_attrs") is None:  # the default depends on the release
+            options["keep_attrs"] = bool(xarray.Variable("x", [0], {"a": 0}).quantile(0).attrs)
         if (made := reduce(groups, "quantile", dim, options)) is not None:
             return made
     return usual(groups, q, dim, **more)

@@ -97,7 +97,9 @@ def _converted(function: Function, *args: Any, **options: Any) -> Any:
     if isinstance(x, (list, tuple)) and leaves(x, (Objects, _core.Array)):
         x = _public("stack")([_public("asarray")(part) for part in x])
     if not is_array(x):
-        x = x if is_sliced_lazily(x) else np.array(x, dtype, copy=named["copy"])
+        copy = named["copy"]  # which NumPy 1 does not take if it is None
+        convert = np.asarray if copy is None else partial(np.array, copy=copy)
+        x = x if is_sliced_lazily(x) else convert(x, dtype)
         x = _public("from_array")(x, named.get("chunks", "auto"))
     elif named.get("chunks", "auto") != "auto":
         x = x.rechunk(named["chunks"])
