@@ -15,6 +15,7 @@ dependencies:
   - pkg-config
   - python >=3.11
   - pip
+  - pyyaml
   - blosc
   - bzip2
   - hdf5 >=1.10.5 nompi*

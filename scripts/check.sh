@@ -11,6 +11,8 @@
 #   skim     only when named: as lint, but the static analyzer follows fewer paths, for CI
 #   python   ruff and mypy have no complaint (scripts/python-lint.sh)
 #   gcc      gcc builds everything, warnings are errors; all tests pass, optimized
+#   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
+#            libraries (scripts/python-releases.sh); it needs micromamba
 #   clang    clang builds everything, warnings are errors
 #   asan     all tests pass under AddressSanitizer and UndefinedBehaviorSanitizer
 #   sanitize only when named: the Python tests of that gate and a few of the others, for CI
@@ -29,7 +31,7 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python gcc clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python gcc newest clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
@@ -75,8 +77,18 @@ build()
 
 gate_gcc()
 {
+    sh scripts/python-releases.sh oldest
     build test
     ctest --preset test
+}
+
+gate_newest()
+{
+    sh scripts/python-releases.sh newest
+    cmake --preset test
+    cmake --build --preset test -j "$jobs" --target python_package
+    sh tests/python/run.sh --newest build/test test_releases.py test_misfits.py
+    sh tests/python/run.sh --newest --served build/test test_releases.py -k "not test_process"
 }
 
 gate_clang()

@@ -9,6 +9,7 @@ set -eu
 cd "$(dirname "$0")/.."
 sh scripts/install-deps.sh test
 sh scripts/python-env.sh
+sh scripts/python-releases.sh oldest
 cmake --preset test
 cmake --build --preset test -j 2
 ctest --preset test "$@"

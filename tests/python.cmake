@@ -37,3 +37,8 @@ tess_add_python_test(tests ${PROJECT_BINARY_DIR} --ignore test_types.py)
 tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR}
     test_objects.py test_requests.py test_store_objects.py test_xarray.py test_xarray_lazy.py
     test_xarray_values.py)
+
+# The oldest supported releases of the libraries, and two of xarray that are older still.
+tess_add_python_test(oldest --oldest ${PROJECT_BINARY_DIR} test_releases.py unsupported_xarray.py)
+tess_add_python_test(oldest_served --oldest --served ${PROJECT_BINARY_DIR} test_releases.py
+    -k "not test_process")

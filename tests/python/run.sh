@@ -4,22 +4,30 @@
 # Runs the Python tests on the package of a build tree. Further arguments go to pytest, which runs
 # in this folder:
 #
-#   run.sh [--bare] BUILD-DIRECTORY [-k NAME] [FILE]...
+#   run.sh [--bare | --oldest | --newest] [--served] BUILD-DIRECTORY [-k NAME] [FILE]...
 #
-# With --bare, the environment lacks Dask, flox and bottleneck. If the tree was built with a
-# sanitizer, its runtime is loaded into Python.
+# With --bare, the environment lacks Dask, flox and bottleneck. --oldest and --newest select the
+# environments of scripts/python-releases.sh, and --served runs pytest under python -m tessera. If
+# the tree was built with a sanitizer, its runtime is loaded into Python.
 
 set -eu
 
 bare=
-if [ "$1" = --bare ]; then
-    bare=yes
+env=python-env
+served=
+while :; do
+    case $1 in
+    --bare) bare=yes ;;
+    --oldest | --newest) env=python-${1#--} ;;
+    --served) served="-m tessera" ;;
+    *) break ;;
+    esac
     shift
-fi
+done
 build=$(cd "$1" && pwd)
 shift
 source=$(cd "$(dirname "$0")/../.." && pwd)
-python=$source/build/python-env/bin/python
+python=$source/build/$env/bin/python
 [ -x "$python" ] || exit 77
 room=$(mktemp -d)
 trap 'rm -rf "$room"' EXIT
@@ -45,4 +53,5 @@ if [ -n "$runtime" ]; then
     set -- --capture=sys "$@" # so that the report of a crash is seen
 fi
 cd "$source/tests/python"
-"$python" -m pytest -q -ra -p no:cacheprovider "$@"
+# shellcheck disable=SC2086
+"$python" $served -m pytest -q -ra -p no:cacheprovider "$@"

@@ -23,7 +23,10 @@ pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
 
 def weather():
     rng = np.random.default_rng(3)
-    dims, time = ("time", "y", "x"), xr.date_range("2001-01-01", periods=48, freq="15D").as_unit("ns")
+    dims, time = (
+        ("time", "y", "x"),
+        xr.date_range("2001-01-01", periods=48, freq="15D").as_unit("ns"),
+    )
     t = np.where(rng.random((48, 4, 5)) < 0.2, np.nan, rng.normal(10, 3, (48, 4, 5)))
     t[:3, 0, 0] = np.nan
     variables = {"t": (dims, t, {"units": "K"}), "n": (dims, rng.integers(0, 9, t.shape))}
@@ -102,7 +105,9 @@ GROUPED = {
     "min_count": lambda ds: ds.t.groupby(MONTH).sum(min_count=4),
     "no attributes": lambda ds: ds.groupby("time.year").mean(keep_attrs=False),
     "mixed": lambda ds: ds.assign(w=ds.y * 2, d=ds.time.dt.day).groupby("time.year").sum(),
-    "season": lambda ds: ds.t.groupby(time=xr.groupers.SeasonGrouper(["DJF", "MAM", "JJA", "SON"])).mean(),
+    "season": lambda ds: ds.t.groupby(
+        time=xr.groupers.SeasonGrouper(["DJF", "MAM", "JJA", "SON"])
+    ).mean(),
     "median": lambda ds: whole(ds).groupby("time.season").median(),
     "quantile": lambda ds: whole(ds.t).groupby("time.season").quantile([0.1, 0.5]),
     "one quantile": lambda ds: whole(ds).resample(time="YS").quantile(0.3),

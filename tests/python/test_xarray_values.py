@@ -11,7 +11,6 @@ import tessera
 import tessera.array as da
 import xarray as xr
 from tessera import _core, _xarray_native
-from tessera._patches import wraps
 from tessera.distributed import Client
 from tessera.xarray import TesseraManager
 
@@ -249,13 +248,6 @@ def test_workers_that_refuse_pickles_leave_python_steps_to_the_client(cluster):
         assert ds.n.weighted(ds.n).mean() == 14 / 6
         np.testing.assert_allclose(ds.n.polyfit("x", 1).polyfit_coefficients, [-0.5, 2.5])
         np.testing.assert_array_equal(ds.n.map_blocks(lambda block: block * 2), [6, 2, 4])
-
-
-def test_patch_that_does_not_fit_says_so():
-    with pytest.warns(
-        UserWarning, match="not compatible with xarray .* has no xarray:Variable.gone"
-    ):
-        wraps("xarray:Variable.gone")(print)
 
 
 @pytest.mark.parametrize("dtype", ["f2", "f4", "c8"])

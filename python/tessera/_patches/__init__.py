@@ -20,7 +20,11 @@ from tessera import _imports, _releases
 
 Function = Callable[..., Any]
 
-MODULES = {"xarray": ("xarray", "xarray_objects"), "flox": ("flox",), "flox.xarray": ("flox_xarray",)}
+MODULES = {
+    "xarray": ("xarray", "xarray_objects"),
+    "flox": ("flox",),
+    "flox.xarray": ("flox_xarray",),
+}
 POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 MISSING = (AttributeError, ImportError)  # how a wrapper fails if an internal is gone
 

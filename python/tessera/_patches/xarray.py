@@ -108,9 +108,7 @@ def _map_times(func: Function, times: Any, *args: Any, **keywords: Any) -> Any:
     return TesseraManager().map_blocks(func, times, *args, **keywords)
 
 
-@wraps(
-    *(f"xarray.core.accessor_dt:{f}" for f in ("_get_date_field", "_round_field", "_strftime"))
-)
+@wraps(*(f"xarray.core.accessor_dt:{f}" for f in ("_get_date_field", "_round_field", "_strftime")))
 def _access_chunks(usual: Function, /, values: Any, *args: Any, **keywords: Any) -> Any:
     """Until 2026.4, xarray imports `map_blocks` from Dask and does not ask the chunk manager."""
     if _is_ours(values):
@@ -138,7 +136,9 @@ def _full_like(
 
 
 @wraps("xarray.core.duck_array_ops:push", everywhere=True)
-def _fill_forward(usual: Function, /, array: Any, n: Any, axis: int, *args: Any, **more: Any) -> Any:
+def _fill_forward(
+    usual: Function, /, array: Any, n: Any, axis: int, *args: Any, **more: Any
+) -> Any:
     if not _is_ours(array):
         return usual(array, n, axis, *args, **more)
     from tessera.array import push
@@ -280,7 +280,12 @@ def _pick_points(usual: Function, /, adapter: Any, indexer: Any) -> Any:
 
 
 def _close(writes: Any, store: Any) -> None:
-    store.close()
+    """Before 2026, xarray closes a NetCDF-4 file without the lock that its C library needs."""
+    if hasattr(store, "autoclose"):
+        with store.lock:
+            store.close(needs_lock=False)
+    else:
+        store.close()
 
 
 @wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True, optional=True)

@@ -31,7 +31,8 @@ nan_minmax_object = internal("xarray.computation.nanops:_nan_minmax_object")
 resolve_group = internal("xarray.core.groupby:_resolve_group")
 
 LAZY_REDUCTIONS = [
-    internal(f"xarray.core.duck_array_ops:{name}") for name in ("max", "min", "mean", "first", "last")
+    internal(f"xarray.core.duck_array_ops:{name}")
+    for name in ("max", "min", "mean", "first", "last")
 ]
 INCOMPLETE_DTYPES = [np.dtype(code) for code in ("S", "U", "M8", "m8")]
 WRITTEN_AT_ONCE_BYTES = 2**20  # of a variable of times or of fixed-width strings

@@ -1,0 +1,71 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+#
+# Makes an environment with other releases of the libraries that the Python package works with:
+#
+#   sh scripts/python-releases.sh oldest    build/python-oldest, unless it is up to date
+#   sh scripts/python-releases.sh newest    build/python-newest, anew each time; needs micromamba
+#
+# tests/python/run.sh --oldest and --newest run tests in them.
+
+set -eu
+
+cd "$(dirname "$0")/.."
+pins=tests/python/requirements-oldest.txt
+unsupported="2023.1.0 2024.3.0" # of xarray, for tests/python/unsupported_xarray.py
+
+# Compiling every module would take longer than the tests, so warm_up compiles those that they use.
+install()
+{
+    "$env/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile "$@"
+}
+
+warm_up()
+{
+    PYTHONDONTWRITEBYTECODE='' "$env/bin/python" -c \
+        'import dask.array, flox.xarray, netCDF4, pytest, scipy.interpolate, xarray, zarr'
+}
+
+make_oldest()
+{
+    wanted=$(cat "$pins" && echo "$unsupported")
+    if [ "$wanted" = "$(cat "$env/installed.txt" 2>/dev/null)" ]; then
+        return
+    fi
+    sh scripts/install-deps.sh python
+    rm -rf "$env"
+    python3 -m venv "$env"
+    install -r "$pins"
+    for version in $unsupported; do
+        install --no-deps --target "$env/unsupported/$version" "xarray==$version"
+    done
+    warm_up
+    echo "$wanted" >"$env/installed.txt"
+}
+
+make_newest()
+{
+    if ! command -v micromamba >/dev/null; then
+        echo "python-releases.sh: the newest Python comes from conda-forge, which needs micromamba" >&2
+        exit 1
+    fi
+    rm -rf "$env"
+    micromamba create -q -y -p "$PWD/$env" --override-channels -c conda-forge python pip
+    # The direct dependencies among the pins, without their versions.
+    # shellcheck disable=SC2046
+    install --only-binary :all: $(sed -n '/^# Indirect/q; s/==.*//p' "$pins")
+    warm_up
+    "$env/bin/python" --version
+    "$env/bin/python" -m pip freeze
+}
+
+env=build/python-${1:-}
+mkdir -p build
+case ${1:-} in
+oldest) make_oldest ;;
+newest) make_newest ;;
+*)
+    echo "usage: python-releases.sh oldest|newest" >&2
+    exit 2
+    ;;
+esac
