@@ -10,7 +10,6 @@ import contextlib
 import functools
 import importlib
 import sys
-from collections.abc import Iterator
 from typing import Any, NoReturn
 
 from tessera._keywords import warn
@@ -58,24 +57,28 @@ def report(place: str, what: str) -> None:
         _misfits.tell()
 
 
-@contextlib.contextmanager
-def reporting(place: str) -> Iterator[None]:
-    """Turn any failure in the block into a report."""
-    _misfits.holds += 1
-    try:
-        yield
-    except Exception as error:
-        report(place, f"causes {type(error).__name__}: {error}")
-    finally:
+class Reporting:
+    """Turns any failure in a `with` block into a report on the library of `place`."""
+
+    def __init__(self, place: str) -> None:
+        self._place = place
+
+    def __enter__(self) -> None:
+        _misfits.holds += 1
+
+    def __exit__(self, kind: Any, error: BaseException | None, traceback: Any) -> bool:
+        if isinstance(error, Exception):
+            report(self._place, f"causes {kind.__name__}: {error}")
         _misfits.holds -= 1
-    _misfits.tell()
+        _misfits.tell()
+        return isinstance(error, Exception)
 
 
 def adapt(library: str, *modules: str) -> None:
     """Import the modules of Tessera that change `library`. The failure of one spares the others."""
-    with reporting(library):
+    with Reporting(library):
         for module in modules:
-            with reporting(library):
+            with Reporting(library):
                 importlib.import_module(module)
 
 

@@ -181,6 +181,12 @@ def _metadata(node: Any) -> Any:
     return node.metadata if hasattr(type(node), "metadata") else None
 
 
+def opens_children(peer: Any) -> bool:
+    """Whether `get_child_store` can be used. With zarr-python 2 it asks for the right to write."""
+    is_old_zarr = isinstance(peer, backends.ZarrStore) and _metadata(peer.zarr_group) is None
+    return hasattr(peer, "get_child_store") and not is_old_zarr
+
+
 def variable_names(peer: Any) -> list[str]:
     is_zarr = isinstance(peer, backends.ZarrStore)
     return _zarr_names(peer, True) if is_zarr else list(peer.ds.variables)

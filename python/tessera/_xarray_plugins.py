@@ -38,7 +38,7 @@ class _Unavailable:
 def __getattr__(name: str) -> Any:
     if name not in CLASSES:
         raise AttributeError(name)
-    with _releases.reporting("xarray"):
+    with _releases.Reporting("xarray"):
         found = getattr(importlib.import_module(CLASSES[name]), name)
         found()  # which fails if the base class has a new abstract method
         return found

@@ -117,7 +117,7 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
         self.unlimited: set[str] = set()
 
     def _peer(self, parent: Any) -> Any:
-        if hasattr(parent, "get_child_store"):  # since xarray 2025.9
+        if peers.opens_children(parent):
             return parent.get_child_store(self.entry.name.rpartition("/")[2])
         peer = peers.peer_of(self.entry, self.opening.describe, self.opening.options)
         if peer is None:

@@ -4,7 +4,7 @@
 # Runs the Python tests on the package of a build tree. Further arguments go to pytest, which runs
 # in this folder:
 #
-#   run.sh [--bare | --oldest | --newest] [--served] BUILD-DIRECTORY [-k NAME] [FILE]...
+#   run.sh [--bare] [--oldest | --newest] [--served] BUILD-DIRECTORY [-k NAME] [FILE]...
 #
 # With --bare, the environment lacks Dask, flox and bottleneck. --oldest and --newest select the
 # environments of scripts/python-releases.sh, and --served runs pytest under python -m tessera. If
@@ -36,7 +36,7 @@ trap 'rm -rf "$room"' EXIT
 if [ -n "$bare" ]; then
     "$python" -m venv --without-pip "$room/env"
     packages=$(echo "$room"/env/lib/python3*/site-packages)
-    ln -s "$source"/build/python-env/lib/python3*/site-packages/* "$packages"
+    ln -s "$source/build/$env"/lib/python3*/site-packages/* "$packages"
     (cd "$packages" && rm -f dask* distributed* flox* [Bb]ottleneck*)
     python=$room/env/bin/python
     "$python" -c 'from importlib.util import find_spec

@@ -76,6 +76,19 @@ def test_function_with_other_parameters_is_not_wrapped(library, function):
     assert library.f(0, 0) == 1
 
 
+def test_function_without_a_parameter_that_the_wrapper_reads_is_not_wrapped(library):
+    library.f = lambda *args, **keywords: 1
+    with pytest.warns(UserWarning, match="has other parameters for library:f"):
+        wraps("library:f", reads=["mode"])(lambda usual, *args, **keywords: 2)
+    assert library.f() == 1
+
+
+def test_only_a_missing_function_that_is_needed_is_reported(library):
+    wraps("library:unneeded", optional=True)(negated)
+    with pytest.warns(UserWarning, match="not compatible with library .* has no library:Some.gone"):
+        wraps("library:Some.gone")(negated)
+
+
 @pytest.mark.parametrize("everywhere", [False, True])
 def test_first_argument_is_passed_by_the_name_that_the_library_gives_it(library, everywhere):
     library.f = lambda dates, axis: dates + axis

@@ -127,8 +127,8 @@ def test_dask_performs_deferred_writes(tmp_path):
 
 
 def test_deferred_write_closes_its_file_under_the_lock_of_netcdf(tmp_path, monkeypatch):
-    later, held = lazy_weather()[0].to_netcdf(tmp_path / "a.nc", compute=False), []
-    usual = xr.backends.NetCDF4DataStore.close
+    later = lazy_weather()[0].to_netcdf(tmp_path / "a.nc", engine="netcdf4", compute=False)
+    usual, held = xr.backends.NetCDF4DataStore.close, []
 
     def close(store, **options):
         held.append(xr.backends.locks.HDF5_LOCK.locked())
@@ -165,9 +165,9 @@ SAVED = {
 )
 def test_no_writer_saves_over_its_source(tmp_path, engine, kind, reader):
     getattr(weather(), WRITERS[engine])(path := tmp_path / "a")
-    with xr.open_dataset(path, engine=engine if reader == "own" else reader, **LAZY) as ds:
-        with pytest.raises(PermissionError, match="has not yet been read"):
-            SAVED[kind](ds + 1, WRITERS[engine], path)
+    ds = xr.open_dataset(path, engine=engine if reader == "own" else reader, **LAZY)
+    with ds, pytest.raises(PermissionError, match="has not yet been read"):
+        SAVED[kind](ds + 1, WRITERS[engine], path)
     xr.testing.assert_identical(xr.load_dataset(path, engine=engine), weather())
 
 
@@ -223,6 +223,13 @@ def test_array_of_zarr_python_takes_chunks_that_share_its_own(tmp_path, write):
     np.testing.assert_array_equal(target[:], NUMBERS)
     write(da.from_zarr(target, chunks=2)[::-1], target)
     np.testing.assert_array_equal(target[:], NUMBERS[::-1])
+
+
+def test_numbers_in_format_3_need_no_reader_for_it(tmp_path):
+    da.to_zarr_group(tmp_path / "a", zarr_format=3)
+    da.from_array(NUMBERS, 4).to_zarr(tmp_path / "a", "v", dimension_names=["y", "x"])
+    assert (tmp_path / "a/v/zarr.json").exists()
+    np.testing.assert_array_equal(xr.load_dataset(tmp_path / "a", engine="tessera").v, NUMBERS)
 
 
 def test_text_is_read_from_a_zip_file(tmp_path):

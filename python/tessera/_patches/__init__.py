@@ -12,7 +12,7 @@ import builtins
 import functools
 import inspect
 import types
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from inspect import Parameter
 from typing import Any
 
@@ -122,10 +122,10 @@ def _wrap_in_place(function: Any, wrapper: Function, place: str) -> None:
     function.__wrapped__ = usual
 
 
-def _install(place: str, wrapper: Function, everywhere: bool) -> None:
+def _install(place: str, wrapper: Function, everywhere: bool, reads: Collection[str]) -> None:
     owner, name = _releases.locate(place)
     usual = getattr(owner, name)
-    if not _fits(wrapper, usual):
+    if not _fits(wrapper, usual) or not inspect.signature(usual).parameters.keys() >= set(reads):
         _releases.report(place, f"has other parameters for {place}")
     elif everywhere and isinstance(usual, types.FunctionType) and usual.__closure__ is None:
         _wrap_in_place(usual, wrapper, place)
@@ -134,19 +134,20 @@ def _install(place: str, wrapper: Function, everywhere: bool) -> None:
 
 
 def wraps(
-    *places: str, everywhere: bool = False, optional: bool = False
+    *places: str, everywhere: bool = False, optional: bool = False, reads: Collection[str] = ()
 ) -> Callable[[Function], Function]:
     """Replace "module:attribute" by the decorated function, which gets the original first.
 
     With `everywhere` the function object is changed, so that this also holds for modules that have
-    imported it by name. With `optional`, releases that lack the function need no wrapper.
+    imported it by name. With `optional`, releases that lack the function need no wrapper. `reads`
+    names the parameters that the wrapper looks up among its `*args` and `**keywords`.
     """
 
     def install(wrapper: Function) -> Function:
         for place in places:
             if _releases.has(place):
-                with _releases.reporting(place):
-                    _install(place, wrapper, everywhere)
+                with _releases.Reporting(place):
+                    _install(place, wrapper, everywhere, reads)
             elif not optional:
                 _releases.report(place, f"has no {place}")
         return wrapper

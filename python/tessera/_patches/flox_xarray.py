@@ -15,7 +15,8 @@ from tessera._patches import Function, wraps
 
 
 def _is_of_times(array: Any) -> bool:
-    return isinstance(array, _core.Array) and array.dtype.kind in "mM"
+    is_ours = isinstance(array, _core.Array)
+    return is_ours and array.dtype.kind in "mM"
 
 
 @wraps("flox.xarray:_datetime_nanmin", optional=True)

@@ -90,6 +90,7 @@ def _loaded(*values: Any) -> tuple[Any, ...]:
     "xarray.coding.times:encode_cf_datetime",
     "xarray.coding.times:encode_cf_timedelta",
     everywhere=True,
+    reads=("units", "dtype"),
 )
 def _encode_times(usual: Function, /, times: Any, *args: Any, **keywords: Any) -> Any:
     """xarray refuses lazy times if only one of `units` and `dtype` is given, to infer the other."""
@@ -200,7 +201,10 @@ def _interpolate(usual: Function, /, func: Function, *args: Any, **keywords: Any
     return usual(func, x, *coords, **keywords)
 
 
-@wraps("xarray.computation.rolling:DataArrayRolling._array_reduce")
+@wraps(
+    "xarray.computation.rolling:DataArrayRolling._array_reduce",
+    reads=("array_agg_func", "bottleneck_move_func", "rolling_agg_func", "keep_attrs"),
+)
 def _reduce_windows(usual: Function, /, windows: Any, *args: Any, **keywords: Any) -> Any:
     """xarray would reduce each window on its own, at a cost that grows with its length."""
     if not _is_ours(windows.obj.variable._data):
@@ -230,7 +234,7 @@ def _quantile(usual: Function, /, x: Any, q: Any, dim: Any = None, *args: Any, *
     return usual(x, q, dim, *args, **more)
 
 
-@wraps("xarray:open_mfdataset", everywhere=True)
+@wraps("xarray:open_mfdataset", everywhere=True, reads=("parallel",))
 def _open_files(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     """With `parallel`, xarray imports Dask for `delayed` and `compute`. It gets ours instead."""
     given = inspect.signature(usual).bind(*args, **keywords)
@@ -319,6 +323,7 @@ CLOSES_APART = has(f"{WRITERS}:delayed_close_after_writes")  # or else each writ
 @wraps(
     *(f"{WRITERS}:{kind}to_{end}" for kind in ("", "_datatree_") for end in ("netcdf", "zarr")),
     everywhere=True,
+    reads=("mode", "group", "compute"),
 )
 def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     """xarray empties its target before it reads the first variable."""
@@ -334,7 +339,7 @@ def _may_defer(*datasets: Any) -> bool:
     return any(map(lazy_variables, datasets)) or not module_available("dask")
 
 
-@wraps("xarray:save_mfdataset", everywhere=True)
+@wraps("xarray:save_mfdataset", everywhere=True, reads=("compute",))
 def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) -> Any:
     """`compute=False` needs Dask."""
     given = inspect.signature(usual).bind(datasets, *args, **keywords).arguments
@@ -343,7 +348,7 @@ def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) 
     return usual(datasets, *args, **keywords)
 
 
-@wraps("xarray:Variable.chunk", "xarray:Dataset.chunk")
+@wraps("xarray:Variable.chunk", "xarray:Dataset.chunk", reads=("chunked_array_type",))
 def _rechunk(usual: Function, /, obj: Any, *args: Any, **keywords: Any) -> Any:
     """Without a named chunk manager, xarray would wrap our arrays in those of Dask."""
     if not lazy_variables(obj):

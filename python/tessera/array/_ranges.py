@@ -47,7 +47,12 @@ def _range_of_times(start: Any, stop: Any, step: Any, chunks: Chunks, dtype: Any
     last = first + last if is_dates and not isinstance(last, np.datetime64) else last
     if any(one != one for one in (first, last, step)):
         raise ValueError("arange: NaT cannot be a start, a stop or a step")
-    unit = (first + 0 * (last - first) + 0 * step).dtype if dtype is None else np.dtype(dtype)
+    if dtype is None:  # NumPy 2.5 warns if integers are added to times
+        parts = (first, last - first if is_dates else last, step)
+        times: Any = [x for x in parts if isinstance(x, (np.datetime64, np.timedelta64))]
+        unit = sum((0 * x for x in times[1:]), times[0]).dtype
+    else:
+        unit = np.dtype(dtype)
     if np.datetime_data(unit)[0] == "generic" and dtype is not None and is_dates:
         return _range_of_times(first, last, step, chunks, None)
     kinds = unit, unit, unit.str.replace("M", "m", 1)
