@@ -5,6 +5,7 @@ It uses only what the oldest releases have, and also runs under `python -m tesse
 """
 
 import importlib
+import pickle
 import shutil
 import subprocess
 import sys
@@ -20,6 +21,7 @@ import xarray as xr
 import zarr
 from places import Source
 from release_work import CHUNKS, GROUPED, OTHER, weather
+from tessera._secrets import for_cluster
 from tessera.distributed import Client
 
 pytestmark = pytest.mark.filterwarnings("ignore", "error:Tessera is not compatible")
@@ -206,6 +208,14 @@ def test_stores_of_zarr_python_are_written_and_read(tmp_path, kind, data):
     found = da.from_zarr(store, "x")
     assert isinstance(found, da.Array) and da.open_store(store)["x"].attrs == {"units": "m"}
     np.testing.assert_array_equal(found, np.concatenate([data, data]))
+
+
+def test_keys_of_a_url_stay_out_of_pickles_for_a_cluster(tmp_path):
+    da.from_array(WORDS, 3).to_zarr(url := f"memory://{tmp_path}")
+    array = da.open_store(url, storage_options={"token": "hidden word"})._source
+    with for_cluster():
+        assert b"hidden word" not in (data := pickle.dumps(array))
+    assert pickle.loads(data)[:].tolist() == WORDS.tolist()
 
 
 def test_zarr_python_reads_what_is_written_by_default(tmp_path):
