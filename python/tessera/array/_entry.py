@@ -103,6 +103,10 @@ class NativeDataset:
         if os.path.isdir(self.location):
             return self.location
         library("zarr", "this Zarr dtype or codec")
+        from tessera.array import _zarr2
+
+        if _zarr2.is_installed():
+            return _zarr2.native_store(self)
         from tessera.array._zarr_stores import NativeStore
 
         return NativeStore(self)

@@ -17,7 +17,7 @@ from tessera._delayed import Delayed
 from tessera._keywords import warn, warn_unknown
 from tessera._session import current
 from tessera._writes import deferred, perform
-from tessera.array import _zarr_python
+from tessera.array import _zarr2, _zarr_python
 from tessera.array._chunks import Chunks
 from tessera.array._convert import asarray, from_array
 from tessera.array._entry import Entry, NativeDataset, entry_of, is_lacking
@@ -206,6 +206,9 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
         x = _converted(x, old, how.url)
         for name in sorted(settings.keys() - {"attributes", "write_empty_chunks", "durable"}):
             warn(f"to_zarr: {name!r} has no effect on an array that exists")
+    elif settings.get("zarr_format") is None and x.dtype.name != "bfloat16":
+        root = partial(open_store, location, storage_options=storage_options)
+        settings["zarr_format"] = _zarr2.default_format(settings, root)
     write = ZarrWrite(
         x,
         location,
@@ -310,7 +313,8 @@ def to_zarr(
     append_axis : int, optional
         Append to an existing array along this axis.
     **settings
-        For a new array: `zarr_format` (3 by default), `chunks` (those of the array by default),
+        For a new array: `zarr_format` (3, or 2 beside zarr-python 2),
+        `chunks` (those of the array by default),
         `shards`, `codecs` ("zstd" by default) or else `filters` and `compressors`, `level`,
         `fill_value`, `chunk_key_encoding` and `dimension_names`.
 
@@ -406,6 +410,8 @@ def to_zarr_group(
         _zarr_python.write_group(where, component, attributes, zarr_format)
         return
     server = server_of(with_configuration(location, storage_options))
+    root = partial(open_store, location, storage_options=storage_options)
+    zarr_format = zarr_format or _zarr2.default_format({}, root)
     options = Options(server=server, format=zarr_format or 0, attributes=as_json(attributes))
     _core.store_group(current(), os.fsencode(location), os.fsencode(component or ""), options)
 

@@ -9,13 +9,15 @@ from typing import Any
 from tessera._keywords import warn
 from tessera._sources import Sources
 from tessera._writes import Write
+from tessera.array import _zarr2
 from tessera.array._chunks import normalize_chunks
 from tessera.array._files import File, Stream, is_url, library, options_for_fsspec, text_of
 from tessera.array._store import store
 
 
 def _zarr() -> Any:
-    return library("zarr", "this Zarr store, dtype or codec")
+    found = library("zarr", "this Zarr store, dtype or codec")
+    return _zarr2 if _zarr2.is_installed() else found
 
 
 def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_only: bool) -> Any:
@@ -23,19 +25,23 @@ def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_o
     _zarr()
     text = text_of(location)
     if text is not None and is_url(text):
+        if _zarr2.is_installed():
+            return _zarr2.url_store(text, options_for_fsspec(storage_options), is_read_only)
         from tessera.array._zarr_stores import url_store
 
         return url_store(text, options_for_fsspec(storage_options), is_read_only)
     if storage_options:
         raise TypeError("storage_options apply only to a URL")
+    if location is None:  # for which zarr-python would make a store in memory
+        raise TypeError("expected a path, a URL or a Zarr store, not None")
+    if _zarr2.is_installed():  # which takes groups and mappings as they are
+        return location if text is None else text
     if isinstance(location, _zarr().Group):
         return location.store_path
     if text is None and isinstance(location, Mapping):
         from tessera.array._zarr_stores import mapping_store
 
         return mapping_store(location, is_read_only)
-    if location is None:  # for which zarr-python would make a store in memory
-        raise TypeError("expected a path, a URL or a Zarr store, not None")
     return location if text is None else text
 
 
@@ -46,7 +52,7 @@ def zip_store(file: File) -> Any:
 
 def _in_any_mode(where: Any) -> Any:
     """zarr-python refuses to read some writable stores, unless they are given with a path."""
-    if not isinstance(where, _zarr().abc.store.Store):
+    if _zarr2.is_installed() or not isinstance(where, _zarr().abc.store.Store):
         return where
     return _zarr().core.sync.sync(_zarr().storage.StorePath.open(where, path=""))
 
@@ -64,32 +70,40 @@ def open_array(where: Any, name: str | None, mode: str) -> Any:
     return _zarr().open_array(zarr_format=2, **given)
 
 
+def _wrong_node_errors() -> Any:
+    return FileNotFoundError if _zarr2.is_installed() else _zarr().errors.NodeTypeValidationError
+
+
+def _metadata(node: Any, name: str, default: Any) -> Any:
+    return default if _zarr2.is_installed() else getattr(node.metadata, name, default)
+
+
 def _node(where: Any, name: str) -> Any:
-    if hasattr(where, "shape"):
+    if hasattr(type(where), "shape"):
         if name:
             raise ValueError(f"open_store: an array has no member {name!r}")
         return where
     try:
         return open_array(where, name, "r")
-    except (_zarr().errors.NodeTypeValidationError, FileNotFoundError):  # formats 3 and 2
+    except (_wrong_node_errors(), FileNotFoundError):  # formats 3 and 2
         return _zarr().open_group(_in_any_mode(where), path=name, mode="r")
 
 
 def described(where: Any, listed: dict[str, Any], name: str) -> dict[str, Any]:
     """Return the description of a group or an array. The members of a group are kept in `listed`."""
     node = listed[name] if name in listed else _node(where, name)
-    told = {"format": f"zarr{node.metadata.zarr_format}", "attrs": dict(node.attrs)}
-    if not hasattr(node, "shape"):
-        members = dict(node.members())
+    told = {"format": f"zarr{_metadata(node, 'zarr_format', 2)}", "attrs": dict(node.attrs)}
+    if not hasattr(type(node), "shape"):
+        members = dict(node.items() if _zarr2.is_installed() else node.members())
         listed |= {f"{name}/{key}".lstrip("/"): member for key, member in members.items()}
         return told | {"members": tuple(sorted(members))}
     names = told["attrs"].pop("_ARRAY_DIMENSIONS", None)  # type: ignore[attr-defined]
-    names = getattr(node.metadata, "dimension_names", None) or names or [None] * node.ndim
+    names = _metadata(node, "dimension_names", None) or names or [None] * node.ndim
     return told | {
         "source": node,
         "dimensions": tuple(names),
         "chunks": node.chunks,
-        "shards": node.shards,
+        "shards": getattr(node, "shards", None),
         "fill": node.fill_value,
     }
 
@@ -171,8 +185,14 @@ class Target:
         self.keeps_fill = self.settings.pop("write_empty_chunks", None)
 
     def _configured(self, array: Any) -> Any:
-        is_usual = self.keeps_fill is None
-        return array if is_usual else array.with_config({"write_empty_chunks": self.keeps_fill})
+        config = {"write_empty_chunks": self.keeps_fill}
+        if self.keeps_fill is None or hasattr(array, "with_config"):  # since zarr-python 3.1.6
+            return array if self.keeps_fill is None else array.with_config(config)
+        if _zarr2.is_installed():
+            stores = {"chunk_store": array.chunk_store, "synchronizer": array.synchronizer}
+            return type(array)(array.store, array.path, **stores, **config)
+        parsed = _zarr().core.array_spec.ArrayConfig.from_dict(config)
+        return type(array)(_zarr().AsyncArray(array.metadata, array.store_path, parsed))
 
     def opened(self) -> Any:
         for name in sorted(self.settings.keys() - {"attributes"}):
@@ -187,6 +207,8 @@ class Target:
 
     def _format_of_root(self) -> dict[str, Any]:
         """A new array takes the format of the group that it goes into."""
+        if _zarr2.is_installed():
+            return {"zarr_format": 2}
         try:
             root = _zarr().open_group(_in_any_mode(self.where), mode="r") if self.name else None
         except FileNotFoundError:
@@ -203,12 +225,12 @@ class Target:
     def label(self, array: Any) -> None:
         """Add the attributes to an array that exists."""
         if attributes := self.settings.get("attributes"):
-            array.update_attributes(dict(attributes))
+            array.attrs.update(attributes)
 
 
 def aligned(x: Any, array: Any) -> Any:
     """Return `x` in chunks that each cover whole stored objects of the new `array`."""
-    units = array.shards or array.chunks
+    units = getattr(array, "shards", None) or array.chunks
     sizes = [max(1, size // unit) * unit for size, unit in zip(x.chunksize, units, strict=True)]
     return x.rechunk(tuple(sizes))
 

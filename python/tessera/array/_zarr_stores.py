@@ -9,7 +9,7 @@ from importlib import import_module
 from typing import Any, NoReturn
 
 from zarr.abc.store import OffsetByteRequest, RangeByteRequest, Store
-from zarr.buffer import default_buffer_prototype
+from zarr.core.buffer import default_buffer_prototype
 from zarr.storage import FsspecStore, MemoryStore
 
 from tessera.array._files import library
@@ -18,7 +18,7 @@ from tessera.array._files import library
 class NativeStore(Store):
     """Reads objects through the library, so that a server needs no other package or options."""
 
-    supports_writes = supports_deletes = False
+    supports_writes = supports_deletes = supports_partial_writes = False
     supports_listing = True
 
     def __init__(self, dataset: Any) -> None:
@@ -76,7 +76,7 @@ class NativeStore(Store):
     def _refuse(self, *unused: Any, **keywords: Any) -> NoReturn:
         raise NotImplementedError(f"{self} is open only for reading arrays")
 
-    set = delete = list = list_prefix = _refuse
+    set = set_partial_values = delete = list = list_prefix = _refuse
 
 
 class UrlStore(FsspecStore):
@@ -98,7 +98,9 @@ def url_store(url: str, options: Any, is_read_only: bool) -> Any:
     fsspec = library("fsspec", f"{url.partition(':')[0]}://")
     is_layered = "::" in url or "fo" in options
     is_async = options.get("asynchronous") or options.get("remote_options", {}).get("asynchronous")
-    if is_layered and not is_async:
+    # Before 3.0.2, zarr-python does not wrap a synchronous file system by itself.
+    is_blocking = is_layered or not fsspec.get_filesystem_class(url.partition(":")[0]).async_impl
+    if is_blocking and not is_async:
         system, path = fsspec.url_to_fs(url, **options)
         store: Any = UrlStore(_in_threads(system), is_read_only, path)
     else:
