@@ -108,6 +108,9 @@ tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
     pass_codecs(recipe, &layout->index_codecs);
     if (layout->keys == TSI_KEYS_HDF5) {
         tsi_ranges_pass(recipe, &layout->location);
+    } else if (recipe->source != NULL ? recipe->at < recipe->source->integer_count
+                                      : layout->packing != 0) {
+        tsi_recipe_word(recipe, &layout->packing); // which is optional, and ends the recipe
     }
     if (recipe->source != NULL && !recipe->has_failed) {
         recipe->has_failed = strchr(layout->witness, '/') != NULL ||

@@ -306,6 +306,20 @@ def test_a_document_that_changed_after_opening_is_noticed(place, fields):
         x.compute()
 
 
+@pytest.mark.parametrize("version", [2, 3])
+@pytest.mark.parametrize("changed", [{"scale_factor": 0.25}, {"add_offset": 1}])
+def test_an_array_that_was_packed_anew_is_not_decoded_as_before(place, version, changed):
+    url, folder = place
+    packed = {"scale_factor": 0.5}
+    z = zarr.create_array(folder / "a", data=A.astype("i2"), attributes=packed, zarr_format=version)
+    x = da.from_zarr(url, "a", decode_cf=True)
+    z.attrs["history"] = "labelled"
+    equal(x, A.astype("i2") * 0.5)
+    z.attrs.update(changed)
+    with pytest.raises(ValueError, match="has changed since it was opened"):
+        x.compute()
+
+
 def test_stale_consolidated_metadata_does_not_reinterpret_bytes(server):  # noqa: F811
     da.to_zarr(A, "s3://b", "a")
     zarr.create_array(server.root / "b/a", data=A.astype("f4"), overwrite=True)

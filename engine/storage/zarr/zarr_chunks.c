@@ -271,6 +271,7 @@ has_same_encoding(const struct tsi_layout *then, struct tsi_layout *now)
     now->missing_is_error = then->missing_is_error;
     now->keeps_fill = then->keeps_fill;
     now->may_merge = then->may_merge;
+    now->packing = then->packing != 0 ? now->packing : 0;
     tsi_layout_pass(&recipes[0], &copy);
     tsi_layout_pass(&recipes[1], now);
     const size_t count = recipes[0].integers.count;
@@ -307,31 +308,44 @@ tsi_zarr_compare(const struct tsi_zarr_node *node, const struct tsi_layout *layo
                                    : "");
 }
 
+static bool
+is_unchanged(const struct tsi_objects *objects, const struct tsi_get *gets, int count)
+{
+    const struct tsi_backend *backend = tsi_backend_of(objects->location);
+    bool is = backend->is_unchanged != NULL;
+    for (int i = 0; i < count && is; i++) {
+        is = backend->is_unchanged(objects, gets[i].key);
+    }
+    return is;
+}
+
+// A reader may apply the scale and offset that the array had when it was opened, so it compares
+// them too. Format 2 keeps them in a second document.
 tess_status
 tsi_zarr_check_document(const struct tsi_objects *objects, const struct tsi_layout *layout,
                         bool is_read, struct tsi_error *error)
 {
-    const struct tsi_backend *backend = tsi_backend_of(objects->location);
-    if (layout->witness[0] == '\0' ||
-        (backend->is_unchanged != NULL && backend->is_unchanged(objects, layout->witness))) {
+    struct tsi_get gets[] = {{.key = layout->witness, .bytes = TSI_JSON_BYTES_MAX},
+                             {.key = ".zattrs", .bytes = TSI_JSON_BYTES_MAX}};
+    struct tsi_zarr_node node = {.format = layout->witness[0] == '.' ? 2 : 3, .is_array = true};
+    const int count = node.format == 2 && layout->packing != 0 ? 2 : 1;
+    if (layout->witness[0] == '\0' || is_unchanged(objects, gets, count)) {
         return TESS_OK;
     }
-    struct tsi_get get = {.key = layout->witness, .bytes = TSI_JSON_BYTES_MAX};
-    struct tsi_zarr_node node = {.format = get.key[0] == '.' ? 2 : 3, .is_array = true};
-    tess_status status = tsi_objects_get(objects, &get, 1, error);
-    if (status == TESS_OK && get.is_missing) {
-        return is_read
-                   ? tsi_error_set(error, TESS_EIO, "the array is gone: there is no %s", get.key)
-                   : TESS_OK;
+    json_t **const documents[] = {&node.document, &node.attributes};
+    tess_status status = tsi_objects_get(objects, gets, count, error);
+    for (int i = 0; i < count && status == TESS_OK && !gets[i].is_missing; i++) {
+        status = tsi_json_parse((struct tsi_span){gets[i].into, gets[i].bytes}, gets[i].key,
+                                documents[i], error);
     }
-    status = status == TESS_OK ? tsi_json_parse((struct tsi_span){get.into, get.bytes}, get.key,
-                                                &node.document, error)
-                               : status;
-    status =
-        status == TESS_OK
-            ? tsi_zarr_compare(&node, layout, is_read ? &layout->shape : &(tess_shape){0}, error)
-            : status;
-    tsi_free(get.into);
+    if (status == TESS_OK && !gets[0].is_missing) {
+        status =
+            tsi_zarr_compare(&node, layout, is_read ? &layout->shape : &(tess_shape){0}, error);
+    } else if (status == TESS_OK && is_read) {
+        status = tsi_error_set(error, TESS_EIO, "the array is gone: there is no %s", gets[0].key);
+    }
+    tsi_free(gets[0].into);
+    tsi_free(gets[1].into);
     tsi_zarr_node_fini(&node);
     return status;
 }
