@@ -58,6 +58,7 @@ def test_a_decoded_array_is_stored_with_attributes_that_describe_it(packing, way
             entry = da.open_store("a.nc" if way == "native" else file, "t", decode_cf=True)
             entry.array().to_zarr("b.zarr", "t", attributes=entry.attrs, dimension_names=["x"])
         assert entry.encoding.keys() >= {"_FillValue", next(iter(PACKINGS[packing]))}
+        assert entry.attrs["_FillValue"] == entry.encoding["_FillValue"]
     copy = xr.load_dataset("b.zarr", engine="zarr", consolidated=False).t
     equal(copy, xr.load_dataset("a.nc").t)
     assert copy.units == "K"

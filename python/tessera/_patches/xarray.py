@@ -18,7 +18,7 @@ from tessera._collections import Masked, Objects, lazy_variables
 from tessera._delayed import Delayed
 from tessera._patches import Function, with_globals, with_module, wraps
 from tessera._releases import has, internal
-from tessera._xarray_guard import check_target
+from tessera._xarray_guard import check_target, check_targets, note_manager
 
 where_method = internal("xarray.core.duck_array_ops:where_method")
 outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer")
@@ -334,15 +334,23 @@ def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     return usual(*args, **keywords)
 
 
+@wraps("xarray.backends:CachingFileManager.__init__", reads=("manager_id",))
+def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) -> None:
+    """xarray does not remember which file it opened, only the path."""
+    usual(manager, *args, **keywords)
+    note_manager(manager, is_copy=keywords.get("manager_id") is not None)
+
+
 def _may_defer(*datasets: Any) -> bool:
     """Whether the deferred write of some datasets is Tessera's to do, and not Dask's."""
     return any(map(lazy_variables, datasets)) or not module_available("dask")
 
 
-@wraps("xarray:save_mfdataset", everywhere=True, reads=("compute",))
+@wraps("xarray:save_mfdataset", everywhere=True, reads=("paths", "mode", "compute"))
 def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) -> Any:
-    """`compute=False` needs Dask."""
+    """One dataset may be saved over the source of another, and `compute=False` needs Dask."""
     given = inspect.signature(usual).bind(datasets, *args, **keywords).arguments
+    check_targets(datasets, given["paths"], given.get("mode", "w"))
     if not given.get("compute", True) and _may_defer(*datasets):
         usual = _deferring(usual)
     return usual(datasets, *args, **keywords)

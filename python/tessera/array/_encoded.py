@@ -100,9 +100,8 @@ def time_scalar(value: Any) -> Any:
     if getattr(value, "tzinfo", None) is not None:
         raise TypeError(f"datetime64 has no time zone; convert {value!r} to a naive time first")
     if hasattr(value, "to_numpy"):  # of pandas, which has nanoseconds
-        return (
-            value.to_numpy() if value == value else np.datetime64("NaT", "Y")
-        )  # yields to any unit
+        missing = np.datetime64("NaT", "Y")  # whose unit yields to any other
+        return value.to_numpy() if value == value else missing
     return np.datetime64(value) if isinstance(value, datetime.date) else np.timedelta64(value)
 
 

@@ -166,6 +166,17 @@ class ForeignDataset:
         return told
 
 
+class _Attributes(dict[str, Any]):
+    """The attributes of an entry. Those that decoding has applied are found, but not listed."""
+
+    def __init__(self, listed: Mapping[str, Any], applied: Mapping[str, Any]) -> None:
+        super().__init__(listed)
+        self._applied = applied
+
+    def __missing__(self, name: str) -> Any:
+        return self._applied[name]
+
+
 class Entry:
     """A group or an array in a store, as `open_store` returns it.
 
@@ -216,8 +227,10 @@ class Entry:
         self._source: Any = told["source"]  # what another reader slices
         self.name = name.strip("/")
         self.format: str = told["format"]
-        self.attrs: dict[str, Any] = told["attrs"]
         self.encoding: dict[str, Any] = told["encoding"]
+        self.attrs: dict[str, Any] = told["attrs"]
+        if self.encoding:
+            self.attrs = _Attributes(self.attrs, self.encoding)
         self.attr_dtypes: dict[str, str | None] = {
             key: dtype for key, dtype in told["attr_dtypes"].items() if key not in self.encoding
         }
