@@ -35,6 +35,14 @@ tsi_thread_condition_init(pthread_cond_t *condition)
 bool
 tsi_thread_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t until_ns)
 {
-    const struct timespec until = {(time_t)(until_ns / TSI_SECOND), (long)(until_ns % TSI_SECOND)};
-    return pthread_cond_timedwait(condition, mutex, &until) != ETIMEDOUT;
+    const uint64_t now_ns = tsi_clock_ns();
+    const uint64_t left_ns = until_ns > now_ns ? until_ns - now_ns : 0;
+    struct timespec until = {0};
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    const uint64_t part_ns = (uint64_t)until.tv_nsec + left_ns % TSI_SECOND;
+    until.tv_sec += (time_t)(left_ns / TSI_SECOND + part_ns / TSI_SECOND);
+    until.tv_nsec = (long)(part_ns % TSI_SECOND);
+    // The system's timer also runs during a pause.
+    return pthread_cond_timedwait(condition, mutex, &until) != ETIMEDOUT ||
+           tsi_clock_ns() < until_ns;
 }

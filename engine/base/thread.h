@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Background threads, and waits that are measured by the monotonic clock.
+// Background threads, and waits that are measured by tsi_clock_ns().
 
 #ifndef TSI_BASE_THREAD_H
 #define TSI_BASE_THREAD_H

@@ -122,7 +122,9 @@ tsi_reactor_watch(struct tsi_reactor *reactor, const zmq_pollitem_t *items, int 
 void
 tsi_reactor_run(struct tsi_reactor *reactor)
 {
+    tsi_clock_attend();
     tsi_reactor_wake(reactor, 0);
     while (zloop_start(reactor->loop) == 0) {
     }
+    tsi_clock_leave();
 }

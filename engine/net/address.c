@@ -201,7 +201,9 @@ race(const struct tsi_addresses *all)
         if (winner >= 0 || open == 0 || now >= end) {
             break;
         }
-        (void)poll(probes, (nfds_t)all->count, (int)((end - now) / TSI_MILLISECOND) + 1);
+        tsi_clock_attend();
+        (void)poll(probes, (nfds_t)all->count, tsi_clock_wait_ms(now, end));
+        tsi_clock_leave();
         winner = first_connected(probes, all->count);
     }
     for (int i = 0; i < all->count; i++) {

@@ -171,7 +171,10 @@ sees_refusal(void *monitor)
         zmq_pollitem_t item = {.socket = monitor, .events = ZMQ_POLLIN};
         struct request event;
         uint16_t number = 0;
-        if (zmq_poll(&item, 1, 100) <= 0) {
+        tsi_clock_attend();
+        const int ready = zmq_poll(&item, 1, 100);
+        tsi_clock_leave();
+        if (ready <= 0) {
             continue;
         }
         if (!receive_request(monitor, &event)) {

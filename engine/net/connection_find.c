@@ -186,7 +186,9 @@ await_file(const char *path, uint64_t deadline_ns, bool (*stop)(void),
                                  "tessera-scheduler first",
                                  path);
         }
+        tsi_clock_attend();
         nanosleep(&(struct timespec){.tv_nsec = WAIT_STEP_NS}, NULL);
+        tsi_clock_leave();
     }
 }
 

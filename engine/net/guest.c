@@ -189,9 +189,9 @@ take_answer(const struct tsi_message *message, struct tsi_put *answer, struct ts
                : tsi_error_set(error, message->body.status, "%s", (const char *)answer->bytes);
 }
 
-tess_status
-tsi_guest_ask(struct tsi_guest *guest, struct tsi_question question, uint64_t timeout_ns,
-              struct tsi_put *answer, struct tsi_error *error)
+static tess_status
+await_answer(struct tsi_guest *guest, struct tsi_question question, uint64_t timeout_ns,
+             struct tsi_put *answer, struct tsi_error *error)
 {
     const uint64_t until_ns = tsi_saturate_add(tsi_clock_ns(), timeout_ns);
     struct tsi_message ask = {.type = TSI_MESSAGE_ASK, .question = question};
@@ -211,4 +211,14 @@ tsi_guest_ask(struct tsi_guest *guest, struct tsi_question question, uint64_t ti
              guest->error.status != TESS_EVERSION);
     hang_up(guest, 0); // a late answer is not taken for that of the next question
     return tsi_error_set(error, TESS_ECONNECT, "%s", guest->error.text);
+}
+
+tess_status
+tsi_guest_ask(struct tsi_guest *guest, struct tsi_question question, uint64_t timeout_ns,
+              struct tsi_put *answer, struct tsi_error *error)
+{
+    tsi_clock_attend();
+    const tess_status status = await_answer(guest, question, timeout_ns, answer, error);
+    tsi_clock_leave();
+    return status;
 }

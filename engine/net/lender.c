@@ -514,7 +514,9 @@ wait_for_returns(struct tsi_lender *lender)
     }
     while (lender->lease_count > 0 && now < start + END_PATIENCE_NS) {
         struct pollfd events = {.fd = lender->events, .events = POLLIN};
+        tsi_clock_attend();
         (void)poll(&events, 1, 20);
+        tsi_clock_leave();
         now = tsi_clock_ns();
         lender->next_check_ns = UINT64_MAX;
         tsi_lender_turn(lender, now);

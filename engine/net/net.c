@@ -168,6 +168,10 @@ set_server_rules(const struct tsi_net *net, void *socket, enum tsi_net_use use, 
     set_limits(socket, use, ok);
     if (use == TSI_NET_DATA) {
         *ok = zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &question, sizeof question) == 0 && *ok;
+    } else {
+        // The limit would also end the connection of a stopped client whose buffer is full. Without
+        // it, the kernel waits while the client's host answers, and about 15 minutes otherwise.
+        set_int(socket, ZMQ_TCP_MAXRT, 0, ok);
     }
     // A socket of both families would tell its IPv4 address as that of a mapped IPv6 one, which is
     // not the address that people know.

@@ -169,6 +169,16 @@ work(struct tsi_world *ranks)
              tsi_clock_ns() - moved_ns < THREAD_SPIN_NS);
 }
 
+static int
+wait_attentively(const struct tsi_world *ranks, struct epoll_event events[EVENTS_MAX])
+{
+    tsi_clock_attend();
+    const int timeout_ms = tsi_clock_wait_ms(0, GREETING_LOOK_MS * TSI_MILLISECOND);
+    const int count = epoll_wait(ranks->epoll, events, EVENTS_MAX, timeout_ms);
+    tsi_clock_leave();
+    return count;
+}
+
 static void *
 run_thread(void *context)
 {
@@ -176,9 +186,10 @@ run_thread(void *context)
     struct epoll_event events[EVENTS_MAX];
     pthread_mutex_lock(&ranks->lock);
     while (!ranks->has_left) {
-        const int timeout_ms = tsi_far_check_greetings(ranks) ? GREETING_LOOK_MS : -1;
+        const bool awaits_greetings = tsi_far_check_greetings(ranks);
         pthread_mutex_unlock(&ranks->lock);
-        const int count = epoll_wait(ranks->epoll, events, EVENTS_MAX, timeout_ms);
+        const int count = awaits_greetings ? wait_attentively(ranks, events)
+                                           : epoll_wait(ranks->epoll, events, EVENTS_MAX, -1);
         pthread_mutex_lock(&ranks->lock);
         begin_polling(ranks);
         for (int i = 0; i < count; i++) {

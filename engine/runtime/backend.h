@@ -29,8 +29,9 @@ struct tsi_backend {
     // Where the stashes of its futures are made. NULL where no worker can be lost.
     struct tsi_stash_room *room;
 
-    // Whether all that was kept, those of this job too, is lost. NULL where that cannot be.
-    bool (*has_lost)(struct tsi_backend *backend, uint64_t job);
+    // Says why all that was kept, those of this job too, is lost, or returns NULL if it is not. The
+    // function is NULL where that cannot be.
+    const char *(*why_lost)(struct tsi_backend *backend, uint64_t job);
 
     // Finds a detached job by its token and ends `future`, to which it gives a reference: with the
     // job's number and its program as the plan's. NULL where there are no detached jobs.

@@ -148,7 +148,9 @@ run(const tess_worker_options *given, struct tsi_error *error)
     tsi_forked_prepare();
     tsi_url_restrict(options.allow_urls, options.allow_url_count);
     tsi_worker_loop_init(&loop, &options);
+    tsi_clock_attend();
     take_turns(&loop, given);
+    tsi_clock_leave();
     tsi_worker_loop_fini(&loop);
     tsi_url_restrict(NULL, 0);
     tsi_pages_trim();

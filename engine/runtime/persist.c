@@ -4,6 +4,8 @@
 // that can be released by itself. The chunks belong to a *keeper*: the array that was named, or an
 // alias of it if that is to stay lazy.
 
+#include <stdio.h>
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,11 +30,15 @@ check(struct tess_array *const *arrays, int count)
     const tess_status status = tsi_compute_check_all("persist", arrays, count);
     for (int i = 0; i < count && status == TESS_OK; i++) {
         struct tsi_backend *backend = arrays[i]->session->backend;
-        if (is_kept(arrays[i]) && backend->has_lost != NULL &&
-            backend->has_lost(backend, tsi_half_stored(arrays[i])->kept_job)) {
-            return tsi_compute_fail(arrays[i]->session, TESS_ELOST, "persist",
-                                    "the scheduler that held the persisted array is gone, and its "
-                                    "chunks are lost; release it with tess_release() first");
+        const char *why = is_kept(arrays[i]) && backend->why_lost != NULL
+                              ? backend->why_lost(backend, tsi_half_stored(arrays[i])->kept_job)
+                              : NULL;
+        if (why != NULL) {
+            char text[TSI_ERROR_TEXT_MAX];
+            snprintf(text, sizeof text,
+                     "%s, and the chunks are lost; release the array with tess_release() first",
+                     why);
+            return tsi_compute_fail(arrays[i]->session, TESS_ELOST, "persist", text);
         }
     }
     return status;

@@ -29,7 +29,7 @@ fetch_tally(struct tess_session *session)
                                           .job = (uint32_t)session->reported_job};
     struct tsi_put answer = {0};
     if (session->is_local || session->reported_job == 0 ||
-        session->backend->has_lost(session->backend, session->reported_job)) {
+        session->backend->why_lost(session->backend, session->reported_job) != NULL) {
         return tsi_compute_fail(session, TESS_EINVAL, "profile", "no compute is known");
     }
     tess_status status = ask(session, "profile", question, &answer);

@@ -54,7 +54,7 @@ remote_submit(struct tsi_backend *backend, struct tess_future *future)
     struct tsi_remote_command command = {.wish = TSI_REMOTE_SUBMIT, .future = future};
     struct tsi_error error = {.status = TESS_OK};
     if (!tsi_remote_number_kept(remote, future->plan.program, &command.life)) {
-        fail_future(future, &tsi_remote_kept_lost);
+        fail_future(future, tsi_remote_kept_lost(remote));
         return;
     }
     if (tsi_program_encode(future->plan.program, &command.bytes, &command.count, &error) !=
@@ -92,10 +92,11 @@ remote_release_part(struct tsi_backend *backend, uint64_t job, uint32_t base)
     post((struct tsi_remote *)backend, &command);
 }
 
-static bool
-remote_has_lost(struct tsi_backend *backend, uint64_t job)
+static const char *
+remote_why_lost(struct tsi_backend *backend, uint64_t job)
 {
-    return tsi_remote_has_lost((struct tsi_remote *)backend, job);
+    const struct tsi_remote *remote = (struct tsi_remote *)backend;
+    return tsi_remote_has_lost(remote, job) ? tsi_remote_why_lost(remote) : NULL;
 }
 
 static void
@@ -187,7 +188,7 @@ remote_new(void)
                                            .cancel = remote_cancel,
                                            .release = remote_release,
                                            .release_part = remote_release_part,
-                                           .has_lost = remote_has_lost,
+                                           .why_lost = remote_why_lost,
                                            .attach = remote_attach,
                                            .crew = remote_crew,
                                            .close = remote_close,

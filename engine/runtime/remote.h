@@ -95,6 +95,13 @@ struct tsi_remote_attach {
     struct tess_future *future;
 };
 
+enum tsi_remote_loss {
+    TSI_REMOTE_SCHEDULER_GONE,
+    TSI_REMOTE_BROKEN,    // nothing tells which side ended it
+    TSI_REMOTE_DROPPED,   // the scheduler said so
+    TSI_REMOTE_SUSPENDED, // the connection did not outlast a pause of this process
+};
+
 struct tsi_remote {
     struct tsi_backend backend;
     char *place;                       // what the user named, where the scheduler is found again
@@ -130,6 +137,10 @@ struct tsi_remote {
     uint32_t peer;
     uint64_t next_heartbeat_ns;
     uint64_t heard_ns;
+    uint64_t missed_ns;                // tsi_clock_missed_ns() in the last turn
+    uint64_t pause_ns;                 // the length of the last long pause of this process
+    uint64_t woke_ns;                  // and its end
+    _Atomic enum tsi_remote_loss loss; // of the connection that ended last
     bool closing;
     bool broke;           // its connection, in this turn
     atomic_int refusals;  // of this connection, before it began: the keys do not fit
@@ -165,8 +176,8 @@ void *tsi_remote_thread(void *argument);
 tess_status tsi_remote_open_sockets(struct tsi_remote *remote, struct tsi_error *error);
 void tsi_remote_close_sockets(struct tsi_remote *remote, int linger_ms);
 void tsi_remote_say_hello(struct tsi_remote *remote);
-// The scheduler is gone: waits for it if it may come back, else loses it.
-void tsi_remote_part(struct tsi_remote *remote, const char *why);
+// The connection has ended: waits for a scheduler that may come back, else loses it.
+void tsi_remote_part(struct tsi_remote *remote, enum tsi_remote_loss loss, const char *why);
 // There is work again after it was lost: looks for the one that is there now.
 void tsi_remote_return(struct tsi_remote *remote);
 // While it is gone: tries to reach it, and gives up in time.
@@ -216,7 +227,9 @@ bool tsi_remote_has_lost(const struct tsi_remote *remote, uint64_t job);
 // scheduler; `*life` as in a command.
 bool tsi_remote_number_kept(const struct tsi_remote *remote, struct tsi_program *program,
                             uint32_t *life);
-extern const struct tsi_error tsi_remote_kept_lost;
+// Why they were lost, as a clause and as the error of a compute.
+const char *tsi_remote_why_lost(const struct tsi_remote *remote);
+const struct tsi_error *tsi_remote_kept_lost(const struct tsi_remote *remote);
 // The chunks of a job are the user's, and are not any more.
 void tsi_remote_lose_kept(struct tsi_remote *remote); // all of them
 bool tsi_remote_keep(struct tsi_remote *remote, uint32_t number, uint64_t token);

@@ -10,10 +10,40 @@
 #include "engine/program/codec.h"
 #include "engine/runtime/remote.h"
 
-const struct tsi_error tsi_remote_kept_lost = {
-    .status = TESS_ELOST,
-    .text = "compute: the scheduler that held a persisted array of this session is gone, and the "
-            "chunks are lost; release the array with tess_release() to have it computed again"};
+#define LOSS(why)                                                                                  \
+    {                                                                                              \
+        why,                                                                                       \
+        {                                                                                          \
+            .status = TESS_ELOST, .text = "compute: " why                                          \
+                                          ", and the chunks are lost; release the array with "     \
+                                          "tess_release() to have it computed again"               \
+        }                                                                                          \
+    }
+
+static const struct {
+    const char *why;
+    struct tsi_error error;
+} losses[] = {
+    [TSI_REMOTE_SCHEDULER_GONE] =
+        LOSS("the scheduler that held a persisted array of this session is gone"),
+    [TSI_REMOTE_BROKEN] = LOSS("the scheduler that held a persisted array of this session is gone "
+                               "or has dropped this client"),
+    [TSI_REMOTE_DROPPED] = LOSS("the scheduler has dropped this client with its persisted arrays"),
+    [TSI_REMOTE_SUSPENDED] =
+        LOSS("this client lost its connection and its persisted arrays while it was suspended"),
+};
+
+const char *
+tsi_remote_why_lost(const struct tsi_remote *remote)
+{
+    return losses[remote->loss].why;
+}
+
+const struct tsi_error *
+tsi_remote_kept_lost(const struct tsi_remote *remote)
+{
+    return &losses[remote->loss].error;
+}
 
 uint64_t
 tsi_remote_name_job(const struct tsi_remote *remote, uint32_t number)

@@ -140,10 +140,13 @@ leave(struct tsi_remote *remote, int64_t patience_ns)
 }
 
 void
-tsi_remote_part(struct tsi_remote *remote, const char *why)
+tsi_remote_part(struct tsi_remote *remote, enum tsi_remote_loss loss, const char *why)
 {
     if (remote->lost) {
         return;
+    }
+    if (remote->parted_ns == 0) {
+        remote->loss = loss;
     }
     if (remote->parted_ns == 0 && !remote->may_return) {
         tsi_remote_lose(remote, why, true);
@@ -178,6 +181,7 @@ give_up(struct tsi_remote *remote, uint64_t now)
                  : "it did not come back",
              (double)(now - remote->parted_ns) / (double)TSI_SECOND);
     tsi_remote_close_sockets(remote, 0);
+    remote->loss = TSI_REMOTE_SCHEDULER_GONE;
     tsi_remote_lose(remote, why, false);
 }
 
@@ -255,8 +259,13 @@ bool
 tsi_remote_welcomed(struct tsi_remote *remote, const struct tsi_message *message)
 {
     if (message->epoch < remote->epoch_obeyed) {
-        tsi_remote_part(remote, "an older scheduler has replaced it");
+        tsi_remote_part(remote, TSI_REMOTE_SCHEDULER_GONE, "an older scheduler has replaced it");
         return false;
+    }
+    // Only now is it certain whether the scheduler outlived the connection.
+    if (remote->parted_ns != 0) {
+        remote->loss =
+            message->epoch == remote->epoch_obeyed ? TSI_REMOTE_DROPPED : TSI_REMOTE_SCHEDULER_GONE;
     }
     remote->peer = message->welcome.peer;
     remote->connection.epoch = remote->epoch_obeyed = message->epoch;

@@ -133,6 +133,11 @@ tsi_remote_end_job(struct tsi_remote *remote, struct tsi_remote_job *job, tess_s
 void
 tsi_remote_lose(struct tsi_remote *remote, const char *why, bool spares_new)
 {
+    static const char *const events[] = {[TSI_REMOTE_SCHEDULER_GONE] = "is gone",
+                                         [TSI_REMOTE_BROKEN] = "is gone or has dropped this client",
+                                         [TSI_REMOTE_DROPPED] = "has dropped this client",
+                                         [TSI_REMOTE_SUSPENDED] =
+                                             "was disconnected from this client"};
     char text[TSI_ERROR_TEXT_MAX];
     if (remote->lost) {
         return;
@@ -143,7 +148,8 @@ tsi_remote_lose(struct tsi_remote *remote, const char *why, bool spares_new)
         snprintf(remote->parted_why, sizeof remote->parted_why, "%s", why);
     }
     remote->parted_ns = 0;
-    snprintf(text, sizeof text, "compute: the scheduler at %s is gone: %s", remote->where, why);
+    snprintf(text, sizeof text, "compute: the scheduler at %s %s: %s", remote->where,
+             events[remote->loss], why);
     for (size_t i = remote->jobs.count; i-- > 0;) {
         struct tsi_remote_job *job = remote->jobs.items[i];
         if (spares_new && job->number == 0 && job->life == 0 && !job->is_sent_again) {
@@ -231,7 +237,7 @@ job_ended(struct tsi_remote *remote, const struct tsi_message *message)
         // It may have been submitted before it was heard that what it uses is not to be had.
         const struct tsi_error *error =
             job->life != 0 && job->life != atomic_load(&remote->life)
-                ? &tsi_remote_kept_lost
+                ? tsi_remote_kept_lost(remote)
                 : tsi_remote_kept_error(remote, job->future->plan.program);
         status = error != NULL ? error->status : status;
         text = error != NULL ? error->text : text;
@@ -306,7 +312,7 @@ take_message(struct tsi_remote *remote, const struct tsi_message *message)
         pthread_mutex_unlock(&remote->lock);
         break;
     case TSI_MESSAGE_GOODBYE:
-        tsi_remote_part(remote, "it was stopped");
+        tsi_remote_part(remote, TSI_REMOTE_SCHEDULER_GONE, "it was stopped");
         break;
     default:
         break;
@@ -325,8 +331,8 @@ take_any(struct tsi_remote *remote, const struct tsi_message *message)
         tsi_remote_send(remote, &heartbeat); // whoever knows its number is a member
         settle(remote, TESS_OK, "");
     } else if (message->type == TSI_MESSAGE_REFUSE && message->refuse.status == TESS_ELOST &&
-               remote->may_return) {
-        tsi_remote_part(remote, message->refuse.text);
+               (remote->may_return || remote->peer != 0)) {
+        tsi_remote_part(remote, TSI_REMOTE_DROPPED, message->refuse.text);
     } else if (message->type == TSI_MESSAGE_REFUSE) {
         settle(remote, message->refuse.status, message->refuse.text);
         tsi_remote_lose(remote, message->refuse.text, false);

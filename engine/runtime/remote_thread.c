@@ -8,6 +8,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "engine/net/poll.h"
 #include "engine/runtime/remote.h"
 
@@ -23,6 +24,13 @@ enum {
 
 // A scheduler that is silent for so long is gone; it sends a sign of life every second.
 #define SILENCE_NS (15 * TSI_SECOND)
+
+// While a machine is suspended, the scheduler's TCP doubles its pause between retransmissions up to
+// this limit. After waking, the client may therefore hear nothing for as long as it slept.
+#define RETRANSMISSION_MAX_NS (120 * TSI_SECOND)
+
+// A shorter pause of this process does not explain the end of a connection.
+#define LONG_PAUSE_NS (2 * TSI_SECOND)
 
 // Counts the chunks that the job is to deliver.
 static void
@@ -67,7 +75,7 @@ submit(struct tsi_remote *remote, const struct tsi_remote_command *command)
 {
     const struct tsi_error *error =
         command->life != 0 && command->life != atomic_load(&remote->life)
-            ? &tsi_remote_kept_lost
+            ? tsi_remote_kept_lost(remote)
             : tsi_remote_kept_error(remote, command->future->plan.program);
     tsi_remote_return(remote);
     if (error != NULL) {
@@ -206,6 +214,38 @@ wait_for_events(struct tsi_remote *remote)
     atomic_fetch_add(&remote->refusals, refusals);
 }
 
+static void
+note_pause(struct tsi_remote *remote, uint64_t now)
+{
+    const uint64_t missed_ns = tsi_clock_missed_ns();
+    if (missed_ns > remote->missed_ns + LONG_PAUSE_NS) {
+        remote->pause_ns = missed_ns - remote->missed_ns;
+        remote->woke_ns = now;
+    }
+    remote->missed_ns = missed_ns;
+}
+
+// Whether the scheduler has not been heard since a long pause. What arrived during the pause is
+// read just after it, and does not count.
+static bool
+is_waking(const struct tsi_remote *remote)
+{
+    return remote->pause_ns != 0 && remote->heard_ns < remote->woke_ns + HEARTBEAT_NS;
+}
+
+static void
+part_broken(struct tsi_remote *remote)
+{
+    char why[sizeof remote->parted_why];
+    if (!is_waking(remote)) {
+        tsi_remote_part(remote, TSI_REMOTE_BROKEN, "its connection broke");
+        return;
+    }
+    snprintf(why, sizeof why, "this process was suspended for about %.0f seconds",
+             (double)(remote->pause_ns + TSI_SECOND) / (double)TSI_SECOND);
+    tsi_remote_part(remote, TSI_REMOTE_SUSPENDED, why);
+}
+
 // `now` is from before the last messages were taken in: nobody is blamed for a silence in which
 // this thread was busy, as with a large copy.
 static void
@@ -214,8 +254,10 @@ watch_time(struct tsi_remote *remote, uint64_t now)
     if (remote->later.due_ns != 0 && now >= remote->later.due_ns) {
         tsi_remote_flush(remote);
     }
-    if (remote->peer != 0 && now > remote->heard_ns + SILENCE_NS) {
-        tsi_remote_part(remote, "it is silent");
+    const uint64_t backoff_ns =
+        is_waking(remote) ? tsi_number_smaller_u64(remote->pause_ns, RETRANSMISSION_MAX_NS) : 0;
+    if (remote->peer != 0 && now > remote->heard_ns + SILENCE_NS + backoff_ns) {
+        tsi_remote_part(remote, TSI_REMOTE_SCHEDULER_GONE, "it is silent");
     }
     if (now >= remote->next_heartbeat_ns && remote->peer != 0 && !remote->lost) {
         struct tsi_message message = {.type = TSI_MESSAGE_HEARTBEAT};
@@ -265,18 +307,21 @@ void *
 tsi_remote_thread(void *argument)
 {
     struct tsi_remote *remote = argument;
+    tsi_clock_attend();
     remote->heard_ns = tsi_clock_ns();
+    remote->missed_ns = tsi_clock_missed_ns();
     tsi_remote_say_hello(remote);
     while (!remote->closing) {
         wait_for_events(remote);
         const uint64_t now = tsi_clock_ns();
+        note_pause(remote, now);
         take_commands(remote);
         if (remote->socket != NULL) {
             tsi_remote_receive(remote);
         }
         if (remote->broke) {
             remote->broke = false;
-            tsi_remote_part(remote, "its connection broke");
+            part_broken(remote);
         }
         tsi_remote_seek(remote, tsi_clock_ns());
         if (remote->socket != NULL) {
@@ -286,6 +331,7 @@ tsi_remote_thread(void *argument)
         }
         watch_time(remote, now);
     }
+    tsi_clock_leave();
     close_down(remote);
     return NULL;
 }

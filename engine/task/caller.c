@@ -32,8 +32,8 @@ watch_forks(void)
     (void)pthread_atfork(NULL, NULL, count_fork);
 }
 
-static tess_ticket *
-find_ticket(const struct tsi_caller *caller, uint64_t id)
+tess_ticket *
+tsi_caller_find(const struct tsi_caller *caller, uint64_t id)
 {
     const uint64_t *found = tsi_map_get(&caller->tickets, id);
     return found != NULL ? (tess_ticket *)(uintptr_t)*found : NULL;
@@ -71,7 +71,8 @@ join(void *context, bool is_first)
         ticket->is_finished = false;
         if (ticket->status == TESS_RUNNING && !ask_again(&caller->channel, ticket)) {
             ticket->status = TESS_ENOMEM;
-        } else if (ticket->status == TESS_OK && ticket->verb == TSI_VERB_CALL) {
+        } else if (ticket->status != TESS_RUNNING && ticket->verb == TSI_VERB_CALL &&
+                   !ticket->is_handed_over) {
             const struct tsi_note hold = {.kind = TSI_NOTE_HOLD, .id = ticket->id, .number = 1};
             tsi_channel_put(&caller->channel, hold, NULL, NULL, NULL);
         }
@@ -136,11 +137,15 @@ static void
 hear(void *context, const struct tsi_note *note)
 {
     struct tsi_caller *caller = context;
-    tess_ticket *ticket = find_ticket(caller, note->id);
+    tess_ticket *ticket = tsi_caller_find(caller, note->id);
     const bool is_refusal = note->kind == TSI_NOTE_REFUSED;
     caller->is_refused = caller->is_refused || is_refusal;
     if (is_refusal && ticket == NULL && tsi_map_get(&caller->given_up, note->id) == NULL) {
         tsi_delivery_lose(caller, (const char *)note->bytes, note->count);
+    }
+    if (ticket != NULL && note->kind == TSI_NOTE_HOLD) {
+        ticket->is_handed_over = true;
+        tsi_handover_accept(ticket);
     }
     if (ticket == NULL || ticket->status != TESS_RUNNING) {
         return;
@@ -148,6 +153,7 @@ hear(void *context, const struct tsi_note *note)
     if (note->kind == TSI_NOTE_RESULT || is_refusal) {
         ticket->is_refused = is_refusal;
         take_result(ticket, note);
+        tsi_handover_accept(ticket);
     } else if (note->kind == TSI_NOTE_STATE) {
         take_state(ticket, note);
     } else if (note->kind == TSI_NOTE_PROGRESS) {
@@ -267,7 +273,7 @@ next_id(struct tsi_caller *caller)
 static tess_ticket *
 vacate(struct tsi_caller *caller, uint64_t id)
 {
-    tess_ticket *old = find_ticket(caller, id);
+    tess_ticket *old = tsi_caller_find(caller, id);
     if (old == NULL || old->status == TESS_RUNNING ||
         !tsi_map_put(&caller->tickets, next_id(caller), (uintptr_t)old)) {
         return old;
@@ -302,6 +308,7 @@ submit(struct tsi_caller *caller, uint64_t id, const struct tsi_order *order,
     if (ticket == NULL) {
         return tsi_ticket_failed(TESS_ENOMEM, "%s: out of memory", order->name);
     }
+    tsi_handover_return_all(caller, value);
     ticket->verb = order->verb;
     ticket->is_detached = (order->options.not_before_ms & TESS_CALL_DETACHED) != 0;
     if (tsi_channel_put(channel, (struct tsi_note){.kind = TSI_NOTE_SUBMIT, .id = ticket->id},
@@ -359,7 +366,7 @@ tess_ticket *
 tsi_caller_attach(struct tsi_caller *caller, uint64_t id)
 {
     pthread_mutex_lock(&caller->channel.lock);
-    tess_ticket *ticket = find_ticket(caller, id);
+    tess_ticket *ticket = tsi_caller_find(caller, id);
     if (ticket != NULL && (ticket->status == TESS_ELOST || ticket->is_forgotten)) {
         ticket = vacate(caller, id);
     }

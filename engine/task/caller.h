@@ -29,6 +29,7 @@ struct tsi_caller {
     struct tsi_map tickets; // by id
     uint64_t unsure_until;  // the bytes of the channel up to the end of the last order
     bool is_closed;
+    bool has_handovers;      // the scheduler has left a result to it
     bool is_forked;          // its process is a child of fork()
     bool is_refused;         // a call was, and none has been confirmed since
     struct tsi_map given_up; // ids of calls of which the program knows that they may not arrive
@@ -55,10 +56,11 @@ struct tess_ticket {
     bool is_detached;
     bool is_cancelled;
     bool is_forgotten;
-    bool is_inherited; // by a forked child, before it had ended
-    bool is_refused;   // the scheduler has not accepted its call
-    bool is_seen;      // the program has been given its final status
-    bool is_finished;  // says the scheduler; the result is on its way
+    bool is_handed_over; // the scheduler drops the result, and needs it back before it is used
+    bool is_inherited;   // by a forked child, before it had ended
+    bool is_refused;     // the scheduler has not accepted its call
+    bool is_seen;        // the program has been given its final status
+    bool is_finished;    // says the scheduler; the result is on its way
     uint8_t verb;
     tess_ticket_state state; // as it was told last
     uint64_t told_ns;        // and when
@@ -92,6 +94,17 @@ tess_status tsi_ticket_sync(tess_ticket *ticket);
 // With the lock: brings an open ticket up to date. False if the scheduler does not answer.
 bool tsi_ticket_refresh(tess_ticket *ticket, enum tsi_ask_state question);
 
+// handover.c; these need the lock.
+
+// Tells the scheduler that it may drop a result that it has handed over, if that has arrived.
+void tsi_handover_accept(tess_ticket *ticket);
+
+// Sends a result back if it was handed over.
+void tsi_handover_return(tess_ticket *ticket);
+
+// The same for each ticket in a value.
+void tsi_handover_return_all(struct tsi_caller *caller, const tess_value *value);
+
 // Between these two, exit() finishes the caller's deliveries.
 void tsi_delivery_watch(struct tsi_caller *caller);
 void tsi_delivery_unwatch(struct tsi_caller *caller);
@@ -100,6 +113,9 @@ void tsi_delivery_unwatch(struct tsi_caller *caller);
 bool tsi_delivery_is_forked(void);
 
 // The remaining functions need the lock.
+
+// Returns the ticket with this id, or NULL.
+tess_ticket *tsi_caller_find(const struct tsi_caller *caller, uint64_t id);
 
 // Whether the scheduler has been away for so long that no call waits for it any more.
 bool tsi_delivery_is_hopeless(const struct tsi_caller *caller);

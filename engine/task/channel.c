@@ -97,6 +97,7 @@ carry(void *argument)
     struct tsi_channel *channel = argument;
     struct tsi_message message;
     uint64_t until_ns = UINT64_MAX;
+    tsi_clock_attend();
     for (bool goes_on = true; goes_on;) {
         if (tsi_guest_wait(&channel->guest, channel->wake_fd, until_ns)) {
             (void)!read(channel->wake_fd, &(uint64_t){0}, sizeof(uint64_t));
@@ -117,6 +118,7 @@ carry(void *argument)
         goes_on = !channel->is_stopping;
         pthread_mutex_unlock(&channel->lock);
     }
+    tsi_clock_leave();
     tsi_guest_fini(&channel->guest);
     return NULL;
 }

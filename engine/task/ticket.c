@@ -354,6 +354,10 @@ tess_ticket_detach(tess_ticket *ticket, char id[TESS_DETACHED_ID_BYTES])
         return TESS_EINVAL;
     }
     id[0] = '\0';
+    if (tsi_ticket_lock(ticket)) {
+        tsi_handover_return(ticket);
+        unlock(ticket);
+    }
     const tess_status status = tsi_ticket_sync(ticket);
     if (status == TESS_OK && tsi_ticket_lock(ticket)) {
         ticket->is_detached = true;

@@ -5,6 +5,8 @@
 
 #include "python/core/py_task.h"
 
+#include "engine/base/clock.h"
+
 // Locks the session and gives the GIL away; NULL with an exception set if it is closed.
 static PyThreadState *
 begin(struct tsi_py_session *home)
@@ -322,7 +324,29 @@ ticket_forget(PyObject *module, PyObject *capsule)
     return PyErr_Occurred() == NULL ? Py_NewRef(Py_None) : NULL;
 }
 
+static PyObject *
+read_clock(PyObject *module, PyObject *unused)
+{
+    (void)module;
+    (void)unused;
+    return PyFloat_FromDouble((double)tsi_clock_ns() / (double)TSI_SECOND);
+}
+
+static PyObject *
+attend(PyObject *module, PyObject *begins)
+{
+    (void)module;
+    if (begins == Py_True) {
+        tsi_clock_attend();
+    } else {
+        tsi_clock_leave();
+    }
+    Py_RETURN_NONE;
+}
+
 PyMethodDef tsi_py_call_methods[] = {
+    {"clock", read_clock, METH_NOARGS, "Return tsi_clock_ns() in seconds."},
+    {"attend", attend, METH_O, "Call tsi_clock_attend() for True, and else tsi_clock_leave()."},
     {"call_task", call_task, METH_VARARGS,
      "call_task(session, name, arguments, options, id=0)\n--\n\nThe ticket of tess_call_as()."},
     {"post", post, METH_VARARGS,

@@ -98,17 +98,17 @@ tsi_py_free_array(struct tsi_py_session *home, tess_array *array)
 static PyObject *
 session_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
 {
-    static char *names[] = {"where",          "threads", "memory_limit", "seed", "timeout_ms",
-                            "awaits_workers", NULL};
+    static char *names[] = {"where",      "threads",        "memory_limit",    "seed",
+                            "timeout_ms", "awaits_workers", "spill_directory", NULL};
     const char *where = NULL;
     long long timeout_ms = 0;
     int awaits_workers = 0;
     unsigned long long memory_limit = 0;
     unsigned long long seed = TESS_SEED_DEFAULT;
     tess_session_options options = TESS_SESSION_OPTIONS_INIT;
-    if (!PyArg_ParseTupleAndKeywords(args, keywords, "|ziKKLp:Session", names, &where,
+    if (!PyArg_ParseTupleAndKeywords(args, keywords, "|ziKKLpz:Session", names, &where,
                                      &options.threads, &memory_limit, &seed, &timeout_ms,
-                                     &awaits_workers)) {
+                                     &awaits_workers, &options.spill_directory)) {
         return NULL;
     }
     options.memory_limit_bytes = memory_limit;

@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterable
 from types import SimpleNamespace
 from typing import Any, ParamSpec, cast
 
-from tessera import _core, _tickets
+from tessera import _clock, _core, _tickets
 from tessera._calls import pickled, serving
 from tessera._calls.dispatch import Dispatcher
 from tessera._durations import seconds_of
@@ -182,7 +182,7 @@ class Administration:
                 raise TimeoutError(f"Only {len(rows)}/{count} workers arrived after {timeout}")
             if self.cluster is not None:
                 self.cluster._expect_workers(count)
-            time.sleep(min(0.01 + (time.monotonic() - start) / 20, 0.5, deadline.left()))
+            _clock.sleep(min(0.01 + (time.monotonic() - start) / 20, 0.5, deadline.left()))
         return list(rows)
 
     @awaitable

@@ -17,7 +17,7 @@ import threading
 import weakref
 from typing import IO
 
-from tessera import _janitor
+from tessera import _clock, _janitor
 from tessera._fsspec_config import worker_variables
 from tessera._pickling import STDERR_VARIABLE
 from tessera._programs import path_of
@@ -79,15 +79,13 @@ class Daemon:
     def ask_to_stop(self) -> None:
         self._input.close()
 
+    def _has_ended(self) -> bool:
+        return self._shell.poll() is not None
+
     def wait(self) -> None:
-        if not self.is_patient:
-            try:
-                self._shell.wait(GRACE_SECONDS)
-            except subprocess.TimeoutExpired:
-                os.killpg(self._shell.pid, signal.SIGTERM)  # the second signal ends its runners
-        try:
-            self._shell.wait(STOP_SECONDS)
-        except subprocess.TimeoutExpired:
+        if not self.is_patient and not _clock.wait_until(self._has_ended, GRACE_SECONDS):
+            os.killpg(self._shell.pid, signal.SIGTERM)  # the second signal ends its runners
+        if not _clock.wait_until(self._has_ended, STOP_SECONDS):
             _janitor.kill_sessions([self.session])
             self._shell.wait()
 

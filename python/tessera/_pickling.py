@@ -19,13 +19,12 @@ import marshal
 import os
 import struct
 import sys
-import time
 import types
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from tessera import _core
+from tessera import _clock, _core
 
 if TYPE_CHECKING:
     from tessera._cluster import Cluster
@@ -86,14 +85,14 @@ def is_open(session: _core.Session, ask: Callable[[], str] | None = None) -> boo
         return rule.is_open
     if ask and not rule.last_answer:
         rule.asked_at = -ANSWER_SECONDS
-    start = time.monotonic()
+    start = _clock.now()
     while start - rule.asked_at >= ANSWER_SECONDS:
         workers = json.loads(ask() if ask else _core.cluster(session)).get("workers")
-        if workers == [] and time.monotonic() < start + rule.timeout:
-            time.sleep(0.02)
+        if workers == [] and _clock.now() < start + rule.timeout:
+            _clock.sleep(0.02)
             continue
         rule.last_answer = any(worker["allows_pickle"] for worker in workers or ())
-        rule.asked_at = time.monotonic()
+        rule.asked_at = _clock.now()
     return rule.last_answer
 
 

@@ -10,12 +10,11 @@ import contextlib
 import os
 import re
 import sys
-import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import CancelledError
 from typing import Any
 
-from tessera import _core, _session
+from tessera import _clock, _core, _session
 
 SLICE_SECONDS = 0.1  # of a wait, after which Ctrl-C is seen
 
@@ -169,17 +168,23 @@ class Deadline:
     """The end of a `timeout` in seconds; None: there is none."""
 
     def __init__(self, timeout: float | None) -> None:
-        self._end = float("inf") if timeout is None else time.monotonic() + timeout
+        self._end = float("inf") if timeout is None else _clock.now() + timeout
 
     def left(self) -> float:
-        return max(0.0, self._end - time.monotonic())
+        return max(0.0, self._end - _clock.now())
+
+
+def wait_briefly(handles: tuple[object, ...], seconds: float) -> bool:
+    """Wait for one slice of time at most, and return whether one of the tickets has ended."""
+    milliseconds = int(1000 * min(seconds, SLICE_SECONDS) + 0.999)
+    return bool(_clock.attentively(_core.ticket_wait, handles, milliseconds))
 
 
 def wait_for_any(tickets: Sequence[Ticket], timeout: float | None) -> bool:
     """Whether one of them, which are of one session, has ended in time."""
     handles = tuple(ticket.handle for ticket in tickets)
     deadline = Deadline(timeout)
-    while not _core.ticket_wait(handles, int(1000 * min(deadline.left(), SLICE_SECONDS) + 0.999)):
+    while not wait_briefly(handles, deadline.left()):
         if deadline.left() == 0:
             return False
     return True

@@ -11,7 +11,7 @@ from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
-from tessera import _tickets
+from tessera import _clock, _tickets
 from tessera._calls import dispatch, runs, serving
 from tessera._durations import seconds_of
 from tessera._futures import FUTURES, Future, futures_of
@@ -27,7 +27,9 @@ def _pause(futures: list[Any], seconds: float) -> None:
     tickets = [_tickets.Ticket(one.home, one.handle) for one in tasks if one.home is tasks[0].home]
     seconds = min(seconds, _tickets.SLICE_SECONDS)
     if not tasks:
-        concurrent.futures.wait(futures[:WATCHED_MAX], seconds, "FIRST_COMPLETED")
+        _clock.attentively(
+            concurrent.futures.wait, futures[:WATCHED_MAX], seconds, "FIRST_COMPLETED"
+        )
     elif all(ticket.handle is not None for ticket in tickets):
         is_mixed = len(tickets) < len(futures)
         _tickets.wait_for_any(tickets, min(seconds, MIXED_SECONDS) if is_mixed else seconds)
@@ -160,7 +162,7 @@ class as_completed:
             if self._deadline.left() == 0:
                 raise TimeoutError(f"{len(pending)} futures did not finish in time")
             if len(pending) > WATCHED_MAX:  # looking at all of them costs as much
-                time.sleep(min(2e-7 * len(pending), self._deadline.left()))
+                _clock.sleep(min(2e-7 * len(pending), self._deadline.left()))
             _pause(pending, self._deadline.left())
             if is_brief:
                 return

@@ -252,6 +252,7 @@ run(struct tsi_launch *launch)
         fputs("tessera launch: out of memory\n", stderr);
         return EXIT_FAILURE;
     }
+    tsi_clock_attend();
     bool has_run = launch->first == 0 ? tsi_launch_open_room(launch) && await_scheduler(launch)
                                       : await_seat(launch);
     if (has_run && launch->is_attached) {
@@ -267,6 +268,7 @@ run(struct tsi_launch *launch)
         launch->code = EXIT_FAILURE;
     }
     tsi_launch_stop_all(launch);
+    tsi_clock_leave();
     tsi_launch_remove_room(launch);
     tsi_free(launch->children);
     return launch->code;

@@ -12,17 +12,17 @@
 #include "scheduler/cli/launch.h"
 
 // Flags of the scheduler; every other one is the workers'.
-static const char *const scheduler_flags[] = {"--host",
-                                              "--port",
-                                              "--journal",
-                                              "--worker-ttl",
-                                              "--queue-limit",
-                                              "--result-lease",
-                                              "--result-limit",
-                                              "--client-lease",
-                                              "--no-dashboard",
-                                              "--dashboard-address",
-                                              "--dashboard-token-file"};
+static const struct {
+    const char *name;
+    bool is_shared; // the workers get it too
+} scheduler_flags[] = {
+    {"--log-level", true},
+    {"--log-format", true},
+    {"--insecure", true},
+#define TSI_FLAG(id, name, has_arg, is_shared) {"--" name, is_shared},
+#include "engine/net/scheduler_flags.def"
+#undef TSI_FLAG
+};
 
 static bool
 refuse(const char *text)
@@ -64,7 +64,7 @@ take_flag(struct tsi_launch *launch, char **words, bool *has_worker_flags)
     const char *equals = strchr(words[0], '=');
     const bool has_value = words[1] != NULL && strncmp(words[1], "--", 2) != 0;
     const int count = equals == NULL && has_value && !is_count_flag(words[1]) ? 2 : 1;
-    const bool is_of_both = is_flag(words[0], "--interface") || strncmp(words[0], "--log-", 6) == 0;
+    bool is_of_both = false;
     bool is_of_scheduler = false;
     if (strcmp(words[0], "--all-ranks") == 0 || strcmp(words[0], "--attach") == 0) {
         launch->is_for_all_ranks = true;
@@ -79,7 +79,10 @@ take_flag(struct tsi_launch *launch, char **words, bool *has_worker_flags)
         return count;
     }
     for (size_t i = 0; i < sizeof scheduler_flags / sizeof *scheduler_flags; i++) {
-        is_of_scheduler = is_of_scheduler || is_flag(words[0], scheduler_flags[i]);
+        if (is_flag(words[0], scheduler_flags[i].name)) {
+            is_of_both = scheduler_flags[i].is_shared;
+            is_of_scheduler = !is_of_both;
+        }
     }
     *has_worker_flags = *has_worker_flags || (!is_of_both && !is_of_scheduler);
     for (int i = 0; i < count; i++) {

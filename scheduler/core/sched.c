@@ -128,6 +128,7 @@ dispatch(struct tsi_sched *sched, const struct tsi_sched_event *event)
         [TSI_SCHED_WORKER_LIMITED] = tsi_sched_on_worker_limited,
         [TSI_SCHED_JOB_AMENDED] = tsi_sched_on_job_amended,
         [TSI_SCHED_WORKER_BLOCKED] = tsi_sched_on_worker_blocked,
+        [TSI_SCHED_CLIENT_SILENT] = tsi_sched_on_client_silent,
     };
     if ((unsigned)event->kind < sizeof handlers / sizeof handlers[0] &&
         handlers[event->kind] != NULL) {

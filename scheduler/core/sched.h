@@ -80,6 +80,7 @@ enum tsi_sched_event_kind {
     TSI_SCHED_WORKER_LIMITED, // chunks may take another amount of its memory than before
     TSI_SCHED_JOB_AMENDED,    // a client says what has become of a job with kept chunks
     TSI_SCHED_WORKER_BLOCKED, // tasks that do not end have all its threads, or no more
+    TSI_SCHED_CLIENT_SILENT,  // a client is connected but says nothing, or is heard again
 };
 
 struct tsi_sched_event {
@@ -104,6 +105,7 @@ struct tsi_sched_event {
             struct tsi_suspects suspects;
         } worker_left;
         bool is_blocked;
+        bool is_silent;
         struct {
             bool clean; // said goodbye, and will not claim its jobs
         } client_left;

@@ -105,12 +105,13 @@ struct tsi_sched_job {
     bool restored;   // from the journal of a scheduler before
     bool away;       // its client is gone and may come back: nothing is opened, and it does not end
     // Of sched_lineage.h. They lie together, since every job is asked for them.
-    bool lineage_due;  // something of it may rest or be cut
-    bool wake_due;     // what its missing targets are made from may rest
-    bool is_replayed;  // it was woken, and is not done
-    bool is_held_back; // an older job of its client is replayed first
-    bool has_changed;  // it is doomed since a chunk came out differently
-    uint32_t server;   // the client that said that it serves its chunks; TSI_PEER_NONE
+    bool lineage_due;   // something of it may rest or be cut
+    bool wake_due;      // what its missing targets are made from may rest
+    bool is_replayed;   // it was woken, and is not done
+    bool awaits_client; // tasks wait for inputs from a silent client: nothing is opened
+    bool is_held_back;  // an older job of its client is replayed first
+    bool has_changed;   // it is doomed since a chunk came out differently
+    uint32_t server;    // the client that said that it serves its chunks; TSI_PEER_NONE
     const struct tsi_program *program;
 
     struct tsi_sched_op *ops;

@@ -4,6 +4,9 @@
 // there but begin nothing, and are cancelled after a while. Those that it detached go on: what they
 // were to deliver is not delivered to anybody, and counts as taken; what they keep is kept, see
 // sched_result.c.
+//
+// A client that is only silent, as after Ctrl-Z, loses nothing. Tasks that need chunks from its
+// memory wait among the retries, without a time, until it is heard again or leaves.
 
 #include "engine/base/saturate.h"
 #include "scheduler/core/sched_lineage.h"
@@ -92,6 +95,37 @@ leave_jobs(struct tsi_sched *sched, uint32_t client, bool lease_over)
     }
 }
 
+// Those that wait for another client find that out again.
+static void
+resume_tasks(struct tsi_sched *sched)
+{
+    for (size_t i = 0; i < sched->retries.count; i++) {
+        if (sched->retries.items[i].due_ns == UINT64_MAX) {
+            sched->retries.items[i].due_ns = sched->retry_due_ns = sched->now_ns;
+        }
+    }
+    for (size_t i = 0; i < sched->jobs.count; i++) {
+        if (sched->jobs.items[i] != NULL && sched->jobs.items[i]->awaits_client) {
+            sched->jobs.items[i]->awaits_client = false;
+            sched->policy_due = true;
+        }
+    }
+}
+
+void
+tsi_sched_on_client_silent(struct tsi_sched *sched, const struct tsi_sched_event *event)
+{
+    struct tsi_sched_client *client = tsi_sched_peer_client(sched, event->peer);
+    if (client == NULL || client->left) {
+        sched->stale_reports++;
+        return;
+    }
+    client->is_silent = event->is_silent;
+    if (!client->is_silent) {
+        resume_tasks(sched);
+    }
+}
+
 void
 tsi_sched_on_client_left(struct tsi_sched *sched, const struct tsi_sched_event *event)
 {
@@ -99,6 +133,10 @@ tsi_sched_on_client_left(struct tsi_sched *sched, const struct tsi_sched_event *
     if (client == NULL || client->left) {
         sched->stale_reports++;
         return;
+    }
+    if (client->is_silent) {
+        client->is_silent = false;
+        resume_tasks(sched);
     }
     client->left = true;
     client->lease_ns = tsi_saturate_add(sched->now_ns, sched->config.client_lease_ns);

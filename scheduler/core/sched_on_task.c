@@ -10,6 +10,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/planted.h"
+#include "engine/base/saturate.h"
 #include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_state.h"
 #include "scheduler/core/sched_trouble.h"
@@ -200,7 +201,8 @@ static void
 retry_later(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task, uint32_t rank,
             uint64_t pause_ns)
 {
-    const struct tsi_sched_retry retry = {sched->now_ns + pause_ns, job->id, task, rank};
+    const struct tsi_sched_retry retry = {tsi_saturate_add(sched->now_ns, pause_ns), job->id, task,
+                                          rank};
     if (!tsi_vec_push(&sched->retries, retry)) {
         tsi_sched_job_doom_memory(sched, job);
         return;
@@ -381,6 +383,13 @@ is_of_nobody(const struct tsi_sched *sched, const struct tsi_sched_job *job,
     return is_gone && (end->peer == client || end->peer == TSI_SCHED_COMMONS);
 }
 
+static bool
+is_silent_client(const struct tsi_sched *sched, uint32_t peer)
+{
+    const struct tsi_sched_client *client = tsi_sched_peer_client(sched, peer);
+    return client != NULL && client->is_silent;
+}
+
 // That is counted against the task, but for an input that somebody has told to be lost.
 static void
 on_fetch_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t rank,
@@ -389,6 +398,11 @@ on_fetch_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32
     const uint32_t task = end->task;
     struct tsi_sched_job *job = tsi_sched_job_find(sched, end->job);
     struct tsi_sched_trouble trouble = tsi_sched_trouble_get(job, task);
+    if (is_silent_client(sched, end->peer)) {
+        job->awaits_client = true;
+        retry_later(sched, job, task, rank, UINT64_MAX);
+        return;
+    }
     if (end->status == TESS_ETIMEOUT) {
         on_cut(sched, worker, job, rank, end, trouble);
         return;
@@ -465,7 +479,8 @@ tsi_sched_on_attempt_ended(struct tsi_sched *sched, const struct tsi_sched_event
         tsi_sched_link_of_client(sched, event->peer, end);
         return;
     }
-    if (is_cut && worker != NULL && tsi_map_get(&sched->peers, end->peer) != NULL) {
+    if (is_cut && worker != NULL && tsi_map_get(&sched->peers, end->peer) != NULL &&
+        !is_silent_client(sched, end->peer)) {
         tsi_sched_link_note(sched, event->peer, end->peer);
     }
     if (attempt == TSI_ATTEMPT_NONE) {

@@ -109,6 +109,7 @@ struct tsi_sched_worker {
 struct tsi_sched_client {
     uint32_t peer;
     bool left;
+    bool is_silent;
     uint64_t lease_ns; // when its jobs are cancelled, once it left
     uint32_t replayed; // the job of its that is replayed now
 };

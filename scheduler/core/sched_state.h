@@ -282,6 +282,7 @@ void tsi_sched_on_worker_limited(struct tsi_sched *sched, const struct tsi_sched
 void tsi_sched_on_worker_left(struct tsi_sched *sched, const struct tsi_sched_event *event);
 void tsi_sched_on_client_joined(struct tsi_sched *sched, const struct tsi_sched_event *event);
 void tsi_sched_on_client_left(struct tsi_sched *sched, const struct tsi_sched_event *event);
+void tsi_sched_on_client_silent(struct tsi_sched *sched, const struct tsi_sched_event *event);
 // The jobs of a client that left are not waited for any more.
 void tsi_sched_on_lease_over(struct tsi_sched *sched, uint32_t peer);
 void tsi_sched_on_job_submitted(struct tsi_sched *sched, const struct tsi_sched_event *event);

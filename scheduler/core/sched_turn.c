@@ -155,7 +155,7 @@ static bool
 may_want(const struct tsi_sched_job *job)
 {
     return job != NULL && !job->doomed && !job->dropping && !job->away && !job->is_held_back &&
-           (job->stack.count > 0 || job->cursors_open > 0);
+           !job->awaits_client && (job->stack.count > 0 || job->cursors_open > 0);
 }
 
 // The client that comes after `turn` and has a job that may want something; TSI_PEER_NONE if none

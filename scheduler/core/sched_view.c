@@ -77,6 +77,9 @@ explain_wait(const struct tsi_sched *sched, const struct tsi_sched_job *job)
     if (job->counts[TSI_TASK_ASSIGNED] > 0) {
         return NULL;
     }
+    if (job->awaits_client) {
+        return "inputs: the client that has them is suspended or does not answer";
+    }
     for (size_t i = 0; i < sched->retries.count; i++) {
         if (sched->retries.items[i].job == job->id) {
             return "a retry: a file could not be read or written";

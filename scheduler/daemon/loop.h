@@ -45,8 +45,9 @@ struct tsi_member {
     bool allows_pickle;
     uint64_t leaves_ns;    // since when `leaves_by` is known
     const char *leaves_by; // why it leaves in the next probe; NULL: it does not
-    uint32_t silences;     // probes since a guest was heard
+    uint32_t silences;     // probes since it was heard
     uint64_t silent_ns;    // when the first of them was
+    bool is_silent;        // a client of which the core has been told so
     struct tsi_watch_member watched;
 };
 

@@ -25,6 +25,10 @@
 // otherwise count as silent.
 #define GRACE_NS (2 * TSI_SECOND)
 
+// A client sends a heartbeat every second. The core must know of its silence before a worker gives
+// up a fetch from it.
+#define CLIENT_SILENCE_NS (3 * TSI_SECOND)
+
 // Routes are 5 bytes, those that the transport makes: a number.
 static uint64_t
 route_key(const struct tsi_route *route)
@@ -183,12 +187,26 @@ tsi_members_join(struct tsi_loop *loop, const struct tsi_route *route,
     tsi_loop_send(loop, member, &welcome);
 }
 
+static void
+set_silent(struct tsi_loop *loop, struct tsi_member *client, bool is_silent)
+{
+    if (client->is_silent != is_silent) {
+        struct tsi_sched_event event = {
+            .kind = TSI_SCHED_CLIENT_SILENT, .peer = client->peer, .is_silent = is_silent};
+        client->is_silent = is_silent;
+        tsi_log(TSI_LOG_INFO, is_silent ? "client silent" : "client heard again", "peer=%u",
+                client->peer);
+        tsi_loop_event(loop, &event);
+    }
+}
+
 void
 tsi_members_confirm(struct tsi_loop *loop, struct tsi_member *member)
 {
+    member->silences = 0;
+    set_silent(loop, member, false);
     if (member->role == TSI_ROLE_GUEST) {
         member->confirmed = true;
-        member->silences = 0;
     } else if (!member->confirmed) {
         member->confirmed = true;
         tell_everyone(loop, member, true);
@@ -312,19 +330,27 @@ is_gone(struct tsi_loop *loop, const struct tsi_member *member)
     return false;
 }
 
-// The core minds the silence of workers. Probes are counted too, so that time in which the
-// scheduler itself stood still costs no guest its place.
-static bool
-is_silent_guest(const struct tsi_loop *loop, struct tsi_member *member)
+// The core minds the silence of workers. Any other member stays for as long as its connection does,
+// since it may only be stopped, unless the queue would give it tasks or messages. Probes are
+// counted too, because the clock notices no pause that is as short as a very short time to live.
+static void
+watch_silence(struct tsi_loop *loop, struct tsi_member *member)
 {
-    if (member->role != TSI_ROLE_GUEST) {
-        return false;
-    }
+    const uint64_t now = tsi_clock_ns();
     if (member->silences++ == 0) {
-        member->silent_ns = tsi_clock_ns();
+        member->silent_ns = now;
     }
-    return member->silences > 4 &&
-           tsi_clock_ns() - member->silent_ns > loop->options->worker_ttl_ns;
+    const uint64_t silence_ns = now - member->silent_ns;
+    if (!member->confirmed && now > member->joined_ns + CONFIRM_NS) {
+        member->leaves_by = "it did not answer the welcome";
+    } else if (member->role == TSI_ROLE_CLIENT && member->confirmed &&
+               silence_ns >= CLIENT_SILENCE_NS) {
+        set_silent(loop, member, true);
+    } else if (member->role == TSI_ROLE_GUEST && member->silences > 4 &&
+               silence_ns > loop->options->worker_ttl_ns &&
+               tsi_queue_relies_on(loop->tasks.queue, member->peer)) {
+        member->leaves_by = "it fell silent";
+    }
 }
 
 void
@@ -335,11 +361,7 @@ tsi_members_probe(struct tsi_loop *loop)
     while (i < loop->members.count) {
         struct tsi_member *member = loop->members.items[i];
         tsi_loop_send(loop, member, &message);
-        if (!member->confirmed && tsi_clock_ns() > member->joined_ns + CONFIRM_NS) {
-            member->leaves_by = "it did not answer the welcome";
-        } else if (is_silent_guest(loop, member)) {
-            member->leaves_by = "it fell silent";
-        }
+        watch_silence(loop, member);
         if (is_gone(loop, member)) {
             dismiss(loop, member);
         } else {

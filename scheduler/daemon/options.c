@@ -62,41 +62,16 @@ static const char help[] =
     "Exit status: 0 after a clean shutdown, 1 after a failure, 2 for an invalid command line.\n";
 
 enum option_id {
-    OPTION_HOST = 256,
-    OPTION_PORT,
-    OPTION_INTERFACE,
-    OPTION_FILE,
-    OPTION_NEW_KEYS,
-    OPTION_TTL,
-    OPTION_IDLE,
-    OPTION_PID,
-    OPTION_JOURNAL,
-    OPTION_LEASE,
-    OPTION_RESULT_LEASE,
-    OPTION_RESULT_LIMIT,
-    OPTION_QUEUE_LIMIT,
-    OPTION_PAGE,
-    OPTION_PAGE_TOKEN,
-    OPTION_NO_PAGE,
+    OPTION_BEFORE_FIRST = 255,
+#define TSI_FLAG(id, name, has_arg, is_shared) OPTION_##id,
+#include "engine/net/scheduler_flags.def"
+#undef TSI_FLAG
 };
 
 static const struct option flags[] = {
-    {"host", required_argument, NULL, OPTION_HOST},
-    {"port", required_argument, NULL, OPTION_PORT},
-    {"interface", required_argument, NULL, OPTION_INTERFACE},
-    {"scheduler-file", required_argument, NULL, OPTION_FILE},
-    {"new-keys", no_argument, NULL, OPTION_NEW_KEYS},
-    {"worker-ttl", required_argument, NULL, OPTION_TTL},
-    {"idle-timeout", required_argument, NULL, OPTION_IDLE},
-    {"pid-file", required_argument, NULL, OPTION_PID},
-    {"journal", required_argument, NULL, OPTION_JOURNAL},
-    {"client-lease", required_argument, NULL, OPTION_LEASE},
-    {"result-lease", required_argument, NULL, OPTION_RESULT_LEASE},
-    {"result-limit", required_argument, NULL, OPTION_RESULT_LIMIT},
-    {"queue-limit", required_argument, NULL, OPTION_QUEUE_LIMIT},
-    {"dashboard-address", required_argument, NULL, OPTION_PAGE},
-    {"dashboard-token-file", required_argument, NULL, OPTION_PAGE_TOKEN},
-    {"no-dashboard", no_argument, NULL, OPTION_NO_PAGE},
+#define TSI_FLAG(id, name, has_arg, is_shared) {name, has_arg, NULL, OPTION_##id},
+#include "engine/net/scheduler_flags.def"
+#undef TSI_FLAG
 };
 
 // What of the address the command line names.

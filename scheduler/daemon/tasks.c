@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The queue's time is that of the wall at the start, and goes on by the clock that never jumps.
+// Pauses of the scheduler are added to it, because callers name the start of a task by the wall.
 
 #include "engine/base/clock.h"
 #include "scheduler/daemon/loop.h"
@@ -8,6 +9,8 @@
 // What may wait in the transport for a guest; its further results wait in the queue.
 #define UNREAD_BYTES_MAX ((uint64_t)8 << 20)
 #define UNREAD_PAUSE_NS (2 * TSI_MILLISECOND)
+
+#define PAUSE_MIN_NS (10 * TSI_MILLISECOND)
 
 tess_status
 tsi_tasks_open(struct tsi_loop *loop, struct tsi_error *error)
@@ -19,6 +22,7 @@ tsi_tasks_open(struct tsi_loop *loop, struct tsi_error *error)
                                             .context = loop};
     tasks->first_new_job = loop->next_job;
     tasks->offset_ns = tsi_clock_wall_ns() - tsi_clock_ns();
+    tasks->missed_ns = tsi_clock_missed_ns();
     tasks->queue = tsi_queue_new(&config);
     if (tasks->queue == NULL) {
         return tsi_error_set(error, TESS_ENOMEM, "out of memory");
@@ -44,9 +48,21 @@ send_away(struct tsi_loop *loop, struct tsi_member *guest)
     loop->next_heartbeat_ns = 0; // probe soon
 }
 
+static void
+catch_up(struct tsi_tasks *tasks)
+{
+    const uint64_t missed_ns = tsi_clock_missed_ns();
+    if (missed_ns > tasks->missed_ns + PAUSE_MIN_NS) {
+        tsi_queue_extend_leases(tasks->queue, missed_ns - tasks->missed_ns);
+        tasks->offset_ns += missed_ns - tasks->missed_ns;
+        tasks->missed_ns = missed_ns;
+    }
+}
+
 bool
 tsi_tasks_receive(struct tsi_loop *loop, struct tsi_member *guest, const struct tsi_body *notes)
 {
+    catch_up(&loop->tasks);
     if (guest->leaves_by == NULL &&
         !tsi_queue_receive(loop->tasks.queue, guest->peer, notes->bytes, notes->count,
                            tsi_clock_ns() + loop->tasks.offset_ns)) {
@@ -86,6 +102,7 @@ void
 tsi_tasks_turn(struct tsi_loop *loop, uint64_t now)
 {
     struct tsi_tasks *tasks = &loop->tasks;
+    catch_up(tasks);
     if (loop->draining) {
         tsi_queue_drain(tasks->queue);
     }

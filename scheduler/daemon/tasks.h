@@ -16,6 +16,7 @@ struct tsi_daemon_job;
 struct tsi_tasks {
     struct tsi_queue *queue;
     uint64_t offset_ns; // of the queue's time from tsi_clock_ns()
+    uint64_t missed_ns; // tsi_clock_missed_ns() when that was set
     uint64_t due_ns;
     bool has_commons;       // the core knows the client that has the shared jobs
     bool may_release;       // one of them

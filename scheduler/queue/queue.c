@@ -12,6 +12,7 @@ tsi_queue_new(const struct tsi_queue_config *config)
         queue->config = *config;
         TAILQ_INIT(&queue->open);
         TAILQ_INIT(&queue->ended);
+        TAILQ_INIT(&queue->leaving);
         TAILQ_INIT(&queue->forgotten);
         TAILQ_INIT(&queue->active);
         TAILQ_INIT(&queue->functions);

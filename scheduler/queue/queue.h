@@ -16,7 +16,8 @@ struct tsi_queue;
 
 struct tsi_queue_config {
     uint64_t lease_ns;  // how long a result is kept that is not forgotten
-    uint64_t bytes_max; // of tasks and results; beyond it old results go, then calls are refused
+    uint64_t bytes_max; // of tasks and results; beyond it old results go or are left to their
+                        // callers, then calls are refused
     // Hears when a value has the token of a kept array and none had, and the reverse.
     void (*on_kept)(void *context, uint64_t token, bool is_held);
     void *context;
@@ -33,6 +34,12 @@ bool tsi_queue_receive(struct tsi_queue *queue, uint32_t peer, const unsigned ch
 
 // The tasks of a runner are given to others; unless it said goodbye, they are suspected.
 void tsi_queue_leave(struct tsi_queue *queue, uint32_t peer, bool is_clean, uint64_t now_ns);
+
+// Whether the peer is a runner or waits for a message, so that its silence would hold up others.
+bool tsi_queue_relies_on(const struct tsi_queue *queue, uint32_t peer);
+
+// The queue could not be reached for `pause_ns`, which does not count against any result.
+void tsi_queue_extend_leases(struct tsi_queue *queue, uint64_t pause_ns);
 
 // A function on chunks has just ended a worker. Runners that died with that are no reason to
 // suspect their tasks.

@@ -60,7 +60,8 @@ static void
 put_each(const struct tsi_queue *queue, struct tsi_put *put,
          void (*put_one)(const struct tsi_queue_task *task, struct tsi_put *put))
 {
-    const struct tsi_queue_tasks *lists[] = {&queue->forgotten, &queue->ended, &queue->open};
+    const struct tsi_queue_tasks *lists[] = {&queue->forgotten, &queue->leaving, &queue->ended,
+                                             &queue->open};
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         for (const struct tsi_queue_task *task = TAILQ_FIRST(lists[i]); task != NULL;
              task = TAILQ_NEXT(task, of_queue)) {
@@ -86,7 +87,7 @@ replay_note(struct tsi_queue *queue, const struct tsi_note *note)
     case TSI_NOTE_SUBMIT:
         return task != NULL || tsi_queue_task_submit(queue, note) == TESS_OK;
     case TSI_NOTE_STORED:
-        return task != NULL || tsi_queue_task_store(queue, note) == TESS_OK;
+        return tsi_queue_task_store(queue, note) == TESS_OK;
     case TSI_NOTE_RESULT:
         if (task != NULL && task->state != TESS_TICKET_ENDED) {
             tsi_queue_task_end(queue, task, *note);

@@ -210,4 +210,21 @@ tsi_queue_leave(struct tsi_queue *queue, uint32_t number, bool is_clean, uint64_
         LIST_REMOVE(peer, of_news);
     }
     tsi_queue_peer_free(peer);
+    tsi_queue_result_sweep(queue);
+}
+
+bool
+tsi_queue_relies_on(const struct tsi_queue *queue, uint32_t number)
+{
+    const struct tsi_queue_peer *peer = tsi_queue_find(&queue->peers, number);
+    if (peer == NULL || !peer->has_taken || peer->offers.count > 0) {
+        return peer != NULL && peer->offers.count > 0;
+    }
+    for (const struct tsi_queue_task *task = TAILQ_FIRST(&queue->open); task != NULL;
+         task = TAILQ_NEXT(task, of_queue)) {
+        if (task->verb == TSI_VERB_RECEIVE && task->watcher == number) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -32,17 +32,27 @@ watch(struct tsi_queue *queue, struct tsi_queue_peer *caller, uint64_t id)
             tsi_note_failure(id, TESS_ELOST, "the scheduler does not know the task: " UNKNOWN);
         tsi_note_put(tsi_queue_peer_notes(queue, caller), &lost);
     } else if (task->state == TESS_TICKET_ENDED) {
-        if (tsi_queue_find(&queue->peers, task->watcher) == NULL) {
-            task->watcher = caller->number;
-        }
         tsi_queue_peer_tell(queue, caller->number, task);
-    } else if (tsi_verb_takes(task->verb) || tsi_queue_find(&queue->peers, task->watcher) == NULL) {
+        return tsi_queue_result_hold(queue, task, caller->number);
+    } else if (tsi_verb_takes(task->verb)) {
         task->watcher = caller->number;
-        caller->has_taken = caller->has_taken || tsi_verb_takes(task->verb);
-    } else if (task->watcher != caller->number) {
-        return tsi_vec_push(&task->more_watchers, caller->number);
+        caller->has_taken = true;
+    } else {
+        return tsi_queue_result_hold(queue, task, caller->number);
     }
     return true;
+}
+
+// A caller that comes back says which results it holds, and hears which of them are gone.
+static bool
+hold(struct tsi_queue *queue, struct tsi_queue_peer *caller, uint64_t id)
+{
+    struct tsi_queue_task *task = tsi_queue_find(&queue->tasks, id);
+    if (task == NULL || task->is_forgotten) {
+        tsi_queue_result_hand_over(queue, caller, id);
+        return true;
+    }
+    return task->state != TESS_TICKET_ENDED || tsi_queue_result_hold(queue, task, caller->number);
 }
 
 // Who takes messages, or takes a name away, is let in to a full queue: they are what empties it.
@@ -51,12 +61,7 @@ make_room(struct tsi_queue *queue, const struct tsi_note *note)
 {
     struct tsi_take take = tsi_take_of(note->bytes, note->count);
     struct tsi_order order;
-    const uint64_t most = queue->config.bytes_max;
-    while (note->count <= most && queue->stats.bytes + note->count > most &&
-           !TAILQ_EMPTY(&queue->ended)) {
-        tsi_queue_task_forget(queue, TAILQ_FIRST(&queue->ended));
-    }
-    return queue->stats.bytes + note->count <= most ||
+    return tsi_queue_result_make_room(queue, note->count) ||
            (tsi_order_take(&take, &order) && order.verb != TSI_VERB_SEND &&
             *take.at == TESS_VALUE_NONE);
 }
@@ -220,11 +225,8 @@ take_about_task(struct tsi_queue *queue, struct tsi_queue_peer *peer, struct tsi
         take_result(queue, peer, task, note);
     } else if (note->kind == TSI_NOTE_FORGET) {
         tsi_queue_task_forget(queue, task);
-    } else if (note->kind == TSI_NOTE_HOLD && note->number != 0) {
-        task->watcher = task->state == TESS_TICKET_ENDED ? peer->number : task->watcher;
-    } else if (note->kind == TSI_NOTE_HOLD) {
-        task->watcher =
-            task->watcher == peer->number && task->verb == TSI_VERB_CALL ? 0 : task->watcher;
+    } else if (note->kind == TSI_NOTE_HOLD && task->verb == TSI_VERB_CALL) {
+        tsi_queue_result_let_go(queue, task, peer->number);
     } else if (note->kind == TSI_NOTE_STATE) {
         tell_state(queue, peer, task, note->number);
     } else if (note->kind == TSI_NOTE_PROGRESS) {
@@ -241,7 +243,12 @@ static bool
 take_note(struct tsi_queue *queue, struct tsi_queue_peer *peer, const struct tsi_note *note)
 {
     struct tsi_queue_task *task = tsi_queue_find(&queue->tasks, note->id);
+    if (note->kind == TSI_NOTE_HOLD && note->number != 0) {
+        return hold(queue, peer, note->id);
+    }
     switch (note->kind) {
+    case TSI_NOTE_STORED:
+        return tsi_queue_task_store(queue, note) == TESS_OK && hold(queue, peer, note->id);
     case TSI_NOTE_SUBMIT:
         return task == NULL ? submit(queue, peer, note) : watch(queue, peer, note->id);
     case TSI_NOTE_WATCH:

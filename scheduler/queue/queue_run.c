@@ -159,33 +159,15 @@ find_deadline(const struct tsi_queue *queue)
     return due;
 }
 
-// The lease of a result is renewed while its caller has the ticket, unless the queue is too full.
-static void
-expire(struct tsi_queue *queue, struct tsi_queue_task *task)
-{
-    if (queue->stats.bytes > queue->config.bytes_max || task->verb != TSI_VERB_CALL ||
-        tsi_queue_find(&queue->peers, task->watcher) == NULL) {
-        tsi_queue_task_forget(queue, task);
-        return;
-    }
-    const uint64_t lease_ns = queue->config.lease_ns > LATE_NS ? queue->config.lease_ns : LATE_NS;
-    task->due_ns = tsi_saturate_add(queue->now_ns, lease_ns);
-    TAILQ_REMOVE(&queue->ended, task, of_queue);
-    TAILQ_INSERT_TAIL(&queue->ended, task, of_queue);
-}
-
 uint64_t
 tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns)
 {
-    struct tsi_queue_task *oldest;
     queue->now_ns = now_ns;
     while (queue->delayed != NULL && queue->delayed->key <= now_ns) {
         tsi_queue_task_place(queue, tsi_queue_first(queue->delayed));
     }
-    while ((oldest = TAILQ_FIRST(&queue->ended)) != NULL &&
-           (oldest->due_ns <= now_ns || queue->stats.bytes > queue->config.bytes_max)) {
-        expire(queue, oldest);
-    }
+    tsi_queue_result_expire(queue);
+    (void)tsi_queue_result_make_room(queue, 0);
     sift_names(queue);
     fill_runners(queue, 1);
     fill_runners(queue, LOAD_NS);

@@ -2,7 +2,7 @@
 //
 // What the files of the queue's core share: queue_receive.c takes notes in, queue_task.c is the
 // life of a task, queue_run.c the policy, queue_peer.c gives notes out, queue_name.c keeps names,
-// queue_journal.c what outlives the process.
+// queue_result.c decides how long results stay, queue_journal.c what outlives the process.
 //
 //     BLOCKED ──► DELAYED ──► READY ──► RUNNING ──► ENDED      any state may go to ENDED
 //                    ▲          ▲──────────┤ its runner left or returned it
@@ -45,6 +45,7 @@ struct tsi_queue_task {
     tess_status status; // once it has ended
     uint8_t verb;
     bool is_forgotten;
+    bool is_leaving; // its result goes as soon as nobody holds it
     bool is_revoked; // while a runner had it: it is not given out again
     uint32_t pins;
     uint32_t retries;
@@ -57,7 +58,7 @@ struct tsi_queue_task {
     struct tsi_queue_peer *runner;        // who has it, which may be after its end
     struct tsi_queue_value value;         // of its order; once it has ended, its result
     struct tsi_queue_value progress;      // until it has ended
-    TAILQ_ENTRY(tsi_queue_task) of_queue; // among the open, the ended or the forgotten ones
+    TAILQ_ENTRY(tsi_queue_task) of_queue; // in one of the queue's four lists
     TAILQ_ENTRY(tsi_queue_task) of_runner;
     struct tsi_queue_task *next_ended; // whose users have not heard of it
     uint32_t watcher;                  // a peer that has its ticket; 0: none
@@ -121,6 +122,8 @@ struct tsi_queue {
     struct tsi_map kept;              // by token: how often values have it
     struct tsi_queue_tasks open;      // in the order in which they came
     struct tsi_queue_tasks ended;     // and are not forgotten, the oldest first
+    struct tsi_queue_tasks leaving;   // have ended, and wait for their holders to let go
+    uint64_t leaving_bytes;           // of those whose holders were asked to
     struct tsi_queue_tasks forgotten; // have ended, and are still pinned
     struct tsi_heap_node *delayed;
     TAILQ_HEAD(, tsi_queue_name) active;
@@ -166,6 +169,7 @@ void tsi_queue_value_put(const struct tsi_queue_task *task, struct tsi_put *put)
 // Makes the task of a SUBMIT or STORED, which may end at once. Fails with TESS_EPROTOCOL, with
 // TESS_ENOMEM, and with TESS_ELOST if an input is not known.
 tess_status tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note *note);
+// A STORED of a known task brings its result back if that was forgotten.
 tess_status tsi_queue_task_store(struct tsi_queue *queue, const struct tsi_note *note);
 // The one place that changes a state; the task leaves its heap.
 void tsi_queue_task_move(struct tsi_queue_task *task, tess_ticket_state state);
@@ -206,6 +210,24 @@ void tsi_queue_peer_tell(struct tsi_queue *queue, uint32_t number, struct tsi_qu
 // Takes a task from its runner. False if it had ended meanwhile, and may be gone now.
 bool tsi_queue_peer_relieve(struct tsi_queue *queue, struct tsi_queue_task *task);
 void tsi_queue_peer_free(struct tsi_queue_peer *peer);
+
+// queue_result.c
+
+// The peer gets the task's result, and holds it until it lets go. False when memory is out.
+bool tsi_queue_result_hold(struct tsi_queue *queue, struct tsi_queue_task *task, uint32_t peer);
+// The task may be gone afterwards.
+void tsi_queue_result_let_go(struct tsi_queue *queue, struct tsi_queue_task *task, uint32_t peer);
+// Tells a caller that it cannot rely on the queue for a result any more.
+void tsi_queue_result_hand_over(struct tsi_queue *queue, struct tsi_queue_peer *caller,
+                                uint64_t id);
+// Takes an ended task that is not forgotten out of its list.
+void tsi_queue_result_unlist(struct tsi_queue *queue, struct tsi_queue_task *task);
+// Drops or hands over the oldest results until `bytes` more fit. Returns whether they do.
+bool tsi_queue_result_make_room(struct tsi_queue *queue, uint64_t bytes);
+// Drops the results whose leases are over.
+void tsi_queue_result_expire(struct tsi_queue *queue);
+// Drops the results that waited only for a peer that has left.
+void tsi_queue_result_sweep(struct tsi_queue *queue);
 
 // queue_run.c
 

@@ -21,6 +21,7 @@ tsi_queue_task_unpin(struct tsi_queue *queue, struct tsi_queue_task *task)
         TAILQ_REMOVE(&queue->forgotten, task, of_queue);
         tsi_map_remove(&queue->tasks, task->id);
         tsi_queue_value_fini(queue, &task->value);
+        tsi_vec_fini(&task->more_watchers);
         queue->stats.tasks--;
         queue->stats.bytes -= record_bytes(task->input_count);
         tsi_free(task);
@@ -36,7 +37,7 @@ tsi_queue_task_forget(struct tsi_queue *queue, struct tsi_queue_task *task)
     task->is_forgotten = true;
     tsi_queue_write(queue, (struct tsi_note){.kind = TSI_NOTE_FORGET, .id = task->id});
     if (task->state == TESS_TICKET_ENDED) {
-        TAILQ_REMOVE(&queue->ended, task, of_queue);
+        tsi_queue_result_unlist(queue, task);
         TAILQ_INSERT_TAIL(&queue->forgotten, task, of_queue);
     }
     tsi_queue_task_unpin(queue, task);
@@ -150,7 +151,6 @@ tell_result(struct tsi_queue *queue, struct tsi_queue_task *task)
     for (size_t i = 0; i < task->more_watchers.count; i++) {
         tsi_queue_peer_tell(queue, task->more_watchers.items[i], task);
     }
-    tsi_vec_fini(&task->more_watchers);
 }
 
 // All of the end that concerns the task alone; then it is on the list `*ended`.
@@ -343,11 +343,24 @@ tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note *note)
 tess_status
 tsi_queue_task_store(struct tsi_queue *queue, const struct tsi_note *note)
 {
-    struct tsi_queue_task *task = add(queue, note->id, 0);
-    if (task == NULL) {
-        return TESS_ENOMEM;
+    struct tsi_queue_task *task = tsi_queue_find(&queue->tasks, note->id);
+    if (task != NULL && !(task->is_forgotten && task->state == TESS_TICKET_ENDED)) {
+        return TESS_OK;
     }
-    task->state = TESS_TICKET_ENDED;
-    keep_result(queue, task, *note);
+    if (task != NULL) {
+        task->is_forgotten = false;
+        task->pins++;
+        task->due_ns = tsi_saturate_add(queue->now_ns, queue->config.lease_ns);
+        TAILQ_REMOVE(&queue->forgotten, task, of_queue);
+        TAILQ_INSERT_TAIL(&queue->ended, task, of_queue);
+    } else {
+        task = add(queue, note->id, 0);
+        if (task == NULL) {
+            return TESS_ENOMEM;
+        }
+        task->state = TESS_TICKET_ENDED;
+        keep_result(queue, task, *note);
+    }
+    tsi_queue_write(queue, *note);
     return TESS_OK;
 }

@@ -188,6 +188,9 @@ put_event(struct tsi_put *put, const struct tsi_sched_event *event)
     case TSI_SCHED_WORKER_BLOCKED:
         tsi_put_u8(put, event->is_blocked);
         break;
+    case TSI_SCHED_CLIENT_SILENT:
+        tsi_put_u8(put, event->is_silent);
+        break;
     case TSI_SCHED_CLIENT_LEFT:
         tsi_put_u8(put, event->client_left.clean);
         break;

@@ -226,6 +226,9 @@ take_event(struct tsi_take *take, struct tsi_sched_event *event)
     case TSI_SCHED_WORKER_BLOCKED:
         event->is_blocked = tsi_take_u8(take) != 0;
         return;
+    case TSI_SCHED_CLIENT_SILENT:
+        event->is_silent = tsi_take_u8(take) != 0;
+        return;
     case TSI_SCHED_CLIENT_LEFT:
         event->client_left.clean = tsi_take_u8(take) != 0;
         return;

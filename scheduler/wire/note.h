@@ -25,9 +25,11 @@ enum tsi_note_kind {
     TSI_NOTE_BUSY,   // runner: 1 if it wants no tasks for now, else 0
     TSI_NOTE_ACK,    // to all: `id` more bytes of their notes are taken in
     TSI_NOTE_RETRY,  // journal: retries so far, and the time of the next
-    TSI_NOTE_STORED, // journal: a RESULT that no SUBMIT comes before
+    TSI_NOTE_STORED, // journal: a RESULT that no SUBMIT comes before; caller: one that it held
+                     // alone
     TSI_NOTE_REFUSED,  // to a caller: as a RESULT, of a SUBMIT that was not accepted
-    TSI_NOTE_HOLD,     // caller: 1 if it has the ticket of an ended task, 0 if it has none any more
+    TSI_NOTE_HOLD,     // caller: 1 if it relies on the queue for a result, 0 if not any more; to a
+                       // caller: it is asked to hold that result alone
     TSI_NOTE_PROGRESS, // caller, and to one that asks: a value that an open task carries
 };
 

@@ -36,6 +36,16 @@ runs 2 "$bin/tessera" launch -n many --all-ranks -- true
 runs 7 "$bin/tessera" launch -n 3 --nthreads 1 -- sh -c "'$bin/tessera' status --timeout 100; exit 7"
 says "workers    2 "
 runs 2 "$bin/tessera" launch -n 2 --no-such-flag -- true
+# Each daemon refuses the flags of the other, so a flag that went astray ends the launch.
+for form in ' ' =; do
+    # shellcheck disable=SC2046
+    runs 0 "$bin/tessera" launch -n 2 $(printf -- "--%s$form%s " idle-timeout 600 pid-file launch.pid \
+        worker-ttl 100 client-lease 9 result-lease 9 result-limit 1GiB queue-limit 1GiB \
+        host 127.0.0.1 port 0 log-level error log-format json nthreads 1 memory-limit 1GiB \
+        spill-dir . spill-limit 0 name launched worker-port 0 runners 0 death-timeout 100) \
+        --new-keys --no-dashboard --no-nanny --soft-memory-limit -- test -s launch.pid
+done
+runs 0 "$bin/tessera" launch -n 2 --host 127.0.0.1 --port 0 --insecure -- sh -c "grep -q insecure \"\$TESSERA_SCHEDULER\""
 runs 127 "$bin/tessera" launch -n 2 --all-ranks -- ./absent
 # The scheduler outlives a rank 0 that fails.
 runs 3 "$bin/tessera" launch -n 2 --all-ranks -- sh -ec "[ \$TESSERA_RANK = 1 ] || exit 3

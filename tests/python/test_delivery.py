@@ -96,6 +96,33 @@ def test_a_full_queue_is_reported(tmp_path):
         assert (done.returncode, done.stdout, done.stderr) == (0, "True\nTrue\n", "")
 
 
+def test_held_futures_outlast_the_limit_and_the_scheduler(tmp_path):
+    with Daemons(tmp_path) as daemons:
+        scheduler = daemons.scheduler("--queue-limit=1MiB")
+        daemons.worker(*MODULE)
+        with Client(daemons.file, timeout=PATIENCE, set_as_default=False) as client:
+
+            def doubled(future):
+                return client.submit("offered_tasks.add", future, future).result(PATIENCE)
+
+            failed = client.submit("offered_tasks.add", 1, "one")
+            held = []
+            for number in range(30):
+                held.append(client.submit("offered_tasks.add", bytes([number]), bytes(100_000)))
+                held[-1].result(PATIENCE)
+            for number, future in enumerate(held):
+                assert doubled(future) == 2 * (bytes([number]) + bytes(100_000))
+            with pytest.raises(TypeError, match="unsupported operand"):
+                doubled(failed)
+            scheduler.kill()
+            scheduler.wait()
+            daemons.scheduler()
+            until(lambda: daemons.status()["workers"])
+            client.submit("offered_tasks.add", 0, 0).exception(PATIENCE)  # it has reconnected
+            client.submit("offered_tasks.add", 0, 1).result(PATIENCE)
+            assert doubled(held[-1]) == 2 * (bytes([29]) + bytes(100_000))
+
+
 def test_a_dead_scheduler_is_reported(tmp_path):
     with Daemons(tmp_path) as daemons:
         scheduler = daemons.scheduler()

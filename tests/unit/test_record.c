@@ -17,7 +17,7 @@
 #include "tests/support/sched_programs.h"
 
 // TICK is the last kind.
-enum { KINDS = TSI_SCHED_WORKER_BLOCKED + 1 };
+enum { KINDS = TSI_SCHED_CLIENT_SILENT + 1 };
 
 static const unsigned char data[] = {1, 2, 3, 4, 5, 6, 7, 8};
 static const uint32_t tasks[] = {3, 9, UINT32_MAX};
@@ -141,6 +141,9 @@ example(enum tsi_sched_event_kind kind)
         break;
     case TSI_SCHED_WORKER_BLOCKED:
         event.is_blocked = true;
+        break;
+    case TSI_SCHED_CLIENT_SILENT:
+        event.is_silent = true;
         break;
     case TSI_SCHED_WORKER_LIMITED:
         event.worker_limited.memory_bytes = 0x123456789abc;
@@ -269,6 +272,8 @@ is_same(const struct tsi_sched_event *a, const struct tsi_sched_event *b)
         return same && is_amended(b);
     case TSI_SCHED_WORKER_BLOCKED:
         return same && b->is_blocked;
+    case TSI_SCHED_CLIENT_SILENT:
+        return same && b->is_silent;
     case TSI_SCHED_WORKER_LIMITED:
         return same && a->worker_limited.memory_bytes == b->worker_limited.memory_bytes;
     case TSI_SCHED_WORKER_HEARD:

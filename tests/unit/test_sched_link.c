@@ -80,6 +80,63 @@ Test(sched_link, a_job_ends_when_nobody_can_have_an_input)
     sched_case_fini(&c, 0);
 }
 
+static void
+set_silent(struct sched_case *c, uint32_t client, bool is_silent)
+{
+    sched_case_feed(c, (struct tsi_sched_event){.kind = TSI_SCHED_CLIENT_SILENT,
+                                                .peer = client,
+                                                .is_silent = is_silent});
+}
+
+// The client falls silent, and the worker that got task 1 cannot fetch its input.
+static void
+wait_for_silent_client(struct sched_case *c, uint32_t client, uint32_t job)
+{
+    set_silent(c, client, true);
+    cut(c, who_got(c, 1), job, 1, 0, client);
+    sched_case_poll(c);
+    cr_assert(who_got(c, 1) == TSI_PEER_NONE);
+    sched_case_wait(c, UINT64_C(3600000000000));
+    sched_case_poll(c);
+    cr_assert(who_got(c, 1) == TSI_PEER_NONE && c->ended == TESS_RUNNING);
+}
+
+Test(sched_link, a_task_waits_for_the_input_of_a_silent_client_however_often)
+{
+    struct sched_case c;
+    sched_case_init(&c, NULL);
+    const uint32_t client = sched_case_client(&c);
+    const uint32_t worker = sched_case_worker(&c, 1, 0);
+    const uint32_t job = sched_case_submit(&c, client, sched_program_held(1));
+    sched_case_poll(&c);
+    for (int pause = 0; pause < 20; pause++) {
+        wait_for_silent_client(&c, client, job);
+        c.now_ns += 1000000000;
+        set_silent(&c, client, false);
+        sched_case_poll(&c);
+        cr_assert(who_got(&c, 1) == worker);
+    }
+    sched_case_done(&c, worker, sched_case_assignment(&c, worker, 1));
+    sched_case_poll(&c);
+    cr_assert(sched_case_count(&c, TSI_SCHED_TARGETS_READY) == 1);
+    sched_case_fini(&c, 1);
+}
+
+Test(sched_link, the_job_of_a_silent_client_ends_when_that_dies)
+{
+    struct sched_case c;
+    sched_case_init(&c, NULL);
+    const uint32_t client = sched_case_client(&c);
+    sched_case_worker(&c, 1, 0);
+    const uint32_t job = sched_case_submit(&c, client, sched_program_held(1));
+    sched_case_poll(&c);
+    wait_for_silent_client(&c, client, job);
+    sched_case_client_leave(&c, client);
+    sched_case_poll(&c);
+    cr_assert(sched_case_count(&c, TSI_SCHED_JOB_DROPPED) == 1);
+    sched_case_fini(&c, 0);
+}
+
 // The one that others do not reach has the input of a task that was ready before it was known.
 Test(sched_link, a_ready_task_is_left_to_who_has_the_input)
 {

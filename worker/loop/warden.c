@@ -185,7 +185,9 @@ tsi_warden_outwait(struct tsi_worker_loop *loop)
     warden->marks->is_ending = !warden->is_abandoning;
     for (uint32_t run = 0; run < TSI_ATTEMPT_SLOTS; run++) {
         while (tsi_warden_is_inside(warden, run) && !warden->is_abandoning) {
+            tsi_clock_attend();
             poll(NULL, 0, OUTWAIT_STEP_MS);
+            tsi_clock_leave();
             warden->is_abandoning = tsi_clock_ns() > until_ns;
         }
     }

@@ -18,6 +18,7 @@ import subprocess
 import sys
 import time
 
+from tessera import _clock
 from tessera._batch import slurm
 from tessera._programs import path_of
 
@@ -66,11 +67,11 @@ def _send(workers: list[subprocess.Popen[bytes]], number: int) -> None:
 
 def _wait(workers: list[subprocess.Popen[bytes]], seconds: float) -> bool:
     """Whether all have ended within the time."""
-    end = time.monotonic() + seconds
+    end = _clock.now() + seconds
     while None in [worker.poll() for worker in workers]:
-        if time.monotonic() >= end:
+        if _clock.now() >= end:
             return False
-        time.sleep(0.02 if seconds > LOOK_SECONDS else seconds)
+        _clock.sleep(0.02 if seconds > LOOK_SECONDS else seconds)
     return True
 
 

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from tessera import _core, _tickets
+from tessera import _clock, _core, _tickets
 from tessera.celery import _content, _current, _ids, _outcome, exceptions, states
 from tessera.celery._current import local
 from tessera.celery._outcome import Envelope, Meta
@@ -151,10 +151,10 @@ class AsyncResult:
     def _pause(self, seconds: float) -> None:
         """Wait until the task has ended, but no longer than `seconds`."""
         if (handle := self._handle) is None or self._final is not None:
-            time.sleep(min(seconds, LOOK_SECONDS))
+            _clock.sleep(min(seconds, LOOK_SECONDS))
             return
         try:
-            _core.ticket_wait((handle,), int(1000 * min(seconds, _tickets.SLICE_SECONDS) + 0.999))
+            _tickets.wait_briefly((handle,), seconds)
         except ConnectionError as error:
             raise exceptions.OperationalError(str(error)) from error
         except TimeoutError as error:  # a worker may yet come

@@ -12,10 +12,10 @@ import ctypes
 import functools
 import signal
 import threading
-import time
 from collections.abc import Iterator
 from typing import Any
 
+from tessera import _clock
 from tessera.celery.exceptions import SoftTimeLimitExceeded
 
 LOOK_SECONDS = 0.02
@@ -42,9 +42,9 @@ def _interrupt(thread: int) -> None:
 
 def _watch() -> None:
     while True:
-        time.sleep(LOOK_SECONDS)
+        _clock.sleep(LOOK_SECONDS)
         with _lock:
-            for thread in [one for one, end in _deadlines.items() if end <= time.monotonic()]:
+            for thread in [one for one, end in _deadlines.items() if end <= _clock.now()]:
                 del _deadlines[thread]
                 _interrupt(thread)
 
@@ -61,7 +61,7 @@ def soft_limit(seconds: float) -> Iterator[None]:
         signal.signal(signal.SIGUSR1, _raise_if_overdue)
     _start()
     with _lock:
-        _deadlines[thread] = time.monotonic() + seconds
+        _deadlines[thread] = _clock.now() + seconds
     try:
         yield
     finally:

@@ -8,7 +8,6 @@ outlive it, and the next worker that gets the lock goes on with them.
 
 from __future__ import annotations
 
-import contextlib
 import ctypes
 import datetime
 import fcntl
@@ -21,7 +20,7 @@ import sys
 import time
 from typing import Any
 
-from tessera import messages
+from tessera import _clock, messages
 from tessera._programs import path_of
 from tessera.celery import _control, _current, _serving, exceptions, signals
 from tessera.celery._request import VARIABLE_OF_HOSTNAME
@@ -49,8 +48,7 @@ def _start(words: list[str], **variables: str) -> subprocess.Popen[bytes]:
 def _stop(process: subprocess.Popen[bytes] | None) -> None:
     while process is not None and process.poll() is None:
         process.terminate()
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            process.wait(STOP_SECONDS)
+        _clock.wait_until(lambda: process.poll() is not None, STOP_SECONDS)
 
 
 def _status(seconds: float) -> Any:
