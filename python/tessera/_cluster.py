@@ -10,20 +10,22 @@ import logging
 import os
 import pathlib
 import socket
-import time
 import weakref
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any, Self
 
-from tessera import _core, _pickling
+from tessera import _clock, _core, _pickling, _settings
 from tessera._administration import Workers
 from tessera._daemons import Room
+from tessera._durations import seconds_of
 from tessera._keywords import warn
+from tessera.utils import parse_bytes
 
 if TYPE_CHECKING:
     from tessera.distributed import Client
 
 START_SECONDS = 30.0
+NEVER_SECONDS = 1e9
 
 
 def log_flags(silence_logs: bool | int | str) -> list[str]:
@@ -62,6 +64,29 @@ def listen_flags(host: str | None, port: int | None, interface: str | None) -> l
     return [place, f"--port={port or own_port or 0}"]
 
 
+def configured_scheduler_flags() -> list[str]:
+    """The flags that the settings ask for. They come first, so that arguments override them."""
+    _settings.check_cluster()
+    flags = []
+    for name in ("idle-timeout", "worker-ttl"):
+        value = _settings.get(key := f"distributed.scheduler.{name}", _settings.MISSING)
+        if value is not _settings.MISSING:
+            flags.append(f"--{name}={setting_seconds(key, value) or NEVER_SECONDS:.3f}s")
+    return flags
+
+
+def configured_worker_flags() -> list[str]:
+    limit = _settings.get("distributed.worker.memory.max-spill")
+    return [] if limit is None or limit is False else [f"--spill-limit={parse_bytes(limit)}"]
+
+
+def setting_seconds(key: str, value: Any) -> Any:
+    try:
+        return seconds_of(value)
+    except ValueError:
+        raise ValueError(f'the setting {key} is {value!r}, not a duration such as "30s"') from None
+
+
 def absolute(path: str | os.PathLike[str]) -> str:
     return os.path.abspath(os.path.expanduser(path))
 
@@ -85,14 +110,15 @@ class Cluster:
         self.scheduler_file = str(pathlib.Path(room.path, "scheduler.json"))
 
     def _start_scheduler(self, flags: list[str], *, is_silent: bool) -> None:
-        words = ["tessera-scheduler", "--scheduler-file", self.scheduler_file, *flags]
+        words = ["tessera-scheduler", "--scheduler-file", self.scheduler_file]
+        words += configured_scheduler_flags() + flags
         self._room.start(words, is_silent=is_silent)
-        end = time.monotonic() + START_SECONDS
+        end = _clock.now() + START_SECONDS
         while not os.path.exists(self.scheduler_file):
             log = "".join(Cluster.get_logs(self).values())  # a subclass is not complete yet
-            if time.monotonic() > end or "cannot start" in log or "--help" in log:
+            if _clock.now() > end or "cannot start" in log or "--help" in log:
                 raise TimeoutError(f"the scheduler did not start:\n{log}")
-            time.sleep(0.002)
+            _clock.sleep(0.002)
 
     def _status(self) -> dict[str, Any]:
         with contextlib.closing(_core.Session(self.scheduler_file)) as session:

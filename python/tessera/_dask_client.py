@@ -23,7 +23,7 @@ class Client(distributed.Client):
 
     _is_dask = True
 
-    def __init__(self, address: Any = None, *, timeout: Any = 30, **options: Any) -> None:
+    def __init__(self, address: Any = None, *, timeout: Any = None, **options: Any) -> None:
         for name in (
             "direct_to_workers",
             "heartbeat_interval",

@@ -8,12 +8,18 @@ import json
 import math
 import os
 import re
-import time
 from collections.abc import Iterable
 from typing import Any
 
-from tessera import _core, _pickling
-from tessera._cluster import Cluster, absolute, dashboard_flags, listen_flags, log_flags
+from tessera import _clock, _core, _pickling, _settings
+from tessera._cluster import (
+    Cluster,
+    absolute,
+    configured_worker_flags,
+    dashboard_flags,
+    listen_flags,
+    log_flags,
+)
 from tessera._daemons import Room
 from tessera._keywords import warn, warn_unknown
 
@@ -82,7 +88,8 @@ class LocalCluster(Cluster):
     dashboard_address : str, int or None, optional
         The host and port of the dashboard. None turns it off.
     local_directory : str or path, optional
-        The directory where the workers spill chunks that do not fit in memory.
+        The directory where the workers spill chunks that do not fit in memory. The default is the
+        setting "temporary-directory".
     silence_logs : bool, int or str, default True
         If true, logs go to files that `get_logs` reads. False or a logging level prints them
         instead.
@@ -141,6 +148,7 @@ class LocalCluster(Cluster):
         logs = log_flags(silence_logs)
         flags = listen_flags(host, scheduler_port, interface) + dashboard_flags(dashboard_address)
         flags += ["--insecure"] * insecure
+        local_directory = local_directory or _settings.temporary_directory()
         if local_directory is not None:
             os.makedirs(absolute(local_directory), exist_ok=True)
         processors = len(os.sched_getaffinity(0))
@@ -164,6 +172,7 @@ class LocalCluster(Cluster):
             *(f"--python-module={module}" for module in self.python_modules),
             *([f"--spill-dir={absolute(local_directory)}"] if local_directory else []),
             *(["--allow-pickle"] if self.allows_pickle else limits),
+            *configured_worker_flags(),
             *logs,
         ]
         try:
@@ -176,17 +185,14 @@ class LocalCluster(Cluster):
 
     def _wait_for_workers(self) -> None:
         """Workers that are slow to load their modules are left to join later."""
-        end, count = time.monotonic() + SETTLE_SECONDS, self.worker_count
+        end, count = _clock.now() + SETTLE_SECONDS, self.worker_count
         with contextlib.closing(_core.Session(self.scheduler_file)) as session:
-            while (
-                len(json.loads(_core.cluster(session))["workers"]) < count
-                and time.monotonic() < end
-            ):
+            while len(json.loads(_core.cluster(session))["workers"]) < count and _clock.now() < end:
                 if re.search(
                     "cannot (start|load)", log := self.get_logs().get("tessera-worker", "")
                 ):
                     raise RuntimeError(f"LocalCluster: a worker did not start:\n{log}")
-                time.sleep(0.005)
+                _clock.sleep(0.005)
 
     def restart(self) -> None:
         """Replace all workers with new ones."""

@@ -13,10 +13,8 @@ from typing import Any, NamedTuple
 from tessera import _core, _progress, _session, config
 from tessera._annotations import QUEUE_OPTIONS
 from tessera._keywords import warn, warn_unknown
+from tessera._settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
 
-SYNCHRONOUS = ("sync", "synchronous", "single-threaded")
-THREADED = ("threads", "threading")
-DISTRIBUTED = ("distributed", "dask.distributed")
 OPTIONS = ("num_workers", "optimize_graph", "pool", "scheduler", "sync")
 NOT_QUEUED = "compute: retries and priority apply only to delayed calls on the workers"
 

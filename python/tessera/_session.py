@@ -9,7 +9,7 @@ import os
 import threading
 from collections.abc import Iterator
 
-from tessera import _core
+from tessera import _core, _settings
 
 _embedded: list[_core.Session] = []
 _own: list[_core.Session] = []
@@ -21,7 +21,7 @@ _chosen = contextvars.ContextVar[_core.Session | None]("session", default=None)
 def embedded() -> _core.Session:
     """The session of this process, or of the scheduler that TESSERA_SCHEDULER names."""
     if not _embedded:
-        _embedded.append(_core.Session())
+        _embedded.append(_core.Session(spill_directory=_settings.temporary_directory()))
     return _embedded[0]
 
 
@@ -31,7 +31,11 @@ def local() -> _core.Session:
         return of_thread()
     if not _own:
         is_remote = os.environ.get("TESSERA_SCHEDULER", "") not in ("", "embedded")
-        _own.append(_core.Session("embedded") if is_remote else embedded())
+        _own.append(
+            _core.Session("embedded", spill_directory=_settings.temporary_directory())
+            if is_remote
+            else embedded()
+        )
     return _own[0]
 
 

@@ -1,32 +1,34 @@
 # SPDX-License-Identifier: Apache-2.0
 """Settings, with the interface of `dask.config`.
 
-These settings have an effect:
+Settings come from Dask's files, from `DASK_` environment variables, which override them, and from
+`set`, which overrides both. These have an effect:
 
 - "array.chunk-size": the target size of an automatic chunk, in bytes or as text like "16 MiB".
 - "scheduler" and "num_workers": the defaults of these arguments of `compute`.
 - "delayed_pure": the default of `pure` in `delayed`.
 - "optimization.disable": a list of optimizer passes to turn off.
 - "tokenize.ensure-deterministic": the default of that argument of `tokenize`.
+- "temporary-directory": where chunks are spilled.
+- "scheduler-address" and "distributed.comm.timeouts.connect": the defaults of `Client`.
+- "distributed.scheduler.idle-timeout", "distributed.scheduler.worker-ttl" and
+  "distributed.worker.memory.max-spill": the limits of a `LocalCluster` or `SLURMCluster`.
 - "jobqueue.slurm.*": the defaults of `SLURMCluster`.
 
-Other settings are stored, but Tessera does not use them. Hyphens and underscores in names are
+Other settings are stored, and those of Dask cause one warning. Hyphens and underscores in names are
 equivalent.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import os
+from collections.abc import Iterable, Mapping
 from typing import Any
 
-from tessera import _session
+from tessera import _session, _settings, _settings_known
 
-_settings: dict[str, Any] = {}
 _CLIENTS = "scheduler set under"  # how many clients were open then
-
-
-def _plain(key: str) -> str:
-    return key.replace("__", ".").replace("_", "-")
+_SCHEDULING = ("scheduler", "num-workers", "optimization.disable")
 
 
 def get(key: str, default: Any = None) -> Any:
@@ -46,8 +48,8 @@ def get(key: str, default: Any = None) -> Any:
 
     Notes
     -----
-    Unlike Dask, Tessera returns `default` instead of raising KeyError, and returns only values that
-    you have set.
+    Unlike Dask, Tessera returns `default` instead of raising KeyError, and has no default values
+    of its own.
 
     Examples
     --------
@@ -55,24 +57,22 @@ def get(key: str, default: Any = None) -> Any:
     >>> tessera.config.get("my.option", default=3)
     3
     """
-    key = _plain(key)
-    if key in _settings:
-        return _settings[key]
-    inner = {
-        name[len(key) + 1 :].partition(".")[0] for name in _settings if name.startswith(f"{key}.")
-    }
-    return {name: get(f"{key}.{name}") for name in inner} if inner else default
+    return _settings.get(key, default)
 
 
-def _flat(settings: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
-    """The settings by their full names, with those inside nested dicts."""
-    found = {}
-    for key, value in settings.items():
-        name = prefix + _plain(str(key))
-        found[name] = value
-        if isinstance(value, dict):
-            found.update(_flat(value, f"{name}."))
-    return found
+def refresh(*, paths: Iterable[str] | None = None, env: Mapping[str, str] | None = None) -> None:
+    """Discard what `set` has stored, and read the files and environment variables again.
+
+    Parameters
+    ----------
+    paths : list of str, optional
+        The files and directories to read, instead of Dask's search path.
+    env : mapping, optional
+        The variables to read, instead of `os.environ`.
+    """
+    _settings.assigned.clear()
+    _settings.origin.update(paths=None if paths is None else list(paths), env=env)
+    _settings.load()
 
 
 def has_scheduling() -> bool:
@@ -87,7 +87,9 @@ def has_scheduling() -> bool:
     -----
     Dask does not have this function.
     """
-    return not _settings.keys().isdisjoint(("scheduler", "num-workers", "optimization.disable"))
+    if not _settings.loaded():
+        return not _settings.assigned.keys().isdisjoint(_SCHEDULING)
+    return any(get(name) is not None for name in _SCHEDULING)
 
 
 def scheduler() -> Any:
@@ -103,7 +105,16 @@ def scheduler() -> Any:
     -----
     Dask does not have this function.
     """
-    return get("scheduler") if _session.clients() <= _settings.get(_CLIENTS, 0) else None
+    if _session.clients() > _settings.assigned.get(_CLIENTS, 0):
+        return None
+    value = get("scheduler")
+    if "scheduler" in _settings.assigned:
+        return value
+    # A file or variable may be meant for a real Dask. It then neither overrides Tessera's own
+    # variable nor demands a client.
+    is_overruled = "TESSERA_SCHEDULER" in os.environ or value in _settings_known.DISTRIBUTED
+    is_used = _settings.is_scheduler(value) and (_settings.is_for_dask or not is_overruled)
+    return value if is_used else None
 
 
 class set:
@@ -132,13 +143,13 @@ class set:
     """
 
     def __init__(self, arg: Mapping[str, Any] | None = None, **settings: Any) -> None:
-        self._before = dict(_settings)
-        given = _flat({**(arg or {}), **settings})
-        _settings.update(given, **({_CLIENTS: _session.clients()} if "scheduler" in given else {}))
+        self._before = dict(_settings.assigned)
+        if "scheduler" in _settings.assign({**(arg or {}), **settings}):
+            _settings.assigned[_CLIENTS] = _session.clients()
 
     def __enter__(self) -> None:
         pass
 
     def __exit__(self, *unused: object) -> None:
-        _settings.clear()
-        _settings.update(self._before)
+        _settings.assigned.clear()
+        _settings.assigned.update(self._before)

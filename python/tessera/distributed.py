@@ -22,13 +22,13 @@ import weakref
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Self
 
-from tessera import _clients, _core, _pickling, _session, _tickets
+from tessera import _clients, _core, _pickling, _session, _settings, _tickets
 from tessera._administration import awaitable
 from tessera._calls.dispatch import Dispatcher
 from tessera._calls.serving import get_worker, rejoin, secede
 from tessera._client_work import Work
 from tessera._clients import default_client, get_client, worker_client
-from tessera._cluster import Cluster
+from tessera._cluster import Cluster, setting_seconds
 from tessera._coordination import Event, Lock, Queue, Semaphore, Variable
 from tessera._dask_graphs import get
 from tessera._durations import seconds_of as _seconds
@@ -80,9 +80,20 @@ TimeoutError = concurrent.futures.TimeoutError
 
 # The attributes of a client that a forked child replaces when it first uses one.
 CONNECTION = ("session", "_by_key", "_executor", "_dispatcher")
+TIMEOUT_SETTING = "distributed.comm.timeouts.connect"
 
 for _name in DISTRIBUTED_PARTS:
     sys.modules[f"{__name__}.{_name}"] = sys.modules[__name__]
+
+
+def _configured_address(cluster: dict[str, Any]) -> str | None:
+    address = _settings.get("scheduler-address")
+    if address and cluster:
+        _settings.warn_once(
+            f"Client: the setting scheduler-address has no effect, because the argument "
+            f"{min(cluster)!r} asks for a new cluster"
+        )
+    return str(address) if address and not cluster else None
 
 
 def _warn_of_unfinished(cluster: Cluster) -> None:
@@ -103,9 +114,11 @@ class Client(Work):
     ----------
     address : str, path or cluster, optional
         "tcp://host:port", "ipc://path", the path of a connection file, or a cluster object. If you
-        omit it, the client starts its own `LocalCluster`.
-    timeout : float, str or timedelta, default 10
-        How long to wait for the scheduler, in seconds or as text such as "30s".
+        omit it, the client uses the setting "scheduler-address", or else starts its own
+        `LocalCluster`.
+    timeout : float, str or timedelta, optional
+        How long to wait for the scheduler, in seconds or as text such as "30s". The default is the
+        setting "distributed.comm.timeouts.connect", or else 10 seconds.
     set_as_default : bool, default True
         Whether `compute` and `persist` use this client while it is open.
     scheduler_file : str, optional
@@ -143,7 +156,7 @@ class Client(Work):
         self,
         address: str | os.PathLike[str] | Cluster | None = None,
         *,
-        timeout: float | str | datetime.timedelta = 10,
+        timeout: float | str | datetime.timedelta | None = None,
         set_as_default: bool = True,
         scheduler_file: str | None = None,
         name: str | None = None,
@@ -151,6 +164,13 @@ class Client(Work):
         asynchronous: bool = False,
         **cluster: Any,
     ) -> None:
+        _settings.check_cluster()
+        if timeout is None:
+            timeout = setting_seconds(TIMEOUT_SETTING, _settings.get(TIMEOUT_SETTING))
+        if timeout is None:
+            timeout = 30 if self._is_dask else 10
+        if address is None and scheduler_file is None:
+            address = _configured_address(cluster)
         self.name, self._timeout = name, _seconds(timeout)
         self.cluster = None
         self._own = address is None and scheduler_file is None

@@ -14,16 +14,23 @@ from __future__ import annotations
 import contextlib
 import math
 import os
-import time
 import weakref
 from collections.abc import Mapping
 from typing import Any
 
+from tessera import _clock
 from tessera._batch import script
 from tessera._batch.control import Control
 from tessera._batch.demand import Adaptive
 from tessera._batch.settings import Settings, with_defaults
-from tessera._cluster import Cluster, absolute, dashboard_flags, listen_flags, log_flags
+from tessera._cluster import (
+    Cluster,
+    absolute,
+    configured_worker_flags,
+    dashboard_flags,
+    listen_flags,
+    log_flags,
+)
 from tessera._daemons import Room
 from tessera._durations import seconds_of
 from tessera._keywords import warn_unknown
@@ -145,6 +152,7 @@ class SLURMCluster(Cluster):
         job = with_defaults(job, config_name or "slurm")
         options, shared = job.pop("scheduler_options", {}), job.pop("shared_temp_directory", None)
         self._job = settings = Settings.of(job)
+        settings.worker_extra_args = [*configured_worker_flags(), *settings.worker_extra_args]
         self.job_header, self.job_name = script.header(settings), settings.job_name
         flags = _scheduler_flags(options, settings.interface) + log_flags(silence_logs)
         self.allows_pickle = self.pickles_calls = bool(settings.allow_pickle)
@@ -299,12 +307,12 @@ class SLURMCluster(Cluster):
         TimeoutError
             If they do not join in time.
         """
-        end = time.monotonic() + (math.inf if timeout is None else seconds_of(timeout))
+        end = _clock.now() + (math.inf if timeout is None else seconds_of(timeout))
         while (count := len(self._status()["workers"])) < n_workers:
-            if time.monotonic() >= end:
+            if _clock.now() >= end:
                 raise TimeoutError(f"Only {count}/{n_workers} workers arrived after {timeout}")
             self._expect_workers(n_workers)
-            time.sleep(0.1)
+            _clock.sleep(0.1)
 
     @property
     def job_ids(self) -> list[str]:

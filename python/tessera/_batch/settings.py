@@ -3,11 +3,8 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import functools
-import glob
-import importlib
 import itertools
 import math
 import operator
@@ -17,7 +14,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from tessera import config
+from tessera import _settings
 from tessera._batch import slurm
 from tessera._durations import seconds_of
 from tessera._keywords import warn
@@ -39,33 +36,25 @@ OWN_FLAGS = ("--name", "--scheduler-file", "--mpi", "--help", "--version", "--in
 LIMIT_FLAGS = ("--allow-path", "--allow-url")
 
 
-def _from_files(section: str) -> dict[str, Any]:
-    """The section of the YAML files in which sites and users keep dask-jobqueue's settings."""
-    roots = [os.environ.get("DASK_ROOT_CONFIG", "/etc/dask"), os.path.expanduser("~/.config/dask")]
-    paths = []
-    for root in filter(None, [*roots, os.environ.get("DASK_CONFIG")]):
-        inside = sorted(glob.glob(os.path.join(glob.escape(root), "*.y*ml")))
-        paths += [root] if os.path.isfile(root) else inside
-    found: dict[str, Any] = {}
-    for path in paths:
-        text = ""
-        with contextlib.suppress(OSError), open(path, encoding="utf-8") as file:
-            text = file.read()
-        if not re.search(r"^jobqueue\s*:", text, re.MULTILINE):
-            continue
-        try:
-            yaml = importlib.import_module("yaml")
-        except ImportError:
-            warn(f"SLURMCluster: {path} is not read, because PyYAML is not installed")
-        else:
-            found |= (yaml.safe_load(text)["jobqueue"] or {}).get(section) or {}
-    return found
+def _configured(section: str) -> dict[str, Any]:
+    """The section of the settings for jobs, without the names that no argument has."""
+    found = _settings.get(f"jobqueue.{section}") or {}
+    if not isinstance(found, dict):
+        raise ValueError(f"SLURMCluster: the setting jobqueue.{section} is not a mapping")
+    names = {field.name for field in dataclasses.fields(Settings)}
+    names |= {*RENAMED, *FIXED, "name", "scheduler_options", "shared_temp_directory"}
+    usable = {key: value for key, value in found.items() if str(key).replace("-", "_") in names}
+    unused = [key for key, value in found.items() if key not in usable and value is not None]
+    _settings.warn_of(f"jobqueue.{section}.{key}" for key in unused)
+    return usable
 
 
 def with_defaults(given: Mapping[str, Any], section: str) -> dict[str, Any]:
-    """Arguments override tessera.config, which overrides the files. None is no value."""
+    """Arguments override the settings. None is no value."""
+    _settings.load()
     found: dict[str, Any] = {}
-    for source in (_from_files(section), config.get(f"jobqueue.{section}") or {}, given):
+    general = {"local_directory": _settings.get("temporary-directory")}
+    for source in (general, _configured(section), given):
         for key, value in source.items():
             name = "job_name" if key == "name" else key.replace("-", "_")
             if value is not None and name in RENAMED:
