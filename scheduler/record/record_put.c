@@ -186,10 +186,8 @@ put_event(struct tsi_put *put, const struct tsi_sched_event *event)
         put_left(put, event);
         break;
     case TSI_SCHED_WORKER_BLOCKED:
+    case TSI_SCHED_CLIENT_SILENT: // its flag has the same place in the union
         tsi_put_u8(put, event->is_blocked);
-        break;
-    case TSI_SCHED_CLIENT_SILENT:
-        tsi_put_u8(put, event->is_silent);
         break;
     case TSI_SCHED_CLIENT_LEFT:
         tsi_put_u8(put, event->client_left.clean);

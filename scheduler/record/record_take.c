@@ -224,10 +224,8 @@ take_event(struct tsi_take *take, struct tsi_sched_event *event)
         take_left(take, event);
         return;
     case TSI_SCHED_WORKER_BLOCKED:
+    case TSI_SCHED_CLIENT_SILENT: // its flag has the same place in the union
         event->is_blocked = tsi_take_u8(take) != 0;
-        return;
-    case TSI_SCHED_CLIENT_SILENT:
-        event->is_silent = tsi_take_u8(take) != 0;
         return;
     case TSI_SCHED_CLIENT_LEFT:
         event->client_left.clean = tsi_take_u8(take) != 0;

@@ -140,10 +140,8 @@ example(enum tsi_sched_event_kind kind)
         amend(&event);
         break;
     case TSI_SCHED_WORKER_BLOCKED:
-        event.is_blocked = true;
-        break;
     case TSI_SCHED_CLIENT_SILENT:
-        event.is_silent = true;
+        event.is_blocked = true;
         break;
     case TSI_SCHED_WORKER_LIMITED:
         event.worker_limited.memory_bytes = 0x123456789abc;
@@ -271,9 +269,8 @@ is_same(const struct tsi_sched_event *a, const struct tsi_sched_event *b)
     case TSI_SCHED_JOB_AMENDED:
         return same && is_amended(b);
     case TSI_SCHED_WORKER_BLOCKED:
-        return same && b->is_blocked;
     case TSI_SCHED_CLIENT_SILENT:
-        return same && b->is_silent;
+        return same && b->is_blocked;
     case TSI_SCHED_WORKER_LIMITED:
         return same && a->worker_limited.memory_bytes == b->worker_limited.memory_bytes;
     case TSI_SCHED_WORKER_HEARD:
