@@ -266,6 +266,10 @@ watch_time(struct tsi_remote *remote, uint64_t now)
     }
     for (size_t i = remote->jobs.count; i-- > 0;) {
         struct tsi_remote_job *job = remote->jobs.items[i];
+        // A scheduler that has workers and has not read the job yet is only slow or stopped.
+        if (job->number == 0 && job->workerless_since_ns != 0 && remote->workers > 0) {
+            job->workerless_since_ns = now;
+        }
         if (remote->worker_timeout_ns < 0 || job->workerless_since_ns == 0 ||
             remote->parted_ns != 0 ||
             now < job->workerless_since_ns + (uint64_t)remote->worker_timeout_ns) {

@@ -217,10 +217,8 @@ put_event(struct tsi_put *put, const struct tsi_sched_event *event)
         put_attempt(put, &event->attempt);
         break;
     case TSI_SCHED_COPIED:
+    case TSI_SCHED_DROPPED: // its keys have the same place in the union
         tsi_record_put_keys(put, event->copied.keys, event->copied.count);
-        break;
-    case TSI_SCHED_DROPPED:
-        tsi_record_put_keys(put, event->dropped.keys, event->dropped.count);
         break;
     case TSI_SCHED_JOB_AMENDED:
         put_amended(put, event);

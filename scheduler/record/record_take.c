@@ -254,10 +254,8 @@ take_event(struct tsi_take *take, struct tsi_sched_event *event)
         take_attempt(take, &event->attempt);
         return;
     case TSI_SCHED_COPIED:
+    case TSI_SCHED_DROPPED: // its keys have the same place in the union
         event->copied.keys = tsi_record_take_keys(take, &event->copied.count);
-        return;
-    case TSI_SCHED_DROPPED:
-        event->dropped.keys = tsi_record_take_keys(take, &event->dropped.count);
         return;
     case TSI_SCHED_JOB_AMENDED:
         take_amended(take, event);

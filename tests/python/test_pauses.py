@@ -57,8 +57,8 @@ def client_of(daemons, code):
 
 
 @contextlib.contextmanager
-def stopped(*processes):
-    end = time.monotonic() + PAUSE
+def stopped(*processes, seconds=PAUSE):
+    end = time.monotonic() + seconds
     for process in processes:
         process.send_signal(signal.SIGSTOP)
     yield
@@ -110,6 +110,18 @@ def test_a_stopped_client_keeps_what_it_holds_unless_it_dies(tmp_path):
         assert living.communicate("\n", PATIENCE)[0] == "45 4\n"
         assert "was suspended" in orphan.communicate("\n", PATIENCE)[0]
         until(lambda: lasting.status()["clients"] in (0, []))
+
+
+def test_a_stopped_scheduler_is_not_taken_for_one_without_workers(tmp_path):
+    with Daemons(tmp_path) as daemons:
+        scheduler = daemons.scheduler()
+        daemons.worker()
+        until(lambda: daemons.status()["workers"])
+        with Client(daemons.file, timeout=2) as client:
+            assert da.ones(3).sum().compute() == 3
+            with stopped(scheduler, seconds=2.5):
+                future = client.compute(da.ones(4).sum())
+            assert future.result(PATIENCE) == 4
 
 
 def relay(listener, port, cut):

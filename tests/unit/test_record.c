@@ -125,8 +125,7 @@ example(enum tsi_sched_event_kind kind)
         event.targets_taken.count = 3;
         break;
     case TSI_SCHED_TASKS_DONE:
-        event.done.items = completions;
-        event.done.count = 2;
+        event.done = (struct tsi_completions){.items = completions, .count = 2};
         break;
     case TSI_SCHED_ATTEMPT_ENDED:
         event.attempt = attempt;
@@ -220,6 +219,12 @@ is_same_worker(const struct tsi_sched_event *a, const struct tsi_sched_event *b)
 }
 
 static bool
+has_keys(const struct tsi_keys *found, size_t count)
+{
+    return found->count == count && memcmp(found->keys, keys, sizeof keys) == 0;
+}
+
+static bool
 is_same(const struct tsi_sched_event *a, const struct tsi_sched_event *b)
 {
     const bool same = a->kind == b->kind && a->now_ns == b->now_ns && a->peer == b->peer;
@@ -264,8 +269,7 @@ is_same(const struct tsi_sched_event *a, const struct tsi_sched_event *b)
                a->attempt.peer == b->attempt.peer && is_same_text(a->attempt.text, b->attempt.text);
     case TSI_SCHED_COPIED: // its keys are in the same place
     case TSI_SCHED_DROPPED:
-        return same && a->dropped.count == b->dropped.count &&
-               memcmp(a->dropped.keys, b->dropped.keys, sizeof keys) == 0;
+        return same && has_keys(&b->dropped, a->dropped.count);
     case TSI_SCHED_JOB_AMENDED:
         return same && is_amended(b);
     case TSI_SCHED_WORKER_BLOCKED:
