@@ -78,6 +78,7 @@ def test_no_timeout_counts_a_pause_of_its_own_process(tmp_path):
         busy, idle, empty = rooms(stack, tmp_path, 3)
         busy.scheduler()
         client = client_of(busy, WAITING)
+        until(lambda: busy.status()["functions"])
         with stopped(client):
             scheduler = idle.scheduler(f"--idle-timeout={LIMIT}")
             idle.status()
@@ -89,7 +90,7 @@ def test_no_timeout_counts_a_pause_of_its_own_process(tmp_path):
             with stopped(scheduler, worker):
                 busy.worker(*MODULE)
                 until(lambda: busy.status()["functions"][0]["done"])
-            empty.scheduler()
+                empty.scheduler()
             assert idle.status()["workers"] == []
         assert client.communicate(timeout=PATIENCE)[0] == "3 45\n"
         until(lambda: worker.poll() is not None or empty.status()["workers"])
