@@ -215,12 +215,12 @@ wait_for_events(struct tsi_remote *remote)
 }
 
 static void
-note_pause(struct tsi_remote *remote, uint64_t now)
+note_pause(struct tsi_remote *remote)
 {
     const uint64_t missed_ns = tsi_clock_missed_ns();
     if (missed_ns > remote->missed_ns + LONG_PAUSE_NS) {
         remote->pause_ns = missed_ns - remote->missed_ns;
-        remote->woke_ns = now;
+        remote->woke_ns = tsi_clock_ns();
     }
     remote->missed_ns = missed_ns;
 }
@@ -318,11 +318,11 @@ tsi_remote_thread(void *argument)
     while (!remote->closing) {
         wait_for_events(remote);
         const uint64_t now = tsi_clock_ns();
-        note_pause(remote, now);
         take_commands(remote);
         if (remote->socket != NULL) {
             tsi_remote_receive(remote);
         }
+        note_pause(remote);
         if (remote->broke) {
             remote->broke = false;
             part_broken(remote);

@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import select
 import signal
@@ -61,6 +62,7 @@ def stopped(*processes, seconds=PAUSE):
     end = time.monotonic() + seconds
     for process in processes:
         process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED)  # until then, its other threads still run
     yield
     time.sleep(max(0, end - time.monotonic()))
     for process in processes:
