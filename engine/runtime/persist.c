@@ -5,7 +5,6 @@
 // alias of it if that is to stay lazy.
 
 #include <stdio.h>
-
 #include <stdlib.h>
 #include <string.h>
 

@@ -20,10 +20,17 @@ static struct check {
     uint64_t until_ns;
 } checks[CHECKS_MAX];
 
+// The array may change while this process is stopped, so its pauses count.
+static uint64_t
+now_ns(void)
+{
+    return tsi_clock_ns() + tsi_clock_missed_ns();
+}
+
 void
 tsi_witness_note(uint64_t mark, const struct tsi_witness_dates *dates)
 {
-    const struct check check = {mark, dates->answered, tsi_clock_ns() + VALID_NS};
+    const struct check check = {mark, dates->answered, now_ns() + VALID_NS};
     tsi_lock_take(TSI_LOCK_URLS);
     checks[mark % CHECKS_MAX] = check;
     tsi_lock_give(TSI_LOCK_URLS);
@@ -35,6 +42,6 @@ tsi_witness_covers(uint64_t mark, const struct tsi_witness_dates *dates)
     tsi_lock_take(TSI_LOCK_URLS);
     const struct check check = checks[mark % CHECKS_MAX];
     tsi_lock_give(TSI_LOCK_URLS);
-    return check.mark == mark && tsi_clock_ns() < check.until_ns && dates->modified > 0 &&
+    return check.mark == mark && now_ns() < check.until_ns && dates->modified > 0 &&
            dates->modified < check.answered - SKEW_S;
 }
