@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs benches with their rivals. What was measured is a JSON document; every report is made from
-// it, so that one of a file is the same as one of a run. docs/man/tessera-bench.1 describes it.
+// it, so that one of a file is the same as one of a run. docs/reference/man/tessera-bench.1
+// describes it.
 
 #ifndef BENCH_RUN_H
 #define BENCH_RUN_H

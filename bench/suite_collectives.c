@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MPI's collectives as array expressions (docs/messages.md), and a message between two sessions.
-// Two workers stand for two ranks: `x` has a row of n float64 for each, and is kept. Results are
-// kept too, but for those that MPI gives to one rank: these come into this process's memory,
-// which is of tess_shared_new() unless the row says malloc. Each run has an `x` that no worker has
-// fetched yet. All elements of the first result are checked.
+// MPI's collectives as array expressions (docs/guide/messages.md), and a message between two
+// sessions. Two workers stand for two ranks: `x` has a row of n float64 for each, and is kept.
+// Results are kept too, but for those that MPI gives to one rank: these come into this process's
+// memory, which is of tess_shared_new() unless the row says malloc. Each run has an `x` that no
+// worker has fetched yet. All elements of the first result are checked.
 
 #include <stdlib.h>
 #include <tessera.h>

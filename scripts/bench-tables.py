@@ -241,14 +241,15 @@ def main(paths):
     machine = "{processor}, {processors} processors, {system}".format(**run["machine"])
     where = f"{machine}, {run['versions']['kernels']} kernels, {run['started'][:10]}."
     versions = "; ".join(f"{name} {text}" for name, text in run["versions"].items())
+    figure = "![All ratios against peers, sorted](reference/ratios.svg)"
     files = {
         RESULTS: as_lines(run),
-        "docs/ratios.svg": chart(run),
+        "docs/reference/ratios.svg": chart(run),
         "README.md": filled("README.md", bench=[where, headlines(run), summary(run)]),
-        "docs/xarray.md": filled("docs/xarray.md", xarray=[xarray_table(run)]),
-        "docs/PERFORMANCE.md": filled(
-            "docs/PERFORMANCE.md",
-            summary=[where, summary(run), "![All ratios against peers, sorted](ratios.svg)"],
+        "docs/guide/xarray.md": filled("docs/guide/xarray.md", xarray=[xarray_table(run)]),
+        "docs/PERFORMANCE.md": filled("docs/PERFORMANCE.md", summary=[where, summary(run), figure]),
+        "docs/reference/benchmarks.md": filled(
+            "docs/reference/benchmarks.md",
             bench=[tables(run), "### Commands and versions", f"`{run['command']}`",
                    textwrap.fill(f"{versions}.", 120)],
             profile=[os.environ.get("BENCH_PROFILE")]),

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Writes docs/operations.md from the headers, the tables, and what the library of a build tree does.
-# The tree and the environment are those of scripts/test.sh:
+# Writes docs/reference/operations.md from the headers, the tables, and what the library of a build
+# tree does. The tree and the environment are those of scripts/test.sh:
 #
 #   sh scripts/operations.sh [BUILD-DIRECTORY]
 

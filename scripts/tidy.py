@@ -9,8 +9,9 @@
 # The rules: sizes of files and functions, the licence line, no allocation around engine/base, the
 # direction of includes (the table of layers is the one in CMakeLists.txt), where ZeroMQ and BLAS
 # may be seen, no file in docs/ARCHITECTURE.md that is not there, every public name documented, no
-# dead links in the documentation, no paths of somebody's machine, no part of Criterion that
-# tests/plain does not have, no known mistake that cannot be planted any more.
+# dead links in the documentation, no mention of a page that is not there, every page listed in
+# docs/README.md, no paths of somebody's machine, no part of Criterion that tests/plain does not
+# have, no known mistake that cannot be planted any more.
 
 import pathlib
 import re
@@ -30,6 +31,7 @@ ALLOCATION = re.compile(
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
 UNFINISHED = re.compile(r"\b(TOD[O]|FIXM[E]|XX[X]|HAC[K])\b")
 HOST_PATH = re.compile(r"(?<![\w./*}$-])/(?:home|root|work|Users)/\w")
+URL_OR_PAGE = re.compile(r"://\S+|\b(docs/[\w/-]+\.(?:md|1))\b")
 
 breaches = []
 
@@ -254,6 +256,22 @@ def check_links(name, text, files):
             breach(name, line_of(text, match.start()), f"there is no {target}")
 
 
+def check_mentioned_pages(name, text, files):
+    for match in URL_OR_PAGE.finditer(text):
+        if match.group(1) and match.group(1) not in files:
+            breach(name, line_of(text, match.start()), f"there is no {match.group(1)}")
+
+
+def check_contents(files):
+    """The table of contents lists every page. The design decisions have their own list."""
+    contents = "docs/README.md"
+    for name in files:
+        is_page = name.startswith("docs/") and name.endswith(".md") and name != contents
+        is_listed = f"]({name.removeprefix('docs/')})" in files[contents]
+        if is_page and not is_listed and not name.startswith("docs/internals/decisions/"):
+            breach(contents, 0, f"{name} is not listed")
+
+
 def check_known_mistakes(files):
     for known in KNOWN:
         if files.get(known.path, "").count(known.old) != 1:
@@ -265,6 +283,7 @@ def main():
     layers = read_layers(files["CMakeLists.txt"])
     for name, text in files.items():
         check_words(name, text)
+        check_mentioned_pages(name, text, files)
         if is_code(name) or is_commented_with_hash(name):
             check_sizes(name, text)
             check_licence(name, text)
@@ -276,6 +295,7 @@ def main():
     check_blas(files)
     check_criterion(files)
     check_architecture(files)
+    check_contents(files)
     check_public_names(files)
     check_known_mistakes(files)
     print("\n".join(breaches) if breaches else f"{len(files)} files, no breach")

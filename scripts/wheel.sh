@@ -13,7 +13,7 @@ if [ "$(uname -sm)" != "Linux x86_64" ]; then
     exit 1
 fi
 if ! command -v micromamba >/dev/null; then
-    echo "wheel.sh: micromamba is not on PATH; see docs/install.md" >&2
+    echo "wheel.sh: micromamba is not on PATH; see docs/start/install.md" >&2
     exit 1
 fi
 

@@ -33,7 +33,7 @@ def header_names(root):
 def public_macros(root):
     """Macros that a comment, a page or an example mentions, or that no header uses itself."""
     headers = "".join(path.read_text("utf-8") for path in (root / "include/tessera").glob("*.h"))
-    others = [*root.glob("docs/*.md"), *root.glob("examples/**/*.c")]
+    others = [*root.glob("docs/**/*.md"), *root.glob("examples/**/*.c")]
     mentions = " ".join([*re.findall(r"//.*", headers), *(p.read_text("utf-8") for p in others)])
     uses = re.sub(r"#define \w+", "", headers)
     defined = set(re.findall(r"#define (TESS_\w+)", headers))
@@ -100,7 +100,7 @@ def pages(root, xml):
         "C++ reference\n=============\n\n"
         ".. doxygenfile:: tessera.hpp\n   :sections: detaileddescription\n\n"
         "The classes are :cpp:class:`tessera::session`, :cpp:class:`tessera::array` and\n"
-        ":cpp:struct:`tessera::error`. See :doc:`languages` for an overview.\n\n"
+        ":cpp:struct:`tessera::error`. See :doc:`guide/languages` for an overview.\n\n"
         ".. doxygennamespace:: tessera\n   :content-only:\n   :members:\n   :undoc-members:\n"
     )
     return result

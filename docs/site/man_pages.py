@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Converts the manual pages in docs/man to Markdown. It knows only the roff that they use."""
+"""Converts the pages in docs/reference/man to Markdown. It knows only the roff that they use."""
 
 import itertools
 import re

@@ -3,7 +3,8 @@
 
 The Markdown pages are written to be read in the repository, so their links point to headers, manual
 pages and examples. This script copies the pages, points those links to pages of the site, and
-generates the references. Doxygen's XML must already be in `xml`, next to DIRECTORY.
+generates the references. The sidebar follows docs/README.md. Doxygen's XML must already be in
+`xml`, next to DIRECTORY.
 """
 
 import os
@@ -18,6 +19,9 @@ import python_reference
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
+MAN = DOCS / "reference/man"
+DECISIONS = DOCS / "internals/decisions"
+IMAGES = (".png", ".svg")
 LINK = re.compile(r"(?<=\]\()([^)#\s:]+)(?=(?:#[^)]*)?\))")
 CODE = re.compile(r"(^```.*?^```$|`[^`\n]*`)", re.M | re.S)
 LANGUAGES = {
@@ -65,17 +69,19 @@ class Site:
             "CONTRIBUTING.md": "CONTRIBUTING.md",
             "include/tessera.h": "c/index.md",
             "include/tessera.hpp": "cpp.rst",
-            "docs/man": "man/index.md",
-            "docs/decisions": "decisions/index.md",
-            "docs/decisions/README.md": "decisions/index.md",
+            "python/tessera": "api/index.rst",
+            "docs/README.md": "contents.md",
+            "docs/reference/man": "reference/man/index.md",
+            "docs/internals/decisions": "internals/decisions/index.md",
+            "docs/internals/decisions/README.md": "internals/decisions/index.md",
         }
         if name in special:
             return special[name]
         if path.parent == ROOT / "include/tessera" and path.stem in self.headers:
             return f"c/{path.stem}.rst"
-        if path.parent == DOCS / "man":
-            return f"man/{path.stem}.md"
-        if name.startswith("docs/") and path.suffix in (".md", ".png", ".svg"):
+        if path.parent == MAN:
+            return f"reference/man/{path.stem}.md"
+        if name.startswith("docs/") and path.suffix in (".md", *IMAGES):
             return name.removeprefix("docs/")
         return self.listing(path)
 
@@ -93,21 +99,35 @@ class Site:
         self.write(page, "".join(parts) + ending)
 
 
-def contents(pattern, option):
-    return f"\n```{{toctree}}\n:glob:\n{option}\n\n{pattern}\n```\n"
+def toctree(entries, *options):
+    return "\n".join(["", "```{toctree}", *options, "", *entries, "```", ""])
+
+
+def sidebar(site):
+    """One table of contents for each chapter of docs/README.md, with the pages that it lists."""
+    text = toctree([site.page_of(DOCS / "README.md")], ":hidden:")
+    for chapter in (DOCS / "README.md").read_text("utf-8").split("\n## ")[1:]:
+        title = chapter.partition("\n")[0]
+        pages = [site.page_of((DOCS / link).resolve()) for link in LINK.findall(chapter)]
+        text += toctree(pages, f":caption: {title}", ":hidden:")
+    return text
 
 
 def main(out):
     site = Site(out)
-    site.copy_page(ROOT / "README.md", "\n" + (DOCS / "site/contents.md").read_text("utf-8"))
-    for path in (ROOT / "CONTRIBUTING.md", *DOCS.glob("*.md"), *DOCS.glob("decisions/0*.md")):
-        site.copy_page(path)
-    for path in (*DOCS.glob("*.png"), *DOCS.glob("*.svg")):
-        shutil.copy(path, out)
-    for path in DOCS.glob("man/*.1"):
+    endings = {
+        ROOT / "README.md": sidebar(site),
+        DECISIONS / "README.md": toctree(["0*"], ":glob:", ":hidden:"),
+    }
+    for path in (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *DOCS.rglob("*.md")):
+        site.copy_page(path, endings.get(path, ""))
+    for path in DOCS.rglob("*"):
+        if path.suffix in IMAGES:
+            shutil.copy(path, out / site.page_of(path))
+    for path in MAN.glob("*.1"):
         site.write(site.page_of(path), man_pages.markdown(path.stem, path.read_text("utf-8")))
-    site.write("man/index.md", "# Command-line programs\n" + contents("tessera*", ":maxdepth: 1"))
-    site.copy_page(DOCS / "decisions/README.md", contents("0*", ":hidden:"))
+    programs = toctree(["tessera*"], ":glob:", ":maxdepth: 1")
+    site.write(site.page_of(MAN), "# Command-line programs\n" + programs)
     for name, text in (
         c_reference.pages(ROOT, out.parent / "xml") | python_reference.pages()
     ).items():

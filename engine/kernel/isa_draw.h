@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Random numbers in registers; docs/random.md says which bits an element takes and what becomes of
-// them.
+// Random numbers in registers; docs/guide/random.md says which bits an element takes and what
+// becomes of them.
 //
 // A block of Philox serves two elements, 2b and 2b + 1, from its two halves of 64 bits. Blocks are
 // made a register at a time, one in each lane of 64 bits, whose upper half holds rubbish: the

@@ -11,8 +11,8 @@
 //
 // float32 needs the first way alone, with fewer bits and shorter polynomials. Coefficients are
 // those of the least relative error that float64 has room for (2^-57 and 2^-28). Errors: under 0.9
-// ulp in float64, under 0.57 in float32; docs/decisions/0024-own-mathematical-functions.md has what
-// was measured.
+// ulp in float64, under 0.57 in float32;
+// docs/internals/decisions/0024-own-mathematical-functions.md has what was measured.
 
 #include "engine/kernel/angle.h"
 #include "engine/kernel/isa_math.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The optimizer rewrites expressions before they are planned. docs/optimizer.md describes its
-// passes. A set of passes has one bit for each row of passes.def.
+// The optimizer rewrites expressions before they are planned. docs/internals/optimizer.md describes
+// its passes. A set of passes has one bit for each row of passes.def.
 
 #ifndef TSI_OPTIMIZE_OPTIMIZE_H
 #define TSI_OPTIMIZE_OPTIMIZE_H

@@ -356,8 +356,8 @@ tsi_chunk_op_workspace_max(const struct tsi_program *program, const struct tsi_c
 }
 
 // OpenBLAS packs blocks of both matrices: of one of them as much as a cache holds, of the other all
-// its rows or columns, and of the inner axis a part of at most 4 KiB. docs/decisions/0011 has what
-// was seen.
+// its rows or columns, and of the inner axis a part of at most 4 KiB.
+// docs/internals/decisions/0011-memory-and-spilling.md has what was seen.
 static size_t
 library_bytes(const struct tsi_chunk_op *op)
 {

@@ -2,7 +2,7 @@
 //
 // The task queue: calling functions that workers offer.
 //
-// See serve.h for how to offer a function, and docs/tasks.md for a guide.
+// See serve.h for how to offer a function, and docs/guide/tasks.md for a guide.
 //
 //     const tess_value arguments[] = {tess_value_int(4), tess_value_int(4)};
 //     tess_ticket *ticket = tess_call(session, "add", arguments, 2);

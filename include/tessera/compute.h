@@ -106,7 +106,7 @@ TESS_API void tess_session_watch(tess_session *session,
 // that need them fail with TESS_ELOST. To make recovery possible, the session copies the memory
 // that `x` reads, and saves a checkpoint every 128 iterations of a loop. These copies use up to 64
 // MiB of memory, and then up to `spill_limit_bytes` in the session's `spill_directory`. See
-// docs/persist.md.
+// docs/cluster/persist.md.
 TESS_NODISCARD TESS_API tess_status tess_persist(tess_array *x);
 
 // Persists `count` arrays of one session together, so that shared intermediate results are computed

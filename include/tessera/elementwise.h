@@ -161,7 +161,8 @@ TESS_API tess_array *tess_log10(tess_array *x);
 // of 1.
 TESS_API tess_array *tess_logaddexp(tess_array *x, tess_array *y);
 
-// Returns log2(2^x + 2^y). Its error can exceed the general bound; see docs/operations.md.
+// Returns log2(2^x + 2^y). Its error can exceed the general bound; see
+// docs/reference/operations.md.
 TESS_API tess_array *tess_logaddexp2(tess_array *x, tess_array *y);
 
 // Returns sin(πx)/(πx), which is 1 at 0.

@@ -5,8 +5,8 @@
 // The transforms follow NumPy's conventions, accept any length, and work along chunked axes. The
 // axis is first truncated or zero-padded to `length`, the number of samples. float32 and complex64
 // are transformed in single precision, as are 16-bit floats, and all other dtypes in double
-// precision. Results are bitwise identical on every processor. docs/fourier.md describes how they
-// are chunked.
+// precision. Results are bitwise identical on every processor. docs/guide/fourier.md describes how
+// they are chunked.
 //
 // All functions fail with TESS_EAXIS for an axis out of range, TESS_EINVAL for a length less than 1
 // or an invalid `norm`, and TESS_EDTYPE for complex input where real input is required.

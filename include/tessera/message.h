@@ -5,7 +5,7 @@
 // Each name, of 1 to 255 bytes, identifies one published value, which any program can look up, and
 // a separate queue of messages. Each message is delivered to one receiver, in order of arrival.
 // Both outlive the program that sent them. These functions do not work in an embedded session. See
-// docs/messages.md for a guide.
+// docs/guide/messages.md for a guide.
 
 #ifndef TESSERA_MESSAGE_H
 #define TESSERA_MESSAGE_H

@@ -2,7 +2,7 @@
 //
 // Profiles of computations, and the current status of a cluster.
 //
-// docs/watching.md describes the tools that display the same information.
+// docs/cluster/watching.md describes the tools that display the same information.
 
 #ifndef TESSERA_PROFILE_H
 #define TESSERA_PROFILE_H

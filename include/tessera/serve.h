@@ -3,7 +3,7 @@
 // Writing and serving functions for the task queue of a cluster.
 //
 // Clients call these functions by name (see call.h). A task may run twice if its worker or the
-// scheduler dies before the result is recorded. See docs/tasks.md for a guide.
+// scheduler dies before the result is recorded. See docs/guide/tasks.md for a guide.
 
 #ifndef TESSERA_SERVE_H
 #define TESSERA_SERVE_H

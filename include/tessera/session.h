@@ -71,7 +71,7 @@ typedef struct tess_session_options {
     // The directory to which the embedded runtime spills chunks that do not fit in memory. They are
     // written to an unnamed file that disappears when the session is closed. NULL means the
     // directory in TMPDIR, or else /var/tmp. The string need not outlive the call. A cluster client
-    // stores its checkpoints here (see docs/persist.md).
+    // stores its checkpoints here (see docs/cluster/persist.md).
     const char *spill_directory;
 
     // The maximum number of bytes in the spill directory. 0 means no limit other than the size of
@@ -149,8 +149,8 @@ TESS_API const char *tess_session_error(const tess_session *session);
 TESS_API tess_status tess_session_status(const tess_session *session);
 
 // Enables or disables the optimizer pass named `pass` for later computations of the session, or all
-// passes if `pass` is NULL. All passes are enabled in a new session; docs/optimizer.md lists them.
-// Fails with TESS_EINVAL for an unknown pass.
+// passes if `pass` is NULL. All passes are enabled in a new session; docs/internals/optimizer.md
+// lists them. Fails with TESS_EINVAL for an unknown pass.
 TESS_API tess_status tess_session_optimize(tess_session *session, const char *pass, int enabled);
 
 // Records the source location of the next call, for error messages and plans. The macros that wrap

@@ -3,7 +3,7 @@
 // Reading and writing arrays in Zarr, HDF5, NetCDF, NPY, NPZ and raw files.
 //
 // Zarr 2 and 3 stores may be in directories, in zip files or on servers. HDF5 and NetCDF files may
-// also be on servers. See docs/stores.md for a guide.
+// also be on servers. See docs/guide/stores.md for a guide.
 //
 //     tess_array *t = tess_open(session, "climate.nc", "temperature", NULL);
 //     tess_store(tess_mean(t, TESS_AXIS(0)), "means.zarr", "temperature", NULL);
@@ -39,7 +39,7 @@ typedef struct tess_server_options {
     bool anonymous;            // do not sign requests, even if keys are available
     bool forbidden_is_missing; // treat 403 as a missing object, for unlistable buckets
     // Attempts per request, up to 20. The default is AWS_MAX_ATTEMPTS for S3. Without that, a
-    // request is repeated for a time that depends on the failure; see docs/stores.md.
+    // request is repeated for a time that depends on the failure; see docs/guide/stores.md.
     int attempts;
     int timeout_ms; // time allowed without progress (default 30 s)
 } tess_server_options;

@@ -38,7 +38,7 @@ typedef enum tess_value_kind {
     TESS_VALUE_KEPT,     // an array of `dtype` persisted on the workers; see tess_value_keep()
     TESS_VALUE_TICKET,   // a placeholder for a task's result; see tess_ticket_value()
     // Two `items`: a text that names a type, such as "datetime" or "set", and a value that
-    // represents it. docs/tasks.md lists the types.
+    // represents it. docs/guide/tasks.md lists the types.
     TESS_VALUE_TAGGED,
     TESS_VALUE_KIND_COUNT
 } tess_value_kind;

@@ -3,7 +3,7 @@
 // Running a worker inside a program, and sharing memory with workers.
 //
 // A program, such as an MPI job, can contribute its process to a cluster as a worker, and can
-// allocate memory that workers read in place. See docs/messages.md for a guide.
+// allocate memory that workers read in place. See docs/guide/messages.md for a guide.
 
 #ifndef TESSERA_WORKER_H
 #define TESSERA_WORKER_H

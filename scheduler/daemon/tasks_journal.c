@@ -2,7 +2,7 @@
 //
 // The journal of the task queue: a file beside that of jobs, with a block of notes for each turn.
 // A block is written before anybody hears of it, so it survives the process; it is brought to the
-// disk within two seconds. docs/PROTOCOL.md has the bytes.
+// disk within two seconds. docs/internals/PROTOCOL.md has the bytes.
 
 #include <stdio.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The documents of `tessera status` and `tessera profile`, which the page shows too.
-// docs/watching.md names their fields.
+// docs/cluster/watching.md names their fields.
 
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bytes of a scheduler's journal: what a scheduler that died had promised. docs/PROTOCOL.md is
-// the specification.
+// The bytes of a scheduler's journal: what a scheduler that died had promised.
+// docs/internals/PROTOCOL.md is the specification.
 //
 // A journal is a head and records behind each other, each with its length and checksum. Records are
 // about jobs, never about tasks: programs, which targets their clients have, ends. Reading is a

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The messages between scheduler, workers and clients, and their bytes. docs/PROTOCOL.md is the
-// specification.
+// The messages between scheduler, workers and clients, and their bytes. docs/internals/PROTOCOL.md
+// is the specification.
 //
 // A message is one frame: a fixed header, then the fields of its type, all little-endian. Encoding
 // appends to a buffer; decoding checks every length, count and number against the frame before it

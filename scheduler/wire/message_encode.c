@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages to bytes. The order of the fields is that of docs/PROTOCOL.md and of message_decode.c.
+// Messages to bytes. The order of the fields is that of docs/internals/PROTOCOL.md and of
+// message_decode.c.
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names of the messages, as docs/PROTOCOL.md and logs write them.
+// Names of the messages, as docs/internals/PROTOCOL.md and logs write them.
 
 #include "scheduler/wire/message.h"
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Notes: what callers, the task queue and runners tell each other in QUEUE messages, and what the
-// queue writes into its journal. All have the same fields. docs/PROTOCOL.md has the bytes.
+// queue writes into its journal. All have the same fields. docs/internals/PROTOCOL.md has the
+// bytes.
 
 #ifndef TSI_WIRE_NOTE_H
 #define TSI_WIRE_NOTE_H

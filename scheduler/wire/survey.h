@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What travels for those who watch a cluster: a worker's vitals, and the tally of a job.
-// docs/PROTOCOL.md has the bytes.
+// docs/internals/PROTOCOL.md has the bytes.
 
 #ifndef TSI_WIRE_SURVEY_H
 #define TSI_WIRE_SURVEY_H

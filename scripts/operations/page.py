@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes docs/operations.md. Names come from the headers and the package, parameters from the
-descriptors, dtypes and errors from calls of the library, and the rest from notes.toml."""
+"""Writes docs/reference/operations.md. Names come from the headers and the package, parameters
+from the descriptors, dtypes and errors from calls of the library, and the rest from notes.toml."""
 
 import math
 import pathlib
@@ -107,7 +107,7 @@ def row_of(function, family):
 
 def section_of(title, family, functions):
     links = ", ".join(
-        f"[{x}.h](../include/tessera/{x}.h)" for x in dict.fromkeys(f.header for f in functions)
+        f"[{x}.h](../../include/tessera/{x}.h)" for x in dict.fromkeys(f.header for f in functions)
     )
     head = "| C | Parameters | Python | Dtypes | Input chunks | Cost | Error (ULP) |\n"
     head += "|---" * 7 + "|"
@@ -141,7 +141,7 @@ def main():
             others=" ".join(f"`{name}`" for name in sorted(others)),
         )
     )
-    (headers.ROOT / "docs/operations.md").write_text(page)
+    (headers.ROOT / "docs/reference/operations.md").write_text(page)
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ import xml.etree.ElementTree as ET
 from reports import bench, document, run, series, write
 
 TOP = pathlib.Path(os.environ["TESSERA_SOURCE"])
-PAGES = ("README.md", "docs/PERFORMANCE.md", "docs/xarray.md")
+PAGES = ("README.md", "docs/PERFORMANCE.md", "docs/reference/benchmarks.md", "docs/guide/xarray.md")
 
 
 def expression(name, dask, numpy, held=("dask-threads", "numpy")):
@@ -41,7 +41,7 @@ def publish(room, *parts):
 def check_one_run_is_published():
     (path,) = (TOP / "bench/results").iterdir()
     run("report", path)
-    page = (TOP / "docs/PERFORMANCE.md").read_text("utf-8")
+    page = (TOP / "docs/reference/benchmarks.md").read_text("utf-8")
     tables = page.split("<!-- bench: begin -->")[1].split("<!-- bench: end -->")[0]
     names = re.findall(r"^\| `(\S+)` \|", tables, re.MULTILINE)
     assert names and len(names) == len(set(names))
@@ -56,16 +56,17 @@ def check_tables(room):
     again = part(expression("lost", 2.0, 0.5), started="2026-01-01T01:00:00Z")
     answer = publish(room, again, first)
     assert answer.returncode == 0, answer.stderr
-    readme, page, _ = ((room / name).read_text("utf-8") for name in PAGES)
-    for text in (readme, page):
+    readme, summary, page, _ = ((room / name).read_text("utf-8") for name in PAGES)
+    for text in (readme, summary):
         assert "| Core expressions (4) | 1 of 3 | 3.00 × | 4.00 × | `lost` 0.50 × |" in text
     assert "| `lost` | `a \\| b` | 1.00 s | 1.50 ms | 2.00 × | **0.50 ×** |" in page
     assert "| more than 20 s | 3.00 × |" in page
-    assert "5 ratios, of which 2" in "".join(ET.parse(room / "docs/ratios.svg").getroot().itertext())
+    chart = ET.parse(room / "docs/reference/ratios.svg").getroot()
+    assert "5 ratios, of which 2" in "".join(chart.itertext())
     results = room / "bench/results/run.json"
     run("report", results, "--baseline", results)
     assert "/elsewhere" not in results.read_text("utf-8") + page
-    assert publish(room).returncode == 0 and (room / PAGES[1]).read_text("utf-8") == page
+    assert publish(room).returncode == 0 and (room / PAGES[2]).read_text("utf-8") == page
 
 
 def check_refusals(room):
@@ -82,7 +83,7 @@ def main():
     check_one_run_is_published()
     with tempfile.TemporaryDirectory() as name:
         room = pathlib.Path(name)
-        for folder in ("docs", "scripts", "bench/results"):
+        for folder in ("docs/guide", "docs/reference", "scripts", "bench/results"):
             (room / folder).mkdir(parents=True)
         for file in (*PAGES, "scripts/bench-tables.sh", "scripts/bench-tables.py"):
             shutil.copy(TOP / file, room / file)

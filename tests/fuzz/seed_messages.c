@@ -5,7 +5,7 @@
 //
 //   tests/fuzz_seed_messages DIR COUNT
 //
-// writes COUNT of each type; docs/engine-tables.md says what to do with them.
+// writes COUNT of each type; docs/internals/engine-tables.md says what to do with them.
 
 #include <stdio.h>
 #include <stdlib.h>

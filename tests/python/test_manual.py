@@ -65,7 +65,7 @@ def run(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "page", ["README.md", "docs/tutorial-python.md", "docs/tutorial-xarray.md"]
+    "page", ["README.md", "docs/start/tutorial-python.md", "docs/start/tutorial-xarray.md"]
 )
 def test_python_examples_print_what_the_page_shows(page, run, tmp_path):
     (tmp_path / "examples.txt").write_text("\n".join(blocks(page, "pycon")), "utf-8")
@@ -73,7 +73,7 @@ def test_python_examples_print_what_the_page_shows(page, run, tmp_path):
     assert re.search(r"^[1-9]\d* passed", report, re.M)
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/tutorial-c.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/start/tutorial-c.md"])
 def test_c_examples_print_what_the_page_shows(page, run, tmp_path):
     commands = COMMAND.findall("".join(blocks(page, "console")))
     for program in blocks(page, "c"):

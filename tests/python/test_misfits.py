@@ -126,7 +126,7 @@ def test_bounds_pins_and_manual_agree():
     ]
     bounds = versions(r"^(\w+)>=([\d.]+)$", "\n".join(needs))
     pins = versions(r"^(\w+)==(.+)$", (ROOT / "tests/python/requirements-oldest.txt").read_text())
-    manual = versions(r"^\| `(\w+)` \| ([\d.]+) \|", (ROOT / "docs/install.md").read_text())
+    manual = versions(r"^\| `(\w+)` \| ([\d.]+) \|", (ROOT / "docs/start/install.md").read_text())
     assert len(bounds) == len(needs) and manual == bounds
     del bounds["cloudpickle"]  # of which Dask needs a later release
     assert bounds == {name: pins[name] for name in bounds}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The wire codec: bytes as docs/PROTOCOL.md gives them, every message there and back, and what
-// happens to frames that were cut, changed, or come from another version.
+// The wire codec: bytes as docs/internals/PROTOCOL.md gives them, every message there and back, and
+// what happens to frames that were cut, changed, or come from another version.
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -178,7 +178,7 @@ check_bytes(const struct tsi_message *message, const char *hex)
               text, hex);
 }
 
-// Written by hand from the tables of docs/PROTOCOL.md.
+// Written by hand from the tables of docs/internals/PROTOCOL.md.
 Test(message, bytes_of_a_greeting_are_those_of_the_specification)
 {
     struct tsi_message heartbeat = {.type = TSI_MESSAGE_HEARTBEAT, .epoch = 0x01020304, .peer = 9};

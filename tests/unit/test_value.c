@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bytes of values, which journals keep, as docs/PROTOCOL.md states them.
+// The bytes of values, which journals keep, as docs/internals/PROTOCOL.md states them.
 
 #include <criterion/criterion.h>
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a worker takes beside chunks was measured; docs/decisions/0011 has the numbers. What is
-// there when it starts is asked for. What comes later is estimated: code that is used for the first
-// time, records, buffers of sockets, stacks and workspaces of threads.
+// What a worker takes beside chunks was measured;
+// docs/internals/decisions/0011-memory-and-spilling.md has the numbers. What is there when it
+// starts is asked for. What comes later is estimated: code that is used for the first time,
+// records, buffers of sockets, stacks and workspaces of threads.
 //
 // Address space is another matter than memory. Where it is limited, stacks and heaps take far more
 // of it than they take memory, and what other processes lend is mapped as large as it may become.
