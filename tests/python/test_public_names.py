@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs that were written against release ca1f09a find all their names and parameters.
+"""Programs that were written against a release find all their names and parameters.
 
-public_names.py made names-ca1f09a.txt from that release. Never edit the list.
+public_names.py made each names-RELEASE.txt from that release. Never edit the lists.
 """
 
 import os
@@ -12,7 +12,7 @@ import pytest
 from public_names import compiled_names, signature_of
 
 HERE = pathlib.Path(__file__).resolve().parent
-RELEASED = (HERE / "names-ca1f09a.txt").read_text().splitlines()
+RELEASED = sorted({x for path in HERE.glob("names-*.txt") for x in path.read_text().splitlines()})
 
 
 def parsed(signature):

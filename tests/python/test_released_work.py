@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Python work that release 4888374 stored still runs. Never write the archive anew.
+
+journaled_work.py recorded tests/cluster/stored/4888374.tar.gz. Its journals and pickles name the
+functions and classes of the package by the modules of that release. names.json lists the functions
+that all workers had, and the private modules of exceptions and of public objects.
+"""
+
+import datetime
+import json
+import pathlib
+import pickle
+import pkgutil
+import subprocess
+
+import journaled_work as work
+import numpy as np
+import pytest
+import tessera.array as da
+from daemons import PATIENCE, Daemons, until
+from tessera import tasks
+from tessera.celery._beat import Beat
+from tessera.distributed import Client
+
+ARCHIVE = pathlib.Path(__file__).parents[1] / "cluster/stored/4888374.tar.gz"
+
+
+@pytest.fixture(scope="module")
+def stored(tmp_path_factory):
+    room = tmp_path_factory.mktemp("released")
+    subprocess.run(["tar", "-xf", ARCHIVE, "--no-same-owner", "-C", room], check=True)
+    return room
+
+
+@pytest.fixture(scope="module")
+def daemons(stored):
+    (stored / "results").mkdir()
+    with Daemons(stored) as made:
+        made.environment["RESULTS"] = str(stored / "results")
+        made.scheduler("--journal", stored, f"--client-lease={PATIENCE}s", "--result-lease=876000h")
+        made.worker("--python-module", work.__file__, "--allow-pickle")
+        yield made
+
+
+def result_of(daemons, name):
+    until((path := daemons.room / "results" / name).exists)
+    return pickle.loads(path.read_bytes())
+
+
+def test_jobs_with_python_functions_wait_for_their_clients(daemons):
+    def waiting():
+        return [job for job in daemons.status()["jobs"] if "its client" in (job["waits_for"] or "")]
+
+    assert len(until(waiting)) >= 2 * len(work.arrays())
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("lambda", 10),
+        ("join", [[1], [1]]),
+        ("graph", 3),
+        ("dict", 4),
+        ("celery", [1, 2]),
+    ],
+)
+def test_a_queued_call_runs(daemons, name, expected):
+    np.testing.assert_array_equal(result_of(daemons, name), expected)
+
+
+def test_a_failed_task_raises_its_exception(daemons):
+    failed = json.loads((daemons.room / "ids.json").read_text())["failed"]
+    with Client(daemons.file, timeout=PATIENCE), pytest.raises(FileNotFoundError) as caught:
+        tasks.AsyncResult(failed).get(PATIENCE)
+    assert type(caught.value).__name__ == "MissingStoreError"
+
+
+def test_pickles_of_users_load(stored, tmp_path):
+    values = pickle.loads((stored / "values.pickle").read_bytes())
+    with pytest.raises(FileNotFoundError) as caught:
+        work.open_missing(tmp_path)
+    assert type(values["error"]) is type(caught.value)
+    assert values["function"](da.asarray([2, 1])).compute().tolist() == [1, 2]
+    assert values["delayed"].compute() == 3
+    np.testing.assert_array_equal(values["generator"].integers(0, 100, 4), values["draw"])
+
+
+def test_the_names_that_pickles_may_have_are_found(stored):
+    for name in json.loads((stored / "names.json").read_text())["pickled"]:
+        assert callable(pkgutil.resolve_name(name))
+
+
+def test_the_functions_that_plans_may_name_are_found(stored):
+    from tessera._modules import find
+
+    for name in json.loads((stored / "names.json").read_text())["registered"]:
+        assert find(name).__name__ == name.rpartition(".")[2]
+
+
+def test_beat_knows_its_last_run(stored):
+    written = json.loads((stored / "celerybeat-schedule.json").read_text())["last_runs"]["hourly"]
+    (entry,) = Beat(work.app, str(stored / "celerybeat-schedule")).entries
+    assert entry.last_run_at == datetime.datetime.fromisoformat(written)
