@@ -43,7 +43,7 @@ class _Misfits:
             f"Tessera is not compatible with {library} {version}, which {what}{more}. {library} "
             "still works with other arrays. With Tessera's arrays, some operations may fail or load "
             "the data, and saving over a source may not be refused. See the supported versions in "
-            "docs/install.md"
+            "docs/start/install.md"
         )
 
 

@@ -29,7 +29,7 @@ class _Unavailable:
     def open_dataset(self, *args: Any, **keywords: Any) -> NoReturn:
         raise ImportError(
             "open_dataset: the engine 'tessera' is not compatible with this release of xarray; see "
-            "the supported versions in docs/install.md"
+            "the supported versions in docs/start/install.md"
         )
 
     open_datatree = open_groups_as_dict = open_dataset
