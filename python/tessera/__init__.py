@@ -20,6 +20,7 @@ import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
+from tessera import _hooks
 from tessera import config as config
 from tessera._core import version as __version__
 
@@ -45,8 +46,29 @@ _HOMES = {
     **dict.fromkeys(("compute", "persist"), "array"),
     **dict.fromkeys(("annotate", "is_dask_collection", "optimize", "visualize"), "base"),
     **dict.fromkeys(("chain", "chord", "group", "task"), "tasks"),
-    "delayed": "_delayed",
+    "delayed": "delayed",
 }
+
+_hooks.bind(
+    array="tessera.array",
+    array_api="tessera.array_api",
+    cluster_graphs="tessera._calls.graphs",
+    dask_distributed="tessera._dask_client",
+    dask_graphs="tessera._served.graphs",
+    dask_modules="tessera._served",
+    dask_protocol="tessera._dask",
+    distributed="tessera.distributed",
+    encodings="tessera.array._dispatch",
+    function_runner="tessera._kernels",
+    masked="tessera.array._masked",
+    object_functions="tessera.array._object_calls",
+    object_moves="tessera.array._object_moves",
+    object_rules="tessera.array._object_rules",
+    patches="tessera._patches",
+    shared_dependencies="tessera._calls.supplies",
+    strings="tessera.array._strings",
+    unsized="tessera.array._unsized",
+)
 
 
 if not TYPE_CHECKING:
@@ -70,7 +92,7 @@ def load_ipython_extension(shell: object) -> None:
     shell : InteractiveShell
         The IPython shell. It is not used.
     """
-    importlib.import_module("tessera._served").install()
+    _hooks.dask_modules.install()
 
 
 class _Package(ModuleType):

@@ -5,14 +5,13 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import importlib
 import os
 import threading
 import weakref
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from tessera import _core, _pickling
+from tessera import _core, _hooks, _mode, _pickling
 from tessera._calls import serving
 from tessera._calls.serving import get_worker, rejoin, secede
 
@@ -82,11 +81,9 @@ def get_client(address: str | None = None, timeout: Any = None) -> Client:
         for client in filter(None, [*_opened, *(one() for one in defaults)]):
             if client.status == "running" and client._is_at(where):
                 return client
-        home = "tessera._dask_client" if _pickling.is_serving_dask else "tessera.distributed"
-        kind = importlib.import_module(home).Client
         allows = (not address and _pickling.is_allowed()) or None
         options = {"timeout": timeout or 10, "allow_pickle": allows}
-        _opened.append(kind(where, set_as_default=not is_runner, **options))
+        _opened.append(client_class()(where, set_as_default=not is_runner, **options))
         return _opened[-1]
 
 
@@ -115,3 +112,8 @@ def worker_client(timeout: Any = None, separate_thread: bool = True) -> Iterator
             yield client
     finally:
         rejoin()
+
+
+def client_class() -> Any:
+    """The class that `Client` means in this process."""
+    return (_hooks.dask_distributed if _mode.is_dask else _hooks.distributed).Client

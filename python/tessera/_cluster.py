@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import contextlib
-import importlib
 import json
 import logging
 import os
@@ -14,8 +13,9 @@ import weakref
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any, Self
 
-from tessera import _clock, _core, _pickling, _settings
+from tessera import _clock, _core, _settings
 from tessera._administration import Workers
+from tessera._clients import client_class
 from tessera._daemons import Room
 from tessera._durations import seconds_of
 from tessera._keywords import warn
@@ -140,8 +140,7 @@ class Cluster:
         Client
             The client, which becomes the default one.
         """
-        home = "distributed" if _pickling.is_serving_dask else "tessera.distributed"
-        client: Client = importlib.import_module(home).Client(self)
+        client: Client = client_class()(self)
         return client
 
     @property

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from tessera import _core, _pickling
+from tessera import _core, _mode
 from tessera._captured import Captured
 from tessera._recipe import Deferred
 
@@ -80,11 +80,7 @@ def _element(array: Any) -> Any:
 def is_of_dask(value: Any) -> bool:
     """Whether `value` is a lazy collection of Dask."""
     is_collection = getattr(sys.modules.get("dask.base"), "is_dask_collection", None)
-    if (
-        is_collection is None
-        or _pickling.is_serving_dask
-        or not hasattr(type(value), "__dask_graph__")
-    ):
+    if is_collection is None or _mode.is_dask or not hasattr(type(value), "__dask_graph__"):
         return False
     return not isinstance(value, Deferred) and not lazy_variables(value) and is_collection(value)
 

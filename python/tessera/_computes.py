@@ -10,7 +10,7 @@ import functools
 from collections.abc import Iterator
 from typing import Any
 
-from tessera import _core, _progress, _session
+from tessera import _core, _hooks, _progress, _session
 from tessera._annotations import QUEUE_OPTIONS, annotate, annotated
 from tessera._calls import graphs
 from tessera._calls.dispatch import Dispatcher
@@ -27,9 +27,7 @@ def _snapshot(leaf: Any) -> Any:
 
 
 def _gets_future_in_dask(value: Any) -> bool:
-    from tessera._served.graphs import is_dask_collection
-
-    return isinstance(value, (dict, set)) or is_dask_collection(value)
+    return isinstance(value, (dict, set)) or _hooks.dask_graphs.is_dask_collection(value)
 
 
 def _picked(futures: list[Any], places: Any) -> Any:

@@ -15,8 +15,9 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import Any
 
-import tessera
-from tessera import _pickling
+from tessera import _hooks, _mode
+from tessera._delayed import delayed
+from tessera._visualize import Graph
 
 CALLERS_MAX = 20  # how far up the stack a call from Dask is looked for
 
@@ -36,6 +37,8 @@ def _callers() -> Iterator[tuple[str, str]]:
 class _Request:
     """A task that computes several of our objects in one plan."""
 
+    _needs_this_process = True  # which has its arrays and writes
+
     def __init__(self, *objects: Any) -> None:
         self.objects, self._token = objects, os.urandom(16).hex()
         self._thread = threading.get_ident()
@@ -43,7 +46,7 @@ class _Request:
     def __call__(self) -> tuple[Any, ...]:
         # Only Dask's synchronous scheduler runs a task on the thread that built the graph.
         is_synchronous = self._thread == threading.get_ident()
-        return tessera.compute(*self.objects, scheduler="sync" if is_synchronous else None)
+        return _hooks.array.compute(*self.objects, scheduler="sync" if is_synchronous else None)
 
     def __dask_tokenize__(self) -> tuple[str, ...]:
         return (self._token,)
@@ -73,50 +76,34 @@ def _first(results: list[Any]) -> Any:
     return results[0]
 
 
-class DaskCollection:
-    """The methods that Dask calls. A subclass provides `_key`."""
+def is_asked_by_dask() -> bool:
+    """Whether the innermost caller outside this package is in Dask."""
+    return next(_callers(), ("", ""))[0].startswith("dask.")
 
-    __slots__ = ()
 
-    @staticmethod
-    def _is_asked_by_dask() -> bool:
-        return next(_callers(), ("", ""))[0].startswith("dask.")
+class Collection:
+    """What Dask sees of a delayed value."""
 
-    def visualize(self, *args: Any, **options: Any) -> Any:
-        """Draw the plan that would compute this value.
+    __slots__ = ("_value",)
 
-        Parameters
-        ----------
-        *args
-            The file name and the format, as for `tessera.visualize`.
-        **options
-            Other arguments of `tessera.visualize`.
+    def __init__(self, value: Any) -> None:
+        self._value = value
 
-        Returns
-        -------
-        Plan
-            An object that a notebook shows as the drawing.
-        """
-        return importlib.import_module("tessera._visualize").visualize_one(self, *args, **options)
-
-    def __dask_tokenize__(self: Any) -> str:
-        return f"tessera-{self._key}"
+    def __dask_tokenize__(self) -> str:
+        return str(self._value.__dask_tokenize__())
 
     def __dask_keys__(self) -> list[str]:
         return [self.__dask_tokenize__()]
 
-    def __dask_graph__(self) -> Any:
-        return self._graph(self)
-
     def __dask_layers__(self) -> tuple[str, ...]:
         return (self.__dask_tokenize__(),)
 
-    def _graph(self, value: Any) -> Any:
-        if _pickling.is_serving_dask:
-            return importlib.import_module("tessera._visualize").Graph(value)
+    def __dask_graph__(self) -> Any:
+        if _mode.is_dask:
+            return Graph(self._value)
         key = self.__dask_tokenize__()
         graphs = importlib.import_module("dask.highlevelgraph")
-        return graphs.HighLevelGraph({key: {key: (_Single(value),)}}, {key: set()})
+        return graphs.HighLevelGraph({key: {key: (_Single(self._value),)}}, {key: set()})
 
     __dask_optimize__ = staticmethod(_merge)
 
@@ -134,30 +121,23 @@ class DaskCollection:
         """`dask.persist` passes the result, and `dask.optimize` the tasks that would make it."""
         values = list(graph.values())
         is_computed = len(values) == 1 and not _is_ours(values[0])
-        return self._holding(values[0]) if is_computed else getattr(self, "_array", self)
+        return self._holding(values[0]) if is_computed else self._value
 
     def _holding(self, value: Any) -> Any:
         """Return an object like this one whose result is `value`."""
-        return tessera.delayed(value, traverse=False)
+        return delayed(value, traverse=False)
 
 
-class _ArrayCollection(DaskCollection):
+class _ArrayCollection(Collection):
     """What Dask sees of an array."""
 
-    __slots__ = ("_array",)
+    __slots__ = ()
 
-    def __init__(self, array: Any) -> None:
-        self._array = array
-
-    @property
-    def _key(self) -> str:
-        return f"array-{id(self._array)}"
-
-    def __dask_graph__(self) -> Any:
-        return self._graph(self._array)
+    def __dask_tokenize__(self) -> str:
+        return f"tessera-array-{id(self._value)}"
 
     def _holding(self, value: Any) -> Any:
-        return sys.modules["tessera.array"].from_array(value, self._array.chunks)
+        return _hooks.array.from_array(value, self._value.chunks)
 
 
 def attribute_of_array(array: Any, name: str) -> Any:
@@ -166,8 +146,8 @@ def attribute_of_array(array: Any, name: str) -> Any:
     An array is a collection only to `dask.compute` and `dask.persist`. Other libraries take a
     collection that has a shape for an array of Dask; xarray would find two chunk managers for it.
     """
-    if _pickling.is_serving_dask:
-        return getattr(importlib.import_module("tessera._served.graphs").Protocol(array), name)
+    if _mode.is_dask:
+        return getattr(_hooks.dask_graphs.Protocol(array), name)
     callers = [one for one in _callers() if one != ("dask.base", "is_dask_collection")]
     module = callers[0][0] if callers else ""
     is_computed = module in ("dask.base", "dask._expr")

@@ -8,9 +8,8 @@ import graphlib
 from collections.abc import Hashable, Mapping
 from typing import Any
 
-import tessera
+from tessera import _hooks
 from tessera._captured import Captured
-from tessera._dask import _Request
 from tessera._delayed import Delayed, _itself
 from tessera._nested import leaves
 from tessera._scheduling import OPTIONS
@@ -66,7 +65,7 @@ def _converted(value: Any, made: Mapping[Hashable, Delayed]) -> Any:
 
 def _call(function: Any, inner: Any, args: list[Any]) -> Delayed:
     made = Delayed(function, *args)
-    if isinstance(inner, _Request):  # it computes arrays or writes of this process
+    if hasattr(type(inner), "_needs_this_process"):
         made._key = ("dask", made._key)
     return made
 
@@ -120,4 +119,4 @@ def get(dsk: Any, keys: Any, **options: Any) -> Any:
         The results, nested like `keys`.
     """
     own = {name: value for name, value in options.items() if name in OPTIONS}
-    return tessera.compute(delayed_of(dsk, keys), **own)[0]
+    return _hooks.array.compute(delayed_of(dsk, keys), **own)[0]

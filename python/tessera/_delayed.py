@@ -14,11 +14,9 @@ from typing import TYPE_CHECKING, Any, overload
 
 import numpy as np
 
-import tessera
-from tessera import _core, config
+from tessera import _core, _hooks, config
 from tessera._annotations import annotated
 from tessera._captured import ARRAY_BYTES_MAX, Captured
-from tessera._dask import DaskCollection
 from tessera._keywords import warn_unknown
 from tessera._modules import offered
 from tessera._nested import SCALARS, leaves, parts_of
@@ -63,7 +61,19 @@ def _identity(value: Any, held: list[Any]) -> Any:
     return ["object", id(value)]
 
 
-class Delayed(Deferred, DaskCollection):
+class _DaskAttribute:
+    """An attribute of Dask's protocol for collections."""
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._name = name
+
+    def __get__(self, value: Any, owner: type | None = None) -> Any:
+        return (
+            self if value is None else getattr(_hooks.dask_protocol.Collection(value), self._name)
+        )
+
+
+class Delayed(Deferred):
     """A value that has not been computed yet.
 
     Use `delayed` to create one. Its attributes, items, calls and operators return delayed values
@@ -91,6 +101,13 @@ class Delayed(Deferred, DaskCollection):
 
     __slots__ = ("_held", "_is_pure", "_length", "_name", "_queued", "_skips_optimizer")
     __array_ufunc__ = None
+    __dask_graph__ = _DaskAttribute()
+    __dask_keys__ = _DaskAttribute()
+    __dask_layers__ = _DaskAttribute()
+    __dask_optimize__ = _DaskAttribute()
+    __dask_postcompute__ = _DaskAttribute()
+    __dask_postpersist__ = _DaskAttribute()
+    __dask_scheduler__ = _DaskAttribute()
 
     def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
         super().__init__(function, *args, **keywords)
@@ -139,7 +156,7 @@ class Delayed(Deferred, DaskCollection):
         >>> delayed(max)(2, 5).compute()
         5
         """
-        return tessera.compute(self, **options)[0]
+        return _hooks.array.compute(self, **options)[0]
 
     def persist(self, **options: Any) -> Delayed:
         """Start the call, and return a delayed value that holds its result.
@@ -159,8 +176,30 @@ class Delayed(Deferred, DaskCollection):
         If the call runs on workers, this method returns without waiting for it. If it runs in this
         process, the method waits.
         """
-        persisted: Delayed = tessera.persist(self, **options)[0]
+        persisted: Delayed = _hooks.array.persist(self, **options)[0]
         return persisted
+
+    def visualize(self, *args: Any, **options: Any) -> Any:
+        """Draw the plan that would compute this value.
+
+        Parameters
+        ----------
+        *args
+            The file name and the format, as for `tessera.visualize`.
+        **options
+            Other arguments of `tessera.visualize`.
+
+        Returns
+        -------
+        Plan
+            An object that a notebook shows as the drawing.
+        """
+        from tessera._visualize import visualize_one
+
+        return visualize_one(self, *args, **options)
+
+    def __dask_tokenize__(self) -> str:
+        return f"tessera-{self._key}"
 
     @property
     def _tessera_function(self) -> Any:
@@ -181,7 +220,7 @@ class Delayed(Deferred, DaskCollection):
         return types.MethodType(self, instance) if is_method else self
 
     def __getattr__(self, name: str) -> Delayed:
-        is_dasks = name in ("dask", "expr", "optimize") and self._is_asked_by_dask()
+        is_dasks = name in ("dask", "expr", "optimize") and _hooks.dask_protocol.is_asked_by_dask()
         if is_dasks and name == "dask":
             return self.__dask_graph__()  # type: ignore[no-any-return]
         if is_dasks or name.startswith("_"):

@@ -31,6 +31,18 @@ class MissingConnectionFileError(FileNotFoundError, ConnectionError):
     """No scheduler has written the connection file."""
 
 
+class UndeclaredError(Exception):
+    """A function on chunks returned something other than was declared for it."""
+
+
+class UndeclaredValueError(UndeclaredError, ValueError):
+    """The chunk has another shape, or values that its dtype cannot express."""
+
+
+class UndeclaredMaskError(UndeclaredError, TypeError):
+    """The chunk has masked elements."""
+
+
 class JobCancelledError(CancelledError, RuntimeError):
     """A compute was ended from outside, as by `tessera cancel`."""
 
@@ -165,6 +177,7 @@ def _of_message(status: str, message: str) -> BaseException:
         own.add_note(message.replace(raised[1], ""))
         return own
     kind = getattr(sys.modules.get(raised[3] or "builtins"), raised[4], None)
+    kind = kind or {one.__name__: one for one in UndeclaredError.__subclasses__()}.get(raised[4])
     is_usual = isinstance(kind, type) and issubclass(kind, Exception)
     if kind is None or not is_usual or issubclass(kind, (UnicodeError, ExceptionGroup)):
         kind = RuntimeError

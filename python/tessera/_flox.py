@@ -14,9 +14,10 @@ import numpy as np
 import pandas as pd  # type: ignore[import-untyped]
 
 import tessera.array as da
+from tessera.array._chunks import axes_of
 from tessera.array._encoded import has_fixed_size
 from tessera.array._groups import reduce_groups, scan_groups
-from tessera.array._reduce import STATISTICS, axes_of
+from tessera.array._reduce import STATISTICS
 
 NAMES = (*STATISTICS, "quantile")
 SELECTING = ("min", "max", "first", "last")

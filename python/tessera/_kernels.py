@@ -20,7 +20,7 @@ from typing import Any
 
 import numpy as np
 
-from tessera import _core, _describe, _errors, _pickling
+from tessera import _core, _describe, _errors, _mode
 from tessera._captured import Captured
 from tessera._keywords import warn
 from tessera._nested import leaves
@@ -113,19 +113,19 @@ def _own_copy(box: Box | _Relay) -> Any:
 
 
 def _write(box: Box | _Relay, value: Any) -> None:
-    if value is None and _pickling.is_serving_dask:  # it is called for its effects
+    if value is None and _mode.is_dask:  # it is called for its effects
         warn("a function on chunks returned None, so its chunks are filled with zeros")
         value = np.zeros(_numbers(box[3]), box[1])
     if value is None:
         raise TypeError("a function on chunks or a source of from_array returned None")
     if np.ma.is_masked(value):
-        raise TypeError(
+        raise _errors.UndeclaredMaskError(
             "a function on chunks or a source of from_array returned masked elements that were not "
             "declared; pass meta=numpy.ma.array([]), or fill them with numpy.ma.filled"
         )
     chunk, shape = np.asarray(value), _numbers(box[3])
     if [size for size in chunk.shape if size != 1] != [size for size in shape if size != 1]:
-        raise ValueError(
+        raise _errors.UndeclaredValueError(
             f"a function made a chunk of shape {chunk.shape} where {shape} was declared; "
             "chunks=, drop_axis= and new_axis= describe its result, with NaN for an unknown size"
         )

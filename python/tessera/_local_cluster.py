@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable
 from typing import Any
 
-from tessera import _clock, _core, _pickling, _settings
+from tessera import _clock, _core, _mode, _settings
 from tessera._cluster import (
     Cluster,
     absolute,
@@ -38,7 +38,7 @@ def _limit_flags(
 
 def _usual_count(processors: int, threads_per_worker: int | None) -> int:
     """The default number of workers. Under `python -m tessera` it is Dask's."""
-    if not _pickling.is_serving_dask:
+    if not _mode.is_dask:
         return 1
     if threads_per_worker or processors <= 4:
         return max(1, processors // (threads_per_worker or 1))
@@ -141,7 +141,7 @@ class LocalCluster(Cluster):
                 "insecure, because pickled code can do whatever its user can"
             )
         self.allows_pickle = not limits if allow_pickle is None else allow_pickle
-        is_expected = _pickling.is_serving_dask and not is_threaded  # calls may share variables
+        is_expected = _mode.is_dask and not is_threaded  # calls may share variables
         self.pickles_calls = self.allows_pickle and (allow_pickle or is_expected)
         self.name, self.asynchronous = name, asynchronous
         self._is_silent = silence_logs is True

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import importlib
 import io
 import json
 import marshal
@@ -24,12 +23,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from tessera import _clock, _core
+from tessera import _clock, _core, _hooks, _mode
 
 if TYPE_CHECKING:
     from tessera._cluster import Cluster
-
-is_serving_dask = False  # set by `python -m tessera`
 
 VERSION = f"{sys.implementation.name} {sys.version_info.major}.{sys.version_info.minor}"
 HEADER_BYTES_MAX = 64
@@ -113,7 +110,7 @@ def print_with_the_client() -> None:
 
 def header() -> bytes:
     """The line that precedes a pickle."""
-    return f"{VERSION}{',dask' * is_serving_dask}\n".encode()
+    return f"{VERSION}{',dask' * _mode.is_dask}\n".encode()
 
 
 def after_header(data: bytes | memoryview) -> memoryview:
@@ -126,7 +123,7 @@ def after_header(data: bytes | memoryview) -> memoryview:
             "workers need the same version of Python, which TESSERA_PYTHON selects for a worker"
         )
     if serves_dask and "dask" not in sys.modules:
-        importlib.import_module("tessera._served").install()
+        _hooks.dask_modules.install()
     return memoryview(data)[len(line) + 1 :]
 
 

@@ -8,7 +8,6 @@ import contextvars
 import functools
 import math
 import os
-import sys
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
@@ -16,7 +15,7 @@ from typing import Any, cast
 
 import numpy as np
 
-from tessera import _core, _pickling, _progress, _readers, _session
+from tessera import _core, _hooks, _pickling, _progress, _readers, _session
 from tessera._early import early_values
 from tessera._keywords import warn
 from tessera._results import Results
@@ -39,7 +38,7 @@ _NUMPY_API = cast("Any", np.empty).__self__._ARRAY_API
 
 def keepers_of(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the Python functions that the arrays call, if the compute has to know them."""
-    kernels = sys.modules.get("tessera._kernels")
+    kernels = _hooks.loaded("function_runner")
     if kernels is None or not (how.limit or kernels.with_delayed_calls):
         return []
     return [x for x in _core.lenders(how.session, tuple(arrays)) if isinstance(x, kernels.Keeper)]
@@ -60,9 +59,7 @@ def announce(arrays: Sequence[Any], how: Scheduling, results: Results) -> None:
             if len(keeper.calls) > 1:
                 results.expect_kernel(keeper)
     elif sharing := _on_open_cluster(keepers, how):
-        from tessera._calls import supplies
-
-        supplies.prepare(sharing, how, results)
+        _hooks.shared_dependencies.prepare(sharing, how, results)
 
 
 def _warn_of_repeats(keepers: Sequence[Any], results: Results) -> None:
@@ -126,10 +123,8 @@ def _run_with_functions(
     results: Results | None,
 ) -> Any:
     if sharing := _on_open_cluster(keepers, how):
-        from tessera._calls import supplies
-
         begin = functools.partial(start, _progress.current())
-        return supplies.run_supplied(begin, sharing, how, results or Results())
+        return _hooks.shared_dependencies.run_supplied(begin, sharing, how, results or Results())
     if how.is_synchronous:
         with _attached(keepers, how, thread := CallingThread(), results):
             return thread.serve(start)
@@ -184,7 +179,7 @@ def _prepared(arrays: Sequence[Any], how: Scheduling, results: Results | None) -
 
 
 def _sharing_context(arrays: tuple[Any, ...], how: Scheduling) -> Any:
-    kernels = sys.modules.get("tessera._kernels")
+    kernels = _hooks.loaded("function_runner")
     return (
         contextlib.nullcontext()
         if kernels is None
@@ -196,9 +191,7 @@ def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = N
     """Compute arrays, and return NumPy arrays, or scalars for those without axes."""
     if all(x._origin is None for x in arrays):
         return _elements(arrays, how, results) if arrays else []
-    from tessera.array._unsized import computed
-
-    return computed(lambda real: _elements(real, how, results), arrays, how)
+    return _hooks.unsized.computed(lambda real: _elements(real, how, results), arrays, how)
 
 
 def _empty_result(x: Any) -> Any:
@@ -223,9 +216,7 @@ def _elements(arrays: Sequence[Any], how: Scheduling, results: Results | None) -
 def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
     """Compute arrays, and return new arrays that keep their chunks."""
     if any(x._is_pending for x in arrays):
-        from tessera.array._unsized import resolve
-
-        resolve(*(arrays := list(map(_core.alias, arrays))), how=how)
+        _hooks.unsized.resolve(*(arrays := list(map(_core.alias, arrays))), how=how)
     own = _prepared(arrays, how, results)
     keepers = keepers_of(own, how)
     with _sharing_context(own, how):

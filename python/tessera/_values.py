@@ -10,7 +10,7 @@ from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any
 
-from tessera import _core, _nested, _tickets
+from tessera import _core, _hooks, _nested, _tickets
 
 # Kinds of include/tessera/value.h.
 BYTES, BIG_INT, MAP, KEYWORDS, ARRAY, KEPT, TICKET, TAGGED = 5, 6, 9, 10, 11, 12, 13, 14
@@ -33,8 +33,7 @@ class Kept:
         self.dtype, self.token, self.array = dtype, token, array
 
     def borrowed(self, home: _core.Session) -> Any:
-        import tessera.array  # noqa: F401
-
+        _hooks.array  # noqa: B018 - loading it gives the extension its class of arrays
         return _core.borrow(home, self.dtype, self.token)
 
 

@@ -9,9 +9,8 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera._collections import as_deferred
-from tessera._dask import DaskCollection
 from tessera._keywords import warn, warn_unknown
 from tessera._nested import leaves, mapped, parts_of
 from tessera._recipe import Block, Recipe
@@ -181,7 +180,7 @@ def graph_of(x: Any) -> Graph:
 
     Unlike Dask's graph, it is not a mapping of tasks.
     """
-    if DaskCollection._is_asked_by_dask():  # which would take it for a graph of its own
+    if _hooks.dask_protocol.is_asked_by_dask():  # which would take it for a graph of its own
         raise AttributeError("dask")
     return Graph(x)
 

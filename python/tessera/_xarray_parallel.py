@@ -10,7 +10,7 @@ from typing import Any
 import xarray
 from xarray.backends.plugins import guess_engine
 
-import tessera
+from tessera import _delayed
 from tessera.array import compute as compute
 
 # The library behind netCDF4 crashes if it opens a file while another thread uses it. Our own engine
@@ -20,12 +20,12 @@ THREAD_SAFE_ENGINES = ("h5netcdf", "scipy", "zarr")
 
 def _open_later(path: Any, engine: Any = None, **options: Any) -> Any:
     if (engine or guess_engine(path)) in THREAD_SAFE_ENGINES:
-        return tessera.delayed(xarray.open_dataset)(path, engine=engine, **options)
+        return _delayed.delayed(xarray.open_dataset)(path, engine=engine, **options)
     opened = xarray.open_dataset(path, engine=engine, **options)
     # Under this name the call keeps all others in the client, where the file is open.
-    return tessera.delayed(functools.wraps(xarray.open_dataset)(lambda: opened))()
+    return _delayed.delayed(functools.wraps(xarray.open_dataset)(lambda: opened))()
 
 
 def delayed(function: Callable[..., Any]) -> Any:
     """Like `tessera.delayed`, but files that threads must not open are opened at once."""
-    return _open_later if function is xarray.open_dataset else tessera.delayed(function)
+    return _open_later if function is xarray.open_dataset else _delayed.delayed(function)

@@ -12,7 +12,7 @@ from typing import Any, NoReturn
 
 from tessera import _releases
 
-CLASSES = {"TesseraBackend": "tessera._xarray_backend", "TesseraManager": "tessera.xarray"}
+CLASSES = {"TesseraBackend": "tessera._xarray_backend", "TesseraManager": "tessera._xarray_manager"}
 
 
 class _Unavailable:

@@ -11,6 +11,7 @@ import numpy as np
 
 import tessera.array as da
 from tessera import _core
+from tessera._errors import UndeclaredValueError
 from tessera.array._groups import NAT
 from tessera.array._unsized import with_fallback
 
@@ -23,7 +24,7 @@ def _has_nat(x: da.Array) -> bool:
 
 def _integers(access: Callable[..., Any], block: Any, name: str) -> Any:
     if np.isnat(block).any():
-        raise ValueError(
+        raise UndeclaredValueError(
             f"dt.{name}: the times contain NaT, for which there is no integer; use fillna first"
         )
     return access(block, name)

@@ -102,7 +102,7 @@ def _encode_times(usual: Function, /, times: Any, *args: Any, **keywords: Any) -
 
 
 def _map_times(func: Function, times: Any, *args: Any, **keywords: Any) -> Any:
-    from tessera.xarray import TesseraManager
+    from tessera._xarray_manager import TesseraManager
 
     if keywords.get("dtype") is np.datetime64:  # which lacks the unit
         keywords["dtype"] = times.dtype
@@ -363,7 +363,7 @@ def _rechunk(usual: Function, /, obj: Any, *args: Any, **keywords: Any) -> Any:
         return usual(obj, *args, **keywords)
     given = inspect.signature(usual).bind(obj, *args, **keywords)
     if given.arguments.get("chunked_array_type") in (None, "tessera"):
-        from tessera.xarray import TesseraManager
+        from tessera._xarray_manager import TesseraManager
 
         given.arguments["chunked_array_type"] = TesseraManager()
     return usual(*given.args, **given.kwargs)

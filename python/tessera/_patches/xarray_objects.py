@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 from xarray.core import duck_array_ops
 
-from tessera import _pickling
+from tessera import _mode
 from tessera._collections import Objects, lazy_variables
 from tessera._delayed import Delayed
 from tessera._patches import Function, wraps
@@ -45,7 +45,7 @@ def _is_objects(x: Any) -> bool:
 def _is_non_numeric(variable: Any) -> bool:
     """Whether `variable` has lazy times, strings or objects that may be computed on demand."""
     data = getattr(variable, "_data", variable)
-    return _is_ours(data) and not is_of_numbers(data.dtype) and not _pickling.is_serving_dask
+    return _is_ours(data) and not is_of_numbers(data.dtype) and not _mode.is_dask
 
 
 def _in_memory(x: Any) -> Any:
@@ -222,7 +222,7 @@ def _find_groups(usual: Function, /, resolved: Any) -> None:
     bins = getattr(resolved.grouper, "bins", None)
     if getattr(resolved.grouper, "labels", ()) is None or isinstance(bins, int):
         group = resolve_group(resolved.obj, resolved.group)
-        is_refused = (bins is None or isinstance(bins, int)) and not _pickling.is_serving_dask
+        is_refused = (bins is None or isinstance(bins, int)) and not _mode.is_dask
         is_lazy = lazy_variables(group) and _is_ours(group.data)
         if is_lazy and (is_refused or not is_of_numbers(group.dtype)):
             resolved.group = group.copy(data=_loaded(group.data)[0])
@@ -232,7 +232,7 @@ def _find_groups(usual: Function, /, resolved: Any) -> None:
 def _with_mask_computed(key: Any) -> Any:
     """xarray refuses a lazy mask, as in `ds.where(ds.name == "a", drop=True)`, for Dask's arrays."""
     is_mask = (_is_ours(key) or lazy_variables(key)) and key.dtype == bool
-    return key.compute() if is_mask and not _pickling.is_serving_dask else key
+    return key.compute() if is_mask and not _mode.is_dask else key
 
 
 @wraps("xarray:Dataset._validate_indexers")

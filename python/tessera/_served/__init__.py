@@ -15,7 +15,7 @@ from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any
 
-from tessera import _imports, _patches, _pickling, _releases
+from tessera import _imports, _mode, _patches, _releases
 
 DASK_VERSION = "2026.11.0"  # whose interface is followed
 VERSIONS = {"dask": DASK_VERSION, "distributed": DASK_VERSION, "dask_jobqueue": "0.9.0"}
@@ -131,14 +131,14 @@ class _Finder:
 
 def install() -> None:
     """Serve the names from now on, in this process and in those that it starts."""
-    if _pickling.is_serving_dask:
+    if _mode.is_dask:
         return
     if loaded := [name for name in PACKAGES if name in sys.modules]:
         raise RuntimeError(
             f"{loaded[0]} is already imported, so Tessera cannot take its place; restart Python, and "
             "run %load_ext tessera before any import"
         )
-    _pickling.is_serving_dask = True
+    _mode.is_dask = True
     sys.meta_path.insert(0, _Finder())
     sys.path.insert(1, SHIMS)  # children of multiprocessing inherit the path, but not the finder
     for name in ("joblib", "xarray"):

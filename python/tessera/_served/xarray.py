@@ -7,7 +7,7 @@ from typing import Any
 
 from xarray.namedarray import daskmanager, parallelcompat
 
-from tessera.xarray import TesseraManager
+from tessera._xarray_manager import TesseraManager
 
 
 class _Managers(dict[str, Any]):

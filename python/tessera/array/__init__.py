@@ -44,7 +44,7 @@ from numpy import nan as nan
 from numpy import newaxis as newaxis
 from numpy import pi as pi
 
-from tessera import _patches
+from tessera import _hooks
 from tessera.array import _adapt, _dtypes, _elementwise, _missing, _reduce
 from tessera.array import core as core
 from tessera.array import fft as fft
@@ -118,7 +118,7 @@ for _name, _function in (_elementwise.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE | _
     globals().setdefault(_name, _function)
 _adapt.adapt(globals(), (*_elementwise.FUNCTIONS, *_reduce.FUNCTIONS_OF_TABLE))
 lib.stride_tricks.sliding_window_view = sliding_window_view
-_patches.watch()
+_hooks.patches.watch()
 
 if TYPE_CHECKING:  # without __getattr__, type checkers report misspelt names
     from tessera.array import image as image

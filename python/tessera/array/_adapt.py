@@ -9,7 +9,6 @@ _object_rules.py after it has met Python objects.
 from __future__ import annotations
 
 import functools
-import importlib
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from types import FrameType
@@ -17,6 +16,7 @@ from typing import Any
 
 import numpy as np
 
+from tessera import _hooks
 from tessera._collections import Masked as Masked
 from tessera._keywords import PACKAGE
 
@@ -71,16 +71,11 @@ def refusal(name: str | None = None) -> ObjectsError:
         is_made = "name" in frame.f_code.co_freevars
         names.append(frame.f_locals["name"] if is_made else frame.f_code.co_name)
         frame = frame.f_back
-    public = (one for one in names[::-1] if one in vars(sys.modules["tessera.array"]))
+    public = (one for one in names[::-1] if one in vars(_hooks.array))
     return ObjectsError(
         f"{name or next(public, 'array')}: this operation is not supported for Python objects, "
         "which have no fixed size; use map_blocks, or astype with a dtype such as 'U20'"
     )
-
-
-def object_rules() -> Any:
-    """The module that takes over from there. Programs without objects never load it."""
-    return importlib.import_module("tessera.array._object_rules")
 
 
 class MaskError(NotImplementedError):
@@ -113,19 +108,15 @@ def _adapted(name: str, function: Callable[..., Any], takes_masks: bool) -> Call
                 return function(*args, **options)
             except ObjectsError:
                 pass
-            return object_rules().apply(name, function, args, options)
-        from tessera.array._masked import apply
-
-        return apply(name, function, args, options)
+            return _hooks.object_rules.apply(name, function, args, options)
+        return _hooks.masked.apply(name, function, args, options)
 
     return call
 
 
 def operated(function: Callable[..., Any], x: Any, y: Any) -> Any:
     """An operator's function where an operand is masked."""
-    from tessera.array._masked import operate
-
-    return operate(function.__name__, x, y)
+    return _hooks.masked.operate(function.__name__, x, y)
 
 
 def adapt(functions: dict[str, Any], of_tables: Iterable[str]) -> None:

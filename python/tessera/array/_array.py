@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core, _tokens, _visualize
+from tessera import _core, _hooks, _tokens, _visualize
 from tessera._collections import ARRAYS
-from tessera._dask import attribute_of_array
 from tessera._session import current
 from tessera.array import (
     _composed,
@@ -280,7 +279,7 @@ class Array(_core.Array, metaclass=_ArrayType):
 
         def __getattr__(self, name):
             if name.startswith("__dask_"):
-                return attribute_of_array(self, name)
+                return _hooks.dask_protocol.attribute_of_array(self, name)
             raise attribute_error("an array", name, dir(type(self)))
 
     def __repr__(self) -> str:

@@ -8,9 +8,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from tessera.array._call import make
-from tessera.array._chunks import Axes, axes_in, shape_of
+from tessera.array._chunks import Axes, axes_in, axes_of, shape_of
 from tessera.array._convert import asarray
-from tessera.array._reduce import axes_of
 
 if TYPE_CHECKING:
     from tessera.array._array import Array

@@ -8,7 +8,6 @@ has not is whole.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from itertools import accumulate, pairwise
@@ -16,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera import _hooks
 from tessera._collections import ARRAYS, Objects
 from tessera._keywords import warn_unknown
 from tessera._modules import offered
@@ -42,7 +42,7 @@ def with_objects(x: Any) -> Any:
     try:
         return asarray(x)
     except ObjectsError:
-        return sys.modules["tessera.array"].array(x)
+        return _hooks.array.array(x)
 
 
 def _involves_objects(inputs: Sequence[Labelled], kinds: Sequence[Any]) -> bool:
@@ -52,11 +52,7 @@ def _involves_objects(inputs: Sequence[Labelled], kinds: Sequence[Any]) -> bool:
 
 def with_mask(x: Any) -> Any:
     """Convert `x` to an array, which may have a mask or objects."""
-    if not has_mask(x):
-        return with_objects(x)
-    from tessera.array._masked import masked
-
-    return masked(x)
+    return _hooks.masked.masked(x) if has_mask(x) else with_objects(x)
 
 
 def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
@@ -160,9 +156,7 @@ def apply_by_labels(
 ) -> list[Array]:
     """One task for each chunk of the axes that are `kept`, in their order."""
     if _involves_objects(inputs, [kind for kind, _ in results]):
-        from tessera.array._object_calls import apply_by_calls
-
-        return apply_by_calls(kernel, inputs, kept, results)
+        return _hooks.object_functions.apply_by_calls(kernel, inputs, kept, results)
     loop = _loop(list(kept), inputs)
     views, places = [], []
     for x, labels in inputs:

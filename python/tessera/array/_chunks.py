@@ -220,3 +220,8 @@ def normalize_chunks(
 def count(shape: tuple[int, ...]) -> int:
     """The number of elements."""
     return math.prod(shape)
+
+
+def axes_of(axis: Any, ndim: int, what: str) -> tuple[int, ...] | None:
+    """The axes that `axis` names, for the extension; each once."""
+    return None if axis is None else axes_in(axis, ndim, what)

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from tessera import _core, _session
+from tessera import _core, _hooks, _session
 from tessera._batches import Batch, batches_of
 from tessera._captured import Captured
 from tessera._collections import Objects, as_deferred, is_of_dask, with_arrays_changed
@@ -93,9 +93,7 @@ def evaluate(
     """
     recipe, results = Recipe(), Results()
     if not (is_local := _session.is_local(how.session)):
-        from tessera._calls import graphs
-
-        recipe = graphs.recipe_for(how.session)
+        recipe = _hooks.cluster_graphs.recipe_for(how.session)
     wanted, calls = recipe.add(values), recipe.calls
     outputs = [gap.number for gap in leaves(wanted, Step)]
     results.expect(calls, outputs)
@@ -105,7 +103,7 @@ def evaluate(
     held: list[Any] = []
     with _session.using(how.session) if how.is_chosen else contextlib.nullcontext():
         if calls and not is_local:
-            if graph := graphs.graph_for(recipe, how, results):
+            if graph := _hooks.cluster_graphs.graph_for(recipe, how, results):
                 return graph.evaluate(wanted, kept, keeps_results=keeps_results)
             announce([*recipe.arrays, *kept], how, results)
         if how.queued:

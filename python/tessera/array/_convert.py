@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera._collections import Masked, Objects, lazy_variables
 from tessera._keywords import warn_unknown
 from tessera._session import current
@@ -189,9 +189,7 @@ def asarray(
         name = a.dtype_name if dtype is None else dtype_name(dtype)
         return a if name == a.dtype_name else cast(a, name)  # type: ignore[return-value]
     if isinstance(a, (list, tuple)) and _has_arrays(a):
-        from tessera.array._join import stack
-
-        return asarray(stack([asarray(part, copy=copy or None) for part in a]), dtype)
+        return asarray(_hooks.array.stack([asarray(part, copy=copy or None) for part in a]), dtype)
     if any(one is getattr(a, "variable", a) for one in lazy_variables(a)):
         return asarray(a.data, dtype)  # of xarray
     if is_sliced_lazily(a):
@@ -268,3 +266,15 @@ def unusual_operand(x: Any, takes_text: bool = False) -> Any:
     is_sequence = hasattr(x, "__len__") and hasattr(x, "__getitem__") and not hasattr(x, "keys")
     is_taken = takes_text if isinstance(x, (str, bytes)) else is_sequence
     return asarray(x) if is_taken else NotImplemented
+
+
+def index_array(given: Any) -> Array:
+    """Indices or a mask as an array. NumPy's are copied, since their owner may change them."""
+    if isinstance(given, (_core.Array, Masked)):
+        return asarray(given)
+    data = np.array(given)
+    if data.dtype.kind in "iu" or (data.size == 0 and not isinstance(given, np.ndarray)):
+        return asarray(data.astype(np.int64, copy=False))
+    if data.dtype.kind != "b":
+        raise IndexError(f"indices must be integers or booleans, not {data.dtype}")
+    return asarray(data)

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arrays that are made from nothing or from a file."""
+"""Identity and triangular matrices, and the names of all functions that create arrays."""
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -11,7 +10,7 @@ import numpy as np
 from tessera.array._call import make
 from tessera.array._chunks import normalize, sizes_of
 from tessera.array._convert import asarray, check_device
-from tessera.array._dtypes import dtype_of, is_encoded
+from tessera.array._dtypes import dtype_of
 from tessera.array._filled import (
     empty,
     empty_like,
@@ -22,7 +21,6 @@ from tessera.array._filled import (
     zeros,
     zeros_like,
 )
-from tessera.array._npy import open_encoded
 from tessera.array._ranges import (
     arange,
     indices,
@@ -42,7 +40,6 @@ __all__ = [
     "empty",
     "empty_like",
     "eye",
-    "from_npy",
     "full",
     "full_like",
     "identity",
@@ -150,41 +147,6 @@ def identity(
     if M is not None and not isinstance(M, (int, np.integer)) and M != "auto":
         M, dtype = None, M
     return eye(N, M, k, dtype, chunks, device=device)
-
-
-def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
-    """Open an NPY file as a lazy array.
-
-    Parameters
-    ----------
-    path : str or path-like
-        The file. The call reads only its header, and tasks read the parts that they need.
-    chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
-
-    Returns
-    -------
-    Array
-        The array in the file.
-
-    Notes
-    -----
-    Dask does not have this function.
-
-    Examples
-    --------
-    >>> import numpy as np
-    >>> import tessera.array as da
-    >>> np.save("x.npy", np.arange(6))
-    >>> da.from_npy("x.npy", chunks=2)[3:].compute()
-    array([3, 4, 5])
-    """
-    path = os.path.expanduser(path)
-    data = np.load(path, mmap_mode="r")
-    if is_encoded(data.dtype):
-        return open_encoded(path, data, chunks)
-    made: Array = make.load_npy(path, normalize(chunks, data.shape, data.itemsize))
-    return made
 
 
 def tri(

@@ -9,14 +9,13 @@ whose rule returns NotImplemented, raises TypeError.
 from __future__ import annotations
 
 import operator
-import sys
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 import numpy as np
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera._modules import offered
 from tessera._plan import explained
 from tessera.array import _moves, _strings, _times
@@ -51,7 +50,7 @@ REPLAYED = ("concatenate", "stack", "transpose")
 
 def _public(name: str) -> Any:
     """The function of the package, which takes masked arrays too."""
-    return getattr(sys.modules["tessera.array"], name)
+    return getattr(_hooks.array, name)
 
 
 def _has_origin(args: Any) -> bool:

@@ -7,7 +7,7 @@ from html import escape
 from itertools import accumulate
 from typing import TYPE_CHECKING
 
-from tessera import _pickling
+from tessera import _mode
 from tessera._tokens import given_name
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ LINES_MAX = 25  # on an axis; more cannot be told apart
 def text(x: Array) -> str:
     """Shape, dtype and chunks in a line."""
     start = "tessera.Array<"
-    if _pickling.is_serving_dask:  # the class is dask.array.Array to the program
+    if _mode.is_dask:  # the class is dask.array.Array to the program
         start = f"dask.array<{(given_name(x) or 'array').partition('-')[0]}, "
     if x._is_pending:
         return f"{start}ndim={x.ndim}, dtype={x.dtype}, size not known yet>"

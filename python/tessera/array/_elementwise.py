@@ -4,13 +4,12 @@ where that is another, NumPy's."""
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, overload
 
 import numpy as np
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera.array._convert import WEAK, asarray
 from tessera.array._dtypes import dtype_of
 from tessera.array._encoded import cast
@@ -127,7 +126,7 @@ def _methods(name: str, function: Function) -> dict[str, Function]:
 
     def along(fold: str) -> Function:
         def apply(array: Any, axis: Any = 0, **options: Any) -> Array:
-            made: Array = getattr(sys.modules["tessera.array"], fold)(array, axis=axis, **options)
+            made: Array = getattr(_hooks.array, fold)(array, axis=axis, **options)
             return made
 
         return apply

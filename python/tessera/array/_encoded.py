@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera.array._adapt import refusal
 from tessera.array._call import make
 from tessera.array._dtypes import dtype_name, dtype_of, is_encoded
@@ -110,7 +110,5 @@ def cast(x: Any, dtype: Any) -> Array:
     kind = dtype_of(dtype)
     if x._encoded is None and x._origin is None and not is_encoded(kind):
         return make.cast(x, dtype_name(kind))
-    from tessera.array._dispatch import converted
-
-    made: Array = converted(x, kind)
+    made: Array = _hooks.encodings.converted(x, kind)
     return made

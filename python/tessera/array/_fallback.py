@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera import _hooks
 from tessera._keywords import warn
 from tessera.array import _h5py, _netcdf3, _zarr_python
 from tessera.array._entry import Entry, ForeignDataset
@@ -108,8 +109,6 @@ def _unpacked(x: Any, entry: Entry) -> Any:
 
 def array_of(entry: Entry, chunks: Chunks, decode_cf: bool) -> Array:
     """Return the lazy array of an entry of another reader."""
-    from tessera.array import from_array
-
     source = entry._source
     if source is None:
         what = entry.refusal or f"it is a group, not an array; it has {', '.join(entry.members)}"
@@ -117,5 +116,5 @@ def array_of(entry: Entry, chunks: Chunks, decode_cf: bool) -> Array:
     if chunks is None:
         is_unsized = source.dtype.hasobject or source.dtype.kind == "T"
         chunks = (entry.chunks or -1) if is_unsized or "zarr" in entry.format else "auto"
-    x: Array = from_array(source, chunks)
+    x: Array = _hooks.array.from_array(source, chunks)
     return _unpacked(x, entry) if decode_cf and x.dtype.kind in "iuf" else x

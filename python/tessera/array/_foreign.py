@@ -9,6 +9,7 @@ from typing import Any
 
 import numpy as np
 
+from tessera import _hooks
 from tessera._modules import offered
 from tessera.array._chunks import axes_in
 from tessera.array._convert import WEAK, asarray
@@ -32,7 +33,7 @@ def _call_namesake(ufunc: np.ufunc, x: Any, **options: Any) -> Any:
     """The functions that SciPy shares with NumPy differ only in their dtypes, so they stay native."""
     x = asarray(x)
     dtype, _ = ufunc.resolve_dtypes((x.dtype, None))
-    return getattr(sys.modules["tessera.array"], ufunc.__name__)(asarray(x, dtype), **options)
+    return getattr(_hooks.array, ufunc.__name__)(asarray(x, dtype), **options)
 
 
 @offered

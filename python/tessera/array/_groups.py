@@ -16,9 +16,8 @@ import numpy as np
 import tessera.array as da
 from tessera.array import _time_statistics as statistics
 from tessera.array._call import make
-from tessera.array._reduce import STATISTICS
+from tessera.array._reduce import grouped
 
-LISTED_MAX = 2**18  # labels that are copied into a plan
 LENGTHS_MAX = 16  # different sizes of groups that get an operation each
 CHUNK_ELEMENTS = 2**24  # of a result, unless the chunks of the operand have more
 FOLDED_FIRST = ("sum", "prod", "min", "max", "any", "all", "count", "mean")
@@ -119,10 +118,7 @@ def _of_numbers(x: Any, codes: Any, size: int, func: str, options: dict[str, Any
     name, skips = func.removeprefix("nan"), func.startswith("nan")
     if name == "quantile" or (name == "median" and x.dtype.kind != "c"):
         return _quantile(x, codes, size, name, options.get("q", 0.5), skips)
-    rest = x.ndim - codes.ndim, size, STATISTICS.index(name), skips, options.get("ddof", 0)
-    if isinstance(codes, np.ndarray) and codes.shape == x.shape[-1:] and codes.size <= LISTED_MAX:
-        return make.groupby_list(x, codes.tolist(), *rest)
-    return make.groupby(x, da.asarray(codes), *rest)
+    return grouped(x, codes, size, func, options.get("ddof", 0))
 
 
 def _end(x: Any, codes: Any, size: int, func: str) -> Any:
@@ -229,14 +225,6 @@ def reduce_groups(
     room = max(CHUNK_ELEMENTS, math.prod(x.chunksize)) // max(1, math.prod(map(max, kept)))
     step = max(1, min(made.chunksize[-1], room))
     return made.rechunk((*[-1] * (made.ndim - 1 - len(kept)), *kept, step))
-
-
-def variance_in_one_pass(x: Any, func: str, axes: Any, keepdims: bool, ddof: float) -> Any:
-    """Return "nanvar" or "nanstd" along one axis, as that of a single group."""
-    (axis,) = axes
-    codes = np.broadcast_to(0, [x.shape[axis]] + [1] * (x.ndim - 1 - axis))
-    made = reduce_groups(x, codes, 1, func, [axis], ddof=ddof)
-    return da.moveaxis(made, -1, axis) if keepdims else made[..., 0]
 
 
 def scan_groups(x: Any, codes: Any, scan: Callable[..., Any]) -> Any:

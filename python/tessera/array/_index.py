@@ -8,12 +8,11 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core, _pickling
+from tessera import _core, _hooks, _mode
 from tessera.array._call import make
-from tessera.array._convert import asarray
+from tessera.array._convert import asarray, index_array
 from tessera.array._shape import INDEX_MAX
 from tessera.array._sliced import sliced
-from tessera.array._take import index_array
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
@@ -88,7 +87,7 @@ def _advanced(x: Array, entries: list[Any], taken: list[int], order: int, lists:
     is_one_list = len(arrays) == 1 and arrays[0].ndim in (
         (0, 1) if arrays[0].dtype == bool else [1]
     )
-    if order == NUMPY and is_one_list and _pickling.is_serving_dask:
+    if order == NUMPY and is_one_list and _mode.is_dask:
         order = IN_PLACE
     parts: list[Any] = []
     for i, entry in enumerate(entries):
@@ -140,9 +139,7 @@ def _names_fields(key: Any) -> bool:
 def getitem(x: Array, key: Any) -> Array:
     """`x[key]`."""
     if x._encoded is not None and x.dtype.names and _names_fields(key):
-        from tessera.array._strings import field
-
-        return asarray(field(x, key))
+        return asarray(_hooks.strings.field(x, key))
     return _read(x, key, NUMPY)
 
 

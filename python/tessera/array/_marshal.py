@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera._collections import Objects
 from tessera._modules import offered
 from tessera.array import _apply
@@ -150,10 +150,8 @@ def _result(made: Any, kind: Any, inputs: Sequence[Any]) -> Any:
     data = encoded(next(made), plain_type(kind))
     if not isinstance(kind, MaskedType):
         return data
-    from tessera.array._masked import PRESUMED, MaskedArray, clearness
-
-    masked = MaskedArray(data, next(made), kind.fill_value)
-    masked._was_clear = min(PRESUMED, clearness(*inputs))
+    masked = _hooks.masked.MaskedArray(data, next(made), kind.fill_value)
+    masked._was_clear = min(_hooks.masked.PRESUMED, _hooks.masked.clearness(*inputs))
     return masked
 
 

@@ -10,9 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-import tessera.array
-from tessera import _core, _pickling
-from tessera._dask import attribute_of_array
+from tessera import _core, _hooks, _mode
 from tessera._delayed import Delayed
 from tessera._modules import offered
 from tessera._nested import leaves
@@ -26,7 +24,7 @@ from tessera.array._foreign import apply_foreign, is_foreign
 from tessera.array._missing import attribute_error
 from tessera.array._operators import COMPARISONS, OPERATORS, SIGNS
 
-da: Any = tessera.array
+da = _hooks.array
 
 # Results of these are masked where they are not defined.
 DIVIDING = ("divide", "floor_divide", "fmod", "remainder")
@@ -290,7 +288,7 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         if name in METHODS:
             return lambda *args, **options: getattr(da, name)(self, *args, **options)
         if name.startswith("__dask_"):
-            return attribute_of_array(self, name)
+            return _hooks.dask_protocol.attribute_of_array(self, name)
         if name in ("map_blocks", "map_overlap"):
             return partial(getattr(da.Array, name), self)
         if name == "name":
@@ -397,7 +395,7 @@ def _index(key: Any) -> Any:
     """A condition that is missing does not hold. Dask ignores its mask."""
     if isinstance(key, tuple):
         return tuple(map(_index, key))
-    if _pickling.is_serving_dask and has_mask(key):
+    if _mode.is_dask and has_mask(key):
         return data_of(key)
     return masked(key).filled(False) if has_mask(key) and key.dtype == bool else key
 

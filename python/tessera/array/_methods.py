@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core, _pickling
+from tessera import _core, _hooks, _mode
 from tessera._plan import elements, explained
 from tessera._scheduling import scheduling_of
 from tessera.array import (
@@ -18,7 +18,6 @@ from tessera.array import (
     _select,
     _shape,
 )
-from tessera.array._adapt import object_rules
 from tessera.array._dtypes import dtype_of
 from tessera.array._elementwise import FUNCTIONS
 from tessera.array._encoded import can_be_stored, cast
@@ -105,11 +104,11 @@ def astype(
         raise TypeError(
             f"astype: cannot cast {self.dtype} to {np.dtype(dtype)} under the rule {casting!r}"
         )
-    if _pickling.is_serving_dask and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
+    if _mode.is_dask and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
         np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
         return self.real.astype(dtype, order=order)
     if not can_be_stored(dtype):
-        return object_rules().cast(self, dtype).copy(order)  # type: ignore[no-any-return]
+        return _hooks.object_rules.cast(self, dtype).copy(order)  # type: ignore[no-any-return]
     is_same = not copy and self.dtype == dtype
     made = self if is_same else cast(self, dtype)
     return ordered("astype", made, order, self)

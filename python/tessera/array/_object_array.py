@@ -12,9 +12,8 @@ from typing import Any
 
 import numpy as np
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera._collections import Objects
-from tessera._dask import attribute_of_array
 from tessera._delayed import Delayed
 from tessera._recipe import Deferred
 from tessera._tokens import given_name
@@ -76,7 +75,7 @@ class ObjectArray(Objects):
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__dask_"):
-            return attribute_of_array(self, name)
+            return _hooks.dask_protocol.attribute_of_array(self, name)
         if name in (*METHODS, "take"):
             return partial(_method, name, self)
         if not name.startswith("_") and callable(getattr(Array, name, None)):
@@ -195,7 +194,7 @@ class ObjectArray(Objects):
 
 def _method(name: str, *args: Any, **options: Any) -> Any:
     try:
-        return getattr(sys.modules["tessera.array"], name)(*args, **options)
+        return getattr(_hooks.array, name)(*args, **options)
     except ObjectsError:
         if not hasattr(np.ndarray, name):
             raise

@@ -10,14 +10,13 @@ from __future__ import annotations
 import inspect
 import math
 import operator
-import sys
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 import numpy as np
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera._collections import Objects, lazy_variables
 from tessera._keywords import warn
 from tessera._nested import leaves, mapped
@@ -39,7 +38,7 @@ FOLDS = ("all", "any", "max", "mean", "min", "nanprod", "nansum", "prod", "sum")
 
 
 def _public(name: str) -> Any:
-    return getattr(sys.modules["tessera.array"], name)
+    return getattr(_hooks.array, name)
 
 
 def _operand(x: Any) -> Any:

@@ -11,21 +11,22 @@ import numpy as np
 
 from tessera import _core
 from tessera._session import current
+from tessera.array._call import make
 from tessera.array._chunks import Chunks, Size, normalize, shape_of
 from tessera.array._convert import asarray
-from tessera.array._create import from_npy
+from tessera.array._dtypes import is_encoded
 from tessera.array._entry import Entry as Entry
 from tessera.array._entry import NativeDataset, entry_of
 from tessera.array._files import native_text
 from tessera.array._join import concatenate, stack
-from tessera.array._npy import has_encoded, open_raw, save_slabs
+from tessera.array._npy import has_encoded, open_encoded, open_raw, save_slabs
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
 
     from tessera.array._array import Array
 
-__all__ = ["from_hdf5", "from_npy_stack", "from_raw", "open_store", "to_npy_stack"]
+__all__ = ["from_hdf5", "from_npy", "from_npy_stack", "from_raw", "open_store", "to_npy_stack"]
 
 Location = str | os.PathLike[str]
 
@@ -208,6 +209,41 @@ def _read_info(folder: str) -> Any:
         return None
     with open(f"{folder}/info", "rb") as file:
         return Reader(file).load()
+
+
+def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
+    """Open an NPY file as a lazy array.
+
+    Parameters
+    ----------
+    path : str or path-like
+        The file. The call reads only its header, and tasks read the parts that they need.
+    chunks : int, tuple, dict or str, default "auto"
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+
+    Returns
+    -------
+    Array
+        The array in the file.
+
+    Notes
+    -----
+    Dask does not have this function.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> np.save("x.npy", np.arange(6))
+    >>> da.from_npy("x.npy", chunks=2)[3:].compute()
+    array([3, 4, 5])
+    """
+    path = os.path.expanduser(path)
+    data = np.load(path, mmap_mode="r")
+    if is_encoded(data.dtype):
+        return open_encoded(path, data, chunks)
+    made: Array = make.load_npy(path, normalize(chunks, data.shape, data.itemsize))
+    return made
 
 
 def from_npy_stack(

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera import _hooks
 from tessera.array import _convert, _shape
-from tessera.array._adapt import ObjectsError, has_mask, object_rules, operated
+from tessera.array._adapt import ObjectsError, has_mask, operated
 
 if TYPE_CHECKING:
     from tessera.array._array import Array
@@ -59,7 +60,7 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
         try:
             return function(x, y)
         except ObjectsError:
-            return object_rules().apply(function.__name__, function, (x, y), {})
+            return _hooks.object_rules.apply(function.__name__, function, (x, y), {})
         except TypeError:
             if function.__name__ not in ("equal", "not_equal") or not _are_unlike(self, other):
                 raise

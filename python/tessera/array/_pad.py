@@ -8,11 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core
+from tessera import _core, _hooks
 from tessera.array._call import make
 from tessera.array._convert import asarray
 from tessera.array._dtypes import constant
-from tessera.array._map_blocks import apply_along_axis
 from tessera.array._shape import INDEX_MAX, axis_of, broadcast_to
 
 if TYPE_CHECKING:
@@ -112,7 +111,7 @@ def pad(
     if callable(mode):
         x = pad(x, widths)
         for axis, width in enumerate(widths):
-            filled = apply_along_axis(
+            filled = _hooks.array.apply_along_axis(
                 _fill, axis, x, mode, width, axis, kwargs, dtype=x.dtype, shape=(x.shape[axis],)
             )
             x = filled.rechunk(x.chunks)

@@ -3,14 +3,13 @@
 
 from __future__ import annotations
 
-import importlib
 import warnings
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core, _pickling
+from tessera import _core, _hooks, _mode
 from tessera._collections import Objects
 from tessera.array._adapt import refusal
 from tessera.array._convert import is_operand
@@ -23,15 +22,11 @@ if TYPE_CHECKING:
 API_VERSION = "2025.12"
 
 
-def _module() -> ModuleType:
-    return importlib.import_module("tessera.array_api")
-
-
 def namespace(api_version: str | None) -> ModuleType:
     """The module with the functions of the Python array API."""
     if api_version not in (None, "2021.12", "2022.12", "2023.12", "2024.12", API_VERSION):
         raise ValueError(f"version {api_version!r} of the array API is not supported")
-    return _module()
+    return _hooks.array_api
 
 
 def _refuse(name: str) -> TypeError:
@@ -52,7 +47,7 @@ def apply_ufunc(ufunc: np.ufunc, method: str, inputs: Any, options: dict[str, An
     if is_foreign(ufunc):
         return apply_foreign(ufunc, method, *inputs, **options)
     name = ufunc.__name__
-    found = getattr(getattr(_module(), name, None), method, None)
+    found = getattr(getattr(_hooks.array_api, name, None), method, None)
     if found is None:
         raise _refuse(name if method == "__call__" else f"{name}.{method}")
     return found(*inputs, **options)
@@ -63,13 +58,13 @@ def apply_function(function: Callable[..., Any], types: Any, args: Any, options:
     if not all(issubclass(kind, (_core.Array, Objects, np.ndarray)) for kind in types):
         return NotImplemented
     library, *path = *function.__module__.split("."), function.__name__
-    found: Any = _module() if library == "numpy" else None
+    found: Any = _hooks.array_api if library == "numpy" else None
     for name in path:
         found = getattr(found, name, None)
-    if found is None and _pickling.is_serving_dask:
+    if found is None and _mode.is_dask:
         message = f"{'.'.join((library, *path))} is not lazy, so its arguments are computed"
         warnings.warn(message, FutureWarning, stacklevel=3)
-        args, options = _module().compute(args, options)
+        args, options = _hooks.array_api.compute(args, options)
         return function(*args, **options)
     if found is None:
         raise (refusal if any(issubclass(k, Objects) for k in types) else _refuse)(".".join(path))

@@ -10,9 +10,10 @@ import numpy as np
 
 from tessera import _core
 from tessera.array._call import make, routine
+from tessera.array._chunks import axes_of
 from tessera.array._convert import WEAK, asarray
 from tessera.array._elementwise import FUNCTIONS, placed, where
-from tessera.array._reduce import FUNCTIONS_OF_TABLE, Axis, axes_of, of_some
+from tessera.array._reduce import FUNCTIONS_OF_TABLE, Axis, of_some
 from tessera.array._shape import moveaxis
 from tessera.array._statistics import weights_of
 

@@ -7,6 +7,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from tessera import _hooks
 from tessera._collections import Objects
 from tessera.array._call import make
 from tessera.array._chunks import auto_bytes, axes_in, normalize, normalize_chunks
@@ -83,9 +84,10 @@ def rechunk(
     ((1, 3), (4, 2))
     """
     if isinstance(x, Objects):
-        from tessera.array._object_moves import rechunked
-
-        return rechunked(x, lambda y: rechunk(y, chunks, threshold, block_size_limit, balance))  # type: ignore[no-any-return]
+        made: Array = _hooks.object_moves.rechunked(
+            x, lambda y: rechunk(y, chunks, threshold, block_size_limit, balance)
+        )
+        return made
     a = asarray(x)
     parts: Any = chunks
     if isinstance(chunks, Mapping):

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera.array._axes import moveaxis
 from tessera.array._call import make
-from tessera.array._chunks import Axes, axes_in
+from tessera.array._chunks import Axes, axes_of
 from tessera.array._convert import asarray, optional
 from tessera.array._dtypes import kind_of
 from tessera.array._elementwise import FUNCTIONS, placed
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 Axis = Axes | None
 Function = Callable[..., "Array"]
 
+LISTED_MAX = 2**18  # labels of groups that are copied into a plan
 SWEPT_TWICE_MAX = 8  # chunks along the axis of a variance
 
 # In the order of tess_statistic.
@@ -48,11 +50,6 @@ STATISTICS = (
 
 # What stands for an element that is skipped.
 NONE = {"nansum": 0, "nanprod": 1}
-
-
-def axes_of(axis: Any, ndim: int, what: str) -> tuple[int, ...] | None:
-    """The axes that `axis` names, for the extension; each once."""
-    return None if axis is None else axes_in(axis, ndim, what)
 
 
 def mask_of(where: Any) -> Array | None:
@@ -95,6 +92,24 @@ def _is_long(x: Array, axes: Any) -> bool:
     return bool(is_plain and x.size > 0 and x.numblocks[axes[0]] > SWEPT_TWICE_MAX)
 
 
+def grouped(x: Array, codes: Any, size: int, func: str, ddof: float) -> Array:
+    """Reduce numbers by `size` groups. `codes` has the shape of the last axes of `x`."""
+    statistic = STATISTICS.index(func.removeprefix("nan"))
+    rest = x.ndim - codes.ndim, size, statistic, func.startswith("nan"), ddof
+    if isinstance(codes, np.ndarray) and codes.shape == x.shape[-1:] and codes.size <= LISTED_MAX:
+        return make.groupby_list(x, codes.tolist(), *rest)
+    return make.groupby(x, asarray(codes), *rest)
+
+
+def _variance_in_one_pass(x: Array, name: str, axes: Any, keepdims: bool, ddof: float) -> Array:
+    """Return "nanvar" or "nanstd" along one axis, as that of a single group."""
+    (axis,) = axes
+    lines = moveaxis(x, axis, -1)
+    made = grouped(lines, np.broadcast_to(0, x.shape[axis]), 1, name, ddof)
+    made = made.rechunk((*lines.chunks[:-1], 1))
+    return moveaxis(made, -1, axis) if keepdims else made[..., 0]
+
+
 def _reduce(
     number: int,
     name: str,
@@ -114,9 +129,7 @@ def _reduce(
         x = cast(x, dtype)
     axes = axes_of(axis, x.ndim, name)
     if where is True and name in ("nanvar", "nanstd") and _is_long(x, axes):
-        from tessera.array._groups import variance_in_one_pass
-
-        made: Array = variance_in_one_pass(x, name, axes, keepdims, ddof)
+        made = _variance_in_one_pass(x, name, axes, keepdims, ddof)
     elif where is True and initial is None:
         made = _core.reduce(number, x, axes, keepdims, ddof)
     else:

@@ -12,14 +12,13 @@ import numpy as np
 from tessera import _core
 from tessera.array._call import make
 from tessera.array._chunks import shape_of
-from tessera.array._convert import asarray
+from tessera.array._convert import asarray, index_array
 from tessera.array._shape import (
     axis_of,
     broadcast_to,
     ravel,
     reshape,
 )
-from tessera.array._take import index_array
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,10 +11,10 @@ from tessera import _core
 from tessera._plan import run_routine
 from tessera.array._call import make, number_of
 from tessera.array._chunks import shape_of
-from tessera.array._convert import asarray
+from tessera.array._convert import asarray, index_array
 from tessera.array._create import tri
 from tessera.array._shape import broadcast_to, ravel
-from tessera.array._take import along, bounded, index_array
+from tessera.array._take import along, bounded
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,10 +9,11 @@ import numpy as np
 
 from tessera import _core
 from tessera.array._call import make
+from tessera.array._chunks import axes_of
 from tessera.array._convert import asarray
 from tessera.array._elementwise import placed
 from tessera.array._elementwise import where as choose
-from tessera.array._reduce import FUNCTIONS_OF_TABLE, STATISTICS, Axis, axes_of, mask_of
+from tessera.array._reduce import FUNCTIONS_OF_TABLE, STATISTICS, Axis, mask_of
 from tessera.array._shape import broadcast_to, moveaxis
 
 if TYPE_CHECKING:

@@ -6,9 +6,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from tessera.array._call import make, number_of
+from tessera.array._chunks import axes_of
 from tessera.array._convert import asarray
 from tessera.array._elementwise import FUNCTIONS
-from tessera.array._reduce import Axis, axes_of
+from tessera.array._reduce import Axis
 
 if TYPE_CHECKING:
     from tessera.array._array import Array

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core, _pickling, _session
+from tessera import _core, _hooks, _pickling, _session
 from tessera._annotations import NOT_RETRIED
 from tessera._captured import Captured
 from tessera._collections import ARRAYS, Masked, Objects
@@ -112,11 +112,7 @@ class _Destination:
 
     def _like_source(self, kernel: Any, inputs: Sequence[Array]) -> Any:
         made = apply(kernel, inputs, [(x.dtype, x.chunks) for x in self.parts])
-        if len(made) == 1:
-            return made[0]
-        from tessera.array._masked import MaskedArray
-
-        return MaskedArray(*made)
+        return made[0] if len(made) == 1 else _hooks.masked.MaskedArray(*made)
 
     def passed(self) -> Any:
         """The array, to compute which writes it on the way."""

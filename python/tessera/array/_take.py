@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera.array._adapt import Masked
 from tessera.array._call import make
-from tessera.array._convert import asarray
+from tessera.array._convert import asarray, index_array
 from tessera.array._elementwise import FUNCTIONS
 from tessera.array._shape import axis_of, moveaxis, ravel, reshape
 
@@ -21,18 +20,6 @@ if TYPE_CHECKING:
     from tessera.array._array import Array
 
 __all__ = ["insert", "put", "put_along_axis", "shuffle", "take", "take_along_axis"]
-
-
-def index_array(given: Any) -> Array:
-    """Indices or a mask as an array. NumPy's are copied, since their owner may change them."""
-    if isinstance(given, (_core.Array, Masked)):
-        return asarray(given)
-    data = np.array(given)
-    if data.dtype.kind in "iu" or (data.size == 0 and not isinstance(given, np.ndarray)):
-        return asarray(data.astype(np.int64, copy=False))
-    if data.dtype.kind != "b":
-        raise IndexError(f"indices must be integers or booleans, not {data.dtype}")
-    return asarray(data)
 
 
 def along(a: Any, axis: int | None, what: str) -> tuple[Array, int]:

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, overload
 from tessera import _core
 from tessera._plan import run_routine
 from tessera.array._call import make
+from tessera.array._chunks import axes_of
 from tessera.array._convert import asarray
-from tessera.array._reduce import FUNCTIONS_OF_TABLE, axes_of
+from tessera.array._reduce import FUNCTIONS_OF_TABLE
 from tessera.array._shape import moveaxis
 from tessera.array._sort import isin
 

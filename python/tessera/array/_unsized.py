@@ -21,6 +21,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._collections import Masked
+from tessera._errors import UndeclaredError
 from tessera._modules import offered
 from tessera._plan import PINNED_BYTES_MAX, elements, persisted
 from tessera._scheduling import Scheduling, scheduling_of
@@ -35,9 +36,6 @@ if TYPE_CHECKING:
 DEPTH_MAX = 32  # of recorded operations
 ROOM_BYTES_MIN = 2**18  # for one chunk of a function with inputs
 ROOM_BYTES_OF_SOURCE = 2**24  # and for one without
-
-# Parts of the messages of a task whose function made something else than was declared.
-UNDECLARED = ("was declared; chunks=", "masked elements that were not declared", "contain NaT")
 
 
 def arrays_in(args: Sequence[Any]) -> list[Any]:
@@ -232,8 +230,8 @@ def computed(run: Callable[[list[Any]], Any], arrays: Sequence[Any], how: Schedu
     functions and try once more."""
     try:
         return _run_all(run, _remade(arrays, _is_pending, how), _joined)
-    except (ValueError, TypeError) as error:
-        if not any(text in str(error) for text in UNDECLARED) or not any(map(is_recorded, arrays)):
+    except UndeclaredError:
+        if not any(map(is_recorded, arrays)):
             raise
     return _run_all(run, _remade(arrays, is_recorded, how), _joined)
 
@@ -269,7 +267,7 @@ def postponed(replay: Callable[..., Any], args: tuple[Any, ...], like: Any) -> A
 
 
 def with_fallback(x: Any, replay: Callable[..., Any], args: tuple[Any, ...]) -> Array:
-    """Return `x`. A compute that fails with one of the messages UNDECLARED tries `replay(*args)`."""
+    """Return `x`. A compute that fails with an UndeclaredError tries `replay(*args)`."""
     made: Array = with_origin(x, _Operation(replay, args, _depth_after(args)), x._is_pending)
     return made
 

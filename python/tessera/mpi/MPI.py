@@ -26,7 +26,7 @@ import time as _time
 import typing as _typing
 from typing import Any as _Any
 
-import tessera as _tessera
+from tessera._core import version as _version
 from tessera.mpi import (
     _attributes,
     _buffers,
@@ -272,7 +272,7 @@ def Get_library_version() -> str:
     str
         "Tessera" and its version.
     """
-    return f"Tessera {_tessera.__version__}"
+    return f"Tessera {_version}"
 
 
 def get_vendor() -> tuple[str, tuple[int, ...]]:
@@ -283,7 +283,7 @@ def get_vendor() -> tuple[str, tuple[int, ...]]:
     tuple
         "Tessera", and its version as a tuple of integers.
     """
-    return "Tessera", tuple(map(int, _tessera.__version__.split(".")[:3]))
+    return "Tessera", tuple(map(int, _version.split(".")[:3]))
 
 
 def Get_error_class(errorcode: int) -> int:
