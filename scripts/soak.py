@@ -22,7 +22,7 @@ import time
 
 import tessera.array as da
 from tessera import messages, task
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 from tessera.celery import Celery, chord
 
 ROUND_SECONDS = 1.0
@@ -88,7 +88,7 @@ class Cluster:
             self.daemons[name] = self.start(name)
             self.kills[name] += 1
         for pid in self.runners("worker") if name == "runner" else ():
-            if "tessera._runner" in read(f"/proc/{pid}/cmdline"):
+            if "tessera._worker.runner" in read(f"/proc/{pid}/cmdline"):
                 os.kill(pid, signal.SIGKILL)
                 self.kills[name] += 1
 

@@ -14,7 +14,7 @@
 // Fails with TESS_EINVAL.
 tess_status tsi_runner_check(const tess_offer *offers, size_t count, struct tsi_error *error);
 
-// The function that runs pickled calls, as in python/tessera/_calls/pickled.py. With "@" and a
+// The function that runs pickled calls, as in python/tessera/_distributed/calls/pickled.py. With "@" and a
 // worker's name it is that worker's alone, and with "#" and a number after that one runner's.
 #define TSI_RUNNER_PICKLED "tessera.pickled"
 

@@ -44,7 +44,7 @@ struct tsi_py_array {
     struct tsi_py_array *previous;
     bool is_fortran; // it was made with order="F"
 
-    // What the package adds to the expression (tessera/array/_dispatch.py).
+    // What the package adds to the expression (tessera/array/_encodings/dispatch.py).
     PyObject *encoded; // the dtype that its integers stand for, such as datetime64; or NULL
     int hidden_axes;   // 1 if its last axis holds the parts of one element, as for strings
     PyObject *origin;  // how it was made, if the package may have to make it again; or NULL
@@ -189,7 +189,7 @@ int tsi_py_bare_handle(PyObject *object, void *array);
 // has an origin.
 bool tsi_py_needs_dispatch(PyObject *const *args, Py_ssize_t count);
 
-// Calls tessera.array._dispatch.`function`(name, *args).
+// Calls tessera.array._encodings.dispatch.`function`(name, *args).
 PyObject *tsi_py_dispatch(const char *function, const char *name, PyObject *const *args,
                           Py_ssize_t count);
 

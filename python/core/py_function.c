@@ -3,7 +3,7 @@
 // Calls from the library into Python: tasks of Python's functions, and the look at signals while a
 // routine waits.
 //
-// All functions of Python's are one to the library; tessera._kernels finds the one that is meant by
+// All functions of Python's are one to the library; tessera.array._functions.execution finds the one that is meant by
 // the task's arguments. It has two names. Workers know the first, which is for what can be
 // described without code, and only the process that made the array knows the second.
 
@@ -133,7 +133,7 @@ describe_exception(void)
     return text;
 }
 
-// The task's `user` names the function of tessera._kernels that runs a stage. That returns None, or
+// The task's `user` names the function of tessera.array._functions.execution that runs a stage. That returns None, or
 // why the task failed.
 static tess_status
 run_task(tess_task *task)
@@ -144,7 +144,7 @@ run_task(tess_task *task)
     tsi_py_interrupt_enter(&interruptible, task);
     calls_back++;
     PyObject *failure = tsi_py_call_back(
-        "tessera._kernels", "run_stages",
+        "tessera.array._functions.execution", "run_stages",
         Py_BuildValue("sNLNN", task->user, describe_stages(&task->arguments),
                       (long long)task->chunk,
                       describe_boxes(task->inputs, task->input_count,
@@ -170,7 +170,7 @@ tsi_py_watch(void *user, const tess_progress *progress)
     const PyGILState_STATE gil = PyGILState_Ensure();
     calls_back++;
     if (PyErr_Occurred() == NULL && PyErr_CheckSignals() == 0 && user == NULL) {
-        Py_XDECREF(tsi_py_call_back("tessera._progress", "tell",
+        Py_XDECREF(tsi_py_call_back("tessera._runtime.progress", "tell",
                                     Py_BuildValue("KKd", (unsigned long long)progress->tasks_done,
                                                   (unsigned long long)progress->tasks_total,
                                                   (double)progress->elapsed_ns / 1e9)));

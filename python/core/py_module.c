@@ -37,7 +37,7 @@ tsi_py_raise(tess_status status, const char *text)
     }
     // A message may have been cut within a character.
     PyObject *message = PyUnicode_DecodeUTF8(text, (Py_ssize_t)strlen(text), "replace");
-    PyObject *error = tsi_py_call_back("tessera._errors", "exception_of",
+    PyObject *error = tsi_py_call_back("tessera._runtime.errors", "exception_of",
                                        Py_BuildValue("sN", tess_status_name(status), message));
     if (error != NULL) {
         PyErr_SetObject((PyObject *)Py_TYPE(error), error);

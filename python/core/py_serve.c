@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// tess_serve() for functions of Python. Each is given the list of arguments; tessera._runner says
+// tess_serve() for functions of Python. Each is given the list of arguments; tessera._worker.runner says
 // what an exception means.
 
 #include "python/core/py_task.h"

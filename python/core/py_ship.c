@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Functions on chunks on their way to a cluster. tessera._shipping pickles them when a compute is
+// Functions on chunks on their way to a cluster. tessera.array._functions.shipping pickles them when a compute is
 // planned, so arrays that are computed in this process never pay for it.
 
 #include "engine/base/reads.h"
@@ -36,7 +36,7 @@ begin(struct tsi_py_session *home)
     }
     packing->arrays = PyDict_New();
     packing->packer =
-        tsi_py_call_back("tessera._shipping", "Packer",
+        tsi_py_call_back("tessera.array._functions.shipping", "Packer",
                          Py_BuildValue("ON", home, PyCFunction_New(&asking, (PyObject *)home)));
     return packing->arrays != NULL && packing->packer != NULL;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Python's own types are converted here. For all others tessera._values is asked, in terms of
+// Python's own types are converted here. For all others tessera._serialize.values is asked, in terms of
 // *parts*: kind, name of the dtype or None, integer, shape as bytes of int64, and bytes or items.
 
 #include "python/core/py_task.h"
@@ -45,7 +45,7 @@ static bool
 convert_other(PyObject *object, PyObject *home, PyObject *keep, int depth, tess_value *value)
 {
     PyObject *parts =
-        hold(keep, tsi_py_call_back("tessera._values", "parts_of", PyTuple_Pack(2, object, home)));
+        hold(keep, tsi_py_call_back("tessera._serialize.values", "parts_of", PyTuple_Pack(2, object, home)));
     PyObject *dtype;
     PyObject *contents;
     const char *shape;
@@ -132,7 +132,7 @@ static PyObject *
 object_of_parts(const tess_value *value, PyObject *contents, PyObject *home)
 {
     return tsi_py_call_back(
-        "tessera._values", "object_of",
+        "tessera._serialize.values", "object_of",
         Py_BuildValue("(isLy#N)O", (int)value->kind, tess_dtype_name(value->dtype),
                       (long long)value->integer, (const char *)value->shape,
                       value->ndim * (Py_ssize_t)sizeof(int64_t), contents, home));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Expressions as bytes and sources, for pickle (tessera/array/_transport.py).
+// Expressions as bytes and sources, for pickle (tessera/array/_classes/transport.py).
 
 #include "python/core/py.h"
 

@@ -11,7 +11,7 @@
 #include "tessera/function.h"
 #include "worker/daemon/start.h"
 
-#define PROCESS "tessera._worker_process"
+#define PROCESS "tessera._worker.process"
 
 static tess_function pickled;
 static atomic_bool has_unpickled; // since the last rest

@@ -20,14 +20,15 @@ import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from tessera import _hooks
 from tessera import config as config
 from tessera._core import version as __version__
+from tessera._util import hooks as _hooks
+from tessera._util import moved as _moved
 
 if TYPE_CHECKING:
     from tessera import base as base
     from tessera import utils as utils
-    from tessera._delayed import delayed as delayed
+    from tessera._graph.delayed import delayed as delayed
     from tessera.array import compute as compute
     from tessera.array import persist as persist
     from tessera.base import annotate as annotate
@@ -52,23 +53,24 @@ _HOMES = {
 _hooks.bind(
     array="tessera.array",
     array_api="tessera.array_api",
-    cluster_graphs="tessera._calls.graphs",
-    dask_distributed="tessera._dask_client",
-    dask_graphs="tessera._served.graphs",
-    dask_modules="tessera._served",
-    dask_protocol="tessera._dask",
+    cluster_graphs="tessera._distributed.client.graphs",
+    dask_distributed="tessera._compat.dask.distributed",
+    dask_graphs="tessera._compat.dask.graphs",
+    dask_modules="tessera._compat.dask.modules",
+    dask_protocol="tessera._compat.dask.protocol",
     distributed="tessera.distributed",
-    encodings="tessera.array._dispatch",
-    function_runner="tessera._kernels",
-    masked="tessera.array._masked",
-    object_functions="tessera.array._object_calls",
-    object_moves="tessera.array._object_moves",
-    object_rules="tessera.array._object_rules",
-    patches="tessera._patches",
-    shared_dependencies="tessera._calls.supplies",
-    strings="tessera.array._strings",
-    unsized="tessera.array._unsized",
+    encodings="tessera.array._encodings.dispatch",
+    function_runner="tessera.array._functions.execution",
+    masked="tessera.array._classes.masked",
+    object_functions="tessera.array._objects.functions",
+    object_moves="tessera.array._objects.moves",
+    object_rules="tessera.array._objects.rules",
+    patches="tessera._compat.patches",
+    shared_dependencies="tessera._distributed.client.dependencies",
+    strings="tessera.array._encodings.strings",
+    unsized="tessera.array._functions.unsized",
 )
+sys.meta_path.append(_moved.Finder())
 
 
 if not TYPE_CHECKING:

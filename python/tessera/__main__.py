@@ -13,7 +13,7 @@ import runpy
 import sys
 from types import ModuleType
 
-from tessera import _served
+from tessera._compat.dask import modules
 
 
 def _run_as_main(source: str | bytes, path: str) -> None:
@@ -42,7 +42,7 @@ def main(words: list[str]) -> None:
     if not has_operand and not os.path.exists(first):
         print(f"python -m tessera: there is no file {first}", file=sys.stderr)
         sys.exit(2)
-    _served.install()
+    modules.install()
     sys.argv[:] = [first, *words[1 + has_operand :]]
     if first == "-m":
         runpy.run_module(words[1], run_name="__main__", alter_sys=True)

@@ -6,12 +6,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from tessera._annotations import annotate
-from tessera._collections import ARRAYS, is_of_dask, lazy_variables
-from tessera._keywords import warn_unknown
-from tessera._recipe import Deferred
-from tessera._tokens import normalize_token, tokenize
-from tessera._visualize import visualize
+from tessera._graph.annotations import annotate
+from tessera._graph.collections import ARRAYS, is_of_dask, lazy_variables
+from tessera._graph.task_graph import Deferred
+from tessera._graph.visualize import visualize
+from tessera._serialize.tokens import normalize_token, tokenize
+from tessera._util.warnings import warn_unknown
 from tessera.array import compute, persist
 
 __all__ = [

@@ -25,7 +25,9 @@ import os
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from tessera import _session, _settings, _settings_known
+from tessera._runtime import sessions as _sessions
+from tessera._runtime import settings as _settings
+from tessera._runtime import settings_known as _settings_known
 
 _CLIENTS = "scheduler set under"  # how many clients were open then
 _SCHEDULING = ("scheduler", "num-workers", "optimization.disable")
@@ -105,7 +107,7 @@ def scheduler() -> Any:
     -----
     Dask does not have this function.
     """
-    if _session.clients() > _settings.assigned.get(_CLIENTS, 0):
+    if _sessions.clients() > _settings.assigned.get(_CLIENTS, 0):
         return None
     value = get("scheduler")
     if "scheduler" in _settings.assigned:
@@ -145,7 +147,7 @@ class set:
     def __init__(self, arg: Mapping[str, Any] | None = None, **settings: Any) -> None:
         self._before = dict(_settings.assigned)
         if "scheduler" in _settings.assign({**(arg or {}), **settings}):
-            _settings.assigned[_CLIENTS] = _session.clients()
+            _settings.assigned[_CLIENTS] = _sessions.clients()
 
     def __enter__(self) -> None:
         pass

@@ -5,6 +5,6 @@ This module exists so that `from tessera.delayed import Delayed` works. The attr
 `tessera.delayed` is the function.
 """
 
-from tessera._delayed import Delayed, delayed
+from tessera._graph.delayed import Delayed, delayed
 
 __all__ = ["Delayed", "delayed"]

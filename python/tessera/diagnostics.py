@@ -6,7 +6,9 @@ from __future__ import annotations
 import sys
 from typing import Any, NamedTuple, TextIO
 
-from tessera import _core, _progress, _session
+from tessera import _core
+from tessera._runtime import progress as _progress
+from tessera._runtime import sessions as _sessions
 
 WIDTH = 40
 
@@ -138,7 +140,7 @@ def profile() -> Profile:
     """
     import tessera.array  # noqa: F401
 
-    head, *fields = _core.profile(_session.current()).split("\0")
+    head, *fields = _core.profile(_sessions.current()).split("\0")
     threads, elapsed, idle = _counted(head)
     triples = zip(fields[::3], fields[1::3], fields[2::3], strict=True)
     rows = [ProfileRow(name, site, *_counted(numbers)) for name, site, numbers in triples]

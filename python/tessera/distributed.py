@@ -22,24 +22,29 @@ import weakref
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Self
 
-from tessera import _clients, _core, _pickling, _session, _settings, _tickets
-from tessera._administration import awaitable
-from tessera._calls.dispatch import Dispatcher
-from tessera._calls.serving import get_worker, rejoin, secede
-from tessera._client_work import Work
-from tessera._clients import default_client, get_client, worker_client
-from tessera._cluster import Cluster, setting_seconds
-from tessera._coordination import Event, Lock, Queue, Semaphore, Variable
-from tessera._dask_graphs import get
-from tessera._durations import seconds_of as _seconds
-from tessera._futures import Future, fire_and_forget, futures_of
-from tessera._imports import DISTRIBUTED_PARTS
-from tessera._keywords import warn, warn_unknown
-from tessera._local_cluster import LocalCluster
-from tessera._named import close_sessions
-from tessera._report import performance_report
-from tessera._servers import Nanny, Scheduler, Security, Worker
-from tessera._waiting import as_completed, progress, wait
+from tessera import _core
+from tessera._distributed.calls import current_client as _current_client
+from tessera._distributed.calls.current_client import default_client, get_client, worker_client
+from tessera._distributed.calls.dispatch import Dispatcher
+from tessera._distributed.calls.threads import get_worker, rejoin, secede
+from tessera._distributed.client.administration import awaitable
+from tessera._distributed.client.coordination import Event, Lock, Queue, Semaphore, Variable
+from tessera._distributed.client.futures import Future, fire_and_forget, futures_of
+from tessera._distributed.client.methods import Work
+from tessera._distributed.client.named import close_sessions
+from tessera._distributed.client.report import performance_report
+from tessera._distributed.client.waiting import as_completed, progress, wait
+from tessera._distributed.cluster.base import Cluster, setting_seconds
+from tessera._distributed.cluster.local import LocalCluster
+from tessera._distributed.cluster.servers import Nanny, Scheduler, Security, Worker
+from tessera._graph.explicit import get
+from tessera._runtime import sessions as _sessions
+from tessera._runtime import settings as _settings
+from tessera._runtime import tickets as _tickets
+from tessera._runtime.clock import seconds_of as _seconds
+from tessera._serialize import pickling as _pickling
+from tessera._util.imports import DISTRIBUTED_PARTS
+from tessera._util.warnings import warn, warn_unknown
 from tessera.jobqueue import SLURMCluster
 
 __all__ = [
@@ -193,7 +198,7 @@ class Client(Work):
             raise
         _OPEN.add(self)
         if set_as_default:
-            _clients.defaults.append(weakref.ref(self))
+            _current_client.defaults.append(weakref.ref(self))
 
     def _connect(self) -> None:
         """Make the attributes that CONNECTION names."""
@@ -215,7 +220,7 @@ class Client(Work):
         dispatcher.wants_threads = self._wants_threads and not self._allow_pickle
         self._dispatcher = dispatcher
         if self._is_default:
-            _session.enter(self.session)
+            _sessions.enter(self.session)
             _tickets.ADDRESSES[self.session] = self._where
 
     def _leave_to_parent(self) -> None:
@@ -248,7 +253,7 @@ class Client(Work):
         ValueError
             If there is no such client.
         """
-        if (client := _clients.current.get()) is not None:
+        if (client := _current_client.current.get()) is not None:
             return client
         if not allow_global:
             raise ValueError("Not running inside the `as_current` context manager")
@@ -263,12 +268,12 @@ class Client(Work):
         None
             The client is current until the block ends.
         """
-        token = _clients.current.set(self)
+        token = _current_client.current.set(self)
         try:
-            with _session.using(self.session):
+            with _sessions.using(self.session):
                 yield
         finally:
-            _clients.current.reset(token)
+            _current_client.current.reset(token)
 
     @awaitable
     def shutdown(self, *, asynchronous: bool | None = None) -> None:
@@ -306,7 +311,9 @@ class Client(Work):
 
     def _close(self) -> None:
         _OPEN.discard(self)
-        _clients.defaults[:] = [one for one in _clients.defaults if one() not in (self, None)]
+        _current_client.defaults[:] = [
+            one for one in _current_client.defaults if one() not in (self, None)
+        ]
         if "_inherited" in vars(self) and vars(self).get("session") in (
             None,
             self._inherited["session"],
@@ -314,7 +321,7 @@ class Client(Work):
             vars(self).update(self._inherited)  # whose threads and connection are the parent's
             self.session.close()
             return
-        _session.leave(self.session)
+        _sessions.leave(self.session)
         _tickets.ADDRESSES.pop(self.session, None)
         if self.cluster is not None and self.cluster._queued_worker_bytes:
             for future in list(self._dispatcher.futures):  # which could wait for hours

@@ -18,12 +18,7 @@ import weakref
 from collections.abc import Mapping
 from typing import Any
 
-from tessera import _clock
-from tessera._batch import script
-from tessera._batch.control import Control
-from tessera._batch.demand import Adaptive
-from tessera._batch.settings import Settings, with_defaults
-from tessera._cluster import (
+from tessera._distributed.cluster.base import (
     Cluster,
     absolute,
     configured_worker_flags,
@@ -31,9 +26,14 @@ from tessera._cluster import (
     listen_flags,
     log_flags,
 )
-from tessera._daemons import Room
-from tessera._durations import seconds_of
-from tessera._keywords import warn_unknown
+from tessera._distributed.cluster.daemons import Room
+from tessera._distributed.slurm import script
+from tessera._distributed.slurm.control import Control
+from tessera._distributed.slurm.demand import Adaptive
+from tessera._distributed.slurm.settings import Settings, with_defaults
+from tessera._runtime import clock as _clock
+from tessera._runtime.clock import seconds_of
+from tessera._util.warnings import warn_unknown
 from tessera.utils import parse_bytes
 
 __all__ = [

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from tessera import _core, _tickets
+from tessera import _core
+from tessera._runtime import tickets as _tickets
 
 __all__ = ["lookup", "publish", "receive", "send", "unpublish"]
 

@@ -14,7 +14,8 @@ from typing import Any
 
 import numpy as np
 
-from tessera import _core, _modules
+from tessera import _core
+from tessera._serialize import registry as _registry
 
 __all__ = ["run", "shared_zeros"]
 
@@ -73,7 +74,7 @@ def run(
     if any(isinstance(given, str) for given in (allow_paths, allow_urls, python_modules)):
         raise TypeError("run: allow_paths, allow_urls and python_modules must be lists")
     for module in python_modules:
-        _modules.load(os.fspath(module))
+        _registry.load(os.fspath(module))
     _core.worker_run(
         lambda: _LEAVE if until() else _GO_ON,
         None if scheduler is None else os.fspath(scheduler),

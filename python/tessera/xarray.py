@@ -5,6 +5,6 @@ xarray finds it through an entry point, so you do not need to import this module
 `chunked_array_type="tessera"` to functions such as `xarray.open_dataset` and `Dataset.chunk`.
 """
 
-from tessera._xarray_manager import TesseraManager
+from tessera._compat.xarray.manager import TesseraManager
 
 __all__ = ["TesseraManager"]

@@ -13,7 +13,7 @@ import probe
 import tessera.array as da
 import ulps
 from tessera import _core
-from tessera.array._derived import parameters_of
+from tessera.array._ops.derived import parameters_of
 
 HERE = pathlib.Path(__file__).parent
 NOTES = tomllib.loads((HERE / "notes.toml").read_text())

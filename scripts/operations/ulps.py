@@ -3,7 +3,7 @@
 
 import numpy as np
 import probe
-from tessera.array._elementwise import FUNCTIONS
+from tessera.array._ops.elementwise.table import FUNCTIONS
 
 COUNT = 200_000
 PI = np.arccos(np.longdouble(-1))

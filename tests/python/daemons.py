@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 
 PATIENCE = 120  # seconds; only a test that fails waits for so long
 

@@ -14,7 +14,7 @@ import pytest
 import tessera.array as da
 from daemons import PATIENCE, until
 from tessera import config, jobqueue
-from tessera._batch import control, slurm
+from tessera._distributed.slurm import commands, control
 from tessera.distributed import Client, SLURMCluster
 from tessera.tasks import TaskError
 
@@ -151,7 +151,7 @@ def test_defaults_come_from_files_and_settings(site):
 
 def test_times_of_slurm():
     texts = ("90", "1:30", "1:02:03", "2-3", "2-3:04", "2-3:04:05")
-    assert list(map(slurm.seconds_of, texts)) == [5400, 90, 3723, 183600, 183840, 183845]
+    assert list(map(commands.seconds_of, texts)) == [5400, 90, 3723, 183600, 183840, 183845]
 
 
 def test_amounts_become_whole_jobs(site):

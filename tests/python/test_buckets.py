@@ -20,7 +20,7 @@ import zarr
 from cuts import same
 from daemons import PATIENCE, Daemons
 from object_server import Server, failure
-from tessera.array._storage_options import is_native
+from tessera.array._ops.io.storage_options import is_native
 from tessera.distributed import Client
 from test_servers import KEYS, server  # noqa: F401
 from test_zarr import A, equal

@@ -15,7 +15,7 @@ import zoneinfo
 
 import pytest
 from daemons import PATIENCE, until
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 from tessera.celery import Celery, _content, _ids, exceptions, schedules
 
 EXAMPLE = pathlib.Path(__file__).parents[2] / "examples" / "celery" / "tasks.py"

@@ -12,7 +12,7 @@ import sys
 
 import pytest
 from daemons import PATIENCE, until
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 
 HERE = pathlib.Path(__file__).parent
 SOURCES = (HERE / "celery_app.py", HERE / "celery_programs.py")

@@ -15,7 +15,9 @@ import pytest
 import tessera
 import tessera.array as da
 from daemons import PATIENCE
-from tessera import _settings, _settings_known, _settings_sources, config
+from tessera import config
+from tessera._runtime import settings as _settings
+from tessera._runtime import settings_known, settings_sources
 from tessera.distributed import Client, LocalCluster
 from tessera.jobqueue import SLURMCluster
 
@@ -78,7 +80,7 @@ def test_sources_are_found_and_merged_as_in_dask(home, monkeypatch):
     paths = dask.config._get_paths()
     theirs = dask.config.collect(paths)
 
-    assert _settings_sources.search_path() == paths
+    assert settings_sources.search_path() == paths
     assert len(config.get("mine")) == len(theirs["mine"])
     for name in [*theirs["mine"], "b-c", "b_c", "deep.Y-Z", "deep.new-one"]:
         assert config.get(f"mine.{name}", "absent") == dask.config.get(
@@ -159,7 +161,7 @@ def test_only_settings_that_ask_for_something_else_cause_a_warning(home):
 
 def test_known_defaults_are_those_of_dask():
     theirs = dask.config.merge(*dask.config.defaults)
-    for name, value in _settings_known.DEFAULTS.items():
+    for name, value in settings_known.DEFAULTS.items():
         assert dask.config.get(name, value, config=theirs) == value, name
 
 

@@ -68,9 +68,9 @@ NOT_CREATED = {
 
 # Public classes that no public module exports, by the module whose functions return them.
 RETURNED = {
-    "tessera.base": ["tessera._visualize.Plan"],
+    "tessera.base": ["tessera._graph.visualize.Plan"],
     "tessera.celery": ["tessera.celery._control.Control", "tessera.celery._control.Inspect"],
-    "tessera.distributed": ["tessera._futures.Computed"],
+    "tessera.distributed": ["tessera._distributed.client.futures.Computed"],
     "tessera.mpi.MPI": [
         f"tessera.mpi.MPI.{name}"
         for names in (
@@ -80,11 +80,11 @@ RETURNED = {
         for name in names.split()
     ],
     "tessera.array": [
-        *(f"tessera.array._unique.Unique{name}" for name in ("All", "Counts", "Inverse")),
-        *(f"tessera.array._namespace.{name}" for name in ("FloatInfo", "Info")),
-        "tessera.array._blocks.Blocks",
-        "tessera.array._entry.Entry",
-        "tessera.array._index.Points",
+        *(f"tessera.array._ops.sort.sets.Unique{name}" for name in ("All", "Counts", "Inverse")),
+        *(f"tessera.array._ops.inspection.{name}" for name in ("FloatInfo", "Info")),
+        "tessera.array._ops.indexing.blocks.Blocks",
+        "tessera.array._ops.io.entry.Entry",
+        "tessera.array._ops.indexing.keys.Points",
     ],
 }
 

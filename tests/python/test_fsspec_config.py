@@ -16,7 +16,7 @@ import zarr
 from cuts import same
 from daemons import PATIENCE
 from object_server import Server
-from tessera import _fsspec_config
+from tessera._runtime import fsspec_config
 from tessera.distributed import Client
 from test_servers import server  # noqa: F401
 from test_zarr import A, equal
@@ -106,7 +106,7 @@ def test_without_fsspec_the_files_and_variables_mean_the_same(tmp_path, monkeypa
     """
     expected = subprocess.check_output([sys.executable, "-c", code], timeout=PATIENCE)
     monkeypatch.setitem(sys.modules, "fsspec.config", None)
-    assert _fsspec_config.configured_options("s3") == json.loads(expected)
+    assert fsspec_config.configured_options("s3") == json.loads(expected)
     (tmp_path / "c.json").write_text("{")
     with pytest.raises(ValueError, match=os.fspath(tmp_path / "c.json")):
-        _fsspec_config.configured_options("s3")
+        fsspec_config.configured_options("s3")

@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 import tessera.array as da
 from grids import DTYPES, GRIDS, check, values, wide
-from tessera.array import _composed
+from tessera.array._ops.elementwise import composed
 
 SPECIAL = [0.0, -0.0, np.inf, -np.inf, np.nan, 1.5, -2.5, 5e-324, -1e300, 8.0, -8.0, 0.1]
 OF_TWO = ("divmod", "float_power", "fmax", "fmin", "fmod", "heaviside", "isclose", "logaddexp2")
-NAMES = sorted({*_composed.UFUNCS, *OF_TWO, "degrees", "nan_to_num", "sinc"} - {"ldexp"})
+NAMES = sorted({*composed.UFUNCS, *OF_TWO, "degrees", "nan_to_num", "sinc"} - {"ldexp"})
 
 
 def compare(name, dtype, operands):

@@ -20,7 +20,7 @@ import tessera
 import tessera.distributed
 from calling import Box, Refused, held, library, refuse
 from daemons import PATIENCE, until
-from tessera import _dask_client
+from tessera._compat.dask import distributed
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
 
@@ -37,7 +37,7 @@ def made(request):
         client = names["Client"](processes=False, **BOTH | {"dashboard_address": "127.0.0.1:0"})
     else:
         names = vars(tessera.distributed) | {"dask": tessera}
-        names |= {name: getattr(_dask_client, name) for name in _dask_client.__all__}
+        names |= {name: getattr(distributed, name) for name in distributed.__all__}
         client = names["Client"](allow_pickle=request.param == "workers" or None, **BOTH)
     with client:
         yield client, types.SimpleNamespace(**names, name=names["__name__"], place=request.param)
@@ -384,6 +384,6 @@ def test_the_client_describes_itself(client, api, tmp_path, capsys):
 
 
 def test_a_future_is_not_made_from_a_key():
-    for kind in (tessera.distributed.Future, _dask_client.Future):
+    for kind in (tessera.distributed.Future, distributed.Future):
         with pytest.raises(NotImplementedError, match="from a key"):
             kind("add-1234")

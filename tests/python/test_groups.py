@@ -12,7 +12,7 @@ import pandas as pd
 import pytest
 import tessera.array as da
 from places import Source
-from tessera._flox import groupby_reduce, groupby_scan
+from tessera._compat.flox.functions import groupby_reduce, groupby_scan
 
 RNG = np.random.default_rng(5)
 ROWS = 600

@@ -17,7 +17,7 @@ import sys
 import pytest
 import tessera
 from daemons import PATIENCE
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)

@@ -9,8 +9,8 @@ import types
 
 import pytest
 from other_arrays import warnings_of
-from tessera import _releases
-from tessera._patches import wraps
+from tessera._compat import releases
+from tessera._compat.patches import wraps
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OURS = "assert x.chunk(2, chunked_array_type='tessera').rolling(t=2).sum().values[-1] == 9"
@@ -30,7 +30,11 @@ abc.update_abstractmethods(ChunkManagerEntrypoint)
 """
 CHANGES = {
     "several functions": ("last", SEVERAL, OURS),
-    "module of patches": ("last", "sys.modules['tessera._patches.xarray_objects'] = None", OURS),
+    "module of patches": (
+        "last",
+        "sys.modules['tessera._compat.xarray.patches_objects'] = None",
+        OURS,
+    ),
     "abstract method": ("never", ABSTRACT, ""),
     "import of the backend": (
         "never",
@@ -51,7 +55,7 @@ def library(monkeypatch):
     """A module to patch, in a process that has not yet warned."""
     made = types.ModuleType("library")
     monkeypatch.setitem(sys.modules, "library", made)
-    monkeypatch.setattr(_releases, "_misfits", _releases._Misfits())
+    monkeypatch.setattr(releases, "_misfits", releases._Misfits())
     return made
 
 

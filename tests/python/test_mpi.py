@@ -11,7 +11,7 @@ import textwrap
 
 import pytest
 from daemons import PATIENCE, Daemons, until
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 
 HERE = pathlib.Path(__file__).parent
 EXAMPLES = HERE.parents[1] / "examples" / "mpi"

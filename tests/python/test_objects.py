@@ -12,7 +12,7 @@ import xarray
 from grids import GRIDS, check
 from places import Source
 from tessera import delayed
-from tessera.array._chunks import normalize_chunks
+from tessera.array._base.chunks import normalize_chunks
 from xarray.core import indexing
 
 DATA = np.arange(30).reshape(5, 6)

@@ -11,7 +11,7 @@ import pytest
 import tessera.array as da
 from grids import DTYPES, GRIDS, check, values, wide
 from tessera import _core
-from tessera.array._elementwise import ALIASES
+from tessera.array._ops.elementwise.table import ALIASES
 
 
 def numpy_function(name):

@@ -25,9 +25,9 @@ import zarr
 from cuts import same
 from daemons import PATIENCE
 from tessera import _core
-from tessera._errors import UnsupportedError
-from tessera._session import current
-from tessera.array._storage_options import server_of
+from tessera._runtime.errors import UnsupportedError
+from tessera._runtime.sessions import current
+from tessera.array._ops.io.storage_options import server_of
 from tessera.distributed import Client
 from test_formats import weather
 from test_zarr import A
@@ -192,7 +192,7 @@ def test_home_directories_and_a_connection_file_with_an_order_mark(tmp_path):
     code = """if True:
         import codecs, os, pathlib, subprocess
         import numpy as np, tessera.array as da
-        from tessera._programs import path_of
+        from tessera._runtime.programs import path_of
         from tessera.distributed import Client, LocalCluster
         a, home = np.arange(4), pathlib.Path.home()
         x = da.from_array(a, 2)

@@ -15,8 +15,9 @@ import tessera.array as da
 import xarray as xr
 from daemons import PATIENCE, Daemons, until
 from grids import check
-from tessera import _pickling, _shipping
-from tessera._kernels import Keeper
+from tessera._serialize import pickling
+from tessera.array._functions import shipping
+from tessera.array._functions.execution import Keeper
 from tessera.distributed import Client, LocalCluster
 
 DATA = np.arange(24.0).reshape(6, 4)
@@ -120,7 +121,7 @@ def test_calls_share_a_large_function():
         return table[i]
 
     with Client(n_workers=1, timeout=PATIENCE, dashboard_address=None) as client:
-        packer = _shipping.Packer(client.session, str)
+        packer = shipping.Packer(client.session, str)
         packed = [packer.pack(Keeper((look_up, i), 1, True), 8) for i in range(3)]
     assert all(len(argument) < 200 for argument, _ in packed)
     assert len({id(part) for _, parts in packed for part in parts}) == 1
@@ -139,13 +140,13 @@ class Compiled:
 def test_a_compiled_ufunc_travels_in_its_wrapper(monkeypatch):
     made = Compiled()
     monkeypatch.setitem(globals(), made.ufunc.__name__, made)
-    assert _pickling.loads(_pickling.dumps(made.ufunc))(-2) == 2
+    assert pickling.loads(pickling.dumps(made.ufunc))(-2) == 2
 
 
 def test_another_version_of_python_is_named():
-    data = _pickling.dumps(1).replace(_pickling.VERSION.encode(), b"cpython 3.7")
-    with pytest.raises(RuntimeError, match=f"cpython 3.7 cannot be loaded by {_pickling.VERSION}"):
-        _pickling.loads(data)
+    data = pickling.dumps(1).replace(pickling.VERSION.encode(), b"cpython 3.7")
+    with pytest.raises(RuntimeError, match=f"cpython 3.7 cannot be loaded by {pickling.VERSION}"):
+        pickling.loads(data)
 
 
 @pytest.mark.parametrize(
@@ -193,7 +194,7 @@ def test_workers_started_by_hand(tmp_path):
         with Client(daemons.file, timeout=PATIENCE) as client:
             with pytest.raises(ValueError, match=REFUSAL):
                 processes(x)
-            _pickling.rule_of(client.session).is_open = True  # as a client that does not ask
+            pickling.rule_of(client.session).is_open = True  # as a client that does not ask
             with pytest.raises(ValueError, match="no worker was started with --allow-pickle"):
                 processes(x)
 

@@ -11,8 +11,8 @@ import numpy as np
 import pytest
 import tessera.array as da
 from grids import check
-from tessera._describe import describe, read
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
+from tessera.array._functions.describe import describe, read
 from tessera.distributed import Client, LocalCluster
 
 DATA = np.arange(24.0).reshape(6, 4)

@@ -91,7 +91,7 @@ def test_the_names_that_pickles_may_have_are_found(stored):
 
 
 def test_the_functions_that_plans_may_name_are_found(stored):
-    from tessera._modules import find
+    from tessera._serialize.registry import find
 
     for name in json.loads((stored / "names.json").read_text())["registered"]:
         assert find(name).__name__ == name.rpartition(".")[2]

@@ -21,7 +21,7 @@ import xarray as xr
 import zarr
 from places import Source
 from release_work import CHUNKS, GROUPED, OTHER, weather
-from tessera._secrets import for_cluster
+from tessera._serialize.secrets import for_cluster
 from tessera.distributed import Client
 
 pytestmark = pytest.mark.filterwarnings("ignore", "error:Tessera is not compatible")

@@ -12,7 +12,7 @@ import tessera.array as da
 import xarray as xr
 from cuts import ALL_DTYPES, cases, same
 from daemons import PATIENCE, Daemons
-from tessera._errors import UnsupportedError
+from tessera._runtime.errors import UnsupportedError
 from tessera.distributed import Client
 from test_formats import FILTERS, disguised, weather
 from test_ordinary_files import native

@@ -16,7 +16,7 @@ import zarr
 from cuts import same
 from daemons import PATIENCE, Daemons
 from object_server import Server
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 from tessera.distributed import Client
 from test_zarr import A, equal
 

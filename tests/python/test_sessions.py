@@ -12,7 +12,8 @@ import weakref
 import numpy as np
 import pytest
 import tessera.array as da
-from tessera import _core, _session
+from tessera import _core
+from tessera._runtime import sessions
 from tessera.diagnostics import ProgressBar
 from tessera.distributed import Client, LocalCluster, as_completed, wait
 
@@ -229,7 +230,7 @@ def test_the_largest_matrix_that_is_decomposed_whole_fits_its_worker(name, threa
 def test_numpy_source_beyond_the_memory_limit_is_rechunked(chunks):
     data = np.random.default_rng(0).random((2190, 40, 100), dtype="f4")
     session = _core.Session("embedded", memory_limit=16 << 20)
-    with contextlib.closing(session), _session.using(session):
+    with contextlib.closing(session), sessions.using(session):
         x = da.from_array(data, chunks=chunks, name=False)
         assert np.array_equal(da.median(x, axis=0).compute(), np.median(data, axis=0))
         assert np.array_equal(da.sort(x + 1, axis=0)[5].compute(), np.sort(data + 1, axis=0)[5])

@@ -6,7 +6,8 @@ import math
 import numpy as np
 import pytest
 import tessera.array as da
-from tessera.array import _tails, stats
+from tessera.array import stats
+from tessera.array._ops.statistics import tails
 
 A = np.sin(np.arange(60.0) ** 2).reshape(30, 2) ** 3
 B = np.exp(np.cos(np.arange(60.0) ** 3)).reshape(30, 2) - 1
@@ -54,10 +55,10 @@ def test_results_are_scipys(test, want):
 @pytest.mark.parametrize("t", [0, 1e-9, 0.3, 1, 2.5, 9, 30, math.inf])
 def test_tails_have_their_closed_forms(t):
     close = np.testing.assert_allclose
-    close(_tails.student(-t, 1), math.atan2(1, t) * 2 / math.pi, 1e-12)
-    close(_tails.chi_square(t * t, 1), _tails.normal(t), 1e-12)
-    close(_tails.chi_square(t, 2), math.exp(-t / 2), 1e-12)
-    close(_tails.fisher(t, 2, 1e6), math.exp(-5e5 * math.log1p(t / 5e5)), 1e-9)
+    close(tails.student(-t, 1), math.atan2(1, t) * 2 / math.pi, 1e-12)
+    close(tails.chi_square(t * t, 1), tails.normal(t), 1e-12)
+    close(tails.chi_square(t, 2), math.exp(-t / 2), 1e-12)
+    close(tails.fisher(t, 2, 1e6), math.exp(-5e5 * math.log1p(t / 5e5)), 1e-9)
 
 
 def test_samples_that_say_nothing_and_mistakes():

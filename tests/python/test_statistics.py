@@ -6,9 +6,9 @@ import pytest
 import tessera.array as da
 from cuts import cases, cut
 from grids import DTYPES, GRIDS, extremes, same, values
-from tessera.array._histogram import RULES
-from tessera.array._quantile import METHODS
-from tessera.array._reduce import STATISTICS
+from tessera.array._ops.reduction.table import STATISTICS
+from tessera.array._ops.statistics.histogram import RULES
+from tessera.array._ops.statistics.quantile import METHODS
 
 pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
 

@@ -18,7 +18,8 @@ import xarray as xr
 import zarr
 from daemons import PATIENCE
 from numpy.testing import assert_array_equal as equal
-from tessera import _secrets, _shipping
+from tessera._serialize import secrets
+from tessera.array._functions import shipping
 from tessera.distributed import Client, LocalCluster
 from test_servers import server  # noqa: F401
 from test_xarray_engine import LAZY, check, sample, saved
@@ -295,9 +296,9 @@ def test_keys_are_left_out_of_pickles_for_a_cluster(server):  # noqa: F811
     ):
         x = da.from_zarr(url, storage_options=options)
         source = x._origin.reader[0]
-        assert b"made-up" not in _shipping._Pickler(set()).dumps(source)
+        assert b"made-up" not in shipping._Pickler(set()).dumps(source)
         assert b"made-up" in pickle.dumps(source)
-        with _secrets.for_cluster():
+        with secrets.for_cluster():
             assert b"made-up" not in pickle.dumps(x)
 
 

@@ -16,7 +16,7 @@ import tessera.array as da
 import xarray
 import zarr
 from daemons import PATIENCE, Daemons, until
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 from test_zarr import A, equal
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

@@ -13,7 +13,8 @@ from concurrent.futures import CancelledError
 import offered_tasks as offered
 import pytest
 from daemons import PATIENCE, Daemons, until
-from tessera import _tickets, messages, tasks
+from tessera import messages, tasks
+from tessera._runtime import tickets
 from tessera.distributed import Client, get_client
 
 BERLIN = zoneinfo.ZoneInfo("Europe/Berlin")
@@ -96,7 +97,7 @@ def test_stopped_task_takes_its_programs_along(client, tmp_path, how):
     if how == "cancel":
         assert result.cancel()
     with pytest.raises(tasks.TimeLimitExceeded if limit else CancelledError):
-        _tickets.Ticket.outcome(result, PATIENCE)
+        tickets.Ticket.outcome(result, PATIENCE)
     until(lambda: has_ended(pid))
     assert offered.add.delay(1, 2).get(PATIENCE) == 3
 

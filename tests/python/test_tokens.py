@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 from tessera import delayed
-from tessera._tokens import TokenizationError, normalize_token, tokenize
+from tessera._serialize.tokens import TokenizationError, normalize_token, tokenize
 
 
 class Unreadable:

@@ -15,13 +15,16 @@ from importlib.util import find_spec
 import pytest
 import tessera.array as da
 from tessera import _core
-from tessera.array import _derived, _elementwise, _operators, _reduce
-from tessera.array._declare import DECLARATIONS
+from tessera.array._base.declare import DECLARATIONS
+from tessera.array._classes import operators
+from tessera.array._ops import derived
+from tessera.array._ops.elementwise import table
+from tessera.array._ops.reduction import table as _table
 
 PROGRAM = pathlib.Path(__file__).with_name("typed_program.py")
 LINES = PROGRAM.read_text().splitlines()
 WRONG = {number for number, line in enumerate(LINES, 1) if line.endswith("  # wrong")}
-TABLES = _elementwise.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE | _derived.FUNCTIONS
+TABLES = table.FUNCTIONS | _table.FUNCTIONS_OF_TABLE | derived.FUNCTIONS
 WRAPPED = {"angle", "clip", "round", "where"}  # rows whose public function is written by hand
 PATIENCE = 200
 
@@ -57,8 +60,8 @@ def test_exported_functions_keep_the_summary_of_their_row():
 
 
 def test_the_declared_operators_are_those_that_run():
-    names = [*_operators.OPERATORS, *_operators.COMPARISONS, *_operators.SIGNS]
-    names += [f"r{name}" for name in _operators.OPERATORS]
+    names = [*operators.OPERATORS, *operators.COMPARISONS, *operators.SIGNS]
+    names += [f"r{name}" for name in operators.OPERATORS]
     declared = re.findall(r"def (__\w+__)\(.*\) -> Array: \.\.\.", inspect.getsource(da.Array))
     assert sorted(declared) == sorted(f"__{name}__" for name in names)
     assert set(declared) <= vars(da.Array).keys()

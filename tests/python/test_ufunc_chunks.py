@@ -134,6 +134,6 @@ def test_pickle_finds_a_ufunc_beside_the_signals_of_celery():
 
 def test_a_failure_outside_the_function_is_described(monkeypatch):
     x = da.ones(4).map_blocks(lambda block: block)
-    monkeypatch.delattr("tessera._kernels.run_stages")
+    monkeypatch.delattr("tessera.array._functions.execution.run_stages")
     with pytest.raises(ValueError, match=r"Python cannot run it: AttributeError.*run_stages"):
         x.compute()

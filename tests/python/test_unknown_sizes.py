@@ -10,7 +10,7 @@ import tessera
 import tessera.array as da
 from chunk_functions import every_other_row, load, masked_below, odd
 from places import Source
-from tessera.array import _unsized
+from tessera.array._functions import unsized
 
 LINE = np.array([1, 2, 3, 5, 2, 4, 6, 8, 7, 9])
 ODD = odd(LINE)
@@ -65,7 +65,7 @@ def test_sizes_are_found_with_the_options_of_the_compute():
 
 
 def test_chunks_without_room_are_made_a_second_time(monkeypatch):
-    monkeypatch.setattr(_unsized, "PINNED_BYTES_MAX", 60)
+    monkeypatch.setattr(unsized, "PINNED_BYTES_MAX", 60)
     source = Source(LINE)
     same(da.from_array(source, 4).map_blocks(odd, chunks=(np.nan,)).compute(), ODD)
     assert source.count == 2 * LINE.size

@@ -13,7 +13,7 @@ import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until
 from tessera import delayed
-from tessera._calls import serving
+from tessera._distributed.calls import threads
 from tessera.distributed import Client
 from tessera.tasks import send_task
 
@@ -158,9 +158,9 @@ def test_a_failed_task_shows_its_traceback_and_nothing_of_its_caller_s(cluster):
 
 def test_an_outcome_that_is_only_for_its_caller_is_not_listed(cluster):
     def end_with(text):
-        raise serving.Failed(text)
+        raise threads.Failed(text)
 
-    runner = serving.Worker("own", cluster.file, {"end_with": serving.Offer(end_with)})
+    runner = threads.Worker("own", cluster.file, {"end_with": threads.Offer(end_with)})
     runner._add_thread()
     for text in (b"shown \xff\fhidden", b"\fhidden"):
         send_task("end_with", (text,)).get(PATIENCE, propagate=False)

@@ -262,7 +262,7 @@ def test_differences_of_dates_compute_nothing(tmp_path, monkeypatch):
     with xr.open_dataset(tmp_path / "a.nc", chunks=3) as ds:
         for x, dtype in ((dates.chunk(3), "m8[us]"), (ds.bounds, "m8[us]"), (own, object)):
             with monkeypatch.context() as patch:
-                patch.setattr("tessera.array._compute.evaluate", None)
+                patch.setattr("tessera._graph.compute.evaluate", None)
                 found = [work(x) for work in differences]
                 assert (x - dates).dtype == "m8[us]"
             assert [one.dtype for one in found] == [dtype] * 3

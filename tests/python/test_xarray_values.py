@@ -10,7 +10,8 @@ import pytest
 import tessera
 import tessera.array as da
 import xarray as xr
-from tessera import _core, _xarray_native
+from tessera import _core
+from tessera._compat.xarray import native
 from tessera.distributed import Client
 from tessera.xarray import TesseraManager
 
@@ -117,7 +118,7 @@ def packed():
     ],
 )
 def test_stored_numbers_are_read_without_python(tmp_path, engine, options, monkeypatch):
-    monkeypatch.setattr(_xarray_native, "NETCDF_BYTES_MIN", 0)
+    monkeypatch.setattr(native, "NETCDF_BYTES_MIN", 0)
     path = tmp_path / "data"
     if engine == "zarr":
         packed().to_zarr(path, **options)

@@ -21,7 +21,7 @@
 // Its exit code is TSI_WORKER_EXIT_NO_MODULE.
 static const char script[] =
     "import sys\n"
-    "try: from tessera._worker_process import main\n"
+    "try: from tessera._worker.process import main\n"
     "except ImportError as error: print(f'tessera-worker: {sys.executable} cannot load the "
     "package tessera ({error}); " ADVICE "', file=sys.stderr); sys.exit(2)\n"
     "main()";

@@ -103,7 +103,7 @@ become_python(const struct tsi_worker_options *options, const char *name, struct
 {
     enum { OWN = 5 };
     const char *words[OWN + TSI_WORKER_PATHS_MAX + 1] = {tsi_worker_python_program(), "-Pu", "-m",
-                                                         "tessera._runner", name};
+                                                         "tessera._worker.runner", name};
     for (int i = 0; i < options->python_module_count; i++) {
         words[OWN + i] = options->python_modules[i];
     }

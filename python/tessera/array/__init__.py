@@ -44,8 +44,8 @@ from numpy import nan as nan
 from numpy import newaxis as newaxis
 from numpy import pi as pi
 
-from tessera import _hooks
-from tessera.array import _adapt, _dtypes, _elementwise, _missing, _reduce
+from tessera._graph.compute import *
+from tessera._util import hooks as _hooks
 from tessera.array import core as core
 from tessera.array import fft as fft
 from tessera.array import lib as lib
@@ -54,48 +54,52 @@ from tessera.array import ndimage as ndimage
 from tessera.array import overlap as overlap
 from tessera.array import random as random
 from tessera.array._aliases import *
-from tessera.array._array import *
-from tessera.array._blockwise import *
-from tessera.array._composed import *
-from tessera.array._compute import *
-from tessera.array._convert import *
-from tessera.array._create import *
-from tessera.array._derived import FUNCTIONS as _DERIVED
-from tessera.array._einsum import *
-from tessera.array._elementwise import *
-from tessera.array._exported import *
-from tessera.array._extremes import *
-from tessera.array._filter import *
-from tessera.array._gufunc import *
-from tessera.array._hdf5 import *
-from tessera.array._histogram import *
-from tessera.array._join import *
-from tessera.array._linalg import *
-from tessera.array._map_blocks import *
-from tessera.array._namespace import *
-from tessera.array._nan_reductions import *
-from tessera.array._open import *
-from tessera.array._pad import *
-from tessera.array._protocol import API_VERSION as __array_api_version__
-from tessera.array._quantile import *
-from tessera.array._rechunk import *
-from tessera.array._reduction import *
-from tessera.array._reductions import *
-from tessera.array._routines import *
-from tessera.array._scan import *
-from tessera.array._select import *
-from tessera.array._shape import *
-from tessera.array._sort import *
-from tessera.array._statistics import *
-from tessera.array._store import from_delayed as from_delayed
-from tessera.array._store import store as store
-from tessera.array._take import *
-from tessera.array._ufuncs_arithmetic import *
-from tessera.array._ufuncs_logic import *
-from tessera.array._ufuncs_math import *
-from tessera.array._unique import *
-from tessera.array._window import *
-from tessera.array._zarr import *
+from tessera.array._base import adapt as _adapt
+from tessera.array._base import dtypes as _dtypes
+from tessera.array._base import missing as _missing
+from tessera.array._classes.array import *
+from tessera.array._classes.protocol import API_VERSION as __array_api_version__
+from tessera.array._ops.apply.blockwise import *
+from tessera.array._ops.apply.gufunc import *
+from tessera.array._ops.apply.map_blocks import *
+from tessera.array._ops.convert import *
+from tessera.array._ops.creation.basic import *
+from tessera.array._ops.derived import FUNCTIONS as _DERIVED
+from tessera.array._ops.elementwise import table as _table
+from tessera.array._ops.elementwise.arithmetic import *
+from tessera.array._ops.elementwise.composed import *
+from tessera.array._ops.elementwise.logic import *
+from tessera.array._ops.elementwise.math import *
+from tessera.array._ops.elementwise.table import *
+from tessera.array._ops.exported import *
+from tessera.array._ops.indexing.select import *
+from tessera.array._ops.indexing.take import *
+from tessera.array._ops.inspection import *
+from tessera.array._ops.io.hdf5_write import *
+from tessera.array._ops.io.open import *
+from tessera.array._ops.io.store import from_delayed as from_delayed
+from tessera.array._ops.io.store import store as store
+from tessera.array._ops.io.zarr import *
+from tessera.array._ops.linalg.einsum import *
+from tessera.array._ops.linalg.products import *
+from tessera.array._ops.manipulation.join import *
+from tessera.array._ops.manipulation.pad import *
+from tessera.array._ops.manipulation.rechunk import *
+from tessera.array._ops.manipulation.routines import *
+from tessera.array._ops.manipulation.shape import *
+from tessera.array._ops.reduction import table as _reduce
+from tessera.array._ops.reduction.custom import *
+from tessera.array._ops.reduction.extremes import *
+from tessera.array._ops.reduction.nan_skipping import *
+from tessera.array._ops.reduction.sums import *
+from tessera.array._ops.scan.scans import *
+from tessera.array._ops.signal.filters import *
+from tessera.array._ops.signal.windows import *
+from tessera.array._ops.sort.sets import *
+from tessera.array._ops.sort.sorting import *
+from tessera.array._ops.statistics.histogram import *
+from tessera.array._ops.statistics.quantile import *
+from tessera.array._ops.statistics.weighted import *
 from tessera.array.overlap import *
 
 bool = np.dtype(np.bool_)
@@ -114,9 +118,9 @@ complex64 = np.dtype(np.complex64)
 complex128 = np.dtype(np.complex128)
 
 # A new row of the C library's tables works at once, although it lacks types and documentation.
-for _name, _function in (_elementwise.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE | _DERIVED).items():
+for _name, _function in (_table.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE | _DERIVED).items():
     globals().setdefault(_name, _function)
-_adapt.adapt(globals(), (*_elementwise.FUNCTIONS, *_reduce.FUNCTIONS_OF_TABLE))
+_adapt.adapt(globals(), (*_table.FUNCTIONS, *_reduce.FUNCTIONS_OF_TABLE))
 lib.stride_tricks.sliding_window_view = sliding_window_view
 _hooks.patches.watch()
 

@@ -11,8 +11,8 @@ from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING
 
 import tessera.array
-from tessera.array._chunks import Sizes
-from tessera.array._chunks import normalize_chunks as normalize_chunks
+from tessera.array._base.chunks import Sizes
+from tessera.array._base.chunks import normalize_chunks as normalize_chunks
 
 
 def slices_from_chunks(chunks: Sizes) -> list[tuple[slice, ...]]:

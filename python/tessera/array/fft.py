@@ -18,21 +18,21 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._keywords import warn_unknown
-from tessera.array._call import make
-from tessera.array._chunks import axes_in, normalize
-from tessera.array._convert import asarray, check_device
-from tessera.array._fft_axes import fft2, fftn, ifft2, ifftn, irfft2, irfftn, rfft2, rfftn
-from tessera.array._fft_axis import fft, hfft, ifft, ihfft, irfft, rfft
-from tessera.array._map_blocks import map_blocks
-from tessera.array._missing import attribute_error
-from tessera.array._rechunk import made_whole
+from tessera._util.warnings import warn_unknown
+from tessera.array._base.calls import make
+from tessera.array._base.chunks import axes_in, normalize
+from tessera.array._base.missing import attribute_error
+from tessera.array._ops.apply.map_blocks import map_blocks
+from tessera.array._ops.convert import asarray, check_device
+from tessera.array._ops.fft.many_axes import fft2, fftn, ifft2, ifftn, irfft2, irfftn, rfft2, rfftn
+from tessera.array._ops.fft.one_axis import fft, hfft, ifft, ihfft, irfft, rfft
+from tessera.array._ops.manipulation.rechunk import made_whole
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
 
-    from tessera.array._array import Array
-    from tessera.array._chunks import Chunks
+    from tessera.array._base.chunks import Chunks
+    from tessera.array._classes.array import Array
 
     Function = Callable[..., Array]
 

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._delayed import Delayed
+from tessera._graph.delayed import Delayed
 from tessera.array import from_delayed, stack
 
 if TYPE_CHECKING:
-    from tessera.array._array import Array
+    from tessera.array._classes.array import Array
 
 __all__ = ["imread"]
 

@@ -17,12 +17,11 @@ from typing import TYPE_CHECKING, Any
 
 from numpy.linalg import LinAlgError
 
-from tessera.array import _linalg
-from tessera.array._call import make
-from tessera.array._convert import asarray
-from tessera.array._einsum import einsum
-from tessera.array._linalg import matmul, tensordot, vecdot
-from tessera.array._linalg_decompose import (
+from tessera.array._base.calls import make
+from tessera.array._base.missing import attribute_error
+from tessera.array._ops.convert import asarray
+from tessera.array._ops.linalg import products as _products
+from tessera.array._ops.linalg.decompose import (
     QRResult,
     SVDResult,
     cholesky,
@@ -33,8 +32,10 @@ from tessera.array._linalg_decompose import (
     svdvals,
     tsqr,
 )
-from tessera.array._linalg_norms import cond, matrix_norm, norm, vector_norm
-from tessera.array._linalg_solve import (
+from tessera.array._ops.linalg.einsum import einsum
+from tessera.array._ops.linalg.norms import cond, matrix_norm, norm, vector_norm
+from tessera.array._ops.linalg.products import matmul, tensordot, vecdot
+from tessera.array._ops.linalg.solve import (
     SlogdetResult,
     det,
     inv,
@@ -48,7 +49,7 @@ from tessera.array._linalg_solve import (
     tensorinv,
     tensorsolve,
 )
-from tessera.array._linalg_spectral import (
+from tessera.array._ops.linalg.spectral import (
     EigResult,
     compression_level,
     compression_matrix,
@@ -58,13 +59,12 @@ from tessera.array._linalg_spectral import (
     eigvalsh,
     svd_compressed,
 )
-from tessera.array._missing import attribute_error
-from tessera.array._shape import matrix_transpose
+from tessera.array._ops.manipulation.shape import matrix_transpose
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
 
-    from tessera.array._array import Array
+    from tessera.array._classes.array import Array
 
 __all__ = [
     "EigResult",
@@ -160,7 +160,7 @@ def cross(x1: Any, x2: Any, /, *, axis: int = -1) -> Array:
     -----
     Dask does not have this function.
     """
-    return _linalg.cross(x1, x2, axis=axis)
+    return _products.cross(x1, x2, axis=axis)
 
 
 def outer(x1: Any, x2: Any, /) -> Array:
@@ -236,7 +236,7 @@ def trace(x: Any, /, *, offset: int = 0, dtype: DTypeLike | None = None) -> Arra
     Unlike `tessera.array.trace`, this function uses the last two axes. It is not in
     `dask.array.linalg`.
     """
-    return _linalg.trace(x, offset, -2, -1, dtype)
+    return _products.trace(x, offset, -2, -1, dtype)
 
 
 if not TYPE_CHECKING:

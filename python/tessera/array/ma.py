@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera.array._adapt import has_mask
-from tessera.array._convert import asarray
-from tessera.array._masked import MaskedArray as MaskedArray
-from tessera.array._masked import da
-from tessera.array._masked import masked as _masked
-from tessera.array._missing import attribute_error
-from tessera.array._reduce import Axis
-from tessera.array._unsized import is_recorded, with_fallback
+from tessera.array._base.adapt import has_mask
+from tessera.array._base.missing import attribute_error
+from tessera.array._classes.masked import MaskedArray as MaskedArray
+from tessera.array._classes.masked import da
+from tessera.array._classes.masked import masked as _masked
+from tessera.array._functions.unsized import is_recorded, with_fallback
+from tessera.array._ops.convert import asarray
+from tessera.array._ops.reduction.table import Axis
 
 if TYPE_CHECKING:
-    from tessera.array._array import Array
+    from tessera.array._classes.array import Array
 
 masked = np.ma.masked
 nomask = np.ma.nomask

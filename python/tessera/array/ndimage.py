@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Any, TypedDict, Unpack
 
 import numpy as np
 
-from tessera.array import _pad
-from tessera.array._call import make, number_of
-from tessera.array._chunks import axes_in
-from tessera.array._convert import asarray
-from tessera.array._elementwise import FUNCTIONS
+from tessera.array._base.calls import make, number_of
+from tessera.array._base.chunks import axes_in
+from tessera.array._ops.convert import asarray
+from tessera.array._ops.elementwise.table import FUNCTIONS
+from tessera.array._ops.manipulation import pad as _pad
 
 if TYPE_CHECKING:
-    from tessera.array._array import Array
+    from tessera.array._classes.array import Array
 
 # What pad() calls each mode.
 MODES = {

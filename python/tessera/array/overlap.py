@@ -15,22 +15,22 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._modules import offered
-from tessera.array._adapt import has_mask
-from tessera.array._apply import Halo, Task, place_of
-from tessera.array._blockwise import aligned, is_array, with_mask
-from tessera.array._chunks import axes_in
-from tessera.array._create import zeros
-from tessera.array._dtypes import constant
-from tessera.array._elementwise import where
-from tessera.array._encoded import time_scalar
-from tessera.array._map_blocks import from_the_last, map_blocks, result_cuts
-from tessera.array._marshal import apply, pass_on, type_of
-from tessera.array._scan import push as push
-from tessera.array._window import sliding_window_view as sliding_window_view
+from tessera._serialize.registry import offered
+from tessera.array._base.adapt import has_mask
+from tessera.array._base.chunks import axes_in
+from tessera.array._base.dtypes import constant
+from tessera.array._base.encoded import time_scalar
+from tessera.array._functions.apply import Halo, Task, place_of
+from tessera.array._functions.marshal import apply, pass_on, type_of
+from tessera.array._ops.apply.blockwise import aligned, is_array, with_mask
+from tessera.array._ops.apply.map_blocks import from_the_last, map_blocks, result_cuts
+from tessera.array._ops.creation.basic import zeros
+from tessera.array._ops.elementwise.table import where
+from tessera.array._ops.scan.scans import push as push
+from tessera.array._ops.signal.windows import sliding_window_view as sliding_window_view
 
 if TYPE_CHECKING:
-    from tessera.array._array import Array
+    from tessera.array._classes.array import Array
 
 __all__ = ["map_overlap"]
 

@@ -21,23 +21,23 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera.array._call import make
-from tessera.array._convert import asarray
-from tessera.array._elementwise import placed
-from tessera.array._laws import floats
-from tessera.array._laws_continuous import ContinuousLaws
-from tessera.array._laws_discrete import DiscreteLaws
-from tessera.array._laws_gamma import GammaLaws
-from tessera.array._laws_integers import IntegerLaws
-from tessera.array._missing import attribute_error
+from tessera.array._base.calls import make
+from tessera.array._base.missing import attribute_error
+from tessera.array._ops.convert import asarray
+from tessera.array._ops.elementwise.table import placed
+from tessera.array._ops.random.continuous import ContinuousLaws
+from tessera.array._ops.random.discrete import DiscreteLaws
+from tessera.array._ops.random.distributions import floats
+from tessera.array._ops.random.gamma import GammaLaws
+from tessera.array._ops.random.integers import IntegerLaws
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from numpy.typing import DTypeLike
 
-    from tessera.array._array import Array
-    from tessera.array._chunks import Chunks, Size
+    from tessera.array._base.chunks import Chunks, Size
+    from tessera.array._classes.array import Array
 
 DIGITS = {"bfloat16": 8, "float16": 11, "float32": 24}  # binary ones
 

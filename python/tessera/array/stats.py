@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
-from tessera._delayed import delayed
-from tessera.array import _tails
-from tessera.array._call import number_of
-from tessera.array._convert import asarray
-from tessera.array._elementwise import where
-from tessera.array._missing import attribute_error
-from tessera.array._reduce import Axis, of_some
-from tessera.array._stats_moments import _folded, kurtosis, moment, skew
+from tessera._graph.delayed import delayed
+from tessera.array._base.calls import number_of
+from tessera.array._base.missing import attribute_error
+from tessera.array._ops.convert import asarray
+from tessera.array._ops.elementwise.table import where
+from tessera.array._ops.reduction.table import Axis, of_some
+from tessera.array._ops.statistics import tails as _tails
+from tessera.array._ops.statistics.moments import _folded, kurtosis, moment, skew
 
 if TYPE_CHECKING:
     pass

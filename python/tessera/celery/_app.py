@@ -13,13 +13,40 @@ from typing import TYPE_CHECKING, Any, Self, TypeVar, cast, overload
 
 from tessera.celery import _current, _send, _task, canvas, exceptions, result, signals
 from tessera.celery._configured import Configured
-from tessera.celery._proxy import Proxy
-from tessera.celery._registry import SHARED, Registry
+from tessera.celery._current import Proxy
 from tessera.celery._settings import Settings, imported
 from tessera.celery._task import Task
 
 if TYPE_CHECKING:
     from tessera.celery._control import Control
+
+    pass
+
+
+class Registry(dict[str, Task]):
+    """The tasks of an application by name."""
+
+    NotRegistered = exceptions.NotRegistered
+
+    def __missing__(self, name: str) -> Task:
+        raise exceptions.NotRegistered(name)
+
+
+def _map(task: Any, it: Any) -> list[Any]:
+    return [canvas.signature(task)(item) for item in it]
+
+
+def _starmap(task: Any, it: Any) -> list[Any]:
+    return [canvas.signature(task)(*row) for row in it]
+
+
+# Functions and options that every application makes a task of.
+SHARED: list[tuple[Callable[..., Any], dict[str, Any]]] = [
+    (_map, {"name": "celery.map"}),
+    (_starmap, {"name": "celery.starmap"}),
+    (lambda values: values, {"name": "celery.accumulate"}),
+]
+
 
 Base = TypeVar("Base", bound=Task)
 

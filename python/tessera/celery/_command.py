@@ -14,10 +14,10 @@ import threading
 from collections.abc import Iterator
 from typing import Any
 
-from tessera.celery import _current, _serving, exceptions
+from tessera.celery import _current, _startup, exceptions
 from tessera.celery._beat import Beat
-from tessera.celery._find import SCRIPT, find_app
-from tessera.celery._offers import offers_of, queues_of
+from tessera.celery._execution import offers_of, queues_of
+from tessera.celery._startup import SCRIPT, find_app
 from tessera.celery._supervisor import Supervisor
 
 LEVELS = ("DEBUG", "INFO", "WARNING", "WARN", "ERROR", "CRITICAL", "FATAL")
@@ -122,7 +122,7 @@ def _worker(app: Any, given: Any) -> int:
     if given.include:
         settings["include"] = [*app.conf.include, *given.include]
     options = {"settings": settings, "loglevel": given.loglevel, "logfile": given.logfile}
-    _serving.load(app, options)
+    _startup.load(app, options)
     app._announce()
     for flag in given.idle or ():
         _current.say_once(f"the flag {flag} has no effect")
@@ -144,7 +144,7 @@ def _worker(app: Any, given: Any) -> int:
 
 
 def _beat(app: Any, given: Any) -> int:
-    _serving.load(app, {"settings": {}, "loglevel": given.loglevel, "logfile": given.logfile})
+    _startup.load(app, {"settings": {}, "loglevel": given.loglevel, "logfile": given.logfile})
     beat, stop = Beat(app, given.schedule or app.conf.beat_schedule_filename), threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *unused: stop.set())

@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 from typing import Any
 
-from tessera import _values
+from tessera._serialize import values
 from tessera.celery.exceptions import ContentDisallowed, EncodeError
 
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
@@ -40,7 +40,7 @@ def as_json(value: Any) -> Any:
         return as_json(value.__json__())
     if kind.__module__ == "django.utils.functional" and kind.__name__ == "__proxy__":
         return str(value)  # a lazy translation
-    if not _values.can_travel(value):
+    if not values.can_travel(value):
         raise EncodeError(f"an object of the type {kind.__name__} cannot be serialized")
     return value
 

@@ -12,9 +12,9 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from tessera import messages
-from tessera._programs import path_of
+from tessera._runtime.programs import path_of
 from tessera.celery import _current, _ids, _send, exceptions
-from tessera.celery._offers import queues_of
+from tessera.celery._execution import queues_of
 
 PUBLISHED = "celery-worker/"  # with its name, where a worker publishes what it serves
 

@@ -6,9 +6,10 @@ from __future__ import annotations
 import logging
 import os
 import threading
+from collections.abc import Callable
 from typing import Any
 
-from tessera import _session, _tickets
+from tessera._runtime import sessions, tickets
 
 logger = logging.getLogger("celery")
 
@@ -40,7 +41,7 @@ def app() -> Any:
 
 def scheduler() -> str | None:
     """Return the address or connection file that calls go to, or None for this machine's."""
-    named = _session.clients() and _tickets.ADDRESSES.get(_session.current())
+    named = sessions.clients() and tickets.ADDRESSES.get(sessions.current())
     named = named or os.environ.get("TESSERA_SCHEDULER")
     return None if named in ("", "default") else named
 
@@ -50,3 +51,39 @@ def say_once(text: str) -> None:
     if text not in _said:
         _said.add(text)
         logger.warning("tessera.celery: %s", text)
+
+
+class Proxy:
+    def __init__(self, find: Callable[[], Any]) -> None:
+        vars(self)["_get_current_object"] = find
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._get_current_object(), name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        setattr(self._get_current_object(), name, value)
+
+    def __delattr__(self, name: str) -> None:
+        delattr(self._get_current_object(), name)
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> Any:
+        return type(self._get_current_object())
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+        return self._get_current_object()(*args, **kwargs)
+
+    def __bool__(self) -> bool:
+        return bool(self._get_current_object())
+
+    def __eq__(self, other: object) -> bool:
+        return bool(other == self._get_current_object())
+
+    def __hash__(self) -> int:
+        return hash(self._get_current_object())
+
+    def __reduce_ex__(self, protocol: Any) -> Any:
+        return self._get_current_object().__reduce_ex__(protocol)
+
+    def __repr__(self) -> str:
+        return repr(self._get_current_object())

@@ -7,7 +7,8 @@ import contextlib
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from tessera import _tickets, messages
+from tessera import messages
+from tessera._runtime import tickets
 from tessera.celery import _content, _current, exceptions
 from tessera.celery._result import LOOK_SECONDS, AsyncResult, check_join
 
@@ -216,7 +217,7 @@ class ResultSet:
             If the tasks do not end in time.
         """
         check_join(disable_sync_subtasks)
-        deadline, values = _tickets.Deadline(timeout or None), []
+        deadline, values = tickets.Deadline(timeout or None), []
 
         def look() -> None:
             if propagate:
@@ -247,7 +248,7 @@ class ResultSet:
         tuple
             The ID of a task, and a dict with its "status", "result" and "traceback".
         """
-        deadline, left = _tickets.Deadline(timeout or None), list(self.results)
+        deadline, left = tickets.Deadline(timeout or None), list(self.results)
         while left:
             looked = [(result, result.ready()) for result in left]
             left = [result for result, is_ready in looked if not is_ready]

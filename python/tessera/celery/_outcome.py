@@ -14,13 +14,13 @@ forward          the id of a task that has taken its place
 from __future__ import annotations
 
 import re
-import sys
 from typing import Any, NamedTuple, cast
 
-from tessera import _tickets
+from tessera._runtime import tickets
+from tessera._util.moved import exception_class
 from tessera.celery import _content, exceptions, states
 
-Envelope = _tickets.Keywords
+Envelope = tickets.Keywords
 
 UNKNOWN = "the scheduler does not know the task"
 
@@ -41,8 +41,7 @@ def value_in(envelope: Envelope, conf: Any) -> Any:
 
 def _named(module: str | None, name: str, args: Any) -> Exception:
     """Return an exception of this class, or of a new one with its name if that is not loaded."""
-    kind: Any = getattr(sys.modules.get(module or "builtins"), "__dict__", {}).get(name)
-    if not (isinstance(kind, type) and issubclass(kind, Exception)):
+    if (kind := exception_class(module or "builtins", name)) is None:
         kind = type(name, (Exception,), {"__module__": module or __name__})
     error: Exception = cast(Any, kind).__new__(kind)
     error.args = tuple(args) if isinstance(args, (list, tuple)) else (args,)
@@ -62,14 +61,14 @@ def failed(status: str, text: str) -> Meta:
     if status == "TESS_ECANCELLED":
         reason = "expired" if head.endswith("expired") else "revoked"
         return Meta(states.REVOKED, exceptions.TaskRevokedError(reason))
-    error = _tickets.exception_of(status, text)
+    error = tickets.exception_of(status, text)
     if limit := status == "TESS_ETIMEOUT" and re.search(r"limit of (\S+) s is over", head):
         error = exceptions.TimeLimitExceeded(
             int(limit[1]) if limit[1].isdigit() else float(limit[1])
         )
     elif status == "TESS_ELOST":
         error = exceptions.WorkerLostError(head)
-    elif type(error) is _tickets.TaskError:
+    elif type(error) is tickets.TaskError:
         raised = re.search(r": raised ([\w.]+):(\w+): (.*)", head, re.DOTALL)
         error = _named(raised[1], raised[2], raised[3]) if raised else error
     return Meta(states.FAILURE, error, trace or None)

@@ -9,7 +9,8 @@ import time
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from tessera import _clock, _core, _tickets
+from tessera import _core
+from tessera._runtime import clock, tickets
 from tessera.celery import _content, _current, _ids, _outcome, exceptions, states
 from tessera.celery._current import local
 from tessera.celery._outcome import Envelope, Meta
@@ -99,7 +100,7 @@ class AsyncResult:
         """Ask for the task with this number, and return whether the scheduler knows it."""
         self.app._announce()
         try:
-            self._home = _tickets.session()
+            self._home = tickets.session()
             handle = _core.ticket_open(self._home, "attach", f"{number:016x}")
         except ConnectionError as error:
             raise exceptions.OperationalError(str(error)) from error
@@ -115,11 +116,11 @@ class AsyncResult:
             self._attach(self._followed or self._number)
         return self._handle
 
-    def _ticket(self) -> _tickets.Ticket:
+    def _ticket(self) -> tickets.Ticket:
         """Return what stands for this result as the feed of another task."""
         if (handle := self._open()) is None:
             raise exceptions.WorkerLostError(f"{self.id}: {_outcome.UNKNOWN}")
-        return _tickets.Ticket(self._home, handle)
+        return tickets.Ticket(self._home, handle)
 
     def _settle(self) -> Meta | None:
         """Return the final state, or None if the task has not ended. It follows replacements."""
@@ -151,10 +152,10 @@ class AsyncResult:
     def _pause(self, seconds: float) -> None:
         """Wait until the task has ended, but no longer than `seconds`."""
         if (handle := self._handle) is None or self._final is not None:
-            _clock.sleep(min(seconds, LOOK_SECONDS))
+            clock.sleep(min(seconds, LOOK_SECONDS))
             return
         try:
-            _tickets.wait_briefly((handle,), seconds)
+            tickets.wait_briefly((handle,), seconds)
         except ConnectionError as error:
             raise exceptions.OperationalError(str(error)) from error
         except TimeoutError as error:  # a worker may yet come
@@ -166,7 +167,7 @@ class AsyncResult:
         return told | {"children": list(meta.children), "task_id": self.id}
 
     def _wait(self, timeout: Any, interval: float, on_message: Any, on_interval: Any) -> Meta:
-        deadline, called, last = _tickets.Deadline(timeout or None), time.monotonic(), Meta()
+        deadline, called, last = tickets.Deadline(timeout or None), time.monotonic(), Meta()
         while True:
             meta = self._meta() if on_message else self._settle() or last
             if on_message and meta != last:
@@ -451,7 +452,7 @@ class AsyncResult:
 
     def _vacate(self) -> None:
         """Make this id free for a new task, whose result replaces that of an earlier one."""
-        deadline = _tickets.Deadline(VACATE_SECONDS)
+        deadline = tickets.Deadline(VACATE_SECONDS)
         while self._attach(self._number):
             if self._settle() is None or deadline.left() == 0:
                 raise ValueError(f"the task id {self.id!r} belongs to a task that is still in use")

@@ -3,27 +3,97 @@
 
 What only the worker needs travels in a *header*: a dict under the keyword "". A call without
 options has none. Its "feed" is the result that the task waits for: a ticket, or a list for a group.
+A task in a queue is the function "task@queue" of the scheduler.
 """
 
 from __future__ import annotations
 
 import datetime
+import fnmatch
 import math
+import re
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from tessera import _tickets
-from tessera.celery import _content, _ids, _routes, signals
+from tessera._runtime import tickets
+from tessera.celery import _content, _ids, signals
 from tessera.celery._current import local, say_once
-from tessera.celery.exceptions import EncodeError, OperationalError
+from tessera.celery._settings import imported
+from tessera.celery.exceptions import EncodeError, NotSupported, OperationalError, QueueNotFound
 from tessera.celery.result import AsyncResult, ResultSet
 from tessera.tasks._task import UINT32_MAX, milliseconds
+
+
+def function_name(task: str, queue: str) -> str:
+    return f"{task}@{queue}"
+
+
+def declared(conf: Any) -> dict[str, Any]:
+    """Return the routing keys of `task_queues` by the names of the queues."""
+    queues = conf.task_queues or ()
+    if isinstance(queues, Mapping):
+        return {name: (one or {}).get("routing_key", name) for name, one in queues.items()}
+    for one in queues:
+        if type(one).__name__ == "Broadcast":
+            raise NotSupported("broadcast queues")
+    return {getattr(one, "name", one): getattr(one, "routing_key", one) for one in queues}
+
+
+def _routers(routes: Any) -> list[Any]:
+    listed = routes if isinstance(routes, (list, tuple)) else [routes] if routes else []
+    return [dict(one) if isinstance(one, (list, tuple)) else imported(one) for one in listed]
+
+
+def is_static(conf: Any) -> bool:
+    """Whether a route depends on nothing but the name of the task."""
+    return all(isinstance(router, Mapping) for router in _routers(conf.task_routes))
+
+
+def _matches(table: Mapping[Any, Any], name: str) -> Iterator[Any]:
+    if name in table:
+        yield table[name]
+    for pattern, route in table.items():
+        is_regular = isinstance(pattern, re.Pattern)
+        if pattern.match(name) if is_regular else fnmatch.fnmatchcase(name, pattern):
+            yield route
+
+
+def route_of(conf: Any, name: str, call: tuple[Any, ...], task: Any) -> dict[str, Any]:
+    """Return the options that `task_routes` has for a call: its args, kwargs and options."""
+    for router in _routers(conf.task_routes):
+        if isinstance(router, Mapping):
+            route = next(_matches(router, name), None)
+        elif hasattr(router, "route_for_task"):
+            instance = router() if isinstance(router, type) else router
+            route = instance.route_for_task(name, *call[:2])
+        else:
+            route = router(name, *call, task=task)
+        if route is not None:
+            return {"queue": route} if isinstance(route, str) else dict(route)
+    return {}
+
+
+def take_queue(conf: Any, options: dict[str, Any]) -> str:
+    """Remove the options that choose a queue, and return its name."""
+    queue, key = options.pop("queue", None), options.pop("routing_key", None)
+    exchange, known = options.pop("exchange", None), declared(conf)
+    if queue is None and key is not None:
+        queue = next((name for name, one in known.items() if key in (one, name)), None)
+        if queue is None and (known or exchange):
+            raise NotSupported(f"exchanges, and no queue has exactly the routing key {key!r}")
+    elif queue is None and exchange:
+        raise NotSupported("exchanges: name a queue")
+    name = str(getattr(queue, "name", queue) or key or conf.task_default_queue)
+    if not conf.task_create_missing_queues and name not in (*known, conf.task_default_queue):
+        raise QueueNotFound(f"Queue {name!r} missing from task_queues")
+    return name
+
 
 ERRBACK_TASK = "celery.errback"
 
 # The worker decides about retries, and any time limit is final.
-FLAGS = _tickets.FINAL_LIMIT | _tickets.HARD_LIMIT | _tickets.CONFIRM_IF_AWAY
+FLAGS = tickets.FINAL_LIMIT | tickets.HARD_LIMIT | tickets.CONFIRM_IF_AWAY
 
 # Attributes of a task that are the defaults of its calls.
 OF_TASKS = (
@@ -92,16 +162,16 @@ def _take_header(options: dict[str, Any]) -> dict[str, Any]:
     return header
 
 
-def queue_options(app: Any, header: Mapping[str, Any], is_kept: bool) -> _tickets.Options:
+def queue_options(app: Any, header: Mapping[str, Any], is_kept: bool) -> tickets.Options:
     """Return the options of the queue for a task with this header."""
-    flags = FLAGS | (_tickets.DETACHED if is_kept else 0)
+    flags = FLAGS | (tickets.DETACHED if is_kept else 0)
     start = max(0, header.get("countdown") or header.get("eta") or 0)
-    flags |= _tickets.AFTER_INPUTS if "countdown" in header else 0
-    flags |= _tickets.ANY_OUTCOME if "feed_ids" in header or "watched" in header else 0
+    flags |= tickets.AFTER_INPUTS if "countdown" in header else 0
+    flags |= tickets.ANY_OUTCOME if "feed_ids" in header or "watched" in header else 0
     priority = int(header.get("priority", 0))
     if priority and str(app.conf.broker_url).startswith(("redis", "sentinel")):
         priority = -priority  # with Redis, 0 is the highest
-    start_ms = min(math.ceil(1000 * start), _tickets.START_MS_MAX)
+    start_ms = min(math.ceil(1000 * start), tickets.START_MS_MAX)
     return priority, UINT32_MAX, 0, 0, milliseconds(header.get("time_limit", 0)), start_ms | flags
 
 
@@ -113,8 +183,8 @@ def call(
     result.app, result._is_confirmed = app, False
     result._number = number = number or _ids.new_number()
     try:
-        result._home = home = _tickets.session()
-        result._handle = _tickets.call(home, function, args, kwargs, options, number)
+        result._home = home = tickets.session()
+        result._handle = tickets.call(home, function, args, kwargs, options, number)
     except ConnectionError as error:
         raise OperationalError(f"{error}; `tessera -A APP worker` starts a scheduler") from error
     except TypeError as error:
@@ -133,11 +203,11 @@ def submit(
     is_kept = not header.get("ignore_result") or header.get("is_input", False)
     options = queue_options(app, header, is_kept)
     keywords = {**kwargs, "": header} if header else kwargs
-    result = call(app, _routes.function_name(name, queue), args, keywords, options, number)
+    result = call(app, function_name(name, queue), args, keywords, options, number)
     if "link_error" in header:
         watch = {"watched": result._ticket(), "link_error": header["link_error"]}
         watch |= {"id": header.get("id", result._name), "task": name, "before": header.get("feed")}
-        function = _routes.function_name(ERRBACK_TASK, queue)
+        function = function_name(ERRBACK_TASK, queue)
         call(app, function, (), {"": watch}, queue_options(app, watch, False))
     return result
 
@@ -149,7 +219,7 @@ def resolved(
     options: dict[str, Any] = {key: getattr(task, key, None) for key in OF_TASKS}
     options["ignore_result"] = getattr(task, "_hides_errors", False) or None
     options = {key: value for key, value in (*options.items(), *given.items()) if value is not None}
-    route = _routes.route_of(app.conf, options.pop("route_name", name), (*call, options), task)
+    route = route_of(app.conf, options.pop("route_name", name), (*call, options), task)
     options = route | options
     if (parent := local.served) is not None:
         options = {"parent_id": parent.id, "root_id": parent.root_id} | options
@@ -181,7 +251,7 @@ def send(
     app.finalize()
     app._announce()
     options = resolved(app, name, task, (args, kwargs), given)
-    queue, header = _routes.take_queue(app.conf, options), _take_header(options)
+    queue, header = take_queue(app.conf, options), _take_header(options)
     number = _take_number(app, options, header)
     serializer = options.pop("serializer", app.conf.task_serializer)
     is_child = options.pop("add_to_parent", True)
@@ -214,10 +284,10 @@ def plan_of(task: Any) -> tuple[Any, ...] | None:
     app, conf = task.app, task.app.conf
     app.finalize()
     is_watched = signals.before_task_publish.receivers or signals.after_task_publish.receivers
-    if conf.task_always_eager or is_watched or not _routes.is_static(conf):
+    if conf.task_always_eager or is_watched or not is_static(conf):
         return None
     options = resolved(app, task.name, task, ((), {}), {})
-    function = _routes.function_name(task.name, _routes.take_queue(conf, options))
+    function = function_name(task.name, take_queue(conf, options))
     if options != {"serializer": "json"} or task.ignore_result:
         return None
     app._announce()

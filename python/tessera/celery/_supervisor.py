@@ -20,9 +20,10 @@ import sys
 import time
 from typing import Any
 
-from tessera import _clock, messages
-from tessera._programs import path_of
-from tessera.celery import _control, _current, _serving, exceptions, signals
+from tessera import messages
+from tessera._runtime import clock as _clock
+from tessera._runtime.programs import path_of
+from tessera.celery import _control, _current, _startup, exceptions, signals
 from tessera.celery._request import VARIABLE_OF_HOSTNAME
 
 LOOK_SECONDS = 0.05
@@ -112,8 +113,8 @@ class Supervisor:
             f"--nthreads={options['concurrency']}",
             f"--memory-limit={options['memory_limit']}",
         ]
-        variables = {_serving.VARIABLE: json.dumps(options), VARIABLE_OF_HOSTNAME: self.hostname}
-        return _start([*words, f"--python-module={_serving.__name__}"], **variables)
+        variables = {_startup.VARIABLE: json.dumps(options), VARIABLE_OF_HOSTNAME: self.hostname}
+        return _start([*words, f"--python-module={_startup.__name__}"], **variables)
 
     def _has_joined(self) -> bool:
         status = _status(0.1)

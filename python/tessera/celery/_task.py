@@ -11,10 +11,9 @@ from typing import TYPE_CHECKING, Any
 from tessera.celery import _current, _send, _trace, canvas, exceptions
 from tessera.celery._content import SCALARS, as_json
 from tessera.celery._current import local, plans
-from tessera.celery._handlers import Handlers
 from tessera.celery._request import Context
 from tessera.celery._settings import imported
-from tessera.celery._task_signatures import Signatures
+from tessera.celery._task_methods import Handlers, Signatures
 from tessera.celery.result import AsyncResult
 
 

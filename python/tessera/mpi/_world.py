@@ -17,8 +17,9 @@ import sys
 from collections.abc import Callable
 from typing import Any, NoReturn
 
-from tessera import _core, _ranks, _tickets
-from tessera._programs import path_of
+from tessera import _core, _ranks
+from tessera._runtime import tickets
+from tessera._runtime.programs import path_of
 from tessera.mpi._constants import ERR_OTHER
 from tessera.mpi._errors import Error
 
@@ -170,8 +171,8 @@ class World:
             return cards
 
     def _receive(self, session: _core.Session, name: str, sender: int) -> Any:
-        ticket = _tickets.Ticket(session, _core.ticket_open(session, "receive", name))
-        while not _tickets.wait_for_any([ticket], _tickets.SLICE_SECONDS):
+        ticket = tickets.Ticket(session, _core.ticket_open(session, "receive", name))
+        while not tickets.wait_for_any([ticket], tickets.SLICE_SECONDS):
             if (failure := _ranks.failure()) is not None:
                 raise RuntimeError(failure)
             if os.path.exists(f"{self._file}.ranks/ended-{sender}") and ticket.cancel():

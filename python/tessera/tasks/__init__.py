@@ -11,7 +11,7 @@ several ways: it has no application object, an `eta` without a time zone is loca
 and calling a signature sends it.
 """
 
-from tessera._tickets import TaskError, TimeLimitExceeded, WorkerLostError
+from tessera._runtime.tickets import TaskError, TimeLimitExceeded, WorkerLostError
 from tessera.tasks._canvas import Signature, chain, chord, group
 from tessera.tasks._result import AsyncResult, GroupResult
 from tessera.tasks._task import Retry, Task, send_task, signature, task

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from tessera._tickets import AFTER_INPUTS
+from tessera._runtime.tickets import AFTER_INPUTS
 from tessera.tasks._result import AsyncResult, GroupResult
 
 Result = AsyncResult | GroupResult

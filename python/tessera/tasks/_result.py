@@ -5,10 +5,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from tessera import _core, _tickets
+from tessera import _core
+from tessera._runtime import tickets
 
 
-class AsyncResult(_tickets.Ticket):
+class AsyncResult(tickets.Ticket):
     """The result of a task, which may not have finished yet.
 
     Parameters
@@ -18,7 +19,7 @@ class AsyncResult(_tickets.Ticket):
     """
 
     def __init__(self, id: str) -> None:
-        home = _tickets.session()
+        home = tickets.session()
         super().__init__(home, _core.ticket_open(home, "attach", id))
 
     @classmethod
@@ -38,7 +39,7 @@ class AsyncResult(_tickets.Ticket):
             The result object.
         """
         result = cls.__new__(cls)
-        _tickets.Ticket.__init__(result, home, handle)
+        tickets.Ticket.__init__(result, home, handle)
         return result
 
     @property
@@ -168,7 +169,7 @@ class GroupResult(list["AsyncResult | GroupResult"]):
         list
             The results, in the order of the group.
         """
-        deadline = _tickets.Deadline(timeout)
+        deadline = tickets.Deadline(timeout)
         return [result.get(deadline.left(), propagate) for result in self]
 
     join = get

@@ -10,7 +10,9 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, NoReturn, overload
 
-from tessera import _core, _modules, _tickets
+from tessera import _core
+from tessera._runtime import tickets
+from tessera._serialize import registry
 from tessera.tasks._canvas import Signature, group
 from tessera.tasks._result import AsyncResult
 
@@ -38,7 +40,7 @@ def options_of(
     eta: datetime.datetime | None = None,
     _flags: int = 0,
     **unknown: object,
-) -> _tickets.Options:
+) -> tickets.Options:
     """Celery's options as the library takes them."""
     if unknown:
         known = ", ".join(name for name in options_of.__kwdefaults__ or () if name != "_flags")
@@ -49,10 +51,10 @@ def options_of(
     most = milliseconds(retry_backoff_max if retry_backoff else default_retry_delay)
     first = min(milliseconds(retry_backoff or default_retry_delay), most)
     if eta or not countdown:
-        _flags &= ~_tickets.AFTER_INPUTS
-    now = 0 if _flags & _tickets.AFTER_INPUTS else time.time()
+        _flags &= ~tickets.AFTER_INPUTS
+    now = 0 if _flags & tickets.AFTER_INPUTS else time.time()
     start = max(eta.timestamp() if eta else 0, now + countdown if countdown else 0, 0)
-    start_ms = min(math.ceil(1000 * start), _tickets.START_MS_MAX)
+    start_ms = min(math.ceil(1000 * start), tickets.START_MS_MAX)
     return priority, retries, first, most, milliseconds(time_limit or 0), start_ms | _flags
 
 
@@ -86,8 +88,8 @@ def send_task(
     AsyncResult
         The pending result.
     """
-    home = _tickets.session()
-    return AsyncResult.of(home, _tickets.call(home, name, args, kwargs, options_of(**options)))
+    home = tickets.session()
+    return AsyncResult.of(home, tickets.call(home, name, args, kwargs, options_of(**options)))
 
 
 def signature(
@@ -184,7 +186,7 @@ class Task:
         **options: Any,
     ) -> None:
         functools.update_wrapper(self, function)
-        self.name = name or f"{_modules.known_as(function.__module__)}.{function.__name__}"
+        self.name = name or f"{registry.known_as(function.__module__)}.{function.__name__}"
         if len(self.name.encode()) > NAME_BYTES_MAX:
             raise ValueError(f"the name of a task may have at most {NAME_BYTES_MAX} bytes")
         self.run: Callable[..., Any] = functools.partial(function, self) if bind else function
@@ -193,7 +195,7 @@ class Task:
         self.options = {"max_retries": 3 if bind or self.autoretry_for else 0, **options}
         # A time limit is a reason to retry only if the user has asked for that.
         self._is_limit_final = "max_retries" not in options and not issubclass(
-            _tickets.TimeLimitExceeded, self.autoretry_for
+            tickets.TimeLimitExceeded, self.autoretry_for
         )
         self._usual = options_of(**self._options_with({}), countdown=None, eta=None)
         REGISTERED[self.name] = self
@@ -202,7 +204,7 @@ class Task:
         """The arguments of options_of() for a call with these options."""
         merged = {**self.options, **options}
         if self._is_limit_final and "max_retries" not in options:
-            merged["_flags"] = merged.get("_flags", 0) | _tickets.FINAL_LIMIT
+            merged["_flags"] = merged.get("_flags", 0) | tickets.FINAL_LIMIT
         return merged
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
@@ -223,8 +225,8 @@ class Task:
         AsyncResult
             The pending result.
         """
-        home = _tickets.session()
-        return AsyncResult.of(home, _tickets.call(home, self.name, args, kwargs, self._usual))
+        home = tickets.session()
+        return AsyncResult.of(home, tickets.call(home, self.name, args, kwargs, self._usual))
 
     def apply_async(
         self, args: Sequence[Any] = (), kwargs: Mapping[str, Any] | None = None, **options: Any

@@ -4,7 +4,7 @@
 import importlib
 import inspect
 
-from tessera.array._adapt import DASK_NAMES
+from tessera.array._base.adapt import DASK_NAMES
 
 MODULES = ("", ".fft", ".image", ".lib.stride_tricks", ".linalg", ".ma", ".random", ".stats")
 

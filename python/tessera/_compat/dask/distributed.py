@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The names of dask.distributed whose meaning in Dask differs from that in tessera.distributed.
+
+`python -m tessera` serves these in place of the others.
+"""
+
+from __future__ import annotations
+
+import atexit
+from builtins import print
+from typing import Any
+from warnings import warn
+
+from tessera import distributed
+from tessera._distributed.client import futures as _futures
+from tessera._distributed.client import waiting
+
+__all__ = ["Client", "Future", "as_completed", "print", "wait", "warn"]
+
+_open: set[Client] = set()
+
+
+class Client(distributed.Client):
+    """Calls are pure by default, and a client stays open without a reference to it."""
+
+    _is_dask = True
+
+    def __init__(self, address: Any = None, *, timeout: Any = None, **options: Any) -> None:
+        for name in (
+            "direct_to_workers",
+            "heartbeat_interval",
+            "loop",
+        ):  # no result depends on them
+            options.pop(name, None)
+        super().__init__(address, timeout=timeout, **options)
+        _open.add(self)
+        self._workers()
+
+    def scheduler_info(self, n_workers: int = -1) -> dict[str, Any]:
+        """The same as in Tessera, but the workers are a dict by address."""
+        info = super().scheduler_info()
+        workers = info["workers"].items()
+        totals = {
+            "n_workers": len(workers),
+            "total_threads": sum(row["nthreads"] for _, row in workers),
+            "total_memory": sum(row["memory_limit"] for _, row in workers),
+        }
+        return info | totals | {"workers": dict(workers if n_workers < 0 else workers[:n_workers])}
+
+    def _close(self) -> None:
+        super()._close()
+        _open.discard(self)
+
+
+@atexit.register
+def _close_all() -> None:
+    for client in list(_open):
+        client._close()
+
+
+class _EitherKind(type):
+    def __instancecheck__(cls, instance: Any) -> bool:
+        return isinstance(instance, (_futures.Future, _futures.Computed))
+
+
+class Future(metaclass=_EitherKind):
+    """The class of all futures, including those of Client.compute()."""
+
+    def __class_getitem__(cls, result: Any) -> Any:
+        return cls
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        raise NotImplementedError("a Future cannot be made from a key; submit() returns one")
+
+
+class as_completed(waiting.as_completed):
+    """A cancelled future comes with its CancelledError as the result."""
+
+    _yields_cancellations = True
+
+    def __init__(
+        self,
+        futures: Any = None,
+        loop: Any = None,
+        with_results: bool = False,
+        raise_errors: bool = True,
+        *,
+        timeout: Any = None,
+    ) -> None:
+        super().__init__(futures, timeout, with_results=with_results, raise_errors=raise_errors)
+
+
+def _wait(futures: list[Any], timeout: Any, return_when: str) -> waiting.DoneAndNotDone:
+    found = waiting.wait_for(futures, timeout, return_when)
+    if found.not_done and (return_when == "ALL_COMPLETED" or not found.done):
+        raise TimeoutError(f"wait: {len(found.not_done)} futures did not finish in time")
+    if cancelled := [one.key for one in found.done if one.cancelled()]:
+        raise distributed.CancelledError(cancelled)
+    return found
+
+
+def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> Any:
+    """Wait for futures. Raises TimeoutError after `timeout`, and CancelledError for cancelled ones."""
+    return waiting.soon_or_now(_futures.futures_of(fs), _wait, timeout, return_when)

@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Leaves xarray with one chunk manager, ours, which it knows as "dask"."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from xarray.namedarray import daskmanager, parallelcompat
+
+from tessera._compat.xarray.manager import TesseraManager
+
+
+class _Managers(dict[str, Any]):
+    """Finds our manager as "tessera" too, but lists it once: two may not claim the same array."""
+
+    def __contains__(self, name: object) -> bool:
+        return name == "tessera" or super().__contains__(name)
+
+    def __missing__(self, name: str) -> Any:
+        if name != "tessera":
+            raise KeyError(name)
+        return self["dask"]
+
+
+def _load(entry_points: Any) -> dict[str, Any]:
+    others = _usual_load([one for one in entry_points if one.name not in ("dask", "tessera")])
+    return _Managers(dask=TesseraManager(), **others)
+
+
+_usual_load, parallelcompat.load_chunkmanagers = parallelcompat.load_chunkmanagers, _load
+parallelcompat.list_chunkmanagers.cache_clear()
+daskmanager.DaskManager = TesseraManager

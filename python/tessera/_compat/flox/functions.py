@@ -1,0 +1,247 @@
+# SPDX-License-Identifier: Apache-2.0
+"""flox's functions on arrays, computed by Tessera's group-by. flox need not be installed.
+
+`method`, `engine` and `reindex` tell flox how to build a Dask graph. They do not change a result.
+"""
+
+from __future__ import annotations
+
+import functools
+import math
+from typing import Any
+
+import numpy as np
+import pandas as pd  # type: ignore[import-untyped]
+
+import tessera.array as da
+from tessera._compat.flox.groups import reduce_groups, scan_groups
+from tessera.array._base.chunks import axes_of
+from tessera.array._base.encoded import has_fixed_size
+from tessera.array._ops.reduction.table import STATISTICS
+
+NAMES = (*STATISTICS, "quantile")
+SELECTING = ("min", "max", "first", "last")
+AVERAGING = ("mean", "var", "std", "median")
+COUNTING = ("all", "any", "argmax", "argmin", "count")
+SCANS: dict[str, Any] = {
+    "cumsum": da.cumsum,
+    "nancumsum": da.nancumsum,
+    "cumprod": da.cumprod,
+    "nancumprod": da.nancumprod,
+    "ffill": da.push,
+    "bfill": da.push,
+}
+
+
+def _index(expected: Any, is_binned: bool, sort: bool) -> Any:
+    if is_binned and not isinstance(expected, pd.IntervalIndex):
+        return pd.IntervalIndex.from_breaks(expected)
+    index = expected if isinstance(expected, pd.Index) else pd.Index(np.asarray(expected))
+    return index.sort_values() if sort else index
+
+
+def _look_up(index: Any, labels: Any) -> Any:
+    return index.get_indexer(labels.ravel()).reshape(labels.shape).astype(np.int64)
+
+
+def _factorized(by: Any, expected: Any, is_binned: bool, sort: bool) -> tuple[Any, Any]:
+    """Return the number of each element's group, and the labels of the groups."""
+    is_lazy = isinstance(by, da.Array)
+    if expected is None:
+        if is_binned:
+            raise ValueError("groupby_reduce: `isbin` needs the edges in `expected_groups`")
+        expected = pd.Index(da.unique(by).compute() if is_lazy else pd.unique(by.ravel())).dropna()
+    index = _index(expected, is_binned, sort)
+    if not is_lazy:
+        return _look_up(index, by), index
+    if by.dtype.kind in "iu" and index.equals(pd.RangeIndex(len(index))):
+        return da.where((by >= 0) & (by < len(index)), by.astype(np.int64), -1), index
+    return by.map_blocks(functools.partial(_look_up, index), dtype=np.int64), index
+
+
+def _codes(x: Any, by: Any, expected: Any, isbin: Any, sort: bool) -> tuple[Any, list[Any]]:
+    """Return one number for each combination of groups, and the labels of each of `by`."""
+    if not isinstance(expected, tuple):
+        expected = (expected,) * (len(by) if expected is None else 1)
+    if not by or len(expected) != len(by):
+        raise ValueError("groupby_reduce: `expected_groups` needs an entry for each of `by`")
+    codes, indexes = None, list[Any]()
+    for given, labels, is_binned in zip(by, expected, np.broadcast_to(isbin, len(by)), strict=True):
+        one = given if isinstance(given, da.Array) else np.asarray(given)
+        sizes = zip(one.shape[::-1], x.shape[::-1], strict=False)
+        if one.ndim > x.ndim or any(size not in (1, full) for size, full in sizes):
+            raise ValueError(
+                f"groupby: `by` of {one.shape} does not match the last axes of {x.shape}"
+            )
+        own, index = _factorized(one, labels, is_binned, sort)
+        if codes is not None:
+            own = np.where((codes < 0) | (own < 0), -1, codes * len(index) + own)
+        codes, indexes = own, [*indexes, index]
+    return codes, indexes
+
+
+def _dtype(name: str, given: np.dtype[Any]) -> Any:
+    if name in ("any", "all"):
+        return np.dtype(bool)
+    if name in ("count", "argmin", "argmax"):
+        return np.dtype(np.intp)
+    if name in SELECTING or given.kind not in "biufc":
+        return given
+    if name in AVERAGING and given.kind in "fc":
+        return np.zeros(0, given).real.dtype if name in ("var", "std") else given
+    return np.zeros(0, given).sum().dtype if name in ("sum", "prod") else np.dtype(np.float64)
+
+
+def _missing_value(dtype: np.dtype[Any]) -> Any:
+    if dtype.kind in "iu":
+        return np.iinfo(dtype).min
+    return {"m": "NaT", "M": "NaT", "b": False, "S": "", "U": ""}.get(dtype.kind, np.nan)
+
+
+def _filled(made: Any, is_kept: Any, fill_value: Any) -> Any:
+    is_default = fill_value is None or repr(fill_value) == "<NA>"
+    if is_default or (made.dtype.kind not in "biufc" and pd.isna(fill_value)):
+        fill_value = np.array(_missing_value(made.dtype), made.dtype)
+    return da.where(is_kept, made, fill_value).rechunk(made.chunks)
+
+
+def _by_lines(x: Any, codes: Any, size: int, axes: Any, **options: Any) -> Any:
+    """flox's own function on whole lines, for `mode`, objects and aggregations of the user."""
+    by = da.broadcast_to(da.asarray(codes), x.shape[x.ndim - codes.ndim :])
+    x = x.rechunk({a: -1 if a in axes else "auto" for a in range(x.ndim)})
+    reduce = functools.partial(_in_memory, axes=axes, size=size, options=options)
+    dtype: Any = object
+    if has_fixed_size(x.dtype) or str(options["func"]).removeprefix("nan") in COUNTING:
+        dtype = reduce(np.ones((1,) * x.ndim, x.dtype), np.zeros((1,) * by.ndim, np.int64)).dtype
+    inner, kept = tuple(range(x.ndim)), tuple(a for a in range(x.ndim) if a not in axes)
+    return da.blockwise(
+        reduce,
+        (*kept, x.ndim),
+        *(x, inner, by.rechunk(x.chunks[-by.ndim :]), inner[-by.ndim :]),
+        new_axes={x.ndim: size},
+        concatenate=True,
+        dtype=dtype,
+    )
+
+
+def _in_memory(x: Any, by: Any, axes: Any, size: int, options: Any) -> Any:
+    import flox
+
+    return flox.groupby_reduce(x, by, axis=axes, expected_groups=pd.RangeIndex(size), **options)[0]
+
+
+def _has_all_groups(codes: Any, size: int, axes: Any) -> bool:
+    is_known = isinstance(codes, np.ndarray) and len(axes) >= codes.ndim
+    return is_known and len(np.unique(codes[codes >= 0])) == size
+
+
+def _statistic(
+    x: Any,
+    codes: Any,
+    size: int,
+    axes: Any,
+    func: str,
+    dtype: Any,
+    fill: Any,
+    least: int,
+    more: Any,
+) -> Any:
+    name = func.removeprefix("nan")
+    if unknown := more.keys() - {"var": {"ddof"}, "std": {"ddof"}, "quantile": {"q"}}.get(
+        name, {*()}
+    ):
+        raise TypeError(f"groupby: {func} takes no argument {min(unknown)!r}")
+    if name == "quantile" and "q" not in more:
+        raise ValueError("groupby: a quantile needs `q`")
+    source = x.astype(dtype) if dtype is not None and name in ("sum", "prod") else x
+    made = reduce_groups(source, codes, size, "nancount" if name == "count" else func, axes, **more)
+    made = made.astype(_dtype(name, x.dtype) if dtype is None else dtype, copy=False)
+    if fill is None and least > 0 and name in ("sum", "prod"):
+        fill = np.nan
+    is_nan = fill is None or repr(fill) == "<NA>" or pd.isna(fill)
+    has_nans = x.dtype.kind in "fc" and name in (*SELECTING, *AVERAGING, "quantile")
+    if (least == 0 and fill is None) or (least <= 1 and is_nan and has_nans):
+        return made
+    if repr(fill) == "<NA>" and made.dtype.kind in "biu":  # which have no missing value
+        if least <= 1 and _has_all_groups(codes, size, axes):
+            return made
+        made = made.astype(np.promote_types(made.dtype, np.float32))
+    if least > 0 and x.dtype.kind in "fcmM":
+        return _filled(made, reduce_groups(x, codes, size, "nancount", axes) >= least, fill)
+    shape = [n if a in axes or a >= x.ndim - codes.ndim else 1 for a, n in enumerate(x.shape)]
+    sizes = reduce_groups(da.ones(shape, dtype=bool), codes, size, "sum", axes)
+    return _filled(made, sizes >= max(least, 1), fill)
+
+
+def groupby_reduce(
+    array: Any,
+    *by: Any,
+    func: Any,
+    expected_groups: Any = None,
+    sort: bool = True,
+    isbin: Any = False,
+    axis: Any = None,
+    fill_value: Any = None,
+    dtype: Any = None,
+    min_count: int | None = None,
+    method: str | None = None,
+    engine: str | None = None,
+    reindex: Any = None,
+    finalize_kwargs: dict[str, Any] | None = None,
+) -> tuple[Any, ...]:
+    """Return the lazy result of `flox.groupby_reduce`, and the labels of its groups."""
+    if method not in (None, "map-reduce", "blockwise", "cohorts"):
+        raise ValueError(f"groupby_reduce: unknown method {method!r}")
+    if "SPARSE" in str(getattr(reindex, "array_type", "")):
+        raise NotImplementedError("groupby_reduce: Tessera does not support sparse results")
+    x = da.asarray(array)
+    codes, indexes = _codes(x, by, expected_groups, isbin, sort)
+    axes = axes_of(tuple(range(-codes.ndim, 0)) if axis is None else axis, x.ndim, "groupby") or ()
+    shape = tuple(map(len, indexes))
+    if min_count is None:
+        has_gaps = len(axes) < codes.ndim or (
+            fill_value is not None and expected_groups is not None
+        )
+        min_count = int(has_gaps)
+    size, more = math.prod(shape), finalize_kwargs or {}
+    if has_fixed_size(x.dtype) and isinstance(func, str) and func.removeprefix("nan") in NAMES:
+        made = _statistic(x, codes, size, axes, func, dtype, fill_value, min_count, more)
+    else:
+        options = {"fill_value": fill_value, "dtype": dtype, "min_count": min_count}
+        made = _by_lines(
+            x, codes, size, axes, func=func, engine=engine, finalize_kwargs=more, **options
+        )
+    labels = (one if isinstance(one, pd.RangeIndex) else one.to_numpy() for one in indexes)
+    return made.reshape(made.shape[:-1] + shape), *labels
+
+
+def groupby_scan(
+    array: Any,
+    *by: Any,
+    func: Any,
+    expected_groups: Any = None,
+    axis: Any = -1,
+    dtype: Any = None,
+    method: str | None = None,
+    engine: str | None = None,
+) -> Any:
+    """Return the lazy result of `flox.groupby_scan`."""
+    x, name = da.asarray(array), getattr(func, "name", func)
+    if name not in SCANS or expected_groups is not None:
+        raise NotImplementedError(
+            f"groupby_scan: only {', '.join(SCANS)} without `expected_groups`"
+        )
+    if any(isinstance(one, da.Array) for one in by):
+        raise NotImplementedError("groupby_scan: `by` has to be in memory; compute it first")
+    if np.ravel(axis).tolist() not in ([-1], [x.ndim - 1]):
+        raise NotImplementedError("groupby_scan: a scan runs along the last axis only")
+    if name.endswith("fill") and x.dtype.kind != "f":
+        return x
+    codes, indexes = _codes(x, by, None, False, False)
+    shape = x.shape[x.ndim - codes.ndim :]
+    lines = np.arange(math.prod(shape[:-1])).reshape(*shape[:-1], 1)
+    codes = np.broadcast_to(codes + lines * (math.prod(map(len, indexes)) + 1), shape).ravel()
+    line = da.asarray(x, dtype).reshape(*x.shape[: -len(shape)], codes.size)
+    step = -1 if name == "bfill" else 1
+    made = scan_groups(line[..., ::step], codes[::step], SCANS[name])[..., ::step]
+    return made.reshape(x.shape).rechunk(x.chunks)

@@ -1,0 +1,240 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Statistics and scans of numbered groups, in the layout that xarray and flox use.
+
+`codes` has the number of each element's group, or -1. It is a NumPy array or a lazy one, and
+broadcasts against the last axes of the array.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+import numpy as np
+
+import tessera.array as da
+from tessera.array._base.calls import make
+from tessera.array._encodings import time_statistics as statistics
+from tessera.array._ops.reduction.table import grouped
+
+LENGTHS_MAX = 16  # different sizes of groups that get an operation each
+CHUNK_ELEMENTS = 2**24  # of a result, unless the chunks of the operand have more
+FOLDED_FIRST = ("sum", "prod", "min", "max", "any", "all", "count", "mean")
+NAT = np.iinfo(np.int64).min
+
+
+def is_missing(x: Any) -> Any:
+    """Where an array of any dtype has NaN or NaT, or among objects None."""
+    if x.dtype.hasobject:
+        return da.isnull(x)
+    if x.dtype.kind in "mM":
+        return x.view(np.int64) == NAT
+    return da.isnan(x) if x.dtype.kind in "fc" else da.zeros_like(x, bool)
+
+
+def _members(codes: Any, size: int, is_exact: bool) -> Iterator[tuple[Any, Any]]:
+    """Yield groups of similar length, and a table of their members' indices with a row for each.
+
+    Without `is_exact`, short rows are filled with their last member to at most twice their length.
+    """
+    order = np.argsort(codes, kind="stable")
+    starts = np.searchsorted(codes[order], np.arange(size + 1))
+    lengths = np.diff(starts)
+    classes = lengths if is_exact else np.frexp(lengths)[1]
+    for one in np.unique(classes[lengths > 0]):
+        groups = np.flatnonzero(classes == one)
+        steps = np.minimum(np.arange(lengths[groups].max()), lengths[groups, None] - 1)
+        yield groups, order[starts[groups, None] + steps]
+
+
+def _quantile_of_runs(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:
+    """Each group is a short run, so it is brought together without the rest of the axis."""
+    is_time = x.dtype.kind in "mM"
+    missing = (
+        np.array("NaT", x.dtype) if is_time else np.array(np.nan, np.result_type(x.dtype, 1.0))
+    )
+    parts = [da.full((1 if q is None else len(q), *x.shape[:-1], 1), missing)]
+    places = np.zeros(size, np.int64)
+    for groups, table in _members(codes, size, is_exact=True):
+        places[groups] = sum(part.shape[-1] for part in parts) + np.arange(len(groups))
+        if q is None:
+            parts.append((da.nanmedian if skips else da.median)(x[..., table], -1)[None])
+        else:
+            parts.append((da.nanquantile if skips else da.quantile)(x[..., table], q, axis=-1))
+    return da.concatenate(parts, -1)[..., places]
+
+
+def _quantile_of_times(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:
+    """Sort by group and time, and pick the neighbours of each quantile. A `q` of None is the median."""
+    line, codes = x.reshape(*x.shape[: x.ndim - codes.ndim], codes.size), codes.ravel()
+    if codes.size == 0:
+        return da.full(
+            (1 if q is None else len(q), *line.shape[:-1], size), np.array("NaT", x.dtype)
+        )
+    by = da.asarray(codes)
+    by = da.broadcast_to(da.where((by < 0) | (by >= size), size, by), line.shape, line.chunks)
+    ordered = da.take_along_axis(line.view(np.int64), da.lexsort([line, by]), -1)
+    lengths = _of_numbers(da.ones(codes.size, bool), codes, size, "sum", {})
+    count = _of_numbers(~is_missing(line), codes, size, "sum", {})
+    starts, parts = da.cumsum(lengths) - lengths, []
+    for share in [0.5] if q is None else q:
+        *ranks, between = statistics.ranks(count, lengths, float(share), skips)
+        places = (da.minimum(starts + rank, codes.size - 1) for rank in ranks)
+        low, high = (da.take_along_axis(ordered, place, -1) for place in places)
+        if q is None:
+            parts.append(statistics.midpoint(low, high, x.dtype))
+        else:
+            parts.append(statistics.interpolated(low, high, between))
+    return da.where(lengths > 0, da.stack(parts), NAT).view(x.dtype)
+
+
+def _has_runs(codes: Any) -> bool:
+    if not isinstance(codes, np.ndarray) or codes.ndim != 1:
+        return False
+    kept = codes[codes >= 0]
+    return bool(np.all(np.diff(kept) >= 0)) and len(np.unique(np.bincount(kept))) <= LENGTHS_MAX
+
+
+def _quantile(x: Any, codes: Any, size: int, name: str, q: Any, skips: bool) -> Any:
+    shares: Any = np.ravel(q).astype(float)
+    if not np.all((shares >= 0) & (shares <= 1)):
+        raise ValueError(f"groupby: q must be in the range [0, 1], not {q}")
+    if name == "median" and x.dtype.kind == "m":  # which NumPy rounds otherwise than a quantile
+        shares = None
+    if _has_runs(codes):
+        made = _quantile_of_runs(x, codes, size, shares, skips)
+    elif x.dtype.kind in "mM":
+        made = _quantile_of_times(x, codes, size, shares, skips)
+    else:
+        by, axis = da.asarray(codes), x.ndim - codes.ndim
+        parts = [make.groupby_quantile(x, by, axis, size, float(one), skips) for one in shares]
+        return da.stack(parts) if np.ndim(q) else parts[0]
+    return made if np.ndim(q) else made[0]
+
+
+def _of_numbers(x: Any, codes: Any, size: int, func: str, options: dict[str, Any]) -> Any:
+    """`codes` has the shape of the last axes of `x`."""
+    name, skips = func.removeprefix("nan"), func.startswith("nan")
+    if name == "quantile" or (name == "median" and x.dtype.kind != "c"):
+        return _quantile(x, codes, size, name, options.get("q", 0.5), skips)
+    return grouped(x, codes, size, func, options.get("ddof", 0))
+
+
+def _end(x: Any, codes: Any, size: int, func: str) -> Any:
+    """The first or last element of each group, found by its index."""
+    line = x.reshape(*x.shape[: x.ndim - codes.ndim], codes.size)
+    places = da.broadcast_to(da.arange(codes.size, dtype=float), line.shape, line.chunks)
+    if func.startswith("nan"):
+        places = da.where(is_missing(line), np.nan, places)
+    found = _of_numbers(places, codes.ravel(), size, func, {})
+    taken = da.take_along_axis(line, da.nan_to_num(found).astype(np.int64), -1)
+    nothing = np.array("NaT" if x.dtype.kind in "mM" else "", x.dtype)
+    return da.where(da.isnan(found), nothing, taken)
+
+
+def _of_times(x: Any, codes: Any, size: int, func: str, options: dict[str, Any]) -> Any:
+    """Times are reduced as integers, because a float has fewer digits than they do."""
+    name, skips, ticks = func.removeprefix("nan"), func.startswith("nan"), x.view(np.int64)
+
+    def reduced(values: Any, how: str) -> Any:
+        return _of_numbers(values, codes, size, how, {})
+
+    if name in ("median", "quantile"):
+        return _of_numbers(x, codes, size, func, options)
+    if name.endswith(("min", "max")):
+        shift = int(name.endswith("min") == skips)  # which makes NaT the largest integer
+        found = reduced(ticks - shift, name)
+        if name in ("min", "max"):
+            return (found + shift).view(x.dtype)
+        return da.where(reduced(ticks != NAT, "any"), found, -1) if skips else found
+    if name != "mean" and (name, x.dtype.kind) != ("sum", "m"):
+        raise TypeError(f"groupby: {func} is not defined for {x.dtype}")
+    known = da.where(ticks == NAT, 0, ticks)
+    made = reduced(known, "sum")
+    if name == "mean":
+        count = reduced(ticks != NAT, "sum")
+        estimate = reduced(known.astype(float), "sum") / count
+        made = statistics.mean(made, estimate, count, x.dtype)
+    return (made if skips else da.where(reduced(ticks == NAT, "any"), NAT, made)).view(x.dtype)
+
+
+def _of_any_dtype(x: Any, codes: Any, size: int, func: str, options: dict[str, Any]) -> Any:
+    if x.dtype.kind in "biufc":
+        return _of_numbers(x, codes, size, func, options)
+    if func.endswith("count"):
+        return _of_numbers(~is_missing(x), codes, size, "sum", {})
+    if func.endswith(("first", "last")):
+        return _end(x, codes, size, func)
+    if x.dtype.kind not in "mM":
+        raise TypeError(f"groupby: {func} is not defined for {x.dtype}")
+    return _of_times(x, codes, size, func, options)
+
+
+def _folded_first(x: Any, codes: Any, size: int, func: str, axes: Any, flat: Any) -> Any:
+    """Reduce along the axes `flat`, on which the groups do not change, before grouping."""
+    name = func.removeprefix("nan")
+    wide = np.result_type(x.dtype, np.float64)
+    if name == "mean":
+        total = _folded_first(x.astype(wide), codes, size, func.replace(name, "sum"), axes, flat)
+        return total / _folded_first(x, codes, size, func.replace(name, "count"), axes, flat)
+    if name == "count":
+        x = ~is_missing(x) if func != name else da.ones_like(x, bool)
+        func = name = "sum"
+    if name == "sum" and x.dtype.kind in "fc":
+        x = x.astype(wide)
+    return _reduced(getattr(da, func)(x, flat, keepdims=True), codes, size, func, axes, {})
+
+
+def _reduced(x: Any, codes: Any, size: int, func: str, axes: Any, options: dict[str, Any]) -> Any:
+    codes = codes[(None,) * (x.ndim - codes.ndim)]
+    flat = tuple(a for a in axes if codes.shape[a] == 1 < x.shape[a])
+    if flat and func.removeprefix("nan") in FOLDED_FIRST and x.dtype.kind in "biuf":
+        return _folded_first(x, codes, size, func, axes, flat)
+    single = [a for a in axes if x.shape[a] == 1][: len(axes) - 1]
+    own = [a for a in range(x.ndim) if a not in axes and codes.shape[a] != 1]
+    plain = [a for a in range(x.ndim) if a not in axes and a not in own]
+    labelled = own + [a for a in axes if a not in single]
+    order, shape = single + plain + labelled, [x.shape[a] for a in labelled]
+    lines = [x.shape[a] for a in own]
+    x = x.transpose(order)[(0,) * len(single)]
+    codes = codes.transpose(order)[(0,) * len(single + plain)]
+    if own:  # each line along these axes has groups of its own
+        firsts = np.arange(math.prod(lines)).reshape(lines + [1] * (len(shape) - len(own))) * size
+        codes = np.where(codes < 0, -1, codes + firsts)
+    if list(codes.shape) != shape:
+        codes = da.broadcast_to(da.asarray(codes), shape)
+    made = _of_any_dtype(x, codes, size * math.prod(lines), func, options)
+    if not own:
+        return made
+    made = made.reshape(*made.shape[:-1], *lines, size)
+    lead = made.ndim - 1 - len(plain + own)
+    return made.transpose([*range(lead), *(lead + np.argsort(plain + own)).tolist(), -1])
+
+
+def reduce_groups(
+    x: Any, codes: Any, size: int, func: str, axes: Sequence[int], **options: Any
+) -> Any:
+    """Reduce `axes` of `x` by groups. The result has the other axes, and then one of `size` groups.
+
+    `func` is as for `groupby`, or "quantile" with the option `q`, whose axis comes first. The other
+    axes keep their chunks, and the groups get regular ones, as a dataset and a Zarr store need.
+    """
+    made = _reduced(x, codes, size, func, axes, options)
+    kept = [x.chunks[a] for a in range(x.ndim) if a not in axes]
+    room = max(CHUNK_ELEMENTS, math.prod(x.chunksize)) // max(1, math.prod(map(max, kept)))
+    step = max(1, min(made.chunksize[-1], room))
+    return made.rechunk((*[-1] * (made.ndim - 1 - len(kept)), *kept, step))
+
+
+def scan_groups(x: Any, codes: Any, scan: Callable[..., Any]) -> Any:
+    """Apply `scan(array, axis=-1)` to each group along the last axis. `codes` has one axis."""
+    if x.size == 0:
+        return scan(x, axis=-1)
+    parts, places, done = [], np.zeros(codes.size, np.int64), 0
+    distinct, codes = np.unique(codes, return_inverse=True)
+    for _, table in _members(codes, len(distinct), is_exact=False):
+        members, firsts = np.unique(table, return_index=True)
+        places[members], done = done + firsts, done + table.size
+        parts.append(scan(x[..., table], axis=-1).reshape(*x.shape[:-1], table.size))
+    return da.concatenate(parts, -1)[..., places].rechunk(x.chunks)

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: Apache-2.0
+"""flox would load our arrays or build Dask graphs of them, so they go to Tessera's group-by."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._compat.patches import Function, wraps
+from tessera._graph.collections import Objects
+
+
+@wraps("flox:groupby_reduce", "flox:groupby_scan", everywhere=True)
+def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
+    if not any(isinstance(one, (_core.Array, Objects)) for one in (array, *by)):
+        return usual(array, *by, **keywords)
+    from tessera._compat.flox import functions
+
+    if keywords.get("func") == "max" and getattr(array, "dtype", np.dtype(float)).kind in "mM":
+        keywords["func"] = "nanmax"  # flox compares the integers, of which NaT is the smallest
+    return getattr(functions, usual.__name__)(array, *by, **keywords)
+
+
+@wraps("flox:is_supported_aggregation", everywhere=True, optional=True)
+def _is_supported(usual: Function, /, array: Any, *args: Any, **keywords: Any) -> Any:
+    like = np.empty(0) if isinstance(array, (_core.Array, Objects)) else array
+    return usual(like, *args, **keywords)

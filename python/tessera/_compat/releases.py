@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the internals of xarray and flox in any release, and warns once if some do not fit.
+
+A *place* is written as "module:attribute". It names where current releases have the object.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import importlib
+import sys
+from typing import Any, NoReturn
+
+from tessera._util.warnings import warn
+
+# The modules in which earlier releases have the contents of a module.
+FORMERLY = {
+    "xarray.backends.writers": ("xarray.backends.api", "xarray.core.datatree_io"),
+    "xarray.computation.apply_ufunc": ("xarray.core.computation",),
+    "xarray.computation.nanops": ("xarray.core.nanops",),
+    "xarray.computation.rolling": ("xarray.core.rolling",),
+    "xarray.computation.weighted": ("xarray.core.weighted",),
+}
+
+
+class _Misfits:
+    """What does not fit. Reports are held back while a library is adapted, to be told together."""
+
+    def __init__(self) -> None:
+        self.found: list[tuple[str, str]] = []
+        self.holds = 0
+        self.is_told = False
+
+    def tell(self) -> None:
+        if self.holds or self.is_told or not self.found:
+            return
+        self.is_told = True
+        library, what = self.found[0]
+        version = getattr(sys.modules.get(library), "__version__", "")
+        more = f", among {len(self.found)} differences" if self.found[1:] else ""
+        warn(
+            f"Tessera is not compatible with {library} {version}, which {what}{more}. {library} "
+            "still works with other arrays. With Tessera's arrays, some operations may fail or load "
+            "the data, and saving over a source may not be refused. See the supported versions in "
+            "docs/start/install.md"
+        )
+
+
+_misfits = _Misfits()
+
+
+def report(place: str, what: str) -> None:
+    """Note a misfit in the library of `place`. `what` continues the words "xarray, which"."""
+    if not _misfits.is_told:
+        _misfits.found.append((place.partition(":")[0].partition(".")[0], what))
+        _misfits.tell()
+
+
+class Reporting:
+    """Turns any failure in a `with` block into a report on the library of `place`."""
+
+    def __init__(self, place: str) -> None:
+        self._place = place
+
+    def __enter__(self) -> None:
+        _misfits.holds += 1
+
+    def __exit__(self, kind: Any, error: BaseException | None, traceback: Any) -> bool:
+        if isinstance(error, Exception):
+            report(self._place, f"causes {kind.__name__}: {error}")
+        _misfits.holds -= 1
+        _misfits.tell()
+        return isinstance(error, Exception)
+
+
+def adapt(library: str, *modules: str) -> None:
+    """Import the modules of Tessera that change `library`. The failure of one spares the others."""
+    with Reporting(library):
+        for module in modules:
+            with Reporting(library):
+                importlib.import_module(module)
+
+
+def locate(place: str) -> tuple[Any, str]:
+    """Return the module or class that has the object, and its name there, or raise ImportError."""
+    module, _, path = place.partition(":")
+    *owners, name = path.split(".")
+    for candidate in (module, *FORMERLY.get(module, ())):
+        with contextlib.suppress(Exception):  # importing a module of a library may fail in any way
+            owner = functools.reduce(getattr, owners, importlib.import_module(candidate))
+            if hasattr(owner, name):
+                return owner, name
+    raise ImportError(f"there is no {place}")
+
+
+def has(place: str) -> bool:
+    """Whether the installed release has an object."""
+    try:
+        locate(place)
+    except ImportError:
+        return False
+    return True
+
+
+def internal(place: str) -> Any:
+    """Return a function of a library. If it is gone, report that, and return one that raises."""
+
+    def missing(*args: Any, **keywords: Any) -> NoReturn:
+        raise ImportError(f"there is no {place}")
+
+    if has(place):
+        return getattr(*locate(place))
+    report(place, f"has no {place}")
+    return missing

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""xarray's `polyfit` and its linear `interp`, as expressions that run no Python."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from typing import Any
+
+import numpy as np
+
+import tessera.array as da
+from tessera._compat.releases import internal
+
+
+def _of_block(lhs: Any, rcond: float | None, block: Any) -> Any:
+    """The coefficients of each column, with its residual below them."""
+    from xarray.core.nputils import least_squares
+
+    columns = block.reshape(len(block), -1)
+    coefficients, residuals = least_squares(lhs, columns, rcond=rcond, skipna=True)
+    return np.vstack([coefficients, residuals]).reshape(-1, *block.shape[1:])
+
+
+def least_squares(lhs: Any, rhs: Any, rcond: float | None, skipna: bool) -> tuple[Any, Any]:
+    """Return the coefficients and residuals of a fit along the first axis of `rhs`."""
+    if skipna:  # each column may lack other rows, so a task needs whole columns
+        columns = rhs.rechunk({0: -1} | dict.fromkeys(range(1, rhs.ndim), "auto"))
+        chunks = ((lhs.shape[1] + 1,), *columns.chunks[1:])
+        both = columns.map_blocks(
+            functools.partial(_of_block, lhs, rcond), dtype=float, chunks=chunks
+        )
+        return both[:-1], both[-1]
+    inverse = np.linalg.pinv(lhs, np.finfo(float).eps * len(lhs) if rcond is None else rcond)
+    coefficients = da.tensordot(da.asarray(inverse).rechunk((-1, rhs.chunks[0])), rhs, 1)
+    fitted = da.tensordot(da.asarray(lhs).rechunk((rhs.chunks[0], -1)), coefficients, 1)
+    return coefficients, (abs(fitted - rhs) ** 2).sum(0)
+
+
+# Since 2026.12, xarray casts SciPy's result to the dtype of the input.
+KEEPS_DTYPE = "dtype" in inspect.signature(internal("xarray.core.missing:_interpnd")).parameters
+
+
+def _is_plain(labels: Any) -> bool:
+    if labels.ndim != 1 or labels.size == 0 or labels.chunks is not None:
+        return False
+    return labels.dtype.kind in "iuf" and bool(np.isfinite(labels.values).all())
+
+
+def _linear(x: Any, axis: int, old: Any, new: Any) -> Any:
+    """The formula and the dtypes are those of SciPy's `interp1d`."""
+    new = new if new.dtype.kind == "f" else new.astype(float)
+    above = np.searchsorted(old, new).clip(1, old.size - 1)
+    column = (slice(None), *(None,) * (x.ndim - 1 - axis))
+    both = da.take(x, np.concatenate((above - 1, above)), axis=axis)  # in one pass over `x`
+    low, high = da.split(both, 2, axis)
+    slope = (high - low) / (old[above] - old[above - 1])[column]
+    made = slope * (new - old[above - 1])[column] + low
+    is_outside = (new < old[0]) | (new > old[-1])
+    return da.where(is_outside[column], np.nan, made) if is_outside.any() else made
+
+
+def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
+    """Return the variable `x` at new labels, or None to leave it to SciPy.
+
+    `labels` has the old and the new labels of some dimensions. Each of those gets one chunk.
+    """
+    if x.dtype.char not in "fd" or x.ndim < 2 or x.size == 0 or not labels:
+        return None
+    for dim, (old, new) in labels.items():
+        if not _is_plain(old) or not _is_plain(new) or new.dims[0] in {*x.dims} - {dim}:
+            return None
+        if old.size < 2 or not (old.values[1:] > old.values[:-1]).all():
+            return None
+    dims = [labels[dim][1].dims[0] if dim in labels else dim for dim in x.dims]
+    if len({*dims}) < len(dims):  # points, not a grid
+        return None
+    data = x.data
+    for dim, (old, new) in labels.items():
+        data = _linear(data, x.get_axis_num(dim), old.values, new.values)
+        data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
+    chunks = tuple(-1 if dim in labels else cut for dim, cut in zip(x.dims, x.chunks, strict=True))
+    return type(x)(dims, data.rechunk(chunks), x.attrs)

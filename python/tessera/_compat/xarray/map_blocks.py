@@ -1,0 +1,292 @@
+# SPDX-License-Identifier: Apache-2.0
+"""xarray.map_blocks for objects that hold arrays of Tessera.
+
+It is one function on chunks, which puts the labels back around them. What that cannot express, such
+as objects, a delayed argument or many variables, is one delayed call for each block instead.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+from collections.abc import Callable, Container, Hashable, Mapping, Sequence
+from functools import partial
+from itertools import accumulate, product
+from typing import Any
+
+import numpy as np
+import xarray
+from xarray.core.parallel import check_result_variables, infer_template
+
+import tessera.array as da
+from tessera._compat.xarray.backend import runs_python
+from tessera._graph.collections import is_of_dask, lazy_variables, with_arrays_changed
+from tessera._graph.delayed import Delayed
+from tessera._graph.snapshots import Captured
+from tessera._graph.task_graph import LAZY
+from tessera._util.nested import leaves
+from tessera.array._base.encoded import has_fixed_size
+from tessera.array._functions import marshal
+from tessera.array._functions.apply import Task, place_of
+
+LABELLED = (xarray.DataArray, xarray.Dataset)
+DATA = "<the array>"  # the name of the variable of a DataArray
+INPUTS_MAX, RESULTS_MAX, NDIM_MAX = 64, 16, 15  # of a function on chunks
+
+Chunks = Mapping[Hashable, tuple[int, ...]]
+Place = dict[Hashable, int]  # the number of a block along each dimension
+
+
+def _dataset(obj: Any) -> Any:
+    return obj.to_dataset(name=DATA) if isinstance(obj, xarray.DataArray) else obj
+
+
+def _on_empty(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
+    def empty(obj: Any) -> Any:
+        none = obj.isel(dict.fromkeys(obj.dims, slice(0)))
+        return with_arrays_changed(lambda x: np.zeros(x.shape, x.dtype), none)
+
+    return func(*(empty(x) if isinstance(x, LABELLED) else x for x in inputs), **kwargs)
+
+
+def _widened(template: Any, sample: Callable[[], Any]) -> Any:
+    """Dask does not hold a result to the dtypes of the template, so integers may become floats."""
+    frame = _dataset(template).copy(deep=False)
+    exact = [name for name, one in frame.items() if one.dtype.kind in "biu"]
+    with contextlib.suppress(Exception):  # a function that needs a template may refuse the sample
+        made = _dataset(sample()) if exact else {}
+        for name in exact:
+            frame[name] = frame[name].astype(np.result_type(frame[name].dtype, made[name].dtype))
+    return frame
+
+
+def _check_type(result: Any) -> None:
+    if not isinstance(result, LABELLED):
+        raise TypeError(
+            f"map_blocks: Function must return an xarray DataArray or Dataset, not {type(result)}"
+        )
+
+
+def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
+    """Return a template for the result, from a call on empty inputs."""
+    # xarray raises the errors. It would need Dask to empty the inputs, so it is given none.
+    made = infer_template(lambda _: _on_empty(func, inputs, kwargs), None)
+    known = [x for x in inputs if isinstance(x, LABELLED)]
+    sizes = dict(made.sizes) | {d: n for x in known for d, n in x.sizes.items() if d in made.dims}
+    coords = {name: one.variable for x in reversed(known) for name, one in x.coords.items()}
+
+    def grown(variable: Any) -> Any:
+        shape = [sizes[dim] for dim in variable.dims]
+        data = np.broadcast_to(np.zeros((), variable.dtype), shape)
+        return xarray.Variable(variable.dims, data, variable.attrs, variable.encoding)
+
+    found, kept = _dataset(made), {}
+    for name, one in found.coords.items():
+        own = one.variable if name in found.indexes else grown(one.variable)
+        kept[name] = coords.get(name, own).copy(deep=False)
+        kept[name].attrs = one.attrs
+    whole = xarray.Dataset({k: grown(v.variable) for k, v in found.items()}, kept, found.attrs)
+    return whole[DATA].rename(made.name) if isinstance(made, xarray.DataArray) else whole
+
+
+def _slices(chunks: Chunks, place: Place) -> dict[Hashable, slice]:
+    ends = {dim: [0, *accumulate(chunks[dim])] for dim in place if dim in chunks}
+    return {dim: slice(*ends[dim][place[dim] : place[dim] + 2]) for dim in ends}
+
+
+def _block(obj: Any, chunks: Chunks, place: Place) -> Any:
+    is_labelled = isinstance(obj, LABELLED)
+    return obj.isel(_slices(chunks, place), missing_dims="ignore") if is_labelled else obj
+
+
+class _Expected:
+    """What the template says about the result for each block."""
+
+    def __init__(self, frame: Any, chunks: Chunks, known: Container[Hashable]) -> None:
+        self.chunks = {dim: chunks.get(dim, (size,)) for dim, size in frame.sizes.items()}
+        self.names = {"coords": set(frame.coords), "data_vars": set(frame.data_vars)}
+        self.indexes = frame.coords.to_dataset().drop_vars(set(frame.coords) - set(frame.xindexes))
+        self.lazy = {
+            name: (one.dims, one.dtype)
+            for name, one in frame.variables.items()
+            if name not in frame.xindexes and (has_fixed_size(one.dtype) or name not in known)
+        }
+
+    def sizes(self, place: Place) -> dict[Hashable, int]:
+        return {dim: sizes[place.get(dim, 0)] for dim, sizes in self.chunks.items()}
+
+    def data(self, result: Any, place: Place) -> list[Any]:
+        """Check the result for one block, and return the data of its variables."""
+        _check_type(result)
+        if missing := self.chunks.keys() - result.sizes.keys():
+            raise ValueError(f"map_blocks: Dimensions {missing} missing from the result of a block")
+        for dim, size in self.sizes(place).items():
+            if result.sizes[dim] != size:
+                raise ValueError(
+                    f"map_blocks: Received dimension {dim!r} of length {result.sizes[dim]}, and "
+                    f"the template says {size}"
+                )
+        for name, index in _block(self.indexes, self.chunks, place).xindexes.items():
+            if name in result.xindexes and not index.equals(result.xindexes[name]):
+                raise ValueError(f"map_blocks: Expected index {name!r} to be that of the template")
+        check_result_variables(result, self.names, "coords")
+        if isinstance(result, xarray.Dataset) and DATA not in self.names["data_vars"]:
+            check_result_variables(result, self.names, "data_vars")
+        found = _dataset(result).variables
+        return [found[name].transpose(*dims).data for name, (dims, _) in self.lazy.items()]
+
+
+class _Labels:
+    """An object of xarray without its lazy variables, which come as chunks with the axes `dims`."""
+
+    def __init__(self, obj: Any, dims: Sequence[Hashable]) -> None:
+        whole, self.dims = _dataset(obj), dims
+        lazy = {k: v for k, v in whole.variables.items() if isinstance(v._data, da.Array)}
+        self.lazy = {name: (one.dims, one.attrs) for name, one in lazy.items()}
+        self.rest, self.data_vars = whole.drop_vars(lazy), list(whole.data_vars)
+        self.name = [obj.name] if isinstance(obj, xarray.DataArray) else []
+
+    def around(self, blocks: Any, chunks: Chunks, place: Place) -> Any:
+        """Return one block of the object, taking its chunks from the iterator `blocks`."""
+        rest, loaded = _block(self.rest, chunks, place), {}
+        for name, (dims, attrs) in self.lazy.items():
+            wide = xarray.Variable(self.dims, next(blocks), attrs)
+            loaded[name] = wide.isel(dict.fromkeys(set(self.dims) - set(dims), 0)).transpose(*dims)
+        data = {k: loaded.pop(k) if k in loaded else rest.variables[k] for k in self.data_vars}
+        made = xarray.Dataset(data, rest.coords, rest.attrs).assign_coords(loaded)
+        return made[DATA].rename(self.name[0]) if self.name else made
+
+
+def _run(call: Any, expected: _Expected, chunks: Chunks, orders: Any, task: Task) -> list[Any]:
+    func, inputs, kwargs = call
+    place = dict(zip(chunks, place_of(task.number, list(map(len, chunks.values()))), strict=True))
+    blocks = iter(task.blocks)
+    given = [x.around(blocks, chunks, place) if isinstance(x, _Labels) else x for x in inputs]
+    made = zip(
+        expected.data(func(*given, **kwargs), place), expected.lazy.values(), orders, strict=True
+    )
+    return [xarray.Variable(own, data).set_dims(order).data for data, (own, _), order in made]
+
+
+def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _Expected) -> Any:
+    """Return the lazy data of the result, or None if one function on chunks cannot make them."""
+    wholes = [_dataset(x) for x in inputs if isinstance(x, LABELLED)]
+    lazy = [one for x in wholes for one in lazy_variables(x)]
+    dims = list(dict.fromkeys(d for one in sorted(lazy, key=lambda x: -x.ndim) for d in one.dims))
+    others = [x for x in inputs if not isinstance(x, LABELLED)]
+    orders = [
+        [*(d for d in dims if d in own or len(chunks[d]) > 1), *(d for d in own if d not in dims)]
+        for own, _ in expected.lazy.values()
+    ]
+    if (
+        not runs_python()
+        or not all(has_fixed_size(x.dtype) for x in lazy)
+        or not all(has_fixed_size(dtype) for _, dtype in expected.lazy.values())
+        or leaves([others, kwargs], LAZY)
+        or len(lazy) > INPUTS_MAX
+        or len(orders) > RESULTS_MAX
+        or max(map(len, [dims, *orders])) > NDIM_MAX
+        or not all(math.prod(map(min, cut.values())) for cut in (chunks, expected.chunks))
+    ):
+        return None
+    labels = [_Labels(x, dims) if isinstance(x, LABELLED) else x for x in inputs]
+    kernel = partial(_run, (func, labels, kwargs), expected, {d: chunks[d] for d in dims}, orders)
+    results = [
+        (dtype, tuple(expected.chunks[d] if d in own else (1,) * len(chunks[d]) for d in order))
+        for (own, dtype), order in zip(expected.lazy.values(), orders, strict=True)
+    ]
+    made = marshal.apply(kernel, [one.set_dims(dims).data for one in lazy], results)
+    return [
+        xarray.Variable(order, x)
+        .isel(dict.fromkeys(set(order) - set(own), -1))
+        .transpose(*own)
+        .data
+        for x, (own, _), order in zip(made, expected.lazy.values(), orders, strict=True)
+    ]
+
+
+def _call(func: Any, expected: _Expected, place: Place, kwargs: Any, *blocks: Any) -> Any:
+    return expected.data(func(*blocks, **kwargs), place)
+
+
+def _joined(pieces: Mapping[tuple[int, ...], Any], counts: Sequence[int], at: Any = ()) -> Any:
+    if len(at) == len(counts):
+        return pieces[at]
+    parts = [_joined(pieces, counts, (*at, i)) for i in range(counts[len(at)])]
+    return np.concatenate(parts, len(at))
+
+
+def _by_calls(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _Expected) -> Any:
+    """Return the lazy data of the result. Where workers cannot run `func`, it gets lazy blocks."""
+    pieces: list[dict[tuple[int, ...], Any]] = [{} for _ in expected.lazy]
+    call = partial(Delayed, _call) if (is_deferred := runs_python()) else _call
+    shared = Captured(expected, by_reference=True) if is_deferred else expected
+    for numbers in product(*(range(len(sizes)) for sizes in chunks.values())):
+        place = dict(zip(chunks, numbers, strict=True))
+        made: Any = call(func, shared, place, kwargs, *(_block(x, chunks, place) for x in inputs))  # type: ignore[arg-type]
+        sizes = expected.sizes(place)
+        for i, (dims, dtype) in enumerate(expected.lazy.values()):
+            shape = tuple(sizes[dim] for dim in dims)
+            piece = da.from_delayed(made[i], shape, dtype) if is_deferred else da.array(made[i])
+            pieces[i][tuple(place.get(dim, 0) for dim in dims)] = piece
+    counts = [[len(expected.chunks[dim]) for dim in dims] for dims, _ in expected.lazy.values()]
+    return list(map(_joined, pieces, counts))
+
+
+def _output_chunks(template: Any, chunks: Chunks) -> Chunks:
+    if not isinstance(template, LABELLED):
+        raise TypeError(
+            f"map_blocks: `template` must be a DataArray or Dataset, not {type(template)}"
+        )
+    if not template.chunksizes:
+        raise ValueError("map_blocks: Provided template has no dask arrays or arrays of Tessera")
+    found = {dim: (size,) for dim, size in template.sizes.items()} | dict(template.chunksizes)
+    for dim, sizes in found.items():
+        if len(sizes) != len(chunks.get(dim, (0,))):
+            raise ValueError(
+                "map_blocks requires that one block of the result comes from one of the input, but "
+                f"the template has a different number of chunks along {dim!r}"
+            )
+    return found
+
+
+def _input_chunks(inputs: Sequence[Any]) -> Chunks:
+    labelled = xarray.align(
+        *(x for x in inputs if isinstance(x, LABELLED)), join="exact", copy=False
+    )
+    chunks: dict[Hashable, tuple[int, ...]] = {}
+    for x in labelled:
+        for dim, sizes in x.chunksizes.items():
+            if chunks.setdefault(dim, sizes) != sizes:
+                raise ValueError(f"map_blocks: Chunk sizes along dimension {dim!r} differ")
+    return chunks
+
+
+def map_blocks(
+    func: Callable[..., Any],
+    obj: Any,
+    args: Sequence[Any] = (),
+    kwargs: Mapping[str, Any] | None = None,
+    template: Any = None,
+) -> Any:
+    """Apply `func` to each block of `obj` and of the objects of xarray in `args`."""
+    if not isinstance(args, Sequence):
+        raise TypeError(f"map_blocks: args must be a sequence, not {type(args)}")
+    if not isinstance(kwargs, (Mapping, type(None))):
+        raise TypeError(f"map_blocks: kwargs must be a mapping, not {type(kwargs)}")
+    kwargs, inputs = dict(kwargs or {}), [obj, *args]
+    if any(lazy_variables(x) or is_of_dask(x) for x in kwargs.values()):
+        raise TypeError("map_blocks: Cannot pass dask collections or lazy objects in `kwargs`")
+    chunks = _input_chunks(inputs)
+    out_chunks = chunks if template is None else _output_chunks(template, chunks)
+    if template is None:
+        frame = _dataset(template := _inferred(func, inputs, kwargs))
+    else:
+        frame = _widened(template, lambda: _on_empty(func, inputs, kwargs))
+    expected = _Expected(frame, out_chunks, [k for k, v in obj.coords.items() if not v.chunks])
+    call = func, inputs, kwargs, chunks, expected
+    made = (_on_chunks(*call) or _by_calls(*call)) if expected.lazy else []
+    result = frame.copy(deep=False)
+    for name, data in zip(expected.lazy, made, strict=True):
+        result.variables[name]._data = data
+    return result[DATA].rename(template.name) if isinstance(template, xarray.DataArray) else result

@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What `open_mfdataset(parallel=True)` uses in place of Dask: `delayed` and `compute`."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from typing import Any
+
+import xarray
+from xarray.backends.plugins import guess_engine
+
+from tessera._graph import delayed as _delayed
+from tessera.array import compute as compute
+
+# The library behind netCDF4 crashes if it opens a file while another thread uses it. Our own engine
+# calls it for text, and of other engines nothing is known.
+THREAD_SAFE_ENGINES = ("h5netcdf", "scipy", "zarr")
+
+
+def _open_later(path: Any, engine: Any = None, **options: Any) -> Any:
+    if (engine or guess_engine(path)) in THREAD_SAFE_ENGINES:
+        return _delayed.delayed(xarray.open_dataset)(path, engine=engine, **options)
+    opened = xarray.open_dataset(path, engine=engine, **options)
+    # Under this name the call keeps all others in the client, where the file is open.
+    return _delayed.delayed(functools.wraps(xarray.open_dataset)(lambda: opened))()
+
+
+def delayed(function: Callable[..., Any]) -> Any:
+    """Like `tessera.delayed`, but files that threads must not open are opened at once."""
+    return _open_later if function is xarray.open_dataset else _delayed.delayed(function)

@@ -1,0 +1,428 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The functions of xarray that Tessera wraps."""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import inspect
+import types
+from typing import Any
+
+import numpy as np
+import xarray
+
+from tessera import _core
+from tessera._compat.patches import Function, with_globals, with_module, wraps
+from tessera._compat.releases import has, internal
+from tessera._compat.xarray.guard import check_target, check_targets, note_manager
+from tessera._graph.collections import Masked, Objects, lazy_variables
+from tessera._graph.delayed import Delayed
+from tessera._graph.snapshots import Captured
+
+where_method = internal("xarray.core.duck_array_ops:where_method")
+outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer")
+is_duck_dask_array = internal("xarray.namedarray.utils:is_duck_dask_array")
+module_available = internal("xarray.namedarray.utils:module_available")
+
+WRITERS = "xarray.backends.writers"
+
+# Modules that load an array unless it is one of Dask's. Those of the second kind do so only in
+# some releases.
+ASKING_FOR_DASK = (
+    "coding.times",
+    "computation.rolling",
+    "computation.weighted",
+    "core.accessor_dt",
+    "core.variable",
+)
+SOMETIMES_ASKING = ("backends.common", "computation.fit", "conventions")
+
+
+def _is_ours(x: Any) -> bool:
+    return isinstance(x, (_core.Array, Objects))
+
+
+def _runs_python() -> bool:
+    from tessera._compat.xarray.backend import runs_python
+
+    return runs_python()
+
+
+@wraps(*(f"xarray.{module}:is_duck_dask_array" for module in ASKING_FOR_DASK))
+@wraps(*(f"xarray.{module}:is_duck_dask_array" for module in SOMETIMES_ASKING), optional=True)
+def _is_lazy(usual: Function, /, x: Any) -> Any:
+    return (_is_ours(x) and _runs_python()) or usual(x)
+
+
+if not has("xarray.computation.fit:is_duck_dask_array"):
+
+    @wraps("xarray:Dataset.polyfit")
+    def _fit_lazily(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
+        """Here the fit asks for Dask in a module whose other functions must get the true answer."""
+        if lazy_variables(ds):
+            is_lazy = functools.partial(_is_lazy, is_duck_dask_array)
+            usual = with_globals(usual, is_duck_dask_array=is_lazy)
+        return usual(ds, *args, **keywords)
+
+
+@wraps("xarray.core.variable:is_0d_dask_array", optional=True)
+def _is_lazy_scalar(usual: Function, /, x: Any) -> Any:
+    """An index without dimensions drops its dimension."""
+    return x.ndim == 0 if _is_ours(x) else usual(x)
+
+
+@wraps("xarray.core.duck_array_ops:lazy_array_equiv", everywhere=True)
+def _are_known_equal(usual: Function, /, arr1: Any, arr2: Any) -> Any:
+    """xarray compares the tokens of Dask's arrays, and computes all others."""
+    if not _is_ours(arr1) or not _is_ours(arr2) or arr1.shape != arr2.shape:
+        return usual(arr1, arr2)
+    return arr1 is arr2 or arr1.__dask_tokenize__() == arr2.__dask_tokenize__() or None
+
+
+def _loaded(*values: Any) -> tuple[Any, ...]:
+    from tessera._compat.xarray.backend import loaded
+
+    return loaded(*values)
+
+
+@wraps(
+    "xarray.coding.times:encode_cf_datetime",
+    "xarray.coding.times:encode_cf_timedelta",
+    everywhere=True,
+    reads=("units", "dtype"),
+)
+def _encode_times(usual: Function, /, times: Any, *args: Any, **keywords: Any) -> Any:
+    """xarray refuses lazy times if only one of `units` and `dtype` is given, to infer the other."""
+    if _is_ours(times):
+        given = inspect.signature(usual).bind(times, *args, **keywords).arguments
+        if (given.get("units") is None) != (given.get("dtype") is None):
+            (times,) = _loaded(times)
+    return usual(times, *args, **keywords)
+
+
+def _map_times(func: Function, times: Any, *args: Any, **keywords: Any) -> Any:
+    from tessera._compat.xarray.manager import TesseraManager
+
+    if keywords.get("dtype") is np.datetime64:  # which lacks the unit
+        keywords["dtype"] = times.dtype
+    return TesseraManager().map_blocks(func, times, *args, **keywords)
+
+
+@wraps(*(f"xarray.core.accessor_dt:{f}" for f in ("_get_date_field", "_round_field", "_strftime")))
+def _access_chunks(usual: Function, /, values: Any, *args: Any, **keywords: Any) -> Any:
+    """Until 2026.4, xarray imports `map_blocks` from Dask and does not ask the chunk manager."""
+    if _is_ours(values):
+        usual = with_module(usual, "dask.array", types.SimpleNamespace(map_blocks=_map_times))
+    return usual(values, *args, **keywords)
+
+
+@wraps("xarray.core.variable:as_compatible_data", everywhere=True)
+def _unmask(usual: Function, /, data: Any, *args: Any, **keywords: Any) -> Any:
+    """xarray turns the mask of NumPy's and Dask's arrays into NaN."""
+    if isinstance(data, Masked):
+        masked: Any = data
+        data = where_method(masked.data, ~masked.mask)
+    return usual(data, *args, **keywords)
+
+
+@wraps("xarray.core.common:_full_like_variable")
+def _full_like(
+    usual: Function, /, other: Any, fill_value: Any, dtype: Any = None, *args: Any, **more: Any
+) -> Any:
+    """Filling a dataset with NaN casts that for its integers, which `full` refuses to do."""
+    if _is_ours(other._data) and isinstance(fill_value, (float, np.floating)):
+        fill_value = np.full((), fill_value, other.dtype if dtype is None else dtype)[()]
+    return usual(other, fill_value, dtype, *args, **more)
+
+
+@wraps("xarray.core.duck_array_ops:push", everywhere=True)
+def _fill_forward(
+    usual: Function, /, array: Any, n: Any, axis: int, *args: Any, **more: Any
+) -> Any:
+    if not _is_ours(array):
+        return usual(array, n, axis, *args, **more)
+    from tessera.array import push
+
+    return push(array, n, axis)
+
+
+@wraps("xarray.core.duck_array_ops:least_squares", everywhere=True)
+def _fit(usual: Function, /, lhs: Any, rhs: Any, rcond: Any = None, skipna: bool = False) -> Any:
+    if not _is_ours(rhs) or (skipna and not _runs_python()):
+        return usual(lhs, rhs, rcond, skipna)
+    from tessera._compat.xarray.fitting import least_squares
+
+    return least_squares(np.asarray(lhs), rhs, rcond, skipna)
+
+
+@wraps("xarray.core.missing:interp")
+def _interpolate_linearly(
+    usual: Function, /, var: Any, indexes_coords: Any, method: str, **keywords: Any
+) -> Any:
+    """SciPy would transpose each chunk, and run in Python."""
+    if isinstance(var._data, _core.Array) and method == "linear" and not keywords:
+        from tessera._compat.xarray.fitting import interpolated
+
+        if (made := interpolated(var, indexes_coords)) is not None:
+            return made
+    return usual(var, indexes_coords, method, **keywords)
+
+
+@wraps("xarray.core.missing:interp_func", optional=True)
+def _interpolate_by_blocks(
+    usual: Function, /, var: Any, x: Any, new_x: Any, method: str, kwargs: Any
+) -> Any:
+    """xarray 2024.11 declares the dtype of the input, as described below."""
+    if _is_ours(var) and x and var.dtype.char in "efF":
+        size = 6 + (kwargs.get("order") or 0)
+        dtypes = [one.dtype if one.dtype.kind in "iuf" else float for one in (*x, *new_x)]
+        old = [xarray.Variable("old", np.arange(size, dtype=dtype)) for dtype in dtypes[: len(x)]]
+        new = [xarray.Variable("new", np.ones(1, dtype)) for dtype in dtypes[len(x) :]]
+        sample = usual(np.ones((size,) * len(x), var.dtype), old, new, method, dict(kwargs))
+        var = var.astype(sample.dtype)
+    return usual(var, x, new_x, method, kwargs)
+
+
+@wraps("xarray.core.missing:apply_ufunc")
+def _interpolate(usual: Function, /, func: Function, *args: Any, **keywords: Any) -> Any:
+    """xarray declares the dtype of the input, but most of SciPy's methods return a wider one."""
+    options, (x, *coords) = keywords.get("kwargs") or {}, args
+    is_interp = "interp_func" in options and not keywords.get("vectorize")
+    if is_interp and any(map(lazy_variables, (x, *coords))) and x.dtype.char in "efF":
+        count = len(coords) // 2  # the old coordinates are followed by the new ones
+        size = 6 + (options["interp_kwargs"].get("order") or 0)
+        dtypes = [one.dtype if one.dtype.kind in "iuf" else float for one in coords]
+        old = [np.arange(size, dtype=dtype) for dtype in dtypes[:count]]
+        new = [np.ones(1, dtype) for dtype in dtypes[count:]]
+        options = options | {"result_coord_core_dims": [("point",)] * count}
+        sample = func(np.ones((size,) * count, x.dtype), *old, *new, **options)
+        keywords["output_dtypes"] = [sample.dtype]
+    return usual(func, x, *coords, **keywords)
+
+
+@wraps(
+    "xarray.computation.rolling:DataArrayRolling._array_reduce",
+    reads=("array_agg_func", "bottleneck_move_func", "rolling_agg_func", "keep_attrs"),
+)
+def _reduce_windows(usual: Function, /, windows: Any, *args: Any, **keywords: Any) -> Any:
+    """xarray would reduce each window on its own, at a cost that grows with its length."""
+    if not _is_ours(windows.obj.variable._data):
+        return usual(windows, *args, **keywords)
+    from tessera._compat.xarray.rolling import reduce
+
+    given = inspect.signature(usual).bind(windows, *args, **keywords).arguments
+    made = reduce(windows, given)
+    return usual(windows, *args, **keywords) if made is None else made
+
+
+@wraps("xarray.computation.rolling:DataArrayRolling._counts")
+def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
+    if not _is_ours(windows.obj.variable._data):
+        return usual(windows, keep_attrs)
+    from tessera._compat.xarray.rolling import count
+
+    return count(windows, keep_attrs)
+
+
+@wraps("xarray:Variable.quantile")
+def _quantile(usual: Function, /, x: Any, q: Any, dim: Any = None, *args: Any, **more: Any) -> Any:
+    """Unless Dask is installed, xarray wants the dimensions in one chunk."""
+    if _is_ours(x._data) and not module_available("dask", "2024.11.0"):
+        dims = x.dims if dim is None else [dim] if dim in x.dims else dim
+        x = x.chunk({name: -1 if name in dims else "auto" for name in x.dims})
+    return usual(x, q, dim, *args, **more)
+
+
+@wraps("xarray:open_mfdataset", everywhere=True, reads=("parallel",))
+def _open_files(usual: Function, /, *args: Any, **keywords: Any) -> Any:
+    """With `parallel`, xarray imports Dask for `delayed` and `compute`. It gets ours instead."""
+    given = inspect.signature(usual).bind(*args, **keywords)
+    if not given.arguments.get("parallel"):
+        return usual(*args, **keywords)
+    from xarray.namedarray.parallelcompat import guess_chunkmanager
+
+    manager = guess_chunkmanager(keywords.get("chunked_array_type"))
+    if not issubclass(manager.array_cls, _core.Array):
+        return usual(*args, **keywords)
+    from tessera._compat.xarray import parallel
+
+    # xarray can skip a bad file only if it opens the files in turn.
+    given.arguments["parallel"] = given.arguments.get("errors", "raise") == "raise"
+    return with_module(usual, "dask", parallel)(*given.args, **given.kwargs)
+
+
+@wraps("xarray.core.indexing:is_duck_dask_array")
+def _is_indexed_as_dask(usual: Function, /, x: Any) -> Any:
+    """xarray relies on Dask's refusal of several lists in one index, which our arrays accept."""
+    return not _is_ours(x) and usual(x)
+
+
+@wraps("xarray.core.indexing:ArrayApiIndexingAdapter._oindex_set")
+def _set_outer(usual: Function, /, adapter: Any, indexer: Any, value: Any) -> None:
+    """xarray would pair the lists of an outer index."""
+    key = indexer.tuple
+    if _is_ours(adapter.array) and any(isinstance(one, np.ndarray) for one in key):
+        adapter.array[outer_to_numpy_indexer(indexer, adapter.array.shape)] = value
+    else:
+        usual(adapter, indexer, value)
+
+
+@wraps("xarray.core.indexing:ArrayApiIndexingAdapter._vindex_get")
+def _pick_points(usual: Function, /, adapter: Any, indexer: Any) -> Any:
+    """xarray refuses to pick points from any array of the array API."""
+    x, key = adapter.array, indexer.tuple
+    if not _is_ours(x):
+        return usual(adapter, indexer)
+    axes = [axis for axis, one in enumerate(key) if not isinstance(one, slice)]
+    if not isinstance(x, _core.Array) or not axes or axes[-1] - axes[0] >= len(axes):
+        return x.vindex[key]
+    # Points of adjacent axes are picked where they lie, so that only the result is transposed.
+    picked = adapter.array[key]
+    count = picked.ndim - (x.ndim - len(axes))
+    return np.moveaxis(picked, range(axes[0], axes[0] + count), range(count))
+
+
+def _close(writes: Any, store: Any) -> None:
+    """Before 2026, xarray closes a NetCDF-4 file without the lock that its C library needs."""
+    if hasattr(store, "autoclose"):
+        with store.lock:
+            store.close(needs_lock=False)
+    else:
+        store.close()
+
+
+@wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True, optional=True)
+def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
+    """xarray needs Dask for `compute=False`, and Dask would run each write as a plan of its own."""
+    if not isinstance(writes, Delayed) and (writes is not None or module_available("dask")):
+        return usual(writes, store)
+    return Delayed(_close, writes, Captured(store, by_reference=True))
+
+
+def _delayed(value: Any) -> Any:
+    """`dask.delayed` for the writers, which pass a list of writes or the function that closes one."""
+
+    def close_by_dask(writes: Any, store: Any) -> Any:
+        return importlib.import_module("dask").delayed(value)(writes, store)
+
+    if callable(value):
+        return functools.partial(_close_after_writes, close_by_dask)
+    if module_available("dask"):
+        return importlib.import_module("dask").delayed(value)
+    return Delayed(list, value)
+
+
+def _deferring(writer: Function) -> Function:
+    return with_module(writer, "dask", types.SimpleNamespace(delayed=_delayed))
+
+
+CLOSES_APART = has(f"{WRITERS}:delayed_close_after_writes")  # or else each writer imports Dask
+
+
+@wraps(
+    *(f"{WRITERS}:{kind}to_{end}" for kind in ("", "_datatree_") for end in ("netcdf", "zarr")),
+    everywhere=True,
+    reads=("mode", "group", "compute"),
+)
+def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
+    """xarray empties its target before it reads the first variable."""
+    given = inspect.signature(usual).bind(*args, **keywords).arguments
+    check_target(usual.__name__, given)
+    if not CLOSES_APART and not given.get("compute", True) and _may_defer(args[0]):
+        usual = _deferring(usual)
+    return usual(*args, **keywords)
+
+
+@wraps("xarray.backends:CachingFileManager.__init__", reads=("manager_id",))
+def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) -> None:
+    """xarray does not remember which file it opened, only the path."""
+    usual(manager, *args, **keywords)
+    note_manager(manager, is_copy=keywords.get("manager_id") is not None)
+
+
+def _may_defer(*datasets: Any) -> bool:
+    """Whether the deferred write of some datasets is Tessera's to do, and not Dask's."""
+    return any(map(lazy_variables, datasets)) or not module_available("dask")
+
+
+@wraps("xarray:save_mfdataset", everywhere=True, reads=("paths", "mode", "compute"))
+def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) -> Any:
+    """One dataset may be saved over the source of another, and `compute=False` needs Dask."""
+    given = inspect.signature(usual).bind(datasets, *args, **keywords).arguments
+    check_targets(datasets, given["paths"], given.get("mode", "w"))
+    if not given.get("compute", True) and _may_defer(*datasets):
+        usual = _deferring(usual)
+    return usual(datasets, *args, **keywords)
+
+
+@wraps("xarray:Variable.chunk", "xarray:Dataset.chunk", reads=("chunked_array_type",))
+def _rechunk(usual: Function, /, obj: Any, *args: Any, **keywords: Any) -> Any:
+    """Without a named chunk manager, xarray would wrap our arrays in those of Dask."""
+    if not lazy_variables(obj):
+        return usual(obj, *args, **keywords)
+    given = inspect.signature(usual).bind(obj, *args, **keywords)
+    if given.arguments.get("chunked_array_type") in (None, "tessera"):
+        from tessera._compat.xarray.manager import TesseraManager
+
+        given.arguments["chunked_array_type"] = TesseraManager()
+    return usual(*given.args, **given.kwargs)
+
+
+def _evenly_chunked(obj: Any) -> Any:
+    """Give all variables the `chunksizes` of `obj`, from which times and strings may differ."""
+    if not lazy_variables(obj):
+        return obj
+    made, sizes = obj.copy(deep=False), obj.chunksizes
+    for x in lazy_variables(made):
+        if (chunks := tuple(map(sizes.get, x.dims, x.chunks))) != x.chunks:
+            x._data = x._data.rechunk(chunks)
+    return made
+
+
+@wraps("xarray:map_blocks", everywhere=True)
+def _map_blocks(usual: Function, /, func: Function, obj: Any, *args: Any, **keywords: Any) -> Any:
+    """xarray knows only the blocks of Dask."""
+    if not lazy_variables(obj):
+        if any(map(lazy_variables, (args[0] if args else keywords.get("args")) or ())):
+            raise TypeError("map_blocks: `args` can hold arrays of Tessera only if `obj` does")
+        return usual(func, obj, *args, **keywords)
+    from tessera._compat.xarray.map_blocks import map_blocks
+
+    given = inspect.signature(map_blocks).bind(func, _evenly_chunked(obj), *args, **keywords)
+    if isinstance(others := given.arguments.get("args"), (list, tuple)):
+        given.arguments["args"] = list(map(_evenly_chunked, others))
+    return map_blocks(*given.args, **given.kwargs)
+
+
+def _has_lazy_groups(groups: Any) -> bool:
+    return bool(lazy_variables(groups._original_obj) or lazy_variables(groups.encoded.codes))
+
+
+@wraps(*(f"xarray.core.groupby:{kind}GroupByBase.reduce" for kind in ("DataArray", "Dataset")))
+def _reduce_groups(usual: Function, /, groups: Any, func: Any, dim: Any = None, **more: Any) -> Any:
+    """Without flox, xarray reduces each group on its own."""
+    if _has_lazy_groups(groups) and more.get("axis") is None:
+        from tessera._compat.xarray.groupby import by_function
+
+        if (made := by_function(groups, func, dim, more)) is not None:
+            return made
+    return usual(groups, func, dim, **more)
+
+
+@wraps("xarray.core.groupby:GroupBy.quantile")
+def _quantile_of_groups(
+    usual: Function, /, groups: Any, q: Any, dim: Any = None, *args: Any, **more: Any
+) -> Any:
+    if args:  # which xarray deprecates
+        return usual(groups, q, dim, *args, **more)
+    has_flox = xarray.get_options()["use_flox"] and module_available("flox")
+    if _has_lazy_groups(groups) and not has_flox and more.get("method", "linear") == "linear":
+        from tessera._compat.xarray.groupby import reduce
+
+        options = {"q": np.asarray(q, float), **more}
+        if options.get("keep_attrs") is None:  # the default depends on the release
+            options["keep_attrs"] = bool(xarray.Variable("x", [0], {"a": 0}).quantile(0).attrs)
+        if (made := reduce(groups, "quantile", dim, options)) is not None:
+            return made
+    return usual(groups, q, dim, **more)

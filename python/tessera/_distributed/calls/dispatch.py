@@ -1,0 +1,272 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Where the calls of one client run: by name, pickled on the workers, or in its own process."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextvars
+import functools
+import hashlib
+import json
+import logging
+import os
+import threading
+import time
+import weakref
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from tessera import _core
+from tessera._distributed.calls import payloads, pickled, threads
+from tessera._distributed.calls.in_process import InProcess, Memo, private
+from tessera._distributed.calls.pickled import PARCEL, PLAIN
+from tessera._distributed.calls.task_state import INPUTS, LOCAL, USUAL, Book, Ready, Run, Watcher
+from tessera._graph.delayed import _itself
+from tessera._graph.labels import label_of_call
+from tessera._runtime import tickets
+from tessera._serialize import values as _values
+from tessera._serialize.values import Kept, Promise
+
+INPUTS_MAX = 128  # whose inline results fit the arguments of one task
+SMALL_BYTES = 2**11  # of a pickle that always travels with its call
+REPEATED_BYTES_MAX = 2**18  # that go with calls before a repeated pickle is stored instead
+CALL_BYTES_MAX = 2**23
+LINGER_SECONDS = 2.0  # for which a stored argument waits for another call
+STATUS_SECONDS = 0.5  # for which the answer of the scheduler is used
+FORKED = (
+    "the compute had not ended when this process was forked, so only the parent can wait for it"
+)
+
+is_in_sync = contextvars.ContextVar("is_in_sync", default=False)  # on the loop of a client
+by_session: dict[_core.Session, Dispatcher] = {}  # of the open clients
+os.register_at_fork(after_in_child=by_session.clear)
+
+
+class _Pickle(NamedTuple):
+    data: bytes
+    digest: bytes | None
+    references: list[Kept | Run]
+
+
+def as_list(*values: Any) -> list[Any]:
+    return list(values)
+
+
+class Dispatcher(Book):
+    """Submits calls for a client, which it does not keep alive."""
+
+    def __init__(self, client: Any, address: str, allow_pickle: bool | None) -> None:
+        super().__init__(client.session, os.urandom(8).hex())
+        self.client, self.address, self.cluster = weakref.ref(client), address, client.cluster
+        self.allow_pickle = allow_pickle
+        self.is_asynchronous = self.is_dask = self.wants_threads = False
+        self.watcher = Watcher()
+        self.watch = self.watcher.add
+        self.futures = weakref.WeakSet[Any]()
+        self.started = weakref.WeakValueDictionary[Hashable, Run]()  # delayed calls, by their keys
+        self._stored = weakref.WeakValueDictionary[bytes, Kept]()
+        self._sent: dict[bytes, int] = {}
+        self.here = InProcess(self)
+        self._status: tuple[float, dict[str, Any]] = (-STATUS_SECONDS, {})
+        self._has_seen_pickle = False
+        self._callbacks = concurrent.futures.ThreadPoolExecutor(1, "tessera-callbacks")
+        by_session[self.home] = self
+
+    def awaits(self) -> bool:
+        """Whether methods return awaitables: the client is asynchronous, and a loop runs here."""
+        if not self.is_asynchronous and not is_in_sync.get():
+            return False
+        import asyncio
+
+        return asyncio._get_running_loop() is not None
+
+    def status(self, age: float = 0) -> dict[str, Any]:
+        """What the scheduler says about the cluster, or said at most `age` seconds ago."""
+        if not self._status[1] or time.monotonic() - self._status[0] >= age:
+            self._status = time.monotonic(), json.loads(_core.cluster(self.home))
+        return self._status[1]
+
+    def may_pickle(self) -> bool:
+        """Whether the client may send code, and a worker accepts it."""
+        if self.allow_pickle is False:
+            return False
+        if self.cluster is not None:
+            return bool(self.cluster.allows_pickle)
+        if not self.allow_pickle and not self._has_seen_pickle:
+            workers = self.status(STATUS_SECONDS)["workers"]
+            self._has_seen_pickle = any(one["allows_pickle"] for one in workers)
+        return self.allow_pickle or self._has_seen_pickle
+
+    def pickles_calls(self) -> bool:
+        """Whether delayed and submitted calls go to the workers."""
+        is_wanted = self.cluster is None or self.allow_pickle or self.cluster.pickles_calls
+        return bool(is_wanted) and not self.wants_threads and self.may_pickle()
+
+    def run_of(self, value: Any) -> Run:
+        """The run of a future, or of the result of a task."""
+        if isinstance(value, Promise):
+            return value._run_in(self)  # type: ignore[no-any-return]
+        if isinstance(value, Run):
+            return value
+        return Run.of(self if value.home is self.home else Book(value.home), PLAIN, value.handle)
+
+    def portable(self, value: Any) -> Run:
+        """Return a run with the result of a future that the workers can read."""
+        run = self.run_of(value)
+        if run.form != LOCAL and run.book.home is self.home:
+            return run
+        if run.portable is None or run.portable.book is not self:
+            pack = functools.partial(payloads.pack, home=lambda: self.home)
+            run.portable = self.here.handed_over(run, pack, PARCEL)
+        return run.portable
+
+    def exported(self, run: Run) -> Run:
+        """Return a run whose result is the same as a plain value, for a task that has a name."""
+        if run.form == PLAIN:
+            return run
+        if run.form == LOCAL:
+            return self.here.handed_over(run, _itself, PLAIN)
+        return self.pickled(_itself, [run], {}, is_export=True)
+
+    def _pickle(self, value: Any, memo: Memo, arrays: Callable[[Any], Any] | None) -> _Pickle:
+        def reference(part: Any) -> Any:
+            if isinstance(part, INPUTS):
+                return self.portable(part)
+            return (
+                payloads.kept(self.home, part.array) if type(part) is payloads.Persisted else None
+            )
+
+        if id(value) in memo:
+            return memo[id(value)][1]  # type: ignore[no-any-return]
+        data, references = payloads.dumps(value, reference, arrays)
+        digest = hashlib.sha256(data).digest() if len(data) > SMALL_BYTES else None
+        made = _Pickle(data, digest, references)
+        if not any(type(one) is Run for one in references):  # which would keep their results
+            memo[id(value)] = value, made
+        return made
+
+    def _shipped(self, one: _Pickle, room: int) -> bytes | Kept:
+        """Return the bytes of a pickle, or the array in which the workers have them."""
+        if one.digest is None:
+            return one.data
+        if (found := self._stored.get(one.digest)) is None:
+            if len(self._sent) > 4096:
+                self._sent.clear()
+            sent = self._sent[one.digest] = self._sent.get(one.digest, 0) + len(one.data)
+            if len(one.data) <= min(room, payloads.INLINE_BYTES_MAX) and sent <= REPEATED_BYTES_MAX:
+                return one.data
+            found = payloads.stored(self.home, one.data, recovers=True)
+            self._stored[one.digest] = found
+        self.watcher.hold(found, LINGER_SECONDS)
+        return found
+
+    def _parts(
+        self, values: Sequence[Any], memo: Memo, arrays: Callable[[Any], Any] | None
+    ) -> tuple[list[Any], list[Run]]:
+        """Return the parcels of a function and its arguments, and the inputs that they name."""
+        inputs: dict[Run, int] = {}
+        parts, room = [], CALL_BYTES_MAX
+        for value in values:
+            if payloads.is_scalar(value):
+                parts.append(value)
+            elif isinstance(value, INPUTS):
+                parts.append([inputs.setdefault(self.portable(value), len(inputs))])
+            else:
+                one = self._pickle(value, memo, arrays)
+                data = self._shipped(one, room)
+                room -= len(data) if type(data) is bytes else 0
+                references = [
+                    inputs.setdefault(x, len(inputs)) if isinstance(x, Run) else x
+                    for x in one.references
+                ]
+                parts.append((data, one.digest, references))
+        return parts, list(inputs)
+
+    def _bundled(self, inputs: Sequence[Run], options: tickets.Options) -> list[Run]:
+        """Collect many inputs in lists, which are stored on the workers if they are large."""
+        starts = range(0, len(inputs), INPUTS_MAX)
+        return [self.pickled(as_list, inputs[i : i + INPUTS_MAX], {}, options) for i in starts]
+
+    def pickled(
+        self,
+        function: Any,
+        args: Sequence[Any],
+        keywords: Mapping[str, Any],
+        options: tickets.Options = USUAL,
+        memo: Memo | None = None,
+        *,
+        name: str = pickled.NAME,
+        arrays: Callable[[Any], Any] | None = None,
+        is_export: bool = False,
+    ) -> Run:
+        """Submit a call to the workers. Arguments in `memo` are not pickled again."""
+        values = [function, *args, *keywords.values()]
+        parts, inputs = self._parts(values, {} if memo is None else memo, arrays)
+        levels = 0
+        while len(inputs) > INPUTS_MAX:
+            inputs, levels = self._bundled(inputs, options), levels + 1
+        depth, options = threads.nested(options)
+        header, names = (self.secret, options[1], depth, levels, is_export), list(keywords)
+        label = label_of_call(function, args)  # which only the scheduler reads
+
+        def start(run: Run) -> object:
+            given, forms = [one.argument for one in run.inputs], [one.form for one in run.inputs]
+            arguments = label, header, parts, names, given, forms
+            return tickets.call(self.home, name, arguments, {}, options)
+
+        return Run.started(self, PLAIN if is_export else PARCEL, start, inputs)
+
+    def scattered(self, value: Any) -> Run:
+        if self.pickles_calls():
+            parcel = payloads.pack(value, lambda: self.home, recovers=True)
+            return Run.of(self, PARCEL, Ready(parcel))
+        return Run.of(self, LOCAL, Ready(_values.copied(value, private)))
+
+    def cancel_all(self) -> None:
+        """Cancel the calls of all futures, and the calls that those wait for."""
+        stack, seen = [future._run for future in list(self.futures)], {None}
+        while stack:
+            if (run := stack.pop()) not in seen:
+                seen.add(run)
+                stack += run.inputs
+                if run.handle is not None:
+                    _core.ticket_terminate(run.handle, tickets.CANCEL_GRACE_MS)
+
+    def forget_stored(self) -> None:
+        """Later calls store their large arguments again, and reuse no delayed calls."""
+        self._stored.clear()
+        self.started.clear()
+
+    def call_back(self, run: Run, callback: Callable[[], object]) -> None:
+        """Call `callback` on the thread for callbacks, once the run has ended."""
+
+        def guarded() -> None:
+            try:
+                callback()
+            except Exception:
+                logging.getLogger("tessera").exception("the callback of a future has failed")
+
+        def submit() -> None:
+            try:
+                self._callbacks.submit(guarded)
+            except RuntimeError:  # the interpreter is ending
+                guarded()
+
+        self.watcher.add(run, submit)
+
+    def abandon(self) -> None:
+        """In a forked child: the parent's threads are gone, and may have held any lock."""
+        self.lock = threading.RLock()
+        self.watcher = Watcher()
+        self.watch = self.watcher.add
+        self._callbacks = concurrent.futures.ThreadPoolExecutor(1, "tessera-callbacks")
+        for future in list(self.futures):
+            if isinstance(future, concurrent.futures.Future):
+                future._condition, future._waiters = threading.Condition(), []
+                vars(future)["_done_callbacks"] = []
+                if not future.done():
+                    future.set_exception(RuntimeError(FORKED))
+
+    def close(self) -> None:
+        by_session.pop(self.home, None)
+        self.here.close()

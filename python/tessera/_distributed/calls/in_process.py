@@ -1,0 +1,168 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Calls on threads of the client's own process.
+
+They are tasks of the queue, which orders, retries and cancels them. Their functions, arguments and
+results stay in the process: a task has only the number of its run.
+"""
+
+from __future__ import annotations
+
+import concurrent.futures
+import copy
+import itertools
+import logging
+import os
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from tessera import _core
+from tessera._distributed.calls import payloads
+from tessera._distributed.calls import threads as _threads
+from tessera._distributed.calls.task_state import INPUTS, LOCAL, USUAL, Run
+from tessera._runtime import tickets
+from tessera._serialize import values
+from tessera._util.nested import SCALARS
+
+if TYPE_CHECKING:
+    from tessera._distributed.calls.dispatch import Dispatcher
+
+NOTICE = (
+    "tessera: delayed and submitted calls run in this process; "
+    "Client(allow_pickle=True) runs them on the workers"
+)
+
+Memo = dict[int, tuple[Any, Any]]  # by their addresses: arguments, and what was made of them
+
+
+def private(value: Any) -> Any:
+    """A worker would get a copy of an argument. So does a call in this process, if possible."""
+    if isinstance(value, (*INPUTS, _core.Array)):
+        return value
+    try:
+        size = getattr(value, "nbytes", None) or value.__sizeof__()
+        return value if size > values.COPIED_BYTES_MAX else copy.deepcopy(value)
+    except Exception:
+        return value
+
+
+def _filled(leaf: Any) -> Any:
+    return leaf.value() if type(leaf) is Run else private(leaf)
+
+
+class InProcess:
+    """The threads of one client. They start with its first call."""
+
+    def __init__(self, dispatcher: Dispatcher) -> None:
+        self._dispatcher = dispatcher
+        self._workers: dict[str, _threads.Worker] = {}
+        self._numbers = itertools.count()
+        self._has_told = False
+
+    def tell(self) -> None:
+        """Log once that the workers could run the calls."""
+        cluster = self._dispatcher.cluster
+        is_chosen = self._has_told or self._dispatcher.wants_threads
+        if not is_chosen and cluster is not None and self._dispatcher.may_pickle():
+            self._has_told = True
+            logging.getLogger("tessera").warning(NOTICE)
+
+    def _offered(self, kind: str, threads: int) -> str:
+        """Return the name of the function that some threads offer."""
+        with self._dispatcher.lock:
+            if kind not in self._workers:
+                offer = _threads.Offer(lambda *given: self._run(self._workers[kind], *given))
+                offers = {f"{kind}.{os.urandom(4).hex()}": offer}
+                worker = _threads.Worker("client", self._dispatcher.address, offers)
+                worker._client, self._workers[kind] = self._dispatcher.client, worker
+                for _ in range(threads):
+                    worker._add_thread()
+            return next(iter(self._workers[kind]._offers))
+
+    def _run(self, worker: _threads.Worker, number: int, depth: int, *waited_for: Any) -> Any:
+        _threads.task.worker, _threads.task.depth = worker, depth
+        run = self._dispatcher.local.get(number)
+        if run is None or (job := run.job) is None:  # it was cancelled, or has run before
+            return None
+        try:
+            return job(run)
+        except BaseException as error:
+            run.failure = error, _threads.without_own_frames(error).__traceback__
+            tail = f"\f{self._dispatcher.secret} local {number}".encode()
+            raise _threads.Failed(_threads.report_of(error) + tail) from None
+
+    def _submit(
+        self, name: str, job: Callable[[Run], Any], inputs: Sequence[Run], form: int, options: Any
+    ) -> Run:
+        book = self._dispatcher
+        depth, options = _threads.nested(options)
+
+        def start(run: Run) -> object:
+            number = next(self._numbers)
+            book.local[number], run.job = run, job
+            own = [one.argument for one in run.inputs if one.book.home is book.home]
+            return tickets.call(book.home, name, (number, depth, *own), {}, options)
+
+        return Run.started(book, form, start, inputs)
+
+    def handed_over(self, run: Run, convert: Callable[[Any], Any], form: int) -> Run:
+        """Give the queue a result that only this process can read."""
+        name = self._offered("client.results", 1)
+        return self._submit(name, lambda own: convert(own.inputs[0].value()), [run], form, USUAL)
+
+    def awaited(self, future: concurrent.futures.Future[Any]) -> Run:
+        """Return a run that ends with a compute of this process.
+
+        One thread waits for all of them in turn. That cannot deadlock, since a future is older than
+        the calls that take it.
+        """
+
+        def job(run: Run) -> None:
+            run.result = concurrent.futures.Future.result(future)
+
+        return self._submit(self._offered("client.computes", 1), job, (), LOCAL, USUAL)
+
+    def call(
+        self,
+        function: Any,
+        args: Sequence[Any],
+        keywords: Mapping[str, Any],
+        options: tickets.Options,
+        memo: Memo,
+    ) -> Run:
+        """Submit a call. Its arguments are copied, except those that are in `memo` already."""
+        dispatcher = self._dispatcher
+        inputs: list[Run] = []
+
+        def at_the_call(leaf: Any) -> Any:
+            if isinstance(leaf, INPUTS):
+                inputs.append(dispatcher.run_of(leaf))
+                return inputs[-1]
+            if isinstance(leaf, _core.Array):
+                return payloads.persisted(dispatcher.home, leaf)
+            return private(leaf)
+
+        def snapshot(value: Any) -> Any:
+            if id(value) in memo:
+                return memo[id(value)][1]
+            before, made = len(inputs), values.copied(value, at_the_call)
+            if len(inputs) == before and made is not value:
+                memo[id(value)] = value, made
+            return made
+
+        is_bare = not keywords and SCALARS.issuperset(map(type, args))
+        given = args, keywords
+        if not is_bare:
+            given = [snapshot(one) for one in args], {k: snapshot(v) for k, v in keywords.items()}
+
+        def job(run: Run) -> None:
+            own_args, own_keywords = given if is_bare else values.copied(given, _filled)
+            run.result = values.copied(_threads.awaited(function(*own_args, **own_keywords)))
+
+        self.tell()
+        name = self._offered("client", dispatcher.cluster.threads)
+        return self._submit(name, job, list(dict.fromkeys(inputs)), LOCAL, options)
+
+    def close(self) -> None:
+        """Wait for the calls at hand."""
+        for worker in list(self._workers.values()):
+            worker._close()

@@ -1,0 +1,201 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Python objects as values of the task queue.
+
+A parcel is a small scalar itself, or a tuple of a pickle, its hash and its references. A large
+pickle is stored on the workers as an array of bytes, so the scheduler sees only its token. The
+references are the persisted arrays and the inputs of a call that the object contains.
+"""
+
+from __future__ import annotations
+
+import functools
+import io
+import itertools
+import pickle
+import threading
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from tessera import _core
+from tessera._serialize import pickling
+from tessera._serialize.secrets import for_cluster
+from tessera._serialize.values import Kept
+
+INLINE_BYTES_MAX = 2**17
+CHUNK_BYTES = 2**24
+BUFFER_BYTES_MIN = 2**20  # of a buffer that is not copied into the pickle of a result
+NUMBERS = {type(None), bool, int, float}
+
+Reference = Callable[[Any], Any]  # returns what stands for an object, or None to pickle it
+
+_loading = threading.local()
+
+
+class Lost(RuntimeError):
+    """Values were lost with a worker. The arguments are their tokens."""
+
+    def __str__(self) -> str:
+        return "a value was lost with a worker, and cannot be computed again"
+
+
+def is_scalar(value: Any) -> bool:
+    """Whether the queue carries `value` exactly, and cheaply."""
+    return type(value) in NUMBERS or (type(value) is str and len(value) < 256 and value.isascii())
+
+
+def _referenced(number: int) -> Any:
+    return _loading.references[number]
+
+
+class Persisted:
+    """Marks an array that travels by its token."""
+
+    def __init__(self, array: Any) -> None:
+        self.array = array
+
+
+@functools.cache
+def _pickler() -> type:
+    class Pickler(pickling.pickler_class()):  # type: ignore[misc]
+        reference: Reference
+        references: list[Any]
+        equivalent: Callable[[Any], Any] | None
+
+        def reducer_override(self, value: Any) -> Any:
+            if isinstance(value, _core.Array):
+                from tessera.array._classes.transport import reduced
+
+                return reduced(self.equivalent(value) if self.equivalent else value, Persisted)
+            if (found := self.reference(value)) is None:
+                return super().reducer_override(value)
+            self.references.append(found)
+            return _referenced, (len(self.references) - 1,)
+
+    return Pickler
+
+
+def dumps(
+    value: Any,
+    reference: Reference,
+    equivalent: Callable[[Any], Any] | None = None,
+    buffers: list[memoryview] | None = None,
+) -> tuple[bytes, list[Any]]:
+    """Return the pickle of `value`, and what `reference` returned for the objects in it.
+
+    An array of Tessera, or its `equivalent`, stays lazy. What it reads of persisted arrays is given
+    to `reference` as Persisted. If there is a list of `buffers`, large ones go there, uncopied.
+    """
+
+    def is_in_band(buffer: pickle.PickleBuffer) -> bool:
+        if buffers is None or buffer.raw().nbytes < BUFFER_BYTES_MIN:
+            return True
+        buffers.append(buffer.raw())
+        return False
+
+    file = io.BytesIO()
+    file.write(pickling.header())
+    pickler = _pickler()(file, 5, buffer_callback=is_in_band)
+    pickler.reference, pickler.references, pickler.equivalent = reference, [], equivalent
+    with for_cluster():
+        pickler.dump(value)
+    return file.getvalue(), pickler.references
+
+
+def loads(data: Any, references: Sequence[Any], *, is_own: bool = False) -> Any:
+    outer, _loading.references = getattr(_loading, "references", ()), references
+    try:
+        return pickling.loads(data, is_own=is_own)
+    finally:
+        _loading.references = outer
+
+
+def persisted(home: _core.Session, x: Any) -> Any:
+    from tessera._graph import plan, scheduling
+
+    return plan.persisted([x], scheduling.Scheduling(home, is_chosen=True))[0]
+
+
+def kept(home: _core.Session, x: Any) -> Kept:
+    """Let the queue refer to the chunks of an array, which is persisted for that."""
+    x = _core.alias(x)
+    return Kept(x.dtype.name, _core.keep(home, x), x)
+
+
+def stored(home: _core.Session, *pieces: bytes | memoryview, recovers: bool) -> Kept:
+    """Put bytes on the workers. If they `recover`, they survive those while the result is alive."""
+    from tessera.array import concatenate
+
+    parts = [_core.from_buffer(home, piece, "uint8", (CHUNK_BYTES,)) for piece in pieces]
+    x = concatenate(parts) if len(parts) > 1 else parts[0]
+    return kept(home, persisted(home, x) if recovers else x)
+
+
+def borrowed(home: _core.Session, array: Kept) -> Any:
+    try:
+        return array.borrowed(home)
+    except (ValueError, RuntimeError) as error:
+        raise Lost(array.token) from error
+
+
+def _elements(home: _core.Session, x: Any, array: Kept) -> Any:
+    import numpy as np
+
+    out = np.empty(x.shape, x.dtype)
+    try:
+        _core.compute(home, (x,), (out,), None)
+    except (ConnectionError, TimeoutError):
+        raise
+    except (OSError, ValueError, RuntimeError) as error:
+        raise Lost(array.token) from error
+    return out if out.ndim > 0 else out[()]
+
+
+def fetched(home: _core.Session, array: Kept) -> memoryview:
+    """Return bytes that are on the workers."""
+    return memoryview(_elements(home, borrowed(home, array), array))
+
+
+def is_lost(home: _core.Session, array: Kept) -> bool:
+    """Whether a chunk of stored bytes is gone."""
+    try:
+        x = borrowed(home, array)
+        _elements(home, x[[0, *itertools.accumulate(x.chunks[0][:-1])]], array)
+    except Lost:
+        return True
+    return False
+
+
+def elements(parcel: Any, home: _core.Session) -> Any:
+    """Return the NumPy array for the parcel of an array of Tessera."""
+    return _elements(home, unpack(parcel, lambda: home), parcel[2][0])
+
+
+def pack(value: Any, home: Callable[[], _core.Session], *, recovers: bool = False) -> Any:
+    """Return the parcel of a result."""
+    if is_scalar(value):
+        return value
+
+    def reference(part: Any) -> Kept | None:
+        return kept(home(), part.array) if type(part) is Persisted else None
+
+    buffers: list[memoryview] = []
+    data, arrays = dumps(value, reference, buffers=None if recovers else buffers)
+    if buffers:
+        return stored(home(), *pickling.with_buffers(data, buffers), recovers=False), None, arrays
+    is_small = len(data) <= INLINE_BYTES_MAX
+    return data if is_small else stored(home(), data, recovers=recovers), None, arrays
+
+
+def unpack(parcel: Any, home: Callable[[], _core.Session]) -> Any:
+    """Return the value that `pack` was given."""
+    if type(parcel) is not tuple:
+        return parcel
+    data, _, arrays = parcel
+    data = fetched(home(), data) if type(data) is Kept else data
+    return loads(data, [borrowed(home(), array) for array in arrays], is_own=True)
+
+
+def tokens_of(parcel: Any) -> list[int]:
+    """The tokens of the arrays without which a parcel cannot be read."""
+    parts = [parcel[0], *parcel[2]] if type(parcel) is tuple else []
+    return [part.token for part in parts if type(part) is Kept]

@@ -1,0 +1,337 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The client's record of a call: its state, its outcome, and how to repeat it.
+
+The queue repeats a call whose runner dies. It does not know that a large result is lost with the
+worker that stores it: a later call finds that out, and fails. Then the client submits again what
+made the result. For that, a Call remembers the calls of its inputs, but not their results.
+"""
+
+from __future__ import annotations
+
+import base64
+import marshal
+import threading
+import time
+import weakref
+import zlib
+from collections.abc import Callable, Sequence
+from concurrent.futures import CancelledError
+from typing import Any, NamedTuple
+
+from tessera import _core
+from tessera._distributed.calls import failures, payloads, threads
+from tessera._distributed.calls.pickled import ELEMENTS, PARCEL, PLAIN
+from tessera._runtime import tickets
+from tessera._serialize import values
+
+LOCAL = 3  # a further form of a result: an object of this process
+LOSSES_MAX, MISSES_MAX = 10, 3
+USUAL: tickets.Options = (0, 0, 0, 0, 0, 0)
+STATUSES = {"TESS_OK": "finished", "TESS_ECANCELLED": "cancelled"}
+
+
+class Ready(NamedTuple):
+    """A result that the client has without a task."""
+
+    result: Any
+
+
+Start = Callable[["Run"], object]  # returns the handle of a ticket, or Ready
+
+
+class Call:
+    """How a result is made. It may outlive its Run."""
+
+    __slots__ = ("form", "inputs", "losses", "run", "start")
+
+    def __init__(self, start: Start, inputs: Sequence[Run], form: int) -> None:
+        self.start, self.form = start, form
+        self.losses = 0  # of its result
+        self.inputs: Sequence[Call | Run] = [
+            one.call if one.call and one.form in (PARCEL, ELEMENTS) else one for one in inputs
+        ]
+        self.run: Callable[[], Run | None] = lambda: None
+
+
+class Book:
+    """What the runs of one client share."""
+
+    def __init__(self, home: _core.Session, secret: str = "") -> None:
+        self.home = home
+        self.secret = secret  # marks the failures of this client's own calls
+        self.lost: set[int] = set()
+        self.local = weakref.WeakValueDictionary[int, Run]()
+        self.lock = threading.RLock()
+        self.watch: Callable[[Run], None] = lambda run: None
+
+
+class Run:
+    """One call. It keeps the results of its inputs until it has succeeded."""
+
+    __slots__ = (
+        "__weakref__",
+        "_missed",
+        "_status",
+        "book",
+        "call",
+        "failure",
+        "form",
+        "handle",
+        "inputs",
+        "job",
+        "portable",
+        "result",
+    )
+
+    def __init__(self, book: Book, form: int, call: Call | None, inputs: Sequence[Run] = ()):
+        self.book, self.form, self.call, self.inputs = book, form, call, inputs
+        self.handle: Any = None
+        self.job: Callable[[Run], Any] | None = None  # of a call in this process
+        self.portable: Run | None = None  # a copy of the result that workers can read
+        self.result: Any = None  # a parcel or a local object
+        self.failure: tuple[BaseException, Any] | None = None  # with its own traceback
+        self._status = "pending" if call is None else "lost"
+        self._missed: tuple[str, ...] = ()  # the lost values that it has failed by
+        if call is not None:
+            call.run = weakref.ref(self)
+
+    @classmethod
+    def started(cls, book: Book, form: int, start: Start, inputs: Sequence[Run] = ()) -> Run:
+        run = cls(book, form, Call(start, inputs, form), inputs)
+        run._start()
+        return run
+
+    @classmethod
+    def of(cls, book: Book, form: int, outcome: object) -> Run:
+        """A run that cannot be repeated, from a handle or from Ready."""
+        run = cls(book, form, None)
+        run._take(outcome)
+        return run
+
+    @classmethod
+    def cancelled(cls, book: Book) -> Run:
+        run = cls(book, PLAIN, None)
+        run._status, run.failure = "cancelled", (CancelledError("the future was released"), None)
+        return run
+
+    def _take(self, outcome: object) -> None:
+        if isinstance(outcome, Ready):
+            self.handle, self.result, self._status = None, outcome.result, "finished"
+        else:
+            self.handle, self._status = outcome, "pending"
+
+    def _start(self) -> None:
+        assert self.call is not None
+        self.failure = None
+        self._take(self.call.start(self))
+        if self.inputs or self.form == LOCAL:
+            self.book.watch(self)
+
+    @property
+    def argument(self) -> Any:
+        """What stands for the result in the arguments of a task."""
+        if self._status == "finished" and self.form != PLAIN:
+            return None if self.form == LOCAL else self.result
+        if self.handle is None:
+            raise CancelledError("a future among the arguments was released or cancelled")
+        return tickets.Ticket(self.book.home, self.handle)
+
+    def _succeed(self) -> str:
+        if self.form == PARCEL:
+            self.result = result = _core.ticket_outcome(self.handle, values.TOKENS)
+            if type(result) is list:
+                return "error"
+            if self.call is not None and not payloads.tokens_of(result):
+                self.call.start, self.call.inputs = lambda _: Ready(result), ()
+        else:
+            self.call = None
+        self.inputs, self.job = (), None
+        return "finished"
+
+    def _tail(self) -> tuple[str, str]:
+        """What one of this client's own calls has said about the failure."""
+        text = _core.ticket_outcome(self.handle, self.book.home).partition("\f")[2]
+        secret, _, rest = text.partition(" ")
+        kind, _, detail = rest.partition(" ")
+        return (kind, detail) if secret and secret == self.book.secret else ("", "")
+
+    def _look(self) -> str:
+        """Bring the state up to date. The book is locked."""
+        if self._status != "pending":
+            return self._status
+        if (code := _core.ticket_status(self.handle)) == "TESS_OK":
+            self._status = self._succeed()
+        elif code != "TESS_RUNNING":
+            kind, detail = self._tail()
+            if kind == "lost":
+                self.book.lost.update(map(int, detail.split()))
+                self._missed += (detail,)
+            # What is missed again and again cannot be replaced.
+            can_repeat = kind == "lost" and self.call and self._missed.count(detail) <= MISSES_MAX
+            self._status = "lost" if can_repeat else STATUSES.get(code, "error")
+        return self._status
+
+    def _is_stale(self, states: Sequence[str]) -> bool:
+        if (status := self._look()) == "finished" and self.form in (PARCEL, ELEMENTS):
+            is_lost = not self.book.lost.isdisjoint(payloads.tokens_of(self.result))
+            return is_lost and self.call is not None and self.call.losses < LOSSES_MAX
+        return status in states and self.call is not None
+
+    def _recalled(self, source: Call | Run) -> Run:
+        if isinstance(source, Run):
+            return source
+        return source.run() or Run(self.book, source.form, source)
+
+    def repeat(self, states: Sequence[str] = ("lost",)) -> None:
+        """Submit this call again if it has one of the states, and likewise its inputs."""
+        with self.book.lock:
+            stack, seen = [(self, False)], set()
+            while stack:
+                run, has_inputs = stack.pop()
+                if has_inputs:
+                    run._start()
+                elif run not in seen and run._is_stale(states) and run.call is not None:
+                    seen.add(run)
+                    run.call.losses += run._status == "finished"
+                    run.inputs = list(map(self._recalled, run.call.inputs))
+                    stack += [(run, True), *((one, False) for one in run.inputs)]
+
+    def status(self) -> str:
+        """One of "pending", "finished", "error" and "cancelled"."""
+        if self._status in ("pending", "lost"):
+            with self.book.lock:
+                if self._look() == "lost":
+                    self._repeat_or_fail()
+        return self._status
+
+    def _repeat_or_fail(self) -> None:
+        try:
+            self.repeat()
+        except Exception as error:
+            self._status, self.failure = "error", (error, error.__traceback__)
+
+    def wait(self, timeout: float | None) -> str:
+        if (status := self.status()) != "pending":
+            return status
+        threads.before_waiting()
+        deadline = tickets.Deadline(timeout)
+        while (status := self.status()) == "pending":
+            ticket = tickets.Ticket(self.book.home, self.handle)
+            if ticket.handle and not tickets.wait_for_any([ticket], deadline.left()):
+                raise TimeoutError("the task did not finish in time")
+        return status
+
+    def _exception(self) -> BaseException:
+        home, code = self.book.home, _core.ticket_status(self.handle)
+        if code == "TESS_OK":
+            text, (kind, detail) = self.result[1].decode(errors="replace"), ("large", "")
+        else:
+            text, (kind, detail) = _core.ticket_outcome(self.handle, home), self._tail()
+        if kind == "local" and (origin := self.book.local.get(int(detail))) and origin.failure:
+            return origin.failure[0].with_traceback(origin.failure[1])
+        try:
+            if kind in ("raised", "large"):
+                data = base64.b64decode(detail) or payloads.unpack(self.result[0], lambda: home)
+                return failures.rebuild(marshal.loads(zlib.decompress(data)))
+        except Exception as error:
+            text += f"\nThe exception itself cannot be unpickled here: {error!r}"
+        return tickets.exception_of(code, text)
+
+    def error(self, timeout: float | None = None) -> BaseException | None:
+        """Wait for the end, and return what the call has failed by."""
+        if self.wait(timeout) == "finished":
+            return None
+        if self.failure is None:
+            error = self._exception()
+            self.failure = error, error.__traceback__
+        return self.failure[0].with_traceback(self.failure[1])
+
+    def _read(self) -> Any:
+        home = self.book.home
+        if self.form == PARCEL:
+            return payloads.unpack(self.result, lambda: home)
+        if self.form == ELEMENTS:
+            return payloads.elements(self.result, home)
+        if self.form == LOCAL:
+            return values.copied(self.result)
+        return _core.ticket_outcome(self.handle, home)
+
+    def value(self, timeout: float | None = None) -> Any:
+        """Wait for the end, and return the result or raise the failure."""
+        while (error := self.error(timeout)) is None:
+            try:
+                return self._read()
+            except payloads.Lost as lost:
+                if self.book.home.closed:
+                    raise CancelledError(
+                        "the result was on a cluster whose client is closed"
+                    ) from None
+                if self.call is None or self.call.losses >= LOSSES_MAX:
+                    raise
+                self.book.lost.update(lost.args)
+                self.repeat()
+        raise error
+
+    def cancel(self) -> None:
+        if self.status() == "pending":
+            _core.ticket_terminate(self.handle, tickets.CANCEL_GRACE_MS)
+
+
+INPUTS = (Run, values.Promise, tickets.Ticket)  # what stands for a result among arguments
+
+
+def ended(runs: Sequence[Run]) -> list[int]:
+    """Return the places of the runs that have ended."""
+    places = _core.tickets_ended([run.handle for run in runs])
+    return [place for place in places if runs[place].status() != "pending"]
+
+
+class Watcher:
+    """A thread that follows runs which nobody waits for: it frees inputs and calls callbacks.
+
+    It polls, since a wait of the library would take the news of a missing worker from the caller.
+    """
+
+    def __init__(self) -> None:
+        self._callbacks: dict[Run, list[Callable[[], object]]] = {}
+        self._held: dict[Any, float] = {}
+        self._lock = threading.Lock()
+        self._thread: threading.Thread | None = None
+        self._news = 0.0  # when something happened last
+
+    def add(self, run: Run, callback: Callable[[], object] | None = None) -> None:
+        with self._lock:
+            self._callbacks.setdefault(run, []).extend([callback] if callback else [])
+            self._wake()
+
+    def hold(self, value: Any, seconds: float) -> None:
+        """Keep `value` alive for a while."""
+        with self._lock:
+            self._held[value] = time.monotonic() + seconds
+            self._wake()
+
+    def _wake(self) -> None:
+        self._news = time.monotonic()
+        if self._thread is None:
+            self._thread = threading.Thread(target=self._watch, name="tessera-watcher", daemon=True)
+            self._thread.start()
+
+    def _look(self) -> None:
+        with self._lock:
+            runs, now = list(self._callbacks), time.monotonic()
+            self._held = {value: end for value, end in self._held.items() if end > now}
+        for place in ended(runs):
+            with self._lock:
+                callbacks, self._news = self._callbacks.pop(runs[place]), now
+            for callback in callbacks:
+                callback()
+
+    def _watch(self) -> None:
+        while True:
+            quiet = time.monotonic() - self._news
+            time.sleep(min(0.002 + quiet / 20, 0.05) + 4e-6 * len(self._callbacks))
+            self._look()
+            with self._lock:
+                if not self._callbacks and not self._held and quiet > 1:
+                    self._thread = None
+                    return

@@ -1,0 +1,223 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Threads that run calls, in a runner or in the client's own process, and what a call knows."""
+
+from __future__ import annotations
+
+import functools
+import os
+import threading
+import traceback
+from collections.abc import Callable, Mapping
+from types import CoroutineType
+from typing import Any
+
+from tessera import _core
+from tessera._runtime import tickets
+
+MESSAGE_MAX, TRACE_MAX = 2000, 12000  # bytes; of a trace the end is what matters
+DETAILS_MAX = 10000
+OWN_MODULES = ("tessera._distributed.calls.", "tessera._worker.", "tessera.celery._")
+
+
+def report_of(error: BaseException, trace_max: int = TRACE_MAX) -> bytes:
+    """The text of a failed task, from which any caller can tell the class of the exception."""
+    kind = type(error)
+    is_key = isinstance(error, KeyError) and len(error.args) == 1  # whose text is a repr
+    head = f"raised {kind.__module__}:{kind.__name__}: {error.args[0] if is_key else error}"
+    trace = "".join(traceback.format_exception(error))
+    blanks = {0: " ", ord("\f"): " "}
+    first, last = (text.translate(blanks).encode(errors="replace") for text in (head, trace))
+    return first[:MESSAGE_MAX] + b"\n\nOn the worker:\n" + last[-trace_max:]
+
+
+def detailed_report_of(error: BaseException) -> bytes:
+    """The same, followed by the arguments and attributes of the exception."""
+    from tessera._runtime.exceptions import describe
+
+    details = describe(error, DETAILS_MAX)
+    return report_of(error, TRACE_MAX - max(0, len(details) - MESSAGE_MAX)) + details
+
+
+def without_own_frames(error: BaseException) -> BaseException:
+    """Drop the frames of this package from the start of the traceback."""
+    frames = error.__traceback__
+    while frames and frames.tb_next:
+        spec = frames.tb_frame.f_globals.get("__spec__")
+        if not getattr(spec, "name", "").startswith(OWN_MODULES):
+            break
+        frames = frames.tb_next
+    return error.with_traceback(frames)
+
+
+def awaited(result: Any) -> Any:
+    """Run the coroutine that an `async def` has returned. Other results are returned as they are."""
+    if type(result) is not CoroutineType:
+        return result
+    import asyncio
+
+    return asyncio.run(result)
+
+
+class Failed(Exception):
+    """Ends a task with a text that is already made. What follows a form feed is for the client."""
+
+    def __init__(self, text: bytes, *, may_retry: bool = True) -> None:
+        self.text, self.may_retry = text, may_retry
+
+
+class Offer:
+    """A function of this package as the extension calls it."""
+
+    takes_tokens = True
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._function = function
+
+    def __call__(self, arguments: list[Any]) -> Any:
+        try:
+            return self._function(*arguments)
+        finally:
+            rejoin()
+            task.worker = None
+
+    def judge(self, error: BaseException) -> tuple[bool, int, bytes]:
+        if isinstance(error, Failed):
+            return error.may_retry, 0, error.text
+        return True, 0, report_of(without_own_frames(error))
+
+
+class _Thread(threading.Thread):
+    def __init__(self, worker: Worker, offers: Mapping[str, Offer]) -> None:
+        super().__init__(name="tessera-calls", daemon=True)
+        self._worker, self._rows = worker, tuple((name, one, 0.0) for name, one in offers.items())
+        self._stop_fd, writer = os.pipe()
+        self._writer = os.fdopen(writer, "wb", 0)
+
+    def run(self) -> None:
+        worker, name = self._worker, self._worker.name.encode()
+        try:
+            _core.serve(self._rows, worker._scheduler, name, self._stop_fd, worker._is_runner)
+        finally:
+            self.stop()
+            os.close(self._stop_fd)
+            worker._threads.discard(self)
+
+    def stop(self) -> None:
+        """The thread ends after the task at hand."""
+        with self._worker._lock:
+            if not self._writer.closed:
+                self._writer.write(b"\0")
+                self._writer.close()
+
+
+class Worker:
+    """The process that runs a call, as get_worker() returns it. Calls may set attributes on it."""
+
+    def __init__(self, name: str, scheduler: str | None, offers: Mapping[str, Offer]) -> None:
+        self.name = self.id = name
+        self._scheduler, self._offers = scheduler, offers
+        self._is_runner = False  # whose process may be ended to stop a call
+        self._threads: set[_Thread] = set()
+        self._lock = threading.Lock()
+        self._client: Callable[[], Any] = lambda: None
+
+    @property
+    def address(self) -> str:
+        """The key of this worker in the results of Client.run() and Client.nthreads()."""
+        from tessera._distributed.calls.current_client import get_client
+
+        rows = get_client()._dispatcher.status()["workers"]
+        return str(next((row["address"] for row in rows if row["name"] == self.name), self.name))
+
+    @functools.cached_property
+    def local_directory(self) -> str:
+        """A directory for temporary files, which is removed when the process ends normally."""
+        import tempfile
+
+        self._directory = tempfile.TemporaryDirectory(prefix="tessera-calls-")
+        return self._directory.name
+
+    def _add_thread(self, offers: Mapping[str, Offer] | None = None) -> _Thread:
+        self._threads.add(thread := _Thread(self, offers or self._offers))
+        thread.start()
+        return thread
+
+    def _close(self) -> None:
+        """Wait for the tasks at hand."""
+        while others := self._threads.copy() - {threading.current_thread()}:
+            for thread in others:
+                thread.stop()
+            for thread in others:
+                thread.join()
+            self._threads -= others  # at the end of the interpreter they cannot do that themselves
+
+    def __repr__(self) -> str:
+        return f"<Worker {self.name!r}>"
+
+
+class _Task(threading.local):
+    """The call that this thread runs."""
+
+    worker: Worker | None = None
+    depth = 0  # of calls that were submitted by calls
+    substitute: _Thread | None = None
+
+
+task = _Task()
+
+
+def get_worker() -> Worker:
+    """Return the worker that runs the current call.
+
+    Returns
+    -------
+    Worker
+        An object with the attributes `name`, `id`, `address` and `local_directory`. Calls may store
+        their own attributes on it.
+
+    Raises
+    ------
+    ValueError
+        Outside a call, and in a function on chunks.
+
+    Notes
+    -----
+    The object belongs to one process of the worker, and has none of the other members of Dask's
+    `Worker`.
+    """
+    if task.worker is None:
+        raise ValueError("No worker found: get_worker() works only inside a submitted call")
+    return task.worker
+
+
+def secede() -> None:
+    """Let the worker start another call while the current one waits.
+
+    This lasts until `rejoin` or the end of the call.
+
+    Notes
+    -----
+    Unlike in Dask, a call that waits for a future secedes automatically.
+    """
+    if task.substitute is None:
+        task.substitute = get_worker()._add_thread()
+
+
+def rejoin() -> None:
+    """Undo `secede`. Unlike in Dask, this does not wait for a free thread."""
+    if task.substitute is not None:
+        task.substitute.stop()
+        task.substitute = None
+
+
+def nested(options: tickets.Options) -> tuple[int, tickets.Options]:
+    """The depth and the options of a new call. Inner calls go first, so that few calls wait."""
+    if task.worker is None:
+        return 0, options
+    return task.depth + 1, (options[0] + task.depth + 1, *options[1:])
+
+
+def before_waiting() -> None:
+    """A call that waits for other calls must not keep them from running."""
+    if task.worker is not None:
+        secede()

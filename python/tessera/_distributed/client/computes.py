@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Client.compute(): futures for arrays and delayed values."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+import copy
+import functools
+from collections.abc import Iterator
+from typing import Any
+
+from tessera import _core
+from tessera._distributed.calls.dispatch import Dispatcher
+from tessera._distributed.client import graphs
+from tessera._distributed.client.futures import Computed
+from tessera._graph.annotations import QUEUE_OPTIONS, annotate, annotated
+from tessera._graph.collections import with_arrays_changed
+from tessera._graph.task_graph import Deferred
+from tessera._runtime import progress, sessions
+from tessera._util import hooks
+from tessera._util.nested import mapped
+from tessera.array import compute
+
+
+def _snapshot(leaf: Any) -> Any:
+    """A handle that later assignments to the array do not change."""
+    return with_arrays_changed(copy.copy, leaf)
+
+
+def _gets_future_in_dask(value: Any) -> bool:
+    return isinstance(value, (dict, set)) or hooks.dask_graphs.is_dask_collection(value)
+
+
+def _picked(futures: list[Any], places: Any) -> Any:
+    """A place is a number, a list of places, or a tuple with a value that needs no future."""
+    if type(places) is list:
+        return [_picked(futures, one) for one in places]
+    return places[0] if type(places) is tuple else futures[places]
+
+
+def _begin(
+    executor: concurrent.futures.Executor,
+    session: _core.Session,
+    options: dict[str, Any],
+    futures: list[Computed],
+) -> None:
+    annotations = annotated()
+
+    def check() -> None:
+        if all(one.cancelled() for one in futures):
+            raise concurrent.futures.CancelledError
+
+    def fulfil() -> None:
+        wanted = [one for one in futures if one._start()]
+        try:
+            with sessions.using(session), annotate(**annotations), progress.stopped_by(check):
+                results = compute(*[one._wanted for one in wanted], **options)
+        except BaseException as error:
+            for future in wanted:
+                with contextlib.suppress(concurrent.futures.InvalidStateError):  # it is cancelled
+                    future.set_exception(error)
+        else:
+            for future, result in zip(wanted, results, strict=True):
+                future._wanted = None
+                with contextlib.suppress(concurrent.futures.InvalidStateError):
+                    future.set_result(result)
+
+    executor.submit(fulfil)
+
+
+def futures_for(
+    dispatcher: Dispatcher,
+    executor: concurrent.futures.Executor,
+    collections: Any,
+    options: dict[str, Any],
+) -> Any:
+    """Start a compute. Unless it is only a graph on the workers, a thread of `executor` runs it."""
+    values: list[Any] = []
+
+    def listed(part: Any) -> Any:
+        if isinstance(part, (list, tuple, Iterator)):
+            return [listed(one) for one in part]
+        if dispatcher.is_dask and not _gets_future_in_dask(part):
+            return (part,)
+        values.append(mapped(_snapshot, part))
+        return len(values) - 1
+
+    places = listed(collections)
+    futures: Any = None
+    is_queued = all(name in QUEUE_OPTIONS for name in options)
+    if values and is_queued and all(isinstance(one, Deferred) for one in values):
+        futures = graphs.submitted(dispatcher, values, options)
+    if futures is None:
+        begin = functools.partial(_begin, executor, dispatcher.home, options)
+        futures = [Computed(dispatcher, begin, value) for value in values]
+        begin(futures)
+    for future, value in zip(futures, values, strict=True):
+        dispatcher.futures.add(future)
+        if isinstance(value, Deferred):
+            future.key = getattr(value, "key", future.key)
+    return _picked(futures, places)

@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Client.submit() and map(): their keywords, the keys of their calls, and where these run."""
+
+from __future__ import annotations
+
+import hashlib
+import inspect
+import itertools
+import os
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any
+
+import numpy as np
+
+from tessera._distributed.calls import dispatch, pickled
+from tessera._distributed.calls.pickled import PLAIN
+from tessera._distributed.client.futures import Future
+from tessera._graph.annotations import annotated
+from tessera._runtime import tickets
+from tessera._runtime.errors import NOT_ON_WORKERS
+from tessera._serialize import pickling, registry
+from tessera._serialize.tokens import tokenize
+from tessera._serialize.values import Promise
+from tessera._util.nested import leaves
+from tessera._util.warnings import warn
+from tessera.tasks._task import Task, options_of
+
+HINTS = ("allow_other_workers", "batch_size", "fifo_timeout")  # no result depends on them
+UNSUPPORTED = ("actor", "actors", "resources")
+
+_turns = itertools.count()  # of the workers that calls are bound to
+
+
+def _accepts(function: Callable[..., Any], keyword: str) -> bool:
+    try:
+        signature = inspect.signature(function.run if isinstance(function, Task) else function)
+        signature.bind_partial(**{keyword: None})
+    except (TypeError, ValueError):
+        return False
+    return True
+
+
+def take_dask_keywords(
+    method: str, function: Callable[..., Any] | str, kwargs: dict[str, Any], *, is_dask: bool
+) -> Any:
+    """Removes Dask's keywords from `kwargs`, and returns the workers that a call is bound to.
+
+    A function that accepts one, or is known only by its name, still gets it, as in earlier releases.
+    """
+    is_loose, workers = kwargs.get("allow_other_workers"), None
+    for name in [name for name in kwargs if name in (*HINTS, *UNSUPPORTED, "workers")]:
+        if name == "batch_size" and method == "submit":  # only map() has it
+            continue
+        if not is_dask and (isinstance(function, str) or _accepts(function, name)):
+            warn(f"{method}: {name!r} is passed to the function; Dask would take it as an option")
+        elif name == "workers":
+            workers = kwargs.pop(name)
+        elif kwargs.pop(name) and name in UNSUPPORTED:
+            raise NotImplementedError(f"{method}: the option {name!r} is not supported")
+    return None if is_loose else workers
+
+
+def queue_options(kwargs: dict[str, Any]) -> dict[str, Any]:
+    """Removes `retries` and `priority`, and returns them under the names of a task's options."""
+    names = ("retries", "max_retries"), ("priority", "priority")
+    return {ours: value for name, ours in names if (value := kwargs.pop(name, None)) is not None}
+
+
+def _is_plain(array: Any) -> bool:
+    return not array.dtype.hasobject and (
+        type(array) is np.ndarray or isinstance(array, np.generic)
+    )
+
+
+def _described(value: Any) -> Any:
+    """Data whose repr() is the same only for equal arguments of equal types."""
+    if isinstance(value, (np.ndarray, np.generic)) and _is_plain(value):
+        digest = hashlib.sha256(value.tobytes()).digest()
+        return type(value), value.dtype.str, value.shape, digest
+    if isinstance(value, (list, tuple, dict)):
+        parts = value.items() if isinstance(value, dict) else value
+        return type(value), [_described(part) for part in parts]
+    if isinstance(value, Promise):
+        return Promise, getattr(value, "key", None)
+    if type(value) in (int, bool):
+        return type(value), hex(value)
+    if value is None or type(value) in (float, complex, str, bytes, bytearray):
+        return value
+    return object, tokenize(value)
+
+
+def keys_of(key: str | Iterable[Any] | None, calls: Sequence[Any], *, pure: bool) -> list[Any]:
+    """A key for each call: those that are given, or a prefix and a token."""
+    if key is not None and not isinstance(key, str):
+        keys = list(key)
+        if len(keys) != len(calls):
+            raise ValueError(f"map: there are {len(keys)} keys for {len(calls)} calls")
+        return keys
+
+    def token(call: Any) -> str:
+        text = repr(_described(call)).encode() if pure else os.urandom(16)
+        return hashlib.sha256(text).hexdigest()[:32]
+
+    return [f"{key or call[0]}-{token(call)}" for call in calls]
+
+
+class Submission:
+    """The calls of one submit() or map()."""
+
+    shares_rows = True  # whether an object that is in several rows is the same in each
+
+    def __init__(self, client: Any, method: str, function: Any, kwargs: dict[str, Any]) -> None:
+        if not callable(function) and not isinstance(function, str):
+            raise TypeError(f"{method}: the first argument must be callable, not {function!r}")
+        self._client, self._method, self._function, self._kwargs = client, method, function, kwargs
+        self._dispatcher: dispatch.Dispatcher = client._dispatcher
+        self._memo: dict[int, Any] = {}
+        self._name = self._offered_name()
+        label = self._name or getattr(getattr(function, "func", function), "__name__", "call")
+        self._label = str(label).strip("<>")
+        given = queue_options(annotated()) | queue_options(kwargs)
+        if isinstance(function, Task):
+            self._options = options_of(**function._options_with(given))
+        else:
+            self._options = options_of(default_retry_delay=0, **given)
+        self._key, self._pure = kwargs.pop("key", None), kwargs.pop("pure", None)
+        if self._pure is None:
+            self._pure = client._is_dask and not isinstance(function, (str, Task))
+        self._places: Iterator[str] = itertools.repeat(pickled.NAME)
+        workers = take_dask_keywords(method, function, kwargs, is_dask=client._is_dask)
+        if workers or workers == 0:
+            if self._must_be_named() or not self._dispatcher.may_pickle():
+                raise NotImplementedError(f"{method}: the option 'workers' needs pickled calls")
+            names = [pickled.name_at(row["name"]) for row in client._workers(workers)]
+            self._name, self._pickles = None, True
+            self._places = (names[next(_turns) % len(names)] for _ in itertools.count())
+
+    def _must_be_named(self) -> bool:
+        return isinstance(self._function, (str, Task))
+
+    def _offered_name(self) -> str | None:
+        """The name by which workers offer the function. This also finds out if it can be pickled."""
+        function, dispatcher = self._function, self._dispatcher
+        self._pickles = False
+        if isinstance(function, str):
+            return function
+        name = function.name if isinstance(function, Task) else registry.name_of(function)
+        if dispatcher.cluster is not None:
+            self._pickles = dispatcher.pickles_calls()
+            loaded = map(registry.known_as, dispatcher.cluster.python_modules)
+            is_loaded = registry.known_as(getattr(function, "__module__", None) or "") in loaded
+            return name if is_loaded else None
+        if isinstance(function, Task):
+            return name
+        if name is None and not dispatcher.pickles_calls():
+            if not pickling.is_open(dispatcher.home):  # which waits for the first worker
+                raise ValueError(NOT_ON_WORKERS)
+            dispatcher.status()
+        self._pickles = dispatcher.pickles_calls()
+        if self._pickles and name is not None:
+            rows = dispatcher.status(dispatch.STATUS_SECONDS)["functions"]
+            return name if any(row["name"] == name and row["runners"] for row in rows) else None
+        return name
+
+    def _by_name(self, name: str, row: tuple[Any, ...]) -> Future | None:
+        """Returns None if the arguments are not plain, and the call can be made in another way."""
+        dispatcher = self._dispatcher
+        if self._pickles and not self._must_be_named():
+            futures = leaves((row, self._kwargs), Promise)
+            if any(dispatcher.run_of(one).form != PLAIN for one in futures):
+                return None
+        named = dispatcher.home, name, row, self._kwargs, self._options
+        try:
+            future = Future(dispatcher.home, tickets.call(*named))
+        except TypeError:
+            if self._must_be_named() or not (self._pickles or dispatcher.cluster):
+                raise
+            return None
+        future._named, future._label = named, self._label
+        return future
+
+    def _start(self, row: tuple[Any, ...]) -> Future:
+        dispatcher = self._dispatcher
+        if self._name is not None and (future := self._by_name(self._name, row)) is not None:
+            return future
+        call = self._function, row, self._kwargs, self._options, self._memo
+        if self._pickles:
+            run = dispatcher.pickled(*call, name=next(self._places))
+        else:
+            run = dispatcher.here.call(*call)
+        for value in () if self.shares_rows else row:
+            self._memo.pop(id(value), None)
+        future = Future(dispatcher.home, run)
+        future._label = self._label
+        dispatcher.futures.add(future)
+        return future
+
+    def futures(self, rows: Iterable[tuple[Any, ...]]) -> list[Future]:
+        key, known = self._key, self._client._by_key
+        if key is None and not self._pure:
+            return [self._start(row) for row in rows]
+        rows = list(rows)
+        if self._method == "submit" and key is not None:
+            keys = [key]
+        else:
+            is_sent = self._pickles and self._pure
+            function = self._name or (tokenize(self._function) if is_sent else id(self._function))
+            text = repr(_described((function, self._kwargs))) if self._pure else ""
+            shared = hashlib.sha256(text.encode()).hexdigest()
+            keys = keys_of(key, [(self._label, shared, row) for row in rows], pure=self._pure)
+        futures = []
+        for row, own in zip(rows, keys, strict=True):
+            future = known.get(own)
+            if future is None or future.cancelled():
+                future = known[own] = self._start(row)
+                future.key, future._function = own, self._function  # whose address is in the key
+            futures.append(future)
+        return futures

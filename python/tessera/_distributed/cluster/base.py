@@ -1,0 +1,219 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What all clusters have in common whose scheduler is a child of this process."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import logging
+import os
+import pathlib
+import socket
+import weakref
+from collections.abc import Generator
+from typing import TYPE_CHECKING, Any, Self
+
+from tessera import _core
+from tessera._distributed.calls.current_client import client_class
+from tessera._distributed.client.administration import Workers
+from tessera._distributed.cluster.daemons import Room
+from tessera._runtime import clock, settings
+from tessera._runtime.clock import seconds_of
+from tessera._util.warnings import warn
+from tessera.utils import parse_bytes
+
+if TYPE_CHECKING:
+    from tessera.distributed import Client
+
+START_SECONDS = 30.0
+NEVER_SECONDS = 1e9
+
+
+def log_flags(silence_logs: bool | int | str) -> list[str]:
+    """The flags for a level of the logging module, below which Dask prints nothing."""
+    if isinstance(silence_logs, bool):
+        return []
+    names = logging.getLevelNamesMapping()
+    level = names[silence_logs.upper()] if isinstance(silence_logs, str) else silence_logs
+    ours = (name for name in ("debug", "info", "warning") if level <= names[name.upper()])
+    return [f"--log-level={next(ours, 'error')}"]
+
+
+def dashboard_flags(address: str | int | None) -> list[str]:
+    """As in Dask, a port that is in use is replaced by a free one."""
+    if address is None or address is False:
+        return ["--no-dashboard"]
+    if address == "":
+        return []
+    host, colon, port = str(address).removeprefix("http://").rpartition(":")
+    if not colon and not port.isdigit():
+        host, port = port, "0"
+    try:
+        socket.create_server((host or "127.0.0.1", int(port))).close()
+    except OSError as error:
+        warn(f"dashboard_address={address!r} cannot be used ({error.strerror})")
+        return []
+    return [f"--dashboard-address={host}:{port}"]
+
+
+def listen_flags(host: str | None, port: int | None, interface: str | None) -> list[str]:
+    """Without any of these, the scheduler listens on a socket in the cluster's folder."""
+    if not (host or port or interface):
+        return []
+    name, _, own_port = (host or "127.0.0.1").removeprefix("tcp://").partition(":")
+    place = f"--interface={interface}" if interface else f"--host={name}"
+    return [place, f"--port={port or own_port or 0}"]
+
+
+def configured_scheduler_flags() -> list[str]:
+    """The flags that the settings ask for. They come first, so that arguments override them."""
+    settings.check_cluster()
+    flags = []
+    for name in ("idle-timeout", "worker-ttl"):
+        value = settings.get(key := f"distributed.scheduler.{name}", settings.MISSING)
+        if value is not settings.MISSING:
+            flags.append(f"--{name}={setting_seconds(key, value) or NEVER_SECONDS:.3f}s")
+    return flags
+
+
+def configured_worker_flags() -> list[str]:
+    limit = settings.get("distributed.worker.memory.max-spill")
+    return [] if limit is None or limit is False else [f"--spill-limit={parse_bytes(limit)}"]
+
+
+def setting_seconds(key: str, value: Any) -> Any:
+    try:
+        return seconds_of(value)
+    except ValueError:
+        raise ValueError(f'the setting {key} is {value!r}, not a duration such as "30s"') from None
+
+
+def absolute(path: str | os.PathLike[str]) -> str:
+    return os.path.abspath(os.path.expanduser(path))
+
+
+class Cluster:
+    """A scheduler that ends with the cluster or with this process. Subclasses add the workers."""
+
+    allows_pickle: bool
+    pickles_calls: bool | None
+    python_modules: list[str]
+    threads: int  # for calls in the client's process
+    name: str | None
+    asynchronous: bool
+
+    # If workers are queued, a client waits for them without a limit and plans for their memory.
+    _queued_worker_bytes = 0
+
+    def __init__(self, room: Room) -> None:
+        self._room = room
+        self._finalizer = weakref.finalize(self, room.close)
+        self.scheduler_file = str(pathlib.Path(room.path, "scheduler.json"))
+
+    def _start_scheduler(self, flags: list[str], *, is_silent: bool) -> None:
+        words = ["tessera-scheduler", "--scheduler-file", self.scheduler_file]
+        words += configured_scheduler_flags() + flags
+        self._room.start(words, is_silent=is_silent)
+        end = clock.now() + START_SECONDS
+        while not os.path.exists(self.scheduler_file):
+            log = "".join(Cluster.get_logs(self).values())  # a subclass is not complete yet
+            if clock.now() > end or "cannot start" in log or "--help" in log:
+                raise TimeoutError(f"the scheduler did not start:\n{log}")
+            clock.sleep(0.002)
+
+    def _status(self) -> dict[str, Any]:
+        with contextlib.closing(_core.Session(self.scheduler_file)) as session:
+            return dict(json.loads(_core.cluster(session)))
+
+    def _expect_workers(self, count: int) -> None:
+        """Somebody waits for `count` workers. Raises if they will not come."""
+
+    @property
+    def worker_count(self) -> int:
+        """The number of workers that are child processes of this process."""
+        return max(0, len(self._room.daemons) - 1)
+
+    def get_client(self) -> Client:
+        """Connect a new client to this cluster.
+
+        Returns
+        -------
+        Client
+            The client, which becomes the default one.
+        """
+        client: Client = client_class()(self)
+        return client
+
+    @property
+    def workers(self) -> dict[str, dict[str, Any]]:
+        """The status of each worker that has joined, by name."""
+        return {worker["name"]: worker for worker in self._status()["workers"]}
+
+    @property
+    def scheduler_info(self) -> dict[str, Any]:
+        """The state of the scheduler, as `Client.scheduler_info` returns it."""
+        status = self._status()
+        return status | {"workers": Workers(status["workers"])}
+
+    @property
+    def dashboard_link(self) -> str:
+        """The URL of the dashboard, or an empty string if there is none."""
+        return str(self._status()["page"] or "")
+
+    def get_logs(self) -> dict[str, str]:
+        """Return the logs of the scheduler and the workers.
+
+        Returns
+        -------
+        dict
+            The text of each log file, by the name of its program.
+        """
+        paths = sorted(pathlib.Path(self._room.path).glob("*.log"))
+        return {path.stem: path.read_text(errors="replace") for path in paths}
+
+    @property
+    def scheduler_address(self) -> str:
+        """The address at which the scheduler listens."""
+        with open(self.scheduler_file, encoding="utf-8") as file:
+            return str(json.load(file)["address"])
+
+    def logs(self) -> str:
+        """Return all logs as one text.
+
+        Returns
+        -------
+        str
+            The values of `get_logs`, joined.
+        """
+        return "".join(self.get_logs().values())
+
+    def close(self, timeout: float | None = None) -> Any:
+        """Stop the scheduler and the workers.
+
+        Parameters
+        ----------
+        timeout : float, optional
+            Accepted for compatibility with Dask. It has no effect.
+
+        Returns
+        -------
+        cluster or None
+            If the cluster is asynchronous, the cluster itself, so that you can await the call.
+        """
+        self._finalizer()
+        return self if self.asynchronous else None
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *unused: object) -> None:
+        self.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *unused: object) -> None:
+        self.close()

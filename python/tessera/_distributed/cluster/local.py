@@ -1,0 +1,249 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A scheduler and workers that are children of this process."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import math
+import os
+import re
+from collections.abc import Iterable
+from typing import Any
+
+from tessera import _core
+from tessera._distributed.cluster.base import (
+    Cluster,
+    absolute,
+    configured_worker_flags,
+    dashboard_flags,
+    listen_flags,
+    log_flags,
+)
+from tessera._distributed.cluster.daemons import Room
+from tessera._runtime import clock, settings
+from tessera._util import mode
+from tessera._util.warnings import warn, warn_unknown
+
+SETTLE_SECONDS = 5.0  # for which a new cluster waits for its workers
+
+
+def _limit_flags(
+    paths: Iterable[str | os.PathLike[str]], urls: Iterable[str], *, insecure: bool
+) -> list[str]:
+    """The flags of a worker that rule out --allow-pickle."""
+    if isinstance(paths, str) or isinstance(urls, str):
+        raise TypeError("LocalCluster: allow_paths and allow_urls must be lists")
+    flags = [f"--allow-path={absolute(path)}" for path in paths]
+    return flags + [f"--allow-url={url}" for url in urls] + ["--insecure"] * insecure
+
+
+def _usual_count(processors: int, threads_per_worker: int | None) -> int:
+    """The default number of workers. Under `python -m tessera` it is Dask's."""
+    if not mode.is_dask:
+        return 1
+    if threads_per_worker or processors <= 4:
+        return max(1, processors // (threads_per_worker or 1))
+    return next(
+        n for n in range(math.isqrt(processors - 1) + 1, processors + 1) if processors % n == 0
+    )
+
+
+class LocalCluster(Cluster):
+    """A scheduler and workers on this machine.
+
+    They stop when you close the cluster or when this process ends.
+
+    Parameters
+    ----------
+    n_workers : int, optional
+        The number of worker processes. The default is one.
+    threads_per_worker : int, optional
+        The number of threads of each worker. By default the processors are divided among the
+        workers.
+    memory_limit : str, int, float or None, default "auto"
+        The memory of each worker, in bytes, as text such as "4GB", or as a fraction of the
+        machine's. "auto" gives each an equal share, which a function may exceed.
+    modules : list of str or path, optional
+        Shared libraries with C functions that the workers offer.
+    python_modules : list of str or path, optional
+        Python modules with tasks and functions that the workers offer by name.
+    allow_pickle : bool, optional
+        If true, the workers also run delayed and submitted calls. If false, they run no pickled
+        code. By default they run only pickled functions on chunks, and not even those if you pass
+        `allow_paths`, `allow_urls` or `insecure`.
+    allow_paths : list of str or path, optional
+        The directories that the workers may access, as with `--allow-path`.
+    allow_urls : list of str, optional
+        The URL prefixes that the workers may access, as with `--allow-url`.
+    insecure : bool, default False
+        Whether to turn off authentication and encryption.
+    name : str, optional
+        A label, which is only stored as the attribute `name`.
+    host : str, optional
+        The address at which the scheduler listens. Without `host`, `interface` and
+        `scheduler_port`, it listens on a private Unix socket.
+    interface : str, optional
+        The network interface to listen on, instead of `host`.
+    scheduler_port : int, default 0
+        The TCP port of the scheduler. With `host` or `interface`, 0 selects a free port.
+    dashboard_address : str, int or None, optional
+        The host and port of the dashboard. None turns it off.
+    local_directory : str or path, optional
+        The directory where the workers spill chunks that do not fit in memory. The default is the
+        setting "temporary-directory".
+    silence_logs : bool, int or str, default True
+        If true, logs go to files that `get_logs` reads. False or a logging level prints them
+        instead.
+    processes : bool, default True
+        Accepted for compatibility with Dask. Workers are always processes, and False causes a
+        warning.
+    asynchronous : bool, default False
+        Whether `close` returns an awaitable.
+    **ignored
+        Other keywords have no effect and cause a warning.
+
+    Notes
+    -----
+    Dask starts several workers by default, and so does Tessera under `python -m tessera`. The first
+    positional argument is `n_workers`; in Dask it is `name`.
+    """
+
+    def __init__(
+        self,
+        n_workers: int | None = None,
+        threads_per_worker: int | None = None,
+        memory_limit: str | int | float | None = "auto",
+        *,
+        modules: Iterable[str | os.PathLike[str]] = (),
+        python_modules: Iterable[str | os.PathLike[str]] = (),
+        allow_pickle: bool | None = None,
+        allow_paths: Iterable[str | os.PathLike[str]] = (),
+        allow_urls: Iterable[str] = (),
+        insecure: bool = False,
+        name: str | None = None,
+        host: str | None = None,
+        interface: str | None = None,
+        scheduler_port: int | None = 0,
+        dashboard_address: str | int | None = "",
+        local_directory: str | os.PathLike[str] | None = None,
+        silence_logs: bool | int | str = True,
+        processes: bool | None = True,
+        asynchronous: bool = False,
+        **ignored: Any,
+    ) -> None:
+        warn_unknown("LocalCluster", ignored)
+        is_threaded = processes is not None and not processes
+        if is_threaded:
+            warn("LocalCluster: processes=False has no effect on arrays; workers are processes")
+        limits = _limit_flags(allow_paths, allow_urls, insecure=insecure)
+        if allow_pickle and limits:
+            raise ValueError(
+                "LocalCluster: allow_pickle=True cannot be combined with allow_paths, allow_urls or "
+                "insecure, because pickled code can do whatever its user can"
+            )
+        self.allows_pickle = not limits if allow_pickle is None else allow_pickle
+        is_expected = mode.is_dask and not is_threaded  # calls may share variables
+        self.pickles_calls = self.allows_pickle and (allow_pickle or is_expected)
+        self.name, self.asynchronous = name, asynchronous
+        self._is_silent = silence_logs is True
+        logs = log_flags(silence_logs)
+        flags = listen_flags(host, scheduler_port, interface) + dashboard_flags(dashboard_address)
+        flags += ["--insecure"] * insecure
+        local_directory = local_directory or settings.temporary_directory()
+        if local_directory is not None:
+            os.makedirs(absolute(local_directory), exist_ok=True)
+        processors = len(os.sched_getaffinity(0))
+        count = n_workers if n_workers is not None else _usual_count(processors, threads_per_worker)
+        threads = threads_per_worker or max(1, processors // max(1, count))
+        is_soft = memory_limit == "auto"  # a function may take more than an equal share
+        if is_soft:
+            memory_limit = f"{1 / max(1, count):.3f}"
+        super().__init__(Room())
+        self.threads = max(1, count) * threads
+        self.python_modules = [os.fspath(module) for module in python_modules]
+        modules = list(modules)
+        self._has_modules = bool(modules or self.python_modules)
+        self._worker = [
+            "tessera-worker",
+            *("--scheduler-file", self.scheduler_file),
+            *("--nthreads", str(threads)),
+            *("--memory-limit", str(memory_limit or 0)),
+            *["--soft-memory-limit"] * is_soft,
+            *(f"--module={os.fspath(module)}" for module in modules),
+            *(f"--python-module={module}" for module in self.python_modules),
+            *([f"--spill-dir={absolute(local_directory)}"] if local_directory else []),
+            *(["--allow-pickle"] if self.allows_pickle else limits),
+            *configured_worker_flags(),
+            *logs,
+        ]
+        try:
+            self._start_scheduler(flags + logs, is_silent=self._is_silent)
+            self.scale(count)
+            self._wait_for_workers()
+        except BaseException:
+            self.close()
+            raise
+
+    def _wait_for_workers(self) -> None:
+        """Workers that are slow to load their modules are left to join later."""
+        end, count = clock.now() + SETTLE_SECONDS, self.worker_count
+        with contextlib.closing(_core.Session(self.scheduler_file)) as session:
+            while len(json.loads(_core.cluster(session))["workers"]) < count and clock.now() < end:
+                if re.search(
+                    "cannot (start|load)", log := self.get_logs().get("tessera-worker", "")
+                ):
+                    raise RuntimeError(f"LocalCluster: a worker did not start:\n{log}")
+                clock.sleep(0.005)
+
+    def restart(self) -> None:
+        """Replace all workers with new ones."""
+        count = self.worker_count
+        self.scale(0)
+        self.scale(count)
+        self._wait_for_workers()
+
+    def adapt(self, minimum: int = 0, maximum: float = math.inf, **options: Any) -> None:
+        """Set the number of workers to the number of processors, within bounds.
+
+        Parameters
+        ----------
+        minimum : int, default 0
+            The smallest number of workers.
+        maximum : float, default math.inf
+            The largest number of workers.
+        **options
+            Other keywords have no effect and cause a warning.
+
+        Notes
+        -----
+        Unlike Dask's, a local cluster does not follow the load. This method scales it once, and
+        warns about that.
+        """
+        count = int(max(minimum, min(maximum, len(os.sched_getaffinity(0)))))
+        warn(f"LocalCluster.adapt: the cluster does not follow the load; it keeps {count} workers")
+        warn_unknown("LocalCluster.adapt", options)
+        self.scale(count)
+
+    def scale(self, n: int) -> None:
+        """Start or stop workers until there are `n`.
+
+        It does not wait for new workers to join; use `Client.wait_for_workers` for that.
+
+        Parameters
+        ----------
+        n : int
+            The number of workers.
+        """
+        self._room.check_owner("scale")
+        if not self._finalizer.alive:
+            raise RuntimeError("scale: the cluster is closed")
+        while self.worker_count < n:
+            daemon = self._room.start(self._worker, is_silent=self._is_silent)
+            daemon.is_patient = self._has_modules or not self.pickles_calls
+        while self.worker_count > max(0, n):
+            self._room.daemons[-1].is_patient = True
+            self._room.stop_last()
+
+    def __repr__(self) -> str:
+        return f"LocalCluster({self.worker_count} workers)"

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""annotate(): retries and priorities for the calls that are made in a with-statement."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from tessera._util.warnings import warn, warn_unknown
+
+QUEUE_OPTIONS = ("priority", "retries")
+NOT_RETRIED = "annotate: retries apply only to submitted calls and to delayed calls on the workers"
+
+
+@dataclass
+class _Block:
+    options: dict[str, Any]
+    outer: _Block | None
+    is_used: bool = False
+
+
+_innermost = contextvars.ContextVar[_Block | None]("annotations", default=None)
+
+
+def annotated() -> dict[str, Any]:
+    """Return the options for a call that is made now."""
+    found: dict[str, Any] = {}
+    block = _innermost.get()
+    while block is not None:
+        found = block.options | found
+        block.is_used, block = True, block.outer
+    return found
+
+
+@contextlib.contextmanager
+def annotate(**annotations: Any) -> Iterator[None]:
+    """Set options for the calls that are delayed or submitted in a `with` block.
+
+    Parameters
+    ----------
+    **annotations
+        `retries` is the number of times that a failed call is repeated. Calls with a higher
+        `priority` start first. Other annotations, and functions in place of numbers, have no effect
+        and cause a warning.
+
+    Yields
+    ------
+    None
+        The options apply until the block ends. Inner blocks override outer ones.
+
+    Notes
+    -----
+    The options apply to submitted calls and to delayed calls that run on workers. Unlike in Dask,
+    they do not apply to the tasks of arrays.
+
+    Examples
+    --------
+    >>> import tessera
+    >>> with tessera.annotate(priority=10):
+    ...     urgent = tessera.delayed(sum)([1, 2])
+    """
+    options = {k: v for k, v in annotations.items() if k in QUEUE_OPTIONS and not callable(v)}
+    warn_unknown("annotate", [name for name in annotations if name not in options])
+    block = _Block(options, _innermost.get())
+    token = _innermost.set(block)
+    try:
+        yield
+    finally:
+        _innermost.reset(token)
+    if options.get("retries") and not block.is_used:
+        warn(NOT_RETRIED)

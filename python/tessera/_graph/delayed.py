@@ -1,0 +1,380 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Calls that are put off, as dask.delayed. compute() runs them on threads or on the workers."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import marshal
+import operator
+import types
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import TYPE_CHECKING, Any, overload
+
+import numpy as np
+
+from tessera import _core, config
+from tessera._graph.annotations import annotated
+from tessera._graph.snapshots import ARRAY_BYTES_MAX, Captured
+from tessera._graph.task_graph import Deferred
+from tessera._serialize.registry import offered
+from tessera._util import hooks
+from tessera._util.nested import SCALARS, leaves, parts_of
+from tessera._util.warnings import warn_unknown
+
+BINARY = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow", "matmul", "and", "or", "xor")
+SHIFTS = ("lshift", "rshift")
+OTHERS = ("neg", "pos", "abs", "invert", "lt", "le", "gt", "ge", "eq", "ne", "getitem")
+NOTHING = object()
+ITERATORS: tuple[type, ...] = (type(iter([])), type(iter(())), type(iter(set())))
+
+
+@offered
+def _itself(value: Any) -> Any:
+    return value
+
+
+def _identity(value: Any, held: list[Any]) -> Any:
+    """Return plain data that is equal for equal arguments. Most objects equal only themselves.
+
+    The data names arrays by their addresses, which stay unique as long as `held` lives.
+    """
+    value = value.snapshot if isinstance(value, Captured) else value
+    kind = type(value)
+    if kind in SCALARS:
+        return hex(value) if kind is int else [value]
+    if isinstance(value, Deferred):
+        return ["call", value._key]
+    if isinstance(value, _core.Array):
+        held += [_core.alias(value), value.session]
+        return ["array", id(value.session), value._node]
+    if (kind is np.ndarray or isinstance(value, np.generic)) and not value.dtype.hasobject:
+        is_copied = value.nbytes <= ARRAY_BYTES_MAX
+        return [
+            kind.__name__,
+            str(value.dtype),
+            value.shape,
+            value.tobytes() if is_copied else id(value),
+        ]
+    if kind in (list, tuple, dict, slice):
+        return [kind.__name__, *(_identity(part, held) for part in parts_of(value) or ())]
+    return ["object", id(value)]
+
+
+class _DaskAttribute:
+    """An attribute of Dask's protocol for collections."""
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._name = name
+
+    def __get__(self, value: Any, owner: type | None = None) -> Any:
+        return self if value is None else getattr(hooks.dask_protocol.Collection(value), self._name)
+
+
+class Delayed(Deferred):
+    """A value that has not been computed yet.
+
+    Use `delayed` to create one. Its attributes, items, calls and operators return delayed values
+    too. You cannot use it as a condition, or iterate over it unless `nout` was given.
+
+    Parameters
+    ----------
+    function : callable
+        The function that produces the value.
+    *args
+        Its positional arguments, which may contain other lazy values.
+    **keywords
+        Its keyword arguments.
+
+    Notes
+    -----
+    Dask's constructor takes a key and a task graph instead.
+
+    Examples
+    --------
+    >>> from tessera import delayed
+    >>> (delayed("a,b").split(",")[0] * 3).compute()
+    'aaa'
+    """
+
+    __slots__ = ("_held", "_is_pure", "_length", "_name", "_queued", "_skips_optimizer")
+    __array_ufunc__ = None
+    __dask_graph__ = _DaskAttribute()
+    __dask_keys__ = _DaskAttribute()
+    __dask_layers__ = _DaskAttribute()
+    __dask_optimize__ = _DaskAttribute()
+    __dask_postcompute__ = _DaskAttribute()
+    __dask_postpersist__ = _DaskAttribute()
+    __dask_scheduler__ = _DaskAttribute()
+
+    def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
+        super().__init__(function, *args, **keywords)
+        self._length: int | None = None
+        self._is_pure: bool | None = None  # of the calls of this value
+        self._name: Any = None
+        self._queued = annotated() or None
+
+    def _shared(self) -> Delayed:
+        """Give this call the key of all equal calls."""
+        import hashlib
+
+        self._held = Captured([], by_reference=True)
+        with contextlib.suppress(RecursionError):  # of a list that holds itself
+            identity = marshal.dumps(_identity(self._call, self._held.snapshot), 2)
+            self._key = hashlib.blake2b(identity, digest_size=16).hexdigest()
+        return self
+
+    def _without_optimizer(self) -> Delayed:
+        """Switch the optimizer off in each compute that needs this value."""
+        self._skips_optimizer = True
+        return self
+
+    @property
+    def key(self) -> Any:
+        """The name of the call. Pure calls with equal arguments have the same name."""
+        label = getattr(self._call[0], "__name__", "call")
+        return f"{label}-{self._key}" if self._name is None else self._name
+
+    def compute(self, **options: Any) -> Any:
+        """Run the calls that this value needs, and return the value.
+
+        Parameters
+        ----------
+        **options
+            Options of `tessera.compute`, such as `scheduler` and `num_workers`.
+
+        Returns
+        -------
+        object
+            The computed value.
+
+        Examples
+        --------
+        >>> from tessera import delayed
+        >>> delayed(max)(2, 5).compute()
+        5
+        """
+        return hooks.array.compute(self, **options)[0]
+
+    def persist(self, **options: Any) -> Delayed:
+        """Start the call, and return a delayed value that holds its result.
+
+        Parameters
+        ----------
+        **options
+            Options of `tessera.compute`, such as `scheduler` and `num_workers`.
+
+        Returns
+        -------
+        Delayed
+            A value that later computations use without running the call again.
+
+        Notes
+        -----
+        If the call runs on workers, this method returns without waiting for it. If it runs in this
+        process, the method waits.
+        """
+        persisted: Delayed = hooks.array.persist(self, **options)[0]
+        return persisted
+
+    def visualize(self, *args: Any, **options: Any) -> Any:
+        """Draw the plan that would compute this value.
+
+        Parameters
+        ----------
+        *args
+            The file name and the format, as for `tessera.visualize`.
+        **options
+            Other arguments of `tessera.visualize`.
+
+        Returns
+        -------
+        Plan
+            An object that a notebook shows as the drawing.
+        """
+        from tessera._graph.visualize import visualize_one
+
+        return visualize_one(self, *args, **options)
+
+    def __dask_tokenize__(self) -> str:
+        return f"tessera-{self._key}"
+
+    @property
+    def _tessera_function(self) -> Any:
+        function, given, _ = self._call
+        is_plain = function is _itself and isinstance(given[0], Captured)
+        return given[0].snapshot if is_plain else self
+
+    def __call__(
+        self, /, *args: Any, pure: bool | None = None, dask_key_name: Any = None, **keywords: Any
+    ) -> Delayed:
+        made = Delayed(self._tessera_function, *map(_listed, args), **keywords)
+        made._length, made._name = self._length, dask_key_name
+        pure = self._is_pure if pure is None else pure
+        return made._shared() if (config.get("delayed_pure") if pure is None else pure) else made
+
+    def __get__(self, instance: Any, owner: type | None = None) -> Any:
+        is_method = instance is not None and isinstance(self._tessera_function, types.FunctionType)
+        return types.MethodType(self, instance) if is_method else self
+
+    def __getattr__(self, name: str) -> Delayed:
+        is_dasks = name in ("dask", "expr", "optimize") and hooks.dask_protocol.is_asked_by_dask()
+        if is_dasks and name == "dask":
+            return self.__dask_graph__()  # type: ignore[no-any-return]
+        if is_dasks or name.startswith("_"):
+            raise AttributeError(f"a delayed value has no attribute {name!r}")
+        return Delayed(getattr, self, name)._shared()
+
+    def __iter__(self) -> Iterator[Delayed]:
+        if self._length is None:
+            raise TypeError(
+                "the length of a delayed value is not known; declare it with delayed(f, nout=n)"
+            )
+        return (Delayed(operator.getitem, self, i) for i in range(self._length))
+
+    def __bool__(self) -> bool:
+        raise TypeError("the truth value of a delayed value is not known before compute()")
+
+    def __repr__(self) -> str:
+        return f"Delayed({getattr(self._call[0], '__name__', 'call')})"
+
+    if TYPE_CHECKING:  # the operators are added below the class
+
+        def __add__(self, other: Any, /) -> Delayed: ...
+        def __sub__(self, other: Any, /) -> Delayed: ...
+        def __mul__(self, other: Any, /) -> Delayed: ...
+        def __truediv__(self, other: Any, /) -> Delayed: ...
+        def __floordiv__(self, other: Any, /) -> Delayed: ...
+        def __mod__(self, other: Any, /) -> Delayed: ...
+        def __pow__(self, other: Any, /) -> Delayed: ...
+        def __matmul__(self, other: Any, /) -> Delayed: ...
+        def __and__(self, other: Any, /) -> Delayed: ...
+        def __or__(self, other: Any, /) -> Delayed: ...
+        def __xor__(self, other: Any, /) -> Delayed: ...
+        def __lshift__(self, other: Any, /) -> Delayed: ...
+        def __rshift__(self, other: Any, /) -> Delayed: ...
+        def __radd__(self, other: Any, /) -> Delayed: ...
+        def __rsub__(self, other: Any, /) -> Delayed: ...
+        def __rmul__(self, other: Any, /) -> Delayed: ...
+        def __rtruediv__(self, other: Any, /) -> Delayed: ...
+        def __rfloordiv__(self, other: Any, /) -> Delayed: ...
+        def __rmod__(self, other: Any, /) -> Delayed: ...
+        def __rpow__(self, other: Any, /) -> Delayed: ...
+        def __rmatmul__(self, other: Any, /) -> Delayed: ...
+        def __rand__(self, other: Any, /) -> Delayed: ...
+        def __ror__(self, other: Any, /) -> Delayed: ...
+        def __rxor__(self, other: Any, /) -> Delayed: ...
+        def __rlshift__(self, other: Any, /) -> Delayed: ...
+        def __rrshift__(self, other: Any, /) -> Delayed: ...
+        def __lt__(self, other: Any, /) -> Delayed: ...
+        def __le__(self, other: Any, /) -> Delayed: ...
+        def __gt__(self, other: Any, /) -> Delayed: ...
+        def __ge__(self, other: Any, /) -> Delayed: ...
+        def __getitem__(self, other: Any, /) -> Delayed: ...
+        def __eq__(self, other: object, /) -> Delayed: ...  # type: ignore[override]
+        def __ne__(self, other: object, /) -> Delayed: ...  # type: ignore[override]
+        def __neg__(self) -> Delayed: ...
+        def __pos__(self) -> Delayed: ...
+        def __abs__(self) -> Delayed: ...
+        def __invert__(self) -> Delayed: ...
+        def __hash__(self) -> int: ...
+
+
+def has_retries(call: Deferred | None) -> bool:
+    """Whether a call was delayed under `annotate(retries=...)`."""
+    return bool((getattr(call, "_queued", None) or {}).get("retries"))
+
+
+def _listed(argument: Any) -> Any:
+    """An iterator over a list, a tuple or a set may hide delayed values."""
+    items = list(copy.copy(argument)) if type(argument) in ITERATORS else []
+    return Delayed(iter, items) if leaves(items, (Deferred, _core.Array)) else argument
+
+
+def _operator(name: str, order: int) -> Callable[..., Delayed]:
+    return lambda *operands: Delayed(getattr(operator, f"__{name}__"), *operands[::order])
+
+
+for _name in (*BINARY, *SHIFTS, *OTHERS):
+    setattr(Delayed, f"__{_name}__", _operator(_name, 1))
+for _name in (*BINARY, *SHIFTS):
+    setattr(Delayed, f"__r{_name}__", _operator(_name, -1))
+
+
+@overload
+def delayed(
+    obj: object,
+    name: Any = None,
+    pure: bool | None = None,
+    nout: int | None = None,
+    traverse: bool = True,
+) -> Delayed: ...
+@overload
+def delayed(
+    *, name: Any = None, pure: bool | None = None, nout: int | None = None, traverse: bool = True
+) -> Callable[[Any], Delayed]: ...
+def delayed(
+    obj: Any = NOTHING,
+    name: Any = None,
+    pure: bool | None = None,
+    nout: int | None = None,
+    traverse: bool = True,
+    **unknown: Any,
+) -> Any:
+    """Wrap a function so that its calls are lazy, or wrap any other object as a lazy value.
+
+    Calling the wrapped function returns a `Delayed` instead of running it. Arguments that are
+    delayed values, futures or arrays are computed first, and the function receives their results.
+
+    Parameters
+    ----------
+    obj : object, optional
+        The function or value. If you omit it, the result is a decorator with the other options.
+    name : str, optional
+        The `key` of the result. It does not name the calls of a wrapped function; pass
+        `dask_key_name` in a call for that.
+    pure : bool, optional
+        Whether calls with equal arguments run only once in a computation. The default is the
+        setting "delayed_pure", which is off.
+    nout : int, optional
+        The number of values that the function returns, so that you can unpack a call.
+    traverse : bool, default True
+        If false, a container is neither searched for delayed values nor copied.
+    **unknown
+        Other keywords have no effect and cause a warning.
+
+    Returns
+    -------
+    Delayed
+        The lazy function or value.
+
+    Notes
+    -----
+    The calls run on threads of this process, unless the current client sends pickled calls to its
+    workers; see `tessera.distributed.Client`. Unlike in Dask, a call in this process receives
+    copies of its arguments, except those that exceed 32 MiB or cannot be copied. A NumPy array that
+    you wrap with `delayed` is never copied.
+
+    Examples
+    --------
+    >>> from tessera import delayed
+    >>> @delayed
+    ... def square(n):
+    ...     return n * n
+    >>> total = delayed(sum)([square(n) for n in range(4)])
+    >>> total.compute()
+    14
+    >>> quotient, remainder = delayed(divmod, nout=2)(7, 2)
+    >>> remainder.compute()
+    1
+    """
+    warn_unknown("delayed", unknown)
+    if obj is NOTHING:
+        return partial(delayed, name=name, pure=pure, nout=nout, traverse=traverse)
+    if isinstance(obj, Delayed):
+        return obj
+    is_opaque = isinstance(obj, np.ndarray) or (not traverse and parts_of(obj) is not None)
+    made = Delayed(_itself, Captured(obj, by_reference=True) if is_opaque else obj)
+    made._length, made._is_pure, made._name = nout, pure, name
+    return made._shared() if pure and not is_opaque else made

@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One plan of the engine: the arrays that a request computes, persists and writes."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import functools
+import math
+import os
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from typing import Any, cast
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.early import early_values
+from tessera._graph.results import Results
+from tessera._graph.scheduling import (
+    CallingThread,
+    Gate,
+    Scheduling,
+    disabled_passes,
+    limited,
+    scheduling_of,
+    without_passes,
+)
+from tessera._graph.sources import Sources, reader_lines
+from tessera._graph.writes import Write
+from tessera._runtime import progress as _progress
+from tessera._runtime import sessions
+from tessera._serialize import pickling
+from tessera._util import hooks
+from tessera._util.warnings import warn
+
+PINNED_BYTES_MAX = 2**28  # of selections, as in the engine
+REUSED_BYTES_MIN = 2**23
+_NUMPY_API = cast("Any", np.empty).__self__._ARRAY_API
+
+
+def keepers_of(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Return the Python functions that the arrays call, if the compute has to know them."""
+    kernels = hooks.loaded("function_runner")
+    if kernels is None or not (how.limit or kernels.with_delayed_calls):
+        return []
+    return [x for x in _core.lenders(how.session, tuple(arrays)) if isinstance(x, kernels.Keeper)]
+
+
+def _on_open_cluster(keepers: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Return the functions that read delayed calls, if they are pickled for a cluster."""
+    sharing = [keeper for keeper in keepers if len(keeper.calls) > 1]
+    is_open = sharing and not sessions.is_local(how.session) and pickling.is_open(how.session)
+    return sharing if is_open else []
+
+
+def announce(arrays: Sequence[Any], how: Scheduling, results: Results) -> None:
+    """Keep the delayed results that `arrays` read, before other calls run or several plans do."""
+    keepers = keepers_of(arrays, how) if arrays else []
+    if sessions.is_local(how.session):
+        for keeper in keepers:
+            if len(keeper.calls) > 1:
+                results.expect_kernel(keeper)
+    elif sharing := _on_open_cluster(keepers, how):
+        hooks.shared_dependencies.prepare(sharing, how, results)
+
+
+def _warn_of_repeats(keepers: Sequence[Any], results: Results) -> None:
+    runs: Counter[Any] = Counter()
+    for keeper in keepers:
+        runs.update(dict.fromkeys(keeper.calls.keys[:-1], keeper.task_count))
+    if any(count > 1 or results.is_expected(key) for key, count in runs.items()):
+        warn(
+            "compute: without --allow-pickle, each task that reads a delayed call runs that call again; "
+            "pass its computed value if it is expensive or has varying results"
+        )
+
+
+@contextlib.contextmanager
+def _attached(
+    keepers: Sequence[Any], how: Scheduling, gate: Gate | None, results: Results | None
+) -> Iterator[None]:
+    """Let the functions of a plan share delayed results and pass through `gate`."""
+    results = results or Results()
+    sharing = [keeper for keeper in keepers if len(keeper.calls) > 1]
+    if sharing and not sessions.is_local(how.session):
+        _warn_of_repeats(sharing, results)
+        sharing = []
+    try:
+        for keeper in keepers:
+            keeper.gate = gate
+        for keeper in sharing:
+            results.expect_kernel(keeper)
+            keeper.calls.shared = results
+        yield
+    finally:
+        for keeper in keepers:
+            keeper.gate = None
+        for keeper in sharing:
+            keeper.calls.shared = None
+
+
+def _run(
+    start: Callable[[_progress.Progress | None], Any],
+    arrays: Sequence[Any],
+    how: Scheduling,
+    results: Results | None,
+) -> Any:
+    if how.through is not None:
+        job = functools.partial(_run, start, arrays, how._replace(through=None), results)
+        key = f"tessera-{os.urandom(16).hex()}"
+        return how.through({key: (job,)}, [key])[0]
+    if how.disabled:
+        start = functools.partial(without_passes, how.disabled, how.session, start)
+    keepers = keepers_of(arrays, how)
+    if not keepers:
+        return start(_progress.current())
+    with early_values(keepers, how, results):
+        return _run_with_functions(start, keepers, how, results)
+
+
+def _run_with_functions(
+    start: Callable[[_progress.Progress | None], Any],
+    keepers: Sequence[Any],
+    how: Scheduling,
+    results: Results | None,
+) -> Any:
+    if sharing := _on_open_cluster(keepers, how):
+        begin = functools.partial(start, _progress.current())
+        return hooks.shared_dependencies.run_supplied(begin, sharing, how, results or Results())
+    if how.is_synchronous:
+        with _attached(keepers, how, thread := CallingThread(), results):
+            return thread.serve(start)
+    with _attached(keepers, how, limited(how.limit) if how.limit else None, results):
+        return start(_progress.current())
+
+
+def explained(x: Any, optimize_graph: bool) -> str:
+    """Return the plan of an array as text."""
+    disabled = disabled_passes(optimize_graph)
+    text = str(without_passes(disabled, sessions.current(), _core.routines.explain, x))
+    *operations, summary = text.splitlines(keepends=True)
+    return "".join([*operations, *reader_lines(x), summary])
+
+
+def run_routine(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:
+    """Call a routine that computes `arrays` by itself, as a compute without options would run."""
+    own = arrays[0].session
+    how = scheduling_of({})._replace(session=sessions.current() if own.closed else own)
+    return _run(lambda _: routine(), arrays, how, None)
+
+
+def _private(x: Any, how: Scheduling) -> Any:
+    """Return a handle that this compute may count or move to its session without changing `x`."""
+    if not x._is_counted:
+        x = _core.alias(x, True)
+        _core.lenders(how.session, (x,))  # which moves it, so that it is counted there
+        _run(lambda _: _core.routines.settle(x), [x], how, None)
+    return x if x.session is how.session or not how.is_chosen else _core.alias(x)
+
+
+def _prepared(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> tuple[Any, ...]:
+    """Return private, counted handles of the arrays.
+
+    Counting a selection is a compute of its own. So that it does not run a Python function a second
+    time, what the selection reads is first persisted together with all other arrays.
+    """
+    if len(arrays) > 1 and not all(x._is_counted for x in arrays):
+        found = [_core.selection_operands(x) for x in arrays]
+        read = [x for operands in found if operands for x in operands[:2]]
+        is_small = sum(x.nbytes for x in read[::2]) <= PINNED_BYTES_MAX
+        if is_small and any(hasattr(x, "kernel") for x in _core.lenders(how.session, tuple(read))):
+            parts = [
+                part for x, own in zip(arrays, found, strict=True) for part in (own or [x])[:2]
+            ]
+            held = iter(persisted(parts, how, results))
+            select = _core.routines.compress
+            arrays = [
+                select(next(held), next(held), own[2]) if own else next(held) for own in found
+            ]
+    return tuple([_private(x, how) for x in arrays])
+
+
+def _sharing_context(arrays: tuple[Any, ...], how: Scheduling) -> Any:
+    kernels = hooks.loaded("function_runner")
+    return (
+        contextlib.nullcontext()
+        if kernels is None
+        else kernels.sharing_context(how.session, arrays)
+    )
+
+
+def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
+    """Compute arrays, and return NumPy arrays, or scalars for those without axes."""
+    if all(x._origin is None for x in arrays):
+        return _elements(arrays, how, results) if arrays else []
+    return hooks.unsized.computed(lambda real: _elements(real, how, results), arrays, how)
+
+
+def _empty_result(x: Any) -> Any:
+    """Return memory for the elements of `x`. A large result may get that of one that was freed."""
+    shape, dtype = x.shape, x.dtype
+    is_small = math.prod(shape) * dtype.itemsize < REUSED_BYTES_MIN
+    if is_small or os.environ.get("TESSERA_REUSE_RESULTS") == "0":
+        return np.empty(shape, dtype)
+    context = contextvars.Context()
+    context.run(_core.use_result_memory, _NUMPY_API)
+    return context.run(np.empty, shape, dtype)
+
+
+def _elements(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> list[Any]:
+    own = _prepared(arrays, how, results)
+    outs = tuple([_empty_result(x) for x in own])
+    with _sharing_context(own, how):
+        _run(lambda progress: _core.compute(how.session, own, outs, progress), own, how, results)
+    return [out if out.ndim > 0 else out[()] for out in outs]
+
+
+def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
+    """Compute arrays, and return new arrays that keep their chunks."""
+    if any(x._is_pending for x in arrays):
+        hooks.unsized.resolve(*(arrays := list(map(_core.alias, arrays))), how=how)
+    own = _prepared(arrays, how, results)
+    keepers = keepers_of(own, how)
+    with _sharing_context(own, how):
+        made = _run(lambda progress: _core.persist(how.session, own, progress), own, how, results)
+    for keeper in keepers:
+        keeper.calls.let_go_of_arrays()
+    return list(made)
+
+
+def run_plan(
+    wanted: Sequence[Any],
+    kept: Sequence[Any],
+    writes: Sequence[Write],
+    how: Scheduling,
+    results: Results,
+) -> tuple[list[Any], list[Any], list[Any]]:
+    """Return the elements of `wanted`, `kept` as persisted arrays, and the results of `writes`."""
+    read = Sources([*wanted, *kept, *(x for write in writes for x in write.sources)])
+    staged = [write for write in writes if write.needs_staging(read)]
+    with contextlib.ExitStack() as begun:
+        for write in writes:
+            begun.callback(write.close)
+        writers = [x for write in writes if write not in staged for x in write.begin()]
+        arrays = [*wanted, *kept, *(x for write in staged for x in write.sources), *writers]
+        if not kept and not staged:
+            blocks, held = elements(arrays, how, results)[: len(wanted)], []
+        else:
+            made = iter(persisted(arrays, how, results))
+            blocks = elements(list(islice(made, len(wanted))), how)
+            held = list(islice(made, len(kept)))
+            for write in staged:
+                write.begin_staged(list(islice(made, len(write.sources))))
+        return blocks, held, [write.commit() for write in writes]

@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The options of `compute` and `persist`: where a compute runs, and on how many threads."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import os
+import threading
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+
+from tessera import _core, config
+from tessera._graph.annotations import QUEUE_OPTIONS
+from tessera._runtime import progress as _progress
+from tessera._runtime import sessions
+from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
+from tessera._util.warnings import warn, warn_unknown
+
+OPTIONS = ("num_workers", "optimize_graph", "pool", "scheduler", "sync")
+NOT_QUEUED = "compute: retries and priority apply only to delayed calls on the workers"
+
+Job = Callable[[], Any]
+Gate = Callable[[Job], Any]  # runs a function on chunks
+
+
+class Scheduling(NamedTuple):
+    """How one request is run."""
+
+    session: _core.Session
+    limit: int | None = None  # of the Python functions that run at once
+    is_synchronous: bool = False
+    is_chosen: bool = False  # the session is not the current one
+    through: Callable[..., Any] | None = None  # a scheduler of Dask's kind, which runs each plan
+    queued: dict[str, Any] | None = None  # the QUEUE_OPTIONS that were given
+    disabled: tuple[str, ...] = ()  # passes of the optimizer; "*" stands for all
+
+    @property
+    def threads(self) -> int:
+        """The number of threads for delayed calls."""
+        return self.limit or len(os.sched_getaffinity(0))
+
+
+def _session_of(scheduler: Any) -> _core.Session:
+    scheduler = getattr(scheduler, "__self__", scheduler)  # the client of client.get
+    if isinstance(getattr(scheduler, "session", None), _core.Session):
+        session: _core.Session = scheduler.session
+        return session
+    if scheduler in SYNCHRONOUS or scheduler in THREADED:
+        return sessions.local()
+    if scheduler in DISTRIBUTED and sessions.is_embedded():
+        raise RuntimeError(f"compute: the scheduler is {scheduler!r}, but no Client is open")
+    if scheduler is not None and not callable(scheduler) and scheduler not in DISTRIBUTED:
+        warn(f"compute: scheduler={scheduler!r} is not supported, so the default scheduler runs")
+    return sessions.current()
+
+
+def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -> Scheduling:
+    """Interpret the keyword arguments of a compute, and the settings that apply to it."""
+    if not options and not config.has_scheduling():
+        return Scheduling(sessions.current())
+    for name in options:
+        if name not in OPTIONS + QUEUE_OPTIONS:
+            raise TypeError(f"compute: unknown argument {name!r}")
+    warn_unknown("compute", [] if options.get("pool") is None else ["pool"])
+    scheduler = options.get("scheduler") or config.scheduler()
+    scheduler = scheduler.lower() if isinstance(scheduler, str) else scheduler
+    limit = options.get("num_workers") or config.get("num_workers")
+    if limit is not None and limit < 1:
+        raise ValueError(f"compute: num_workers must be positive, not {limit}")
+    session = _session_of(scheduler)
+    if options.get("num_workers") and not sessions.is_local(session):
+        warn("compute: num_workers does not limit the workers of a cluster")
+    is_synchronous, is_chosen = scheduler in SYNCHRONOUS, session is not sessions.current()
+    is_foreign = not str(getattr(scheduler, "__module__", "")).startswith("tessera.")
+    through = scheduler if callable(scheduler) and is_foreign else None
+    queued = {name: options[name] for name in QUEUE_OPTIONS if options.get(name)}
+    if queued and not may_have_calls:
+        warn(NOT_QUEUED)
+    limit = 1 if is_synchronous else limit
+    disabled = disabled_passes(options.get("optimize_graph", True))
+    return Scheduling(session, limit, is_synchronous, is_chosen, through, queued, disabled)
+
+
+def disabled_passes(optimize_graph: bool) -> tuple[str, ...]:
+    """Return the passes of the optimizer that the argument and the settings switch off."""
+    names = config.get("optimization.disable") or () if optimize_graph else "*"
+    return (names,) if isinstance(names, str) else tuple(names)
+
+
+def without_passes(
+    names: tuple[str, ...], session: _core.Session, function: Callable[..., Any], *args: Any
+) -> Any:
+    """Call `function` while these passes of the optimizer are off for this thread."""
+    before = _core.disable_passes(session, "".join(f"{name} " for name in names))
+    try:
+        return function(*args)
+    finally:
+        _core.disable_passes(session, before)
+
+
+def limited(count: int) -> Gate:
+    """Return a gate that lets `count` functions run at once."""
+    places = threading.Semaphore(count)
+
+    def gate(job: Job) -> Any:
+        with places:
+            return job()
+
+    return gate
+
+
+class CallingThread:
+    """A gate that runs functions on the thread that waits for the compute."""
+
+    def __init__(self) -> None:
+        import queue
+
+        self._jobs: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self._waiting: set[Any] = set()
+        self._is_open = True
+        self._lock = threading.Lock()
+
+    def __call__(self, job: Job) -> Any:
+        from concurrent.futures import Future
+
+        answer: Future[Any] = Future()
+        with self._lock:
+            if not self._is_open:
+                return "the compute was interrupted"
+            self._waiting.add(answer)
+        self._jobs.put((job, answer))
+        return answer.result()
+
+    def serve(self, run: Callable[[_progress.Progress | None], Any]) -> Any:
+        """Call `run(progress)` on another thread, and run its functions until it returns."""
+        from concurrent.futures import ThreadPoolExecutor
+
+        listener = _progress.current()
+
+        def progress(done: int, total: int, seconds: float) -> None:
+            if not self._is_open:
+                raise KeyboardInterrupt
+            if listener is not None:
+                listener(done, total, seconds)
+
+        with ThreadPoolExecutor(1, "tessera") as pool, contextlib.closing(self):
+            running = pool.submit(contextvars.copy_context().run, run, progress)
+            running.add_done_callback(lambda _: self._jobs.put(None))
+            for job, answer in iter(self._jobs.get, None):
+                answer.set_result(_core.run_called_back(job))
+                self._waiting.discard(answer)
+        return running.result()
+
+    def close(self) -> None:
+        with self._lock:
+            self._is_open = False
+            for answer in self._waiting:
+                if not answer.done():
+                    answer.set_result("the compute was interrupted")

@@ -1,0 +1,251 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Arguments with gaps: where they had arrays and delayed calls, a task puts chunks and results."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import weakref
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from typing import Any
+
+from tessera import _core
+from tessera._graph.snapshots import Captured
+from tessera._serialize.values import Promise
+from tessera._util.nested import SCALARS, leaves, mapped, parts_of, rebuilt
+
+
+class Gap:
+    """A numbered placeholder in the arguments of a call."""
+
+    __slots__ = ("number",)
+
+    def __init__(self, number: int) -> None:
+        self.number = number
+
+
+class Block(Gap):
+    """Stands for the elements of an array of a recipe."""
+
+    __slots__ = ()
+
+
+class Step(Gap):
+    """Stands for the result of a call of a recipe."""
+
+    __slots__ = ()
+
+
+Call = tuple[Any, tuple[Any, ...], dict[str, Any]]  # a function, its arguments and keywords
+
+
+class Deferred:
+    """A call that is put off. Calls with equal keys run once in a compute."""
+
+    __slots__ = ("__weakref__", "_call", "_key")
+
+    def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
+        self._call: Call = snapshot_of_call((function, args, keywords))
+        self._key: Hashable = os.urandom(12).hex()  # which no pickle from elsewhere has
+
+
+class Awaited:
+    """The function of the deferred call that stands for a future."""
+
+    __slots__ = ("future",)
+
+    def __init__(self, future: Any) -> None:
+        self.future = future  # in the arguments of a submitted call, it becomes its result
+
+    def __call__(self) -> Any:
+        return self.future._value() if isinstance(self.future, Promise) else self.future
+
+    def __deepcopy__(self, memo: Any) -> Awaited:
+        return self
+
+    def __dask_tokenize__(self) -> Any:
+        return self.future
+
+
+def _awaited(leaf: Any) -> Any:
+    if not isinstance(leaf, Promise):
+        return leaf
+    made = Deferred(Awaited(leaf))
+    made._key = ("future", id(leaf))
+    return made
+
+
+def futures_in(value: Any) -> Iterator[Any]:
+    """The futures that a deferred call reads."""
+    if isinstance(value, Deferred):
+        (recipe := Recipe()).add(value)
+        yield from (call[0].future for call in recipe.calls if type(call[0]) is Awaited)
+
+
+LAZY = (_core.Array, Deferred, Gap, Captured)
+
+
+def _snapshot(value: Any) -> Any:
+    if isinstance(value, LAZY) or type(value) in SCALARS:
+        return _core.alias(value) if isinstance(value, _core.Array) else value
+    if not leaves(value, LAZY):
+        return Captured(value)
+    return rebuilt(value, list(map(_snapshot, parts_of(value) or ())))
+
+
+def snapshot_of_call(call: Call) -> Call:
+    """Return `call` with arguments that later changes by the caller do not affect."""
+    from tessera._graph.collections import as_argument
+
+    function, args, keywords = call
+
+    def snapshot(argument: Any) -> Any:
+        return _snapshot(mapped(lambda leaf: as_argument(_awaited(leaf)), argument))
+
+    if parts_of(function) is not None:  # an instance of a dataclass that can be called
+        function = snapshot(function)
+    return function, tuple(map(snapshot, args)), {k: snapshot(v) for k, v in keywords.items()}
+
+
+class Stored:
+    """A pickle that is an array of bytes on the workers. They receive the object instead."""
+
+    __slots__ = ("array", "token")
+
+    def __init__(self, array: Any, token: int) -> None:
+        self.array, self.token = array, token
+
+
+class Constant:
+    """A function that returns a value, or one of its items."""
+
+    def __init__(self, value: Any = None, place: int | None = None) -> None:
+        self.value, self.place = value, place
+
+    def __call__(self) -> Any:
+        return self.value if self.place is None else self.value[self.place]
+
+
+class Calls(list[Call]):
+    """Calls in an order in which each comes after those whose results it reads."""
+
+    def __init__(self) -> None:
+        self.keys: list[Hashable] = []
+        self.reads: list[list[int]] = []
+        self.shared: Any = None  # the Results of the compute that is running them, if any
+        self.constants: dict[int, Constant] = {}  # the results that this compute has for a cluster
+        self.origins: Any = {}  # the deferred calls, by their numbers
+
+    def __dask_tokenize__(self) -> Any:
+        return list(self), self.keys
+
+    def __getstate__(self) -> dict[str, Any]:
+        return vars(self) | {"shared": None, "constants": {}, "origins": dict(self.origins)}
+
+    def with_ancestors(self, numbers: Iterable[int]) -> list[int]:
+        """Return `numbers` and those of all calls that they depend on, in order."""
+        found = set(numbers)
+        for number in range(max(found, default=0), 0, -1):
+            if number in found:
+                found.update(self.reads[number])
+        return sorted(found)
+
+    def let_go_of_arrays(self) -> None:
+        """A persisted array must not keep the arrays that its delayed calls took."""
+        if leaves(self[:-1], Block):
+            self.origins = weakref.WeakValueDictionary(self.origins)
+
+    def for_workers(self) -> list[Call]:
+        """Return the calls, with constants for those whose results are known or not needed."""
+        if not self.constants:
+            return list(self)
+        needed, found = {len(self) - 1}, []
+        for number in reversed(range(len(self))):
+            if number in needed and number not in self.constants:
+                needed.update(self.reads[number])
+                found.append(self[number])
+            else:
+                found.append((self.constants.get(number, Constant()), (), {}))
+        return found[::-1]
+
+    def add(self, call: Call, key: Hashable = None) -> None:
+        self.append(call)
+        self.keys.append(key)
+        self.reads.append(list(dict.fromkeys(gap.number for gap in leaves(call, Step))))
+
+
+class Recipe:
+    """Gathers the arrays and calls that values need: each once, a call after those that it reads.
+
+    `started` returns the future of a call that need not run again, by its key, or else None.
+    """
+
+    def __init__(
+        self, arrays: Sequence[Any] = (), started: Callable[[Hashable], Any] | None = None
+    ) -> None:
+        self.arrays, self._started = list(arrays), started
+        self.calls = Calls()
+        self._blocks: dict[int, Block] = {}
+        self._steps: dict[Hashable, Step] = {}
+
+    def add(self, value: Any) -> Any:
+        """Return `value` with gaps in place of its arrays and deferred calls."""
+        return mapped(self._gap, value)
+
+    def _gap(self, leaf: Any) -> Any:
+        if isinstance(leaf, _core.Array):
+            if leaf._node not in self._blocks:
+                self._blocks[leaf._node] = Block(len(self.arrays))
+                self.arrays.append(leaf)
+            return self._blocks[leaf._node]
+        if not isinstance(leaf, Deferred):
+            return leaf
+        if leaf._key not in self._steps:
+            self._add_calls(leaf)
+        return self._steps[leaf._key]
+
+    def _add_calls(self, last: Deferred) -> None:
+        stack = [last]  # chains are longer than recursion may be deep
+        while stack:
+            top = stack.pop()
+            future = self._started and self._started(top._key)
+            call: Call = top._call if future is None else (Awaited(future), (), {})
+            needed = [one for one in leaves(call, Deferred) if one._key not in self._steps]
+            if needed:
+                stack += [top, *reversed(needed)]
+            elif top._key not in self._steps:
+                self._steps[top._key] = Step(len(self.calls))
+                self.calls.add(self.add(call), top._key)
+                self.calls.origins[len(self.calls) - 1] = top
+
+
+def filled(value: Any, blocks: Any, results: Any, loans: contextlib.ExitStack | None = None) -> Any:
+    """`value` with its gaps filled. Captured arguments are borrowed until `loans` is closed."""
+
+    def fill(leaf: Any) -> Any:
+        kind = type(leaf)
+        if kind is Captured and loans is not None:
+            return loans.enter_context(leaf.lent())
+        return (
+            blocks[leaf.number] if kind is Block else results[leaf.number] if kind is Step else leaf
+        )
+
+    return mapped(fill, value)
+
+
+def run(call: Call, blocks: Any, results: Any, /, **more: Any) -> Any:
+    """The result of one call."""
+    with contextlib.ExitStack() as loans:
+        function, args, keywords = filled(call, blocks, results, loans)
+        return function(*args, **keywords | more)
+
+
+def run_all(calls: Sequence[Call], blocks: Sequence[Any], /, **more: Any) -> Any:
+    """The result of the last call, which gets `more` keywords."""
+    shared = getattr(calls, "shared", None)
+    results = None if shared is None else shared.inputs_of_last(calls, blocks)
+    if results is None:
+        results = []
+        for call in calls[:-1]:
+            results.append(run(call, blocks, results))
+    return run(calls[-1], blocks, results, **more)

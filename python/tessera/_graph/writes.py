@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Writes in three steps, so that several of them can share one plan."""
+
+from __future__ import annotations
+
+import abc
+from collections.abc import Sequence
+from typing import Any
+
+from tessera._graph.delayed import Delayed
+from tessera._graph.sources import Sources
+
+
+class Write(abc.ABC):
+    """A write of arrays to a store. A deferred write may be performed more than once.
+
+    One thread calls all steps of one performance.
+    """
+
+    @property
+    @abc.abstractmethod
+    def sources(self) -> Sequence[Any]:
+        """The arrays that are written."""
+
+    @abc.abstractmethod
+    def begin(self) -> Sequence[Any]:
+        """Validate the write, and return arrays whose computation writes the chunks."""
+
+    def commit(self) -> Any:
+        """Complete the write after those arrays were computed, and return its result."""
+        return None
+
+    def close(self) -> None:  # noqa: B027
+        """Free what `begin` acquired, and discard the write unless it was committed."""
+
+    def bound(self, *targets: Any) -> Write:
+        """Return the write for the values of the delayed targets that `deferred` was given."""
+        return self
+
+    @abc.abstractmethod
+    def needs_staging(self, read: Sources) -> bool:
+        """Whether the tasks of a plan that reads `read` cannot write the chunks themselves."""
+
+    @abc.abstractmethod
+    def begin_staged(self, persisted: Sequence[Any]) -> None:
+        """In place of `begin`: write the chunks from `sources`, which the plan has persisted."""
+
+
+def perform(write: Write, *targets: Any) -> Any:
+    """Run all steps of a write, and return its result."""
+    return deferred(write, *targets).compute()
+
+
+def deferred(write: Write, *targets: Any) -> Delayed:
+    """Return a delayed value whose computation performs the write."""
+    return Delayed(perform, write, *targets)

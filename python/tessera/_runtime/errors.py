@@ -1,0 +1,205 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The exceptions that the statuses of the C library are in Python."""
+
+from __future__ import annotations
+
+import errno
+import itertools
+import os
+import re
+import sys
+from concurrent.futures import CancelledError
+
+import numpy as np
+
+from tessera._runtime import exceptions
+from tessera._util.warnings import PACKAGE
+
+
+class SizeError(ValueError, OverflowError):
+    """A size or a number that is too large."""
+
+
+class UnsupportedError(ValueError):
+    """A store that is not damaged, but has a codec or a feature that the native reader lacks."""
+
+
+class MissingStoreError(FileNotFoundError, ValueError):
+    """There is no store in a directory or at an address."""
+
+
+class MissingConnectionFileError(FileNotFoundError, ConnectionError):
+    """No scheduler has written the connection file."""
+
+
+class UndeclaredError(Exception):
+    """A function on chunks returned something other than was declared for it."""
+
+
+class UndeclaredValueError(UndeclaredError, ValueError):
+    """The chunk has another shape, or values that its dtype cannot express."""
+
+
+class UndeclaredMaskError(UndeclaredError, TypeError):
+    """The chunk has masked elements."""
+
+
+class JobCancelledError(CancelledError, RuntimeError):
+    """A compute was ended from outside, as by `tessera cancel`."""
+
+
+# RuntimeError stands for all others.
+ERRORS: dict[str, type[Exception]] = {
+    "TESS_EINVAL": ValueError,
+    "TESS_ESHAPE": ValueError,
+    "TESS_EAXIS": getattr(np, "exceptions", np).AxisError,
+    "TESS_EDTYPE": TypeError,
+    "TESS_ECHUNKS": ValueError,
+    "TESS_EINDEX": IndexError,
+    "TESS_EOVERFLOW": SizeError,
+    "TESS_EBUFFER": ValueError,
+    "TESS_ENOMEM": MemoryError,
+    "TESS_EMEMLIMIT": MemoryError,
+    "TESS_EIO": OSError,
+    "TESS_EFORMAT": ValueError,
+    "TESS_ESESSION": ValueError,
+    "TESS_ECONNECT": ConnectionError,
+    "TESS_EVERSION": ConnectionError,
+    "TESS_EPROTOCOL": ConnectionError,
+    "TESS_EWORKERS": TimeoutError,
+    "TESS_ETIMEOUT": TimeoutError,
+    "TESS_ECANCELLED": JobCancelledError,
+    "TESS_EACCESS": PermissionError,
+}
+
+# Narrower exceptions, which the library tells apart only by words in the message.
+NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
+    ("TESS_EIO", ": No such file or directory", FileNotFoundError),
+    ("TESS_EIO", f": {os.strerror(errno.ENOENT)}", FileNotFoundError),
+    ("TESS_EIO", ": a symbolic link is broken", FileNotFoundError),
+    ("TESS_EIO", "the array is gone", FileNotFoundError),
+    ("TESS_EIO", "the file is gone", FileNotFoundError),
+    ("TESS_EIO", "answered 404 NoSuchBucket", FileNotFoundError),
+    ("TESS_EINVAL", ": no zarr.json, .zarray or .zgroup", MissingStoreError),
+    ("TESS_ECONNECT", "has written this connection file", MissingConnectionFileError),
+    ("TESS_EFORMAT", " not supported", UnsupportedError),
+)
+
+NOT_ON_WORKERS = (
+    "a lambda, a local function or an object of this process (such as an open file) cannot run on "
+    "a cluster that does not allow pickle. Start the workers with tessera-worker --allow-pickle, "
+    "and the client without allow_pickle=False. Or define the function at the top of a file, pass "
+    "it plain data, and start them with tessera-worker --python-module FILE. A store that "
+    "is read through zarr-python, fsspec or h5py, as explain() shows, needs --allow-pickle too"
+)
+KEPT_MAX = 64  # a compute tells of one failure, though all its threads may have had one
+TRACE_MARK = "\n\nOn the worker:\n"
+
+# A message of the library has 1023 bytes. The rest is for the place of the call and for a remark.
+REPORT_BYTES_MAX = 800
+DETAILS_BYTES_MAX = 400
+FRAMES_MAX = 16
+
+_numbers = itertools.count(1)
+_kept: dict[int, BaseException] = {}
+
+
+def summary(error: BaseException, with_module: bool = False) -> str:
+    """An exception of a function on chunks in a line, with the place that raised it."""
+    import traceback
+
+    frame = traceback.extract_tb(error.__traceback__)[-1]
+    kind = type(error)
+    module = f"{kind.__module__}." if with_module and kind.__module__ != "builtins" else ""
+    return f"raised {module}{kind.__name__}: {error} ({frame.filename}:{frame.lineno})"
+
+
+def _trace(error: BaseException, room: int) -> str:
+    """A traceback with as many of the innermost frames as fit in `room` bytes."""
+    import traceback
+
+    frames = traceback.extract_tb(error.__traceback__)
+    own = list(itertools.dropwhile(lambda frame: frame.filename.startswith(PACKAGE), frames))
+    lines = traceback.format_list(own[-FRAMES_MAX:])
+    last = traceback.format_exception_only(type(error), error)[0][:120].rstrip("\n")
+    while lines:
+        text = _clean(f"{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{last}\n")
+        if len(text.encode()) <= room:
+            return text
+        del lines[0]
+    return ""
+
+
+def _clean(text: str) -> str:
+    return text.replace("\f", " ").replace("\0", " ").encode(errors="replace").decode()
+
+
+def report(error: BaseException, with_module: bool = False) -> str:
+    """The text that a worker sends: the summary, a traceback, and what rebuilds the exception."""
+    head = _clean(summary(error, with_module))
+    room = REPORT_BYTES_MAX - len(head.encode())
+    details = exceptions.describe(error, min(room, DETAILS_BYTES_MAX)).decode()
+    if len(error.args) == 1 and not vars(error) and '..."' in details:
+        details = ""  # they have only a shortened message
+    return head + _trace(error, room - len(details)) + details
+
+
+def keep(error: BaseException) -> str:
+    """A message for the library, by which exception_of() finds the exception itself again."""
+    import traceback
+
+    traceback.clear_frames(error.__traceback__)  # they hold chunks
+    number = next(_numbers)
+    _kept[number] = error
+    _kept.pop(number - KEPT_MAX, None)
+    return f"exception #{number} {summary(error)}"
+
+
+def _of_library(status: str, message: str) -> Exception:
+    narrower = (kind for of, words, kind in NARROWER if of == status and words in message)
+    error = next(narrower, ERRORS.get(status, RuntimeError))(message)
+    if isinstance(error, FileNotFoundError):
+        error.errno = errno.ENOENT
+    return error
+
+
+def _of_message(status: str, message: str) -> BaseException:
+    if '"python.local"' in message and "there is no function" in message:
+        error: BaseException = ValueError(NOT_ON_WORKERS)
+        error.add_note(message)
+        return error
+    raised = re.search(r"(exception #(\d+) )?raised (?:([\w.]+)\.)?(\w+): ", message)
+    if raised is None and ": the matrix is " in message:
+        return np.linalg.LinAlgError(message)
+    if raised is None:
+        return _of_library(status, message)
+    if (own := _kept.pop(int(raised[2] or 0), None)) is not None:
+        own.add_note(message.replace(raised[1], ""))
+        return own
+    kind = getattr(sys.modules.get(raised[3] or "builtins"), raised[4], None)
+    kind = kind or {one.__name__: one for one in UndeclaredError.__subclasses__()}.get(raised[4])
+    is_usual = isinstance(kind, type) and issubclass(kind, Exception)
+    if kind is None or not is_usual or issubclass(kind, (UnicodeError, ExceptionGroup)):
+        kind = RuntimeError
+    try:
+        error = kind(message)
+    except Exception:  # its constructor takes other arguments
+        error = kind.__new__(kind, message)
+    return error
+
+
+def exception_of(status: str, message: str) -> BaseException:
+    """What is raised for a status of the library, given by its name."""
+    text, mark, details = message.partition(exceptions.MARK)
+    details, end, remark = details.rpartition("]")  # the scheduler adds a remark to a report
+    head, _, trace = text.partition(TRACE_MARK)
+    if trace and not mark:
+        trace, _, remark = trace.rpartition("\n")
+    error: BaseException | None = exceptions.rebuild(mark + details + end) if mark else None
+    if error is None:
+        error = _of_message(status, head + remark)
+    else:
+        error.add_note(head + remark)
+    if trace:
+        error.add_note(f"\nOn the worker:\n{trace.rstrip()}")
+    return error

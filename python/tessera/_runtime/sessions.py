@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The session that arrays are made and computed in: this process's threads, until a client is open."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import os
+import threading
+from collections.abc import Iterator
+
+from tessera import _core
+from tessera._runtime import settings
+
+_embedded: list[_core.Session] = []
+_own: list[_core.Session] = []
+_clients: list[_core.Session] = []
+_inner: dict[int, _core.Session] = {}  # by the threads that run functions on chunks
+_chosen = contextvars.ContextVar[_core.Session | None]("session", default=None)
+
+
+def embedded() -> _core.Session:
+    """The session of this process, or of the scheduler that TESSERA_SCHEDULER names."""
+    if not _embedded:
+        _embedded.append(_core.Session(spill_directory=settings.temporary_directory()))
+    return _embedded[0]
+
+
+def local() -> _core.Session:
+    """Return a session whose tasks run on threads of this process."""
+    if _core.is_called_back():
+        return of_thread()
+    if not _own:
+        is_remote = os.environ.get("TESSERA_SCHEDULER", "") not in ("", "embedded")
+        _own.append(
+            _core.Session("embedded", spill_directory=settings.temporary_directory())
+            if is_remote
+            else embedded()
+        )
+    return _own[0]
+
+
+def of_thread() -> _core.Session:
+    """Return a session for this thread alone, for work that tasks of other sessions may wait for."""
+    thread = threading.get_ident()
+    if thread not in _inner:
+        _inner[thread] = _core.Session("embedded", threads=1)
+    return _inner[thread]
+
+
+def current() -> _core.Session:
+    """The session of the client that was opened last and is open, else that of this process."""
+    if _core.is_called_back():
+        return of_thread()
+    return _chosen.get() or (_clients[-1] if _clients else embedded())
+
+
+@contextlib.contextmanager
+def using(session: _core.Session) -> Iterator[None]:
+    """Make `session` the current one for this thread, within a with-statement."""
+    token = _chosen.set(session)
+    try:
+        yield
+    finally:
+        _chosen.reset(token)
+
+
+def is_embedded() -> bool:
+    """Whether threads of this process compute."""
+    return is_local(current())
+
+
+def is_local(session: _core.Session) -> bool:
+    """Whether threads of this process run the tasks of `session`."""
+    is_default = session in _embedded and os.environ.get("TESSERA_SCHEDULER", "") in (
+        "",
+        "embedded",
+    )
+    return is_default or session in _own or session in _inner.values()
+
+
+def clients() -> int:
+    """How many are open."""
+    return len(_clients)
+
+
+def enter(session: _core.Session) -> None:
+    """Makes `session` the current one."""
+    _clients.append(session)
+
+
+def leave(session: _core.Session) -> None:
+    """Ends what enter() began, in whatever order clients are closed."""
+    if session in _clients:
+        _clients.remove(session)
+
+
+def _forget() -> None:
+    """A forked child has none of its parent's threads, so it gets sessions of its own."""
+    _core.forked()
+    _embedded.clear()
+    _own.clear()
+    _inner.clear()
+    _clients.clear()
+    _chosen.set(None)
+
+
+os.register_at_fork(after_in_child=_forget)

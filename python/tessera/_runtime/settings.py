@@ -1,0 +1,167 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The settings of this process, and the warnings about those that have no effect.
+
+There are two layers. `assigned` holds what `config.set` was given, by dotted names. Below it lies
+what Dask's files and variables say, which is read when a setting is first needed.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from tessera._runtime import settings_known as known
+from tessera._runtime import settings_sources as sources
+from tessera._util.warnings import warn
+
+# Child processes, such as workers, inherit this variable and do not repeat a warning.
+WARNED_VARIABLE = "TESSERA_SETTINGS_WARNED"
+MISSING: Any = object()
+
+assigned: dict[str, Any] = {}
+origin: dict[str, Any] = {}  # the arguments of sources.collect
+is_for_dask = False  # the program imports Dask's names, so no setting is meant for a real Dask
+_loaded: list[dict[Any, Any]] = []
+
+
+def plain(key: str) -> str:
+    return key.replace("__", ".").replace("_", "-")
+
+
+def load() -> None:
+    """Read the files and variables again."""
+    errors: list[str] = []
+    tree = sources.collect(**origin, on_error=None if is_for_dask else errors.append)
+    _loaded[:] = [tree]
+    for error in errors:
+        warn_once(error)
+    _warn_of_unused(
+        {name: part for name, part in tree.items() if is_for_dask or name != "distributed"}
+    )
+
+
+def loaded() -> dict[Any, Any]:
+    if not _loaded:
+        load()
+    return _loaded[0]
+
+
+def get(key: str, default: Any = None) -> Any:
+    key = plain(key)
+    own = assigned.get(key, MISSING)
+    if own is not MISSING and not isinstance(own, dict):
+        return own
+    found: Any = loaded()
+    for name in key.split("."):
+        is_tree = isinstance(found, dict)
+        found = found.get(sources.spelling(name, found), MISSING) if is_tree else MISSING
+    inner = [
+        name[len(key) + 1 :].partition(".")[0] for name in assigned if name.startswith(f"{key}.")
+    ]
+    if own is MISSING and not inner:
+        return default if found is MISSING else found
+    tree = sources.merge(*(one for one in (found, own) if isinstance(one, dict)))
+    for name in dict.fromkeys(inner):
+        tree[sources.spelling(name, tree)] = get(f"{key}.{name}")
+    return tree
+
+
+def _flat(settings: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+    """The settings by their full names, with those inside nested dicts."""
+    found = {}
+    for key, value in settings.items():
+        name = prefix + plain(str(key))
+        found[name] = value
+        if isinstance(value, dict):
+            found.update(_flat(value, f"{name}."))
+    return found
+
+
+def assign(settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Store the settings, and return them by their full names."""
+    given = _flat(settings)
+    leaves = ((name, value) for name, value in given.items() if not isinstance(value, dict))
+    # A scheduler is checked by compute(), and the settings of clusters when one is used.
+    unused = [
+        name
+        for name, value in leaves
+        if not _is_below(name, ("scheduler", "distributed", *known.HINTS))
+        and _is_unused(name, value)
+    ]
+    warn_of(unused)
+    prefixes = tuple(f"{name}." for name in given)
+    for name in [name for name in assigned if name.startswith(prefixes)]:
+        del assigned[name]
+    assigned.update(given)
+    return given
+
+
+def temporary_directory() -> str | None:
+    """Return the directory for spilled chunks that the settings name, after creating it."""
+    if not (path := get("temporary-directory")):
+        return None
+    directory = os.path.abspath(os.path.expanduser(str(path)))
+    with contextlib.suppress(OSError):  # a compute that has to spill reports it
+        os.makedirs(directory, exist_ok=True)
+    return directory
+
+
+def _is_below(name: str, prefixes: Iterable[str]) -> bool:
+    return any(f"{name}.".startswith(f"{prefix}.") for prefix in prefixes)
+
+
+def is_scheduler(value: Any) -> bool:
+    return str(value).lower() in (*known.SYNCHRONOUS, *known.THREADED, *known.DISTRIBUTED)
+
+
+def _is_unused(name: str, value: Any) -> bool:
+    """Whether a setting of Dask asks for something that does not happen."""
+    if not _is_below(name, known.SECTIONS) or _is_below(name, known.INTERNAL):
+        return False
+    if value is None or (isinstance(value, list) and not value) or name in known.HONOURED:
+        return False
+    if name == "scheduler":
+        return not is_scheduler(value)
+    return not isinstance(value, str | int | float) or value != known.DEFAULTS.get(name)
+
+
+def _leaves(tree: Mapping[Any, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    for key, value in tree.items():
+        # Dask does not split a dotted key of a file, so such a key names no setting.
+        first, dot, rest = plain(str(key)).partition(".")
+        name = prefix + first + (f"{dot}{rest} (as a single key)" if dot else "")
+        if isinstance(value, dict):
+            yield from _leaves(value, f"{name}.")
+        else:
+            yield name, value
+
+
+def _is_new(text: str) -> bool:
+    import zlib
+
+    mark = f"{zlib.crc32(text.encode(errors='replace')):08x}"
+    marks = os.environ.get(WARNED_VARIABLE, "").split()
+    if mark not in marks:
+        os.environ[WARNED_VARIABLE] = " ".join([*marks, mark])
+    return mark not in marks
+
+
+def warn_once(message: str) -> None:
+    if _is_new(message):
+        warn(message)
+
+
+def warn_of(unused: Iterable[str]) -> None:
+    if names := [name for name in unused if _is_new(name)]:
+        warn(f"these settings of Dask have no effect in Tessera: {', '.join(names)}")
+
+
+def _warn_of_unused(tree: Mapping[Any, Any]) -> None:
+    warn_of(name for name, value in _leaves(tree) if _is_unused(name, value))
+
+
+def check_cluster() -> None:
+    """Warn about the settings of clusters that have no effect, now that one is used."""
+    _warn_of_unused({"distributed": get("distributed")})

@@ -1,0 +1,200 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Python objects as bytes, for clusters whose owner allows code to travel.
+
+A pickle contains bytecode, so it starts with a line that names the version of Python. That line
+also says whether the sender serves Dask's module names, which the receiver then needs too.
+
+Large buffers, such as the elements of NumPy arrays, may follow the pickle instead of being copied
+into it. A table of their sizes then stands between the line and the pickle.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import io
+import json
+import marshal
+import os
+import struct
+import sys
+import types
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from tessera import _core
+from tessera._runtime import clock
+from tessera._util import hooks, mode
+
+if TYPE_CHECKING:
+    from tessera._distributed.cluster.base import Cluster
+
+VERSION = f"{sys.implementation.name} {sys.version_info.major}.{sys.version_info.minor}"
+HEADER_BYTES_MAX = 64
+TABLE_MARK = b"T"  # which no pickle starts with
+ALIGNMENT = 64  # of the buffers that follow a pickle
+STDERR_VARIABLE = "_TESSERA_STDERR"  # names a descriptor that the client has passed on
+ANSWER_SECONDS = 1.0  # for which the scheduler's answer about its workers is used
+
+
+@dataclass
+class Rule:
+    """What a client knows about pickles on its cluster."""
+
+    is_open: bool | None = None  # None: it depends on the workers
+    modules: tuple[str, ...] = ()  # which the workers are known to have loaded
+    timeout: float = 10.0  # for the first worker to join
+    last_answer: bool = False
+    asked_at: float = -ANSWER_SECONDS
+
+
+_rules: dict[_core.Session, Rule] = {}
+
+
+def set_rule(
+    session: _core.Session, allow_pickle: bool | None, cluster: Cluster | None, timeout: float
+) -> None:
+    """Record the arguments of the client that has `session`."""
+    for closed in [old for old in _rules if old.closed]:
+        del _rules[closed]
+    is_open = None if cluster is None else cluster.allows_pickle
+    if (
+        is_open
+        and cluster is not None
+        and not (cluster.worker_count or cluster._queued_worker_bytes)
+    ):
+        is_open = None  # others may join it
+    modules = () if cluster is None else tuple(cluster.python_modules)
+    _rules[session] = Rule(False if allow_pickle is False else is_open, modules, timeout)
+
+
+def rule_of(session: _core.Session) -> Rule:
+    return _rules.setdefault(session, Rule())
+
+
+def is_open(session: _core.Session, ask: Callable[[], str] | None = None) -> bool:
+    """Whether pickles may be sent to the cluster of `session`.
+
+    A compute passes `ask`, which returns the cluster's status. It is never refused on the strength
+    of an earlier answer, because a worker may have joined since.
+    """
+    rule = rule_of(session)
+    if rule.is_open is not None:
+        return rule.is_open
+    if ask and not rule.last_answer:
+        rule.asked_at = -ANSWER_SECONDS
+    start = clock.now()
+    while start - rule.asked_at >= ANSWER_SECONDS:
+        workers = json.loads(ask() if ask else _core.cluster(session)).get("workers")
+        if workers == [] and clock.now() < start + rule.timeout:
+            clock.sleep(0.02)
+            continue
+        rule.last_answer = any(worker["allows_pickle"] for worker in workers or ())
+        rule.asked_at = clock.now()
+    return rule.last_answer
+
+
+def is_allowed() -> bool:
+    """Whether this process belongs to a worker that was started with --allow-pickle."""
+    return os.environ.get("TESSERA_ALLOW_PICKLE") == "1"
+
+
+def print_with_the_client() -> None:
+    """In a worker of a local cluster, send Python's standard error to the client's.
+
+    The worker's own log stays in its file.
+    """
+    with contextlib.suppress(KeyError, OSError):
+        descriptor = int(os.environ[STDERR_VARIABLE])
+        sys.stderr = os.fdopen(descriptor, "w", 1, errors="backslashreplace", closefd=False)
+
+
+def header() -> bytes:
+    """The line that precedes a pickle."""
+    return f"{VERSION}{',dask' * mode.is_dask}\n".encode()
+
+
+def after_header(data: bytes | memoryview) -> memoryview:
+    """Check the header of `data`, and return the rest."""
+    line = bytes(data[:HEADER_BYTES_MAX]).partition(b"\n")[0]
+    version, _, serves_dask = line.decode(errors="replace").partition(",")
+    if version != VERSION:
+        raise RuntimeError(
+            f"a pickle from {version} cannot be loaded by {VERSION} ({sys.executable}); clients and "
+            "workers need the same version of Python, which TESSERA_PYTHON selects for a worker"
+        )
+    if serves_dask and "dask" not in sys.modules:
+        hooks.dask_modules.install()
+    return memoryview(data)[len(line) + 1 :]
+
+
+def _wrapper_of(ufunc: Any) -> Any:
+    """Numba's object for a ufunc that it has compiled, or None. Only that object can be pickled."""
+    if hasattr(ufunc, "__module__"):
+        return None
+    scopes = (getattr(module, "__dict__", {}) for module in list(sys.modules.values()))
+    named = (scope.get(ufunc.__name__) for scope in scopes)
+    return next((one for one in named if getattr(one, "ufunc", None) is ufunc), None)
+
+
+@functools.cache
+def pickler_class() -> Any:
+    """Return the base of our picklers. cloudpickle is imported when it is first needed."""
+    import cloudpickle
+
+    class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+        def reducer_override(self, value: Any) -> Any:
+            if type(value) is types.CodeType:  # cloudpickle would drop the name of its file
+                return marshal.loads, (marshal.dumps(value, 2),)
+            if type(value).__name__ == "ufunc" and (wrapper := _wrapper_of(value)) is not None:
+                return getattr, (wrapper, "ufunc")
+            return super().reducer_override(value)
+
+    return Pickler
+
+
+def dumps(value: Any) -> bytes:
+    """Pickle `value`. Lambdas, closures and what the main program defines are pickled by value."""
+    file = io.BytesIO()
+    file.write(header())
+    pickler_class()(file, 5).dump(value)
+    return file.getvalue()
+
+
+def with_buffers(data: bytes, buffers: Sequence[memoryview]) -> list[bytes | memoryview]:
+    """Return the pieces that, put end to end, hold a pickle and its out-of-band buffers."""
+    line, _, body = data.partition(b"\n")
+    sizes = [len(body), *map(len, buffers)]
+    table = TABLE_MARK + struct.pack(f"<{len(sizes) + 1}Q", len(sizes), *sizes)
+    head = line + b"\n" + table
+    pieces: list[bytes | memoryview] = [
+        b"".join((head, body, bytes(-(len(head) + len(body)) % ALIGNMENT)))
+    ]
+    for buffer in buffers:
+        pieces += [buffer, bytes(-len(buffer) % ALIGNMENT)]
+    return [piece for piece in pieces[:-1] if piece]
+
+
+def _split(data: bytes | memoryview) -> list[memoryview]:
+    """Return the pickle in `data`, and the buffers that follow it."""
+    rest, whole = after_header(data), memoryview(data)
+    if rest[:1] != TABLE_MARK:
+        return [rest]
+    (count,) = struct.unpack_from("<Q", rest, 1)
+    start, pieces = len(whole) - len(rest) + 9 + 8 * count, []
+    for size in struct.unpack_from(f"<{count}Q", rest, 9):
+        pieces.append(whole[start : start + size])
+        start += size + -(start + size) % ALIGNMENT
+    return pieces
+
+
+def loads(data: bytes | memoryview, *, is_own: bool = False) -> Any:
+    """Return the value that dumps() was given. This runs whatever code `data` contains.
+
+    If nothing else uses `data`, pass `is_own`: large arrays then keep their elements there.
+    """
+    import pickle
+
+    body, *buffers = _split(data)
+    return pickle.loads(body, buffers=buffers if is_own else map(bytearray, buffers))

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The parts of higher layers that lower layers call.
+
+A layer never imports a higher one. Where it has to hand work to one, it calls a hook that is
+declared here, such as `hooks.masked.apply(...)`. `tessera/__init__.py` binds each hook to its
+module, which is imported when the hook is first used.
+"""
+
+from __future__ import annotations
+
+import importlib
+import sys
+from typing import TYPE_CHECKING, Any
+
+__all__ = [
+    "array",
+    "array_api",
+    "bind",
+    "cluster_graphs",
+    "dask_distributed",
+    "dask_graphs",
+    "dask_modules",
+    "dask_protocol",
+    "distributed",
+    "encodings",
+    "loaded",
+    "masked",
+    "object_functions",
+    "object_moves",
+    "object_rules",
+    "patches",
+    "shared_dependencies",
+    "strings",
+    "unsized",
+]
+
+_modules: dict[str, str] = {}
+
+if TYPE_CHECKING:
+    from tessera import array_api, distributed
+    from tessera._compat import patches
+    from tessera._compat.dask import distributed as dask_distributed
+    from tessera._compat.dask import graphs as dask_graphs
+    from tessera._compat.dask import modules as dask_modules
+    from tessera._compat.dask import protocol as dask_protocol
+    from tessera._distributed.client import dependencies as shared_dependencies
+    from tessera._distributed.client import graphs as cluster_graphs
+    from tessera.array._classes import masked
+    from tessera.array._encodings import dispatch as encodings
+    from tessera.array._encodings import strings
+    from tessera.array._functions import unsized
+    from tessera.array._objects import functions as object_functions
+    from tessera.array._objects import moves as object_moves
+    from tessera.array._objects import rules as object_rules
+
+    array: Any  # the public functions, which also take masked arrays and arrays of objects
+else:
+
+    def __getattr__(name):
+        if name not in _modules:
+            raise AttributeError(f"there is no hook {name!r}")
+        globals()[name] = importlib.import_module(_modules[name])
+        return globals()[name]
+
+
+def bind(**modules: str) -> None:
+    """Name the module behind each hook."""
+    _modules.update(modules)
+
+
+def loaded(name: str) -> Any:
+    """Return the module of a hook if it has been imported, or else None."""
+    return sys.modules.get(_modules[name])

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds functions and classes by the names that they had in earlier releases.
+
+Journals and pickles name them by their modules, so these names are stored data.
+"""
+
+from __future__ import annotations
+
+import importlib
+import sys
+from importlib.machinery import ModuleSpec
+from types import ModuleType
+from typing import Any
+
+PREFIX = "tessera."
+
+
+def current_name(module: str, name: str = "") -> tuple[str, str]:
+    """Return the module and the name that an object has today."""
+    if not module.startswith(PREFIX):
+        return module, name
+    from tessera._util.released_names import MODULES, NAMES
+
+    old = module.removeprefix(PREFIX)
+    home, _, name = NAMES.get(f"{old}:{name}", f"{MODULES.get(old, old)}:{name}").partition(":")
+    return PREFIX + home, name
+
+
+def exception_class(module: str, qualified_name: str) -> type[Exception] | None:
+    """Return the class of exceptions with this name, if it is loaded. Nothing is imported for it."""
+    module, qualified_name = current_name(module, qualified_name)
+    kind: Any = sys.modules.get(module)
+    for part in qualified_name.split("."):
+        kind = getattr(kind, "__dict__", {}).get(part)
+    return kind if isinstance(kind, type) and issubclass(kind, Exception) else None
+
+
+class _MovedModule(ModuleType):
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__"):
+            raise AttributeError(name)
+        module, name = current_name(self.__name__, name)
+        return getattr(importlib.import_module(module), name)
+
+
+class Finder:
+    """Imports a module that has moved. It must be the last entry of `sys.meta_path`."""
+
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
+        if current_name(name)[0] == name:
+            return None
+        return ModuleSpec(name, self, is_package=True)  # type: ignore[arg-type]
+
+    def create_module(self, spec: ModuleSpec) -> ModuleType:
+        return _MovedModule(spec.name)
+
+    def exec_module(self, module: ModuleType) -> None:
+        pass

@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Python side of a tessera-worker that runs Python functions.
+
+NumPy is imported by the first module or task that needs it, so an idle worker stays small.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from typing import NoReturn
+
+from tessera import _daemon
+from tessera._serialize import registry
+
+
+def load(module: bytes) -> None:
+    """Offer the functions of a --python-module."""
+    registry.load(module)
+    import tessera.array._functions.execution  # noqa: F401 - so that the worker's memory limit counts it
+
+
+def rest() -> None:
+    """The worker has no tasks left, so unpickled objects may close their files."""
+    from tessera.array._functions.shipping import unpickled
+
+    unpickled.rest()
+
+
+def main() -> NoReturn:
+    """Run the worker whose command line follows the interpreter's own arguments."""
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    words, sys.argv[:] = sys.argv[1:], [""]
+    if "--allow-pickle" in words:
+        from tessera._serialize.pickling import print_with_the_client
+
+        print_with_the_client()
+    os._exit(_daemon.run(*map(os.fsencode, words)))

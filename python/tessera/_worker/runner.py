@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Python side of a runner. A worker starts `python -m tessera._worker.runner NAME MODULE…`."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import sys
+from collections.abc import Callable
+from typing import Any
+
+from tessera import _core
+from tessera._distributed.calls import pickled, threads
+from tessera._runtime.tickets import Keywords
+from tessera._serialize import pickling, registry
+from tessera.tasks import Retry, Task
+from tessera.tasks._task import REGISTERED, milliseconds
+
+STOP_FD = 3  # of engine/task/runner.h
+
+
+class Offer:
+    """A function as the extension calls it."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._run: Callable[..., Any] = function.run if isinstance(function, Task) else function
+        self._retried = function.autoretry_for if isinstance(function, Task) else (Exception,)
+        self.rate = function.rate if isinstance(function, Task) else 0.0
+
+    def __call__(self, arguments: list[Any]) -> Any:
+        if not arguments or type(arguments[-1]) is not Keywords:
+            return self._run(*arguments)
+        keywords = arguments.pop()
+        keywords.pop("", None)
+        return self._run(*arguments, **keywords)
+
+    def judge(self, error: BaseException) -> tuple[bool, int, bytes]:
+        """Whether the task may be retried, after which pause (0: the usual), and its message."""
+        may_retry = isinstance(error, (Retry, *self._retried))
+        pause = 0
+        if isinstance(error, Retry):
+            pause = 0 if error.countdown is None else max(1, milliseconds(error.countdown))
+            error = error.exc or error.__context__ or error
+        return may_retry, pause, threads.detailed_report_of(threads.without_own_frames(error))
+
+
+def main(name: str, *modules: str) -> None:
+    os.set_inheritable(STOP_FD, False)
+    if pickling.is_allowed():
+        pickling.print_with_the_client()
+    for module in modules:
+        registry.load(module)
+    functions = {
+        key: function
+        for key, function in registry.OFFERED.items()
+        if not key.startswith("tessera.") and not isinstance(function, (Task, type))
+    }
+    offers = {key: Offer(function) for key, function in (functions | REGISTERED).items()}
+    celery = "tessera.celery" in sys.modules and importlib.import_module("tessera.celery._startup")
+    if celery:
+        offers |= celery.offers()
+    rows = tuple((key, offer, offer.rate) for key, offer in offers.items())
+    worker = pickled.start(name) if pickling.is_allowed() else threads.Worker(name, None, {})
+    worker._is_runner = True
+    own = tuple((key, offer, 0.0) for key, offer in worker._offers.items())
+    _core.serve(rows + own, None, os.fsencode(name), STOP_FD, True)
+    worker._close()
+    if celery:
+        celery.end()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,87 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What an array looks like: a line for the terminal, a table with a drawing for the notebook."""
+
+from __future__ import annotations
+
+from html import escape
+from itertools import accumulate
+from typing import TYPE_CHECKING
+
+from tessera._serialize.tokens import given_name
+from tessera._util import mode
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+SIDE = 120  # of the drawing, in pixels
+LINES_MAX = 25  # on an axis; more cannot be told apart
+
+
+def text(x: Array) -> str:
+    """Shape, dtype and chunks in a line."""
+    start = "tessera.Array<"
+    if mode.is_dask:  # the class is dask.array.Array to the program
+        start = f"dask.array<{(given_name(x) or 'array').partition('-')[0]}, "
+    if x._is_pending:
+        return f"{start}ndim={x.ndim}, dtype={x.dtype}, size not known yet>"
+    return f"{start}shape={x.shape}, dtype={x.dtype}, chunksize={x.chunksize}>"
+
+
+def bytes_text(count: float) -> str:
+    """A number of bytes as people read it."""
+    for unit in ("B", "KiB", "MiB", "GiB", "TiB"):
+        if count < 1000:
+            return f"{count:.4g} {unit}"
+        count /= 1024
+    return f"{count:.4g} PiB"
+
+
+def _lines(chunks: tuple[int, ...], length: float) -> list[float]:
+    """Where an axis of `length` pixels is cut, its ends included."""
+    size = sum(chunks)
+    if size == 0:
+        return [0.0, length]
+    step = -(-len(chunks) // LINES_MAX)
+    places = [0, *accumulate(chunks)]
+    return [place * length / size for place in {*places[::step], size}]
+
+
+def svg(x: Array, side: int = SIDE) -> str:
+    """The last two axes with their cut."""
+    chunks = ((1,), (1,), *x.chunks)[-2:]
+    sizes = [max(1, sum(sizes)) for sizes in chunks]
+    height, width = (max(10.0, side * size / max(sizes)) for size in sizes)
+    lines = [
+        *(f'<path d="M0 {y:.1f}H{width:.1f}"/>' for y in _lines(chunks[0], height)),
+        *(f'<path d="M{place:.1f} 0V{height:.1f}"/>' for place in _lines(chunks[1], width)),
+    ]
+    return (
+        f'<svg width="{width + 2:.0f}" height="{height + 2:.0f}" '
+        f'viewBox="-1 -1 {width + 2:.0f} {height + 2:.0f}" stroke="currentColor">'
+        f'<rect width="{width:.1f}" height="{height:.1f}" fill="#e8b04b" fill-opacity="0.6"/>'
+        f"{''.join(lines)}</svg>"
+    )
+
+
+def html(x: Array) -> str:
+    """A table of sizes beside a drawing of the cut."""
+    if x._is_pending:
+        return f"<code>{escape(text(x))}</code>"
+    size = x.itemsize
+    for chunk in x.chunksize:
+        size *= chunk
+    rows = {
+        "Bytes": (bytes_text(x.nbytes), bytes_text(size)),
+        "Shape": (str(x.shape), str(x.chunksize)),
+        "Count": ("1 array", f"{x.npartitions:,} chunks"),
+        "Type": (escape(str(x.dtype)), ""),
+    }
+    cells = "".join(
+        f"<tr><th>{name}</th><td>{whole}</td><td>{chunk}</td></tr>"
+        for name, (whole, chunk) in rows.items()
+    )
+    drawing = svg(x) if x.ndim > 0 else ""
+    return (
+        f"<table><tr><td><table><tr><th></th><th>Array</th><th>Chunk</th></tr>{cells}</table></td>"
+        f"<td>{drawing}</td></tr></table>"
+    )

@@ -1,0 +1,398 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Methods of Array that belong to no family of functions."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph import compute as _compute
+from tessera._graph.order import ordered
+from tessera._graph.plan import elements, explained
+from tessera._graph.scheduling import scheduling_of
+from tessera._util import hooks, mode
+from tessera.array._base.dtypes import dtype_of
+from tessera.array._base.encoded import can_be_stored, cast
+from tessera.array._classes import display
+from tessera.array._functions.marshal import reinterpreted
+from tessera.array._ops import convert
+from tessera.array._ops.elementwise.table import FUNCTIONS
+from tessera.array._ops.indexing import select
+from tessera.array._ops.io.npy import save_npy
+from tessera.array._ops.manipulation import shape
+
+if TYPE_CHECKING:
+    from numpy.typing import DTypeLike
+
+    from tessera.array._classes.array import Array
+
+
+def item(self: Array) -> Any:
+    """Compute an array that has one element, and return that as a Python scalar.
+
+    Returns
+    -------
+    scalar
+        The element.
+
+    Raises
+    ------
+    TypeError
+        If the array does not have exactly one element.
+
+    Notes
+    -----
+    Dask does not have this method.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(4).sum().item()
+    6
+    """
+    if self.size != 1:
+        raise TypeError(f"item() needs an array of one element, not one of shape {self.shape}")
+    return np.asarray(self.compute()).item()
+
+
+def astype(
+    self: Array,
+    dtype: DTypeLike,
+    copy: bool = True,
+    *,
+    casting: Any = "unsafe",
+    order: str = "K",
+    subok: bool = True,
+) -> Array:
+    """Cast the elements to another dtype.
+
+    Parameters
+    ----------
+    dtype : dtype
+        Dtype of the result.
+    copy : bool, default True
+        If false and the array already has the dtype and the layout, return the array itself.
+    casting : {"no", "equiv", "safe", "same_kind", "unsafe"}, default "unsafe"
+        The rule that the cast must satisfy, as in `numpy.can_cast`. A cast that breaks it raises
+        TypeError.
+    order : {"C", "F", "A", "K"}, default "K"
+        Memory layout of the computed result. "A" and "K" keep the current one.
+    subok : bool, default True
+        Accepted for compatibility with NumPy, and ignored.
+
+    Returns
+    -------
+    Array
+        The cast array.
+
+    Notes
+    -----
+    Casting complex numbers to a real dtype raises TypeError; use `real` first. Dask drops the
+    imaginary part with a warning, and so does Tessera under `python -m tessera`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.asarray([1.7, -2.2]).astype("int32").compute()
+    array([ 1, -2], dtype=int32)
+    """
+    if casting != "unsafe" and not np.can_cast(self.dtype, dtype, casting):
+        raise TypeError(
+            f"astype: cannot cast {self.dtype} to {np.dtype(dtype)} under the rule {casting!r}"
+        )
+    if mode.is_dask and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
+        np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
+        return self.real.astype(dtype, order=order)
+    if not can_be_stored(dtype):
+        return hooks.object_rules.cast(self, dtype).copy(order)  # type: ignore[no-any-return]
+    is_same = not copy and self.dtype == dtype
+    made = self if is_same else cast(self, dtype)
+    return ordered("astype", made, order, self)
+
+
+def transpose(self: Array, *axes: Any) -> Array:
+    """Reorder the axes.
+
+    Parameters
+    ----------
+    *axes : int, or one sequence of int
+        For each axis of the result, the axis that it comes from. By default the axes are reversed.
+
+    Returns
+    -------
+    Array
+        The transposed array.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.ones((2, 3, 4)).transpose(2, 0, 1).shape
+    (4, 2, 3)
+    """
+    order = axes[0] if len(axes) == 1 and not isinstance(axes[0], int) else axes
+    return shape.transpose(self, order or None)
+
+
+def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array:
+    """Reinterpret the bytes of the elements as another dtype.
+
+    Parameters
+    ----------
+    dtype : dtype, optional
+        The new dtype, in native byte order. The default is the current dtype.
+    order : {"C", "F"}, default "C"
+        Which axis changes its length if the item size changes: the last for "C", the first for "F".
+
+    Returns
+    -------
+    Array
+        An array with the same bytes. Unlike in NumPy, assigning to it does not change the original.
+
+    Notes
+    -----
+    Unlike in Dask, an array that was created from memory in non-native byte order raises TypeError.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.asarray([-1, 1], dtype="int8").view("uint8").compute()
+    array([255,   1], dtype=uint8)
+    """
+    if order not in ("C", "F"):
+        raise ValueError(f"view: order must be 'C' or 'F', not {order!r}")
+    kind = np.dtype(self.dtype if dtype is None else dtype)
+    if kind != self.dtype:
+        convert.refuse_swapped(self)
+    return reinterpreted(self, kind) if order == "C" else reinterpreted(self.T, kind).T
+
+
+def to_svg(self: Array, size: int = 500) -> str:
+    """Draw the grid of chunks.
+
+    Parameters
+    ----------
+    size : int, default 500
+        Size of the drawing in pixels.
+
+    Returns
+    -------
+    str
+        The drawing as SVG.
+    """
+    return display.svg(self, size)
+
+
+def to_device(self: Array, device: str, /, *, stream: None = None) -> Array:
+    """Return the array itself, since the CPU is the only device.
+
+    Parameters
+    ----------
+    device : str
+        Must be "cpu".
+    stream : None, optional
+        Accepted for compatibility with the array API, and ignored.
+
+    Returns
+    -------
+    Array
+        This array.
+
+    Notes
+    -----
+    Dask does not have this method.
+    """
+    convert.check_device(device)
+    return self
+
+
+def copy(self: Array, order: str = "C") -> Array:
+    """Return a copy, which later assignments to either array do not affect.
+
+    No elements are copied or computed.
+
+    Parameters
+    ----------
+    order : {"C", "F", "A", "K"}, default "C"
+        Memory layout of the computed result. "A" and "K" keep the current one.
+
+    Returns
+    -------
+    Array
+        The copy.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.zeros(2)
+    >>> y = x.copy()
+    >>> y[0] = 1
+    >>> da.compute(x, y)
+    (array([0., 0.]), array([1., 0.]))
+    """
+    return ordered("copy", _core.alias(self), order, self)
+
+
+def compute(self: Array, **options: Any) -> Any:
+    """Compute the array and return its elements.
+
+    The computation runs on the cluster of the current `Client`, or else on the threads of this
+    process. The whole result must fit in the memory of this process. To compute several arrays that
+    share inputs, use `tessera.compute`.
+
+    Parameters
+    ----------
+    **options
+        `scheduler` chooses where to compute: "threads" or "synchronous" in this process, or on the
+        cluster of a `Client`. `num_workers` limits how many Python functions run at once in this
+        process. `optimize_graph=False` turns the optimizer off.
+
+    Returns
+    -------
+    numpy.ndarray or scalar
+        The elements, or a NumPy scalar if the array has no axes.
+
+    Notes
+    -----
+    Compiled operations always use all threads, whatever `scheduler` and `num_workers` say. Dask's
+    scheduler "processes" is not supported: it causes a warning, and the default is used.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> (da.arange(4, chunks=2) ** 2).compute()
+    array([0, 1, 4, 9])
+    """
+    if self._is_fortran:
+        return _compute.compute(self, **options)[0]
+    return elements((self,), scheduling_of(options))[0]
+
+
+def persist(self: Array, **options: Any) -> Array:
+    """Compute the array and keep its chunks for later computes.
+
+    The chunks stay in this process, or on the workers if a `Client` is open. This array itself
+    stays lazy.
+
+    Parameters
+    ----------
+    **options
+        The options of `compute`.
+
+    Returns
+    -------
+    Array
+        An array with the same shape and chunks that reads the stored result.
+
+    Notes
+    -----
+    The call returns when all chunks have been computed. With a cluster, Dask returns at once and
+    computes in the background.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.sqrt(da.arange(5, chunks=2) ** 2).persist()
+    >>> float(x.min()), float(x.max())
+    (0.0, 4.0)
+    """
+    return _compute.persist(self, **options)[0]  # type: ignore[no-any-return]
+
+
+def explain(self: Array, optimize_graph: bool = True) -> str:
+    """Describe how the array would be computed.
+
+    Parameters
+    ----------
+    optimize_graph : bool, default True
+        If false, describe the plan without the optimizer.
+
+    Returns
+    -------
+    str
+        The operations of the plan with their chunks and tasks, and the predicted use of memory.
+
+    Notes
+    -----
+    Dask does not have this method.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> "tasks" in da.ones(100, chunks=10).sum().explain()
+    True
+    """
+    return explained(self, optimize_graph)
+
+
+def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> None:
+    """Compute the array and write it to an NPY file, chunk by chunk.
+
+    The file gets its name only when it is complete.
+
+    Parameters
+    ----------
+    path : str or path-like
+        The file to write. An existing file is replaced.
+    quick : bool, default False
+        Return without waiting for the data to reach the disk, as `numpy.save` does.
+
+    Notes
+    -----
+    Dask does not have this method.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> da.arange(4, chunks=2).to_npy("x.npy")
+    >>> np.load("x.npy")
+    array([0, 1, 2, 3])
+    """
+    save_npy(self, path, quick)
+
+
+def conj(
+    x: Array, /, out: Any = None, *, where: Any = True, dtype: DTypeLike | None = None
+) -> Array:
+    """Return the complex conjugate of each element.
+
+    Parameters
+    ----------
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    where : array_like of bool, default True
+        Where this is false, the result has the element of `out`, or zero if there is no `out`.
+    dtype : dtype, optional
+        Dtype in which the result is computed.
+
+    Returns
+    -------
+    Array
+        The conjugates. Real numbers are unchanged.
+    """
+    return FUNCTIONS["conj"](x, out, where=where, dtype=dtype)
+
+
+def compress(self: Array, condition: Any, axis: int | None = None) -> Array:
+    """Select the slices along an axis for which a condition is true.
+
+    Parameters
+    ----------
+    condition : array_like of bool
+        A one-dimensional mask. If it is shorter than the axis, the remaining slices are dropped.
+    axis : int, optional
+        The axis to select along. By default the array is flattened first.
+
+    Returns
+    -------
+    Array
+        The selected slices.
+
+    Notes
+    -----
+    Dask does not have this method.
+    """
+    return select.compress(condition, self, axis)

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The operators of an array."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera._util import hooks
+from tessera.array._base.adapt import ObjectsError, has_mask, operated
+from tessera.array._ops import convert
+from tessera.array._ops.manipulation import shape as _shape
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+# Python's operators, by the operations that they are.
+OPERATORS = {
+    "add": "add",
+    "sub": "subtract",
+    "mul": "multiply",
+    "truediv": "divide",
+    "floordiv": "floor_divide",
+    "mod": "remainder",
+    "pow": "power",
+    "and": "bitwise_and",
+    "or": "bitwise_or",
+    "xor": "bitwise_xor",
+    "lshift": "bitwise_left_shift",
+    "rshift": "bitwise_right_shift",
+    "matmul": "matmul",
+}
+COMPARISONS = {
+    "eq": "equal",
+    "ne": "not_equal",
+    "lt": "less",
+    "le": "less_equal",
+    "gt": "greater",
+    "ge": "greater_equal",
+}
+SIGNS = {"neg": "negative", "pos": "positive", "abs": "abs", "invert": "bitwise_invert"}
+
+
+def _are_unlike(x: Array, other: Any) -> bool:
+    """Whether two operands are of kinds that NumPy's operators call unequal, as dates and floats."""
+    kinds = {x.dtype.kind, convert.asarray(other, copy=None).dtype.kind}
+    return len(kinds) == 2 and "V" not in kinds and not kinds.isdisjoint("mMSU")
+
+
+def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
+    def operate(self: Array, other: Any) -> Any:
+        if not convert.is_operand(other):
+            other = convert.unusual_operand(other, self._encoded is not None)
+            if other is NotImplemented:
+                return NotImplemented
+        x, y = (other, self) if swapped else (self, other)
+        if has_mask(other):
+            return operated(function, x, y)
+        try:
+            return function(x, y)
+        except ObjectsError:
+            return hooks.object_rules.apply(function.__name__, function, (x, y), {})
+        except TypeError:
+            if function.__name__ not in ("equal", "not_equal") or not _are_unlike(self, other):
+                raise
+        shape = np.broadcast_shapes(self.shape, np.shape(other))
+        return _shape.broadcast_to(function.__name__ == "not_equal", shape)
+
+    return operate
+
+
+def add_operators(owner: type, functions: dict[str, Callable[..., Array]]) -> None:
+    """Give a class the operators for which there are functions."""
+    for operator, name in (OPERATORS | COMPARISONS).items():
+        if name in functions:
+            setattr(owner, f"__{operator}__", _binary(functions[name], swapped=False))
+        if name in functions and operator in OPERATORS:
+            setattr(owner, f"__r{operator}__", _binary(functions[name], swapped=True))
+    for operator, name in SIGNS.items():
+        if name in functions:
+            setattr(owner, f"__{operator}__", functions[name])

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Pickles of lazy arrays, by which they reach other processes of the same release.
+
+A pickle holds the expression, the functions on chunks, and the elements of arrays in memory and of
+persisted arrays. Nothing else is computed or read for it.
+"""
+
+from __future__ import annotations
+
+import zlib
+from typing import Any
+
+from tessera import _core
+from tessera._graph.plan import elements
+from tessera._graph.scheduling import Scheduling
+from tessera._runtime import sessions
+from tessera._serialize import pickling
+from tessera.array._base.encoded import encoded, stored
+from tessera.array._ops.convert import from_array
+
+FETCHED_BYTES_MAX = 2**28  # of the arrays that are persisted on a cluster
+
+
+def _source(x: Any, lender: Any) -> tuple[Any, ...]:
+    """Return a function that makes the source `x` again, and its arguments."""
+    if hasattr(lender, "kernel"):
+        return _function, pickling.dumps(lender.kernel), lender.task_count, lender.is_source
+    is_in_memory = lender is not None
+    how = Scheduling(sessions.local() if is_in_memory else x.session, is_chosen=is_in_memory)
+    return _values, elements([x], how)[0], x.chunks
+
+
+def _function(pickled: bytes, task_count: int, is_source: bool) -> tuple[Any, int]:
+    from tessera.array._functions.execution import Keeper
+
+    kernel = pickling.loads(pickled)
+    keeper = Keeper(kernel, task_count, is_source)
+    return _core.from_buffer(sessions.current(), keeper, "uint8", (-1,)), keeper.token
+
+
+def _values(values: Any, chunks: Any) -> tuple[Any, int]:
+    return from_array(values, chunks), 0
+
+
+def _rebuilt(packed: bytes, sources: list[Any], dtype: Any, is_fortran: bool) -> Any:
+    made = [make(*arguments) for make, *arguments in sources]
+    words = memoryview(zlib.decompress(packed)).cast("q").tolist()
+    try:
+        raw = _core.routines.expression_read(words, [x for x, _ in made], [tag for _, tag in made])
+    except ConnectionError as error:  # which stands for another version
+        raise ValueError(f"{error}; pickles of lazy arrays are not for storage") from None
+    x = encoded(raw, dtype)
+    x._is_fortran = is_fortran
+    return x
+
+
+def _given(x: Any) -> tuple[Any, int]:
+    return x, 0
+
+
+def reduced(x: Any, by_token: Any = None) -> tuple[Any, ...]:
+    """Return what `Array.__reduce_ex__` does.
+
+    Arrays that are persisted on a cluster are fetched, unless `by_token` makes stand-ins for them.
+    """
+    words, sources = _core.write_expression(stored(x))
+    if sessions.is_local(x.session):
+        by_token = None
+    fetched = sum(one.nbytes for one, lender in sources if lender is None)
+    if fetched > FETCHED_BYTES_MAX and not by_token and not sessions.is_local(x.session):
+        raise ValueError(
+            f"pickle: the array depends on {fetched} bytes that are persisted on a cluster, but a "
+            f"pickle can fetch at most {FETCHED_BYTES_MAX}; pass the array itself to submit() or "
+            "store it"
+        )
+    parts = [
+        (_given, by_token(one)) if by_token and lender is None else _source(one, lender)
+        for one, lender in sources
+    ]
+    return _rebuilt, (zlib.compress(words, 1), parts, x.dtype, x._is_fortran)

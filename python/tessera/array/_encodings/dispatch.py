@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Calls that the extension hands back, because an array is encoded (`array/_base/encoded.py`) or has an
+origin (`array/_functions/unsized.py`, `array/_functions/sliced.py`).
+
+A rule builds its result from operations on the stored integers. An operation that has no rule, or
+whose rule returns NotImplemented, raises TypeError.
+"""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.plan import explained
+from tessera._serialize.registry import offered
+from tessera._util import hooks
+from tessera.array._base.dtypes import is_encoded
+from tessera.array._base.encoded import cast, storage_of, stored
+from tessera.array._encodings import moves, strings, times
+from tessera.array._encodings.time_units import cast_time
+from tessera.array._functions.apply import Task
+from tessera.array._functions.marshal import apply
+from tessera.array._functions.unsized import arrays_in, derived
+from tessera.array._ops.convert import asarray
+
+
+def _of_truths(name: str, x: Any, *args: Any) -> Any:
+    return getattr(_core.routines, name)(x.astype(bool), *args)
+
+
+ROUTINES: dict[str, Callable[..., Any]] = {
+    **moves.ROUTINES,
+    **{name: partial(_of_truths, name) for name in ("nonzero", "argwhere", "flatnonzero")},
+    "cast": lambda x, dtype: x.astype(dtype),
+    "explain": lambda x, optimize_graph=True: explained(stored(x), optimize_graph),
+    "settle": lambda x: _core.routines.settle(stored(x)),
+}
+
+
+# Routines that are recorded for an array of unknown size. Any other makes it known first.
+DEFERRED = ("cumprod", "cumsum", "diff", "histogram", "reshape", "slice", "sort")
+# Routines that are recorded for any array with an origin: no caller derives their arguments from a
+# shape, which may have been declared wrongly.
+REPLAYED = ("concatenate", "stack", "transpose")
+
+
+def _public(name: str) -> Any:
+    """The function of the package, which takes masked arrays too."""
+    return getattr(hooks.array, name)
+
+
+def _has_origin(args: Any) -> bool:
+    return any(x._origin is not None for x in arrays_in(args))
+
+
+def _checked(name: str, made: Any, args: Any) -> Any:
+    if made is NotImplemented:
+        dtypes = " and ".join(dict.fromkeys(str(x.dtype) for x in arrays_in(args)))
+        raise TypeError(f"{name}: this operation is not supported for {dtypes}")
+    return made
+
+
+def _family(args: Any) -> Any:
+    """The module with the rules for the encoded arrays among `args`."""
+    kinds = {x.dtype.kind for x in arrays_in(args) if x._encoded is not None}
+    return times if kinds <= {"m", "M"} else strings
+
+
+def elementwise(name: str, *operands: Any) -> Any:
+    """Apply an element-wise operation of the library's table."""
+    if _has_origin(operands):
+        return derived(partial(_core.map, _core.ELEMENTWISE[name][0]), operands, _public(name))
+    if name == "where":
+        return moves.where(*operands)
+    return _checked(name, _family(operands).elementwise(name, *operands), operands)
+
+
+def reduction(name: str, args: tuple[Any, ...]) -> Any:
+    """Apply a reduction. `args` are those of `_core.reduce`."""
+    number, x, axes, keepdims, *rest = args
+    if x._origin is not None:
+        ddof = {"ddof": rest[0]} if _core.REDUCTIONS[name][1] and rest else {}
+        return derived(
+            lambda y: _core.reduce(number, y, *args[2:]),
+            (x,),
+            partial(_public(name), axis=axes, keepdims=keepdims, **ddof),
+        )
+    if name in ("any", "all", "count_nonzero"):
+        return _core.reduce(number, x.astype(bool), axes, keepdims, *rest)
+    is_time = x.dtype.kind in "mM"
+    made = times.reduction(name, x, axis=axes, keepdims=keepdims) if is_time else NotImplemented
+    return _checked(name, made, args)
+
+
+def routine(name: str, *args: Any) -> Any:
+    """Call an operation of the C library by its name."""
+    if _has_origin(args):
+        function = getattr(_core.routines, name)
+        is_deferred = name in DEFERRED and any(x._is_pending for x in arrays_in(args))
+        return derived(
+            function, args, _public(name) if name in REPLAYED else function if is_deferred else None
+        )
+    rule = ROUTINES.get(name) or _family(args).ROUTINES.get(name)
+    return _checked(name, NotImplemented if rule is None else rule(*args), args)
+
+
+@offered
+def _run_astype(descr: Any, task: Task) -> list[Any]:
+    return [task.blocks[0].astype(np.lib.format.descr_to_dtype(descr))]
+
+
+def converted(x: Any, dtype: np.dtype[Any]) -> Any:
+    """Cast `x` where it or `dtype` is encoded."""
+    if x._origin is not None:
+        return derived(partial(cast, dtype=dtype), (x,), operator.methodcaller("astype", dtype))
+    if dtype.kind in "SUV" and dtype.itemsize == 0:
+        dtype = np.empty(0, x.dtype).astype(dtype).dtype
+    storage_of(dtype)  # which refuses objects
+    kinds = {
+        x.dtype.kind if x._encoded is not None else "",
+        dtype.kind if is_encoded(dtype) else "",
+    }
+    if kinds <= {"m", "M", ""}:
+        return cast_time(x, dtype)
+    if x.dtype == dtype:
+        return x.copy()
+    if x.dtype.kind == dtype.kind != "V":
+        return strings.resized(x, dtype)
+    if dtype.kind == "b" and x.dtype.kind != "V":
+        return stored(x).any(-1)
+    if not np.can_cast(x.dtype, dtype, "unsafe"):
+        raise TypeError(f"astype: {x.dtype} cannot be cast to {dtype}")
+    if dtype.kind == "M" and np.datetime_data(dtype)[0] == "generic":
+        raise TypeError("astype: parsing dates needs a unit, as in 'datetime64[s]'")
+    # Formatting and parsing are left to NumPy.
+    kernel = partial(_run_astype, np.lib.format.dtype_to_descr(dtype))
+    return apply(kernel, [asarray(x)], [(dtype, x.chunks)])[0]

@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Arrays that a kernel of Python's makes, chunk by chunk: what all functions on chunks come to."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import warnings
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.labels import label_of, label_of_call
+from tessera._runtime.sessions import current
+from tessera.array._base.chunks import Sizes, packed
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+
+class Task(NamedTuple):
+    """What a kernel is told."""
+
+    number: int  # of the chunk that it makes, in C order
+    region: tuple[slice, ...]  # of that chunk in the first result
+    blocks: list[Any]
+
+
+Kernel = Callable[[Task], Sequence[Any]]
+Result = tuple[Any, Sizes]  # a dtype and chunks
+Halo = tuple[int, int, int, float]  # as tess_halo
+
+
+def _declared(results: Sequence[Result]) -> tuple[Any, ...]:
+    return tuple(
+        (np.dtype(dtype).name, tuple(map(sum, chunks)), packed(chunks)) for dtype, chunks in results
+    )
+
+
+def apply(
+    kernel: Kernel,
+    inputs: Sequence[Array],
+    results: Sequence[Result],
+    *,
+    is_sliceable: bool = False,
+) -> list[Array]:
+    """One task for each chunk of the results. Chunks of the inputs are matched as they broadcast.
+
+    A kernel without inputs is sliceable if it can make any `region`, and needs no `number`.
+    """
+    from tessera.array._functions.describe import describe
+    from tessera.array._functions.execution import Keeper
+
+    keeper = Keeper(kernel, math.prod(map(len, results[0][1])), is_source=not inputs)
+    description = describe(kernel)
+    label = label_of_call(*keeper.calls[-1][:2]) if keeper.calls else label_of(kernel)
+    # NumPy has a copy of each chunk that is read or made.
+    copies = [*((x.dtype, x.chunks) for x in inputs), *results]
+    return _core.apply(
+        ("python.local" if description is None else "python") + (label and f"\n{label}"),
+        keeper.token,
+        description or b"",
+        _core.from_buffer(current(), keeper, "uint8", (-1,)),
+        tuple(inputs),
+        _declared(results),
+        sum(np.dtype(dtype).itemsize * math.prod(map(max, chunks)) for dtype, chunks in copies),
+        (),
+        is_sliceable,
+    )
+
+
+def pass_on(x: Array, result: Result, halos: Sequence[Halo] = ()) -> Array:
+    """The bytes of each chunk, with its halos, as a chunk of another shape or dtype."""
+    made: Array = _core.apply(None, 0, b"", x, (x,), _declared([result]), 0, tuple(halos))[0]
+    return made
+
+
+def reinterpreted(x: Array, dtype: np.dtype[Any]) -> Array:
+    """The bytes of `x` as elements of `dtype`."""
+    if dtype.kind == "b":  # kernels rely on truths that are 0 or 1
+        return reinterpreted(x, np.dtype("uint8")).astype(bool)
+    if not dtype.isnative:
+        raise TypeError(f"view: {dtype} does not have the native byte order")
+    if dtype.itemsize == x.itemsize:
+        return pass_on(x, (dtype, x.chunks))
+    if x.ndim == 0 or x.shape[-1] * x.itemsize % dtype.itemsize != 0:
+        raise ValueError(
+            f"view: cannot view an array of shape {x.shape} and dtype {x.dtype} as {dtype}, "
+            "because the size of its last axis in bytes is not a multiple of the new item size"
+        )
+    if any(size * x.itemsize % dtype.itemsize for size in x.chunks[-1]):
+        x = x.rechunk({-1: x.chunksize[-1] + -x.chunksize[-1] % (dtype.itemsize // x.itemsize)})
+    last = tuple(size * x.itemsize // dtype.itemsize for size in x.chunks[-1])
+    return pass_on(x, (dtype, (*x.chunks[:-1], last)))
+
+
+def place_of(number: int, counts: Sequence[int]) -> tuple[int, ...]:
+    """Where a chunk is among `counts` chunks an axis."""
+    return tuple(int(place) for place in np.unravel_index(number, tuple(counts)))
+
+
+def sample_of(x: Array) -> Any:
+    """What a function is tried on in place of a chunk."""
+    return np.ones((1,) * x.ndim, x.dtype)
+
+
+@contextlib.contextmanager
+def quietly() -> Iterator[None]:
+    """Samples are not the user's numbers, so nobody is warned of them."""
+    with np.errstate(all="ignore"), warnings.catch_warnings(action="ignore"):
+        yield
+
+
+def tried(name: str, keyword: str, attempt: Callable[[], Any]) -> Any:
+    """What a function makes of samples, which tells the dtype where `keyword` does not."""
+    try:
+        with quietly():
+            return attempt()
+    except Exception as error:
+        raise ValueError(
+            f"{name}: the function raised {error!r} when it was called on a sample to infer its "
+            f"dtype; pass {keyword}= to skip this call"
+        ) from error
+
+
+def declared_dtype(dtype: Any, meta: Any) -> Any:
+    """The dtype that one of the two tells, or None."""
+    return dtype if dtype is not None or isinstance(meta, type) else getattr(meta, "dtype", None)

@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How a task of the library runs a function of Python's, here or in a worker.
+
+A kernel takes a Task and returns a chunk for each result. It gets copies of its inputs, so it may
+change and keep them: the library's memory is gone when the task ends. Only a ufunc works on that
+memory directly.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import functools
+import os
+import sys
+import traceback
+import weakref
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.scheduling import Gate
+from tessera._graph.snapshots import Captured
+from tessera._graph.task_graph import Call, Calls
+from tessera._runtime import errors
+from tessera._util import mode
+from tessera._util.nested import leaves
+from tessera._util.warnings import warn
+from tessera.array._base.dtypes import fitted
+from tessera.array._functions import describe
+from tessera.array._functions.apply import Kernel, Task
+from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
+
+Box = tuple[memoryview, str, bytes, bytes, bytes]  # elements, dtype, and start, size, strides
+
+_keepers: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
+with_delayed_calls: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
+
+
+def _arguments(kernel: Any) -> Iterator[Any]:
+    """The objects that were bound to a kernel and to the kernels that it wraps."""
+    for argument in getattr(kernel, "args", ()):
+        yield from _arguments(argument) if type(argument) is functools.partial else [argument]
+
+
+class Keeper(bytearray):
+    """A byte that holds a kernel. It is lent to the library, which knows how long it is needed."""
+
+    def __init__(self, kernel: Kernel, task_count: int, is_source: bool) -> None:
+        super().__init__(1)
+        self.kernel, self.task_count, self.is_source = kernel, task_count, is_source
+        self.token = int.from_bytes(os.urandom(7)) + 1  # no other process has the same
+        self.calls = next((x for x in _arguments(kernel) if type(x) is Calls), Calls())
+        self.gate: Gate | None = None  # of the compute that is running
+        self.context: contextvars.Context | None = None  # of its caller
+        _keepers[self.token] = self
+        if len(self.calls) > 1:
+            with_delayed_calls[self.token] = self
+
+    @property
+    def objects(self) -> list[Any]:
+        """The objects that the kernel is known to read."""
+        captured = leaves(list(self.calls), Captured)
+        return [*_arguments(self.kernel), *(one.original for one in captured)]
+
+
+@contextlib.contextmanager
+def sharing_context(session: _core.Session, arrays: tuple[Any, ...]) -> Iterator[None]:
+    """Let the functions of a compute see the context variables of this thread, as in Dask."""
+    context = contextvars.copy_context()
+    found = _core.lenders(session, arrays) if len(context) > 0 else []
+    keepers = [x for x in found if isinstance(x, Keeper)]
+    for keeper in keepers:
+        keeper.context = context
+    try:
+        yield
+    finally:
+        for keeper in keepers:
+            if keeper.context is context:  # unless another thread computes it too
+                keeper.context = None
+
+
+def _numbers(packed: bytes) -> tuple[int, ...]:
+    return tuple(memoryview(packed).cast("q"))
+
+
+class _Relay:
+    """Stands for the box between two stages of a task, and holds the array that the first made."""
+
+    def __init__(self, dtype: str, like: Box) -> None:
+        self._fields = memoryview(b""), dtype, *like[2:]
+        self.value: Any = np.empty(0)
+        self._sole_count = sys.getrefcount(self.value)
+
+    def __getitem__(self, index: Any) -> Any:
+        return self._fields[index]
+
+    def take(self) -> Any:
+        """Give the array away. It is copied if the stage that made it can still reach it."""
+        is_sole = sys.getrefcount(self.value) == self._sole_count
+        value, self.value = self.value, None
+        if not value.flags.owndata:  # a view, which must be the only way to an array's memory
+            is_sole &= sys.getrefcount(value.base) == self._sole_count
+            is_sole &= type(value.base) is np.ndarray and value.base.flags.owndata
+        return value if is_sole and value.flags.carray else value.copy()
+
+
+def _view(box: Box) -> Any:
+    return np.ndarray(_numbers(box[3]), box[1], box[0], strides=_numbers(box[4]) or None)
+
+
+def _own_copy(box: Box | _Relay) -> Any:
+    return box.take() if isinstance(box, _Relay) else _view(box).copy()
+
+
+def _write(box: Box | _Relay, value: Any) -> None:
+    if value is None and mode.is_dask:  # it is called for its effects
+        warn("a function on chunks returned None, so its chunks are filled with zeros")
+        value = np.zeros(_numbers(box[3]), box[1])
+    if value is None:
+        raise TypeError("a function on chunks or a source of from_array returned None")
+    if np.ma.is_masked(value):
+        raise errors.UndeclaredMaskError(
+            "a function on chunks or a source of from_array returned masked elements that were not "
+            "declared; pass meta=numpy.ma.array([]), or fill them with numpy.ma.filled"
+        )
+    chunk, shape = np.asarray(value), _numbers(box[3])
+    if [size for size in chunk.shape if size != 1] != [size for size in shape if size != 1]:
+        raise errors.UndeclaredValueError(
+            f"a function made a chunk of shape {chunk.shape} where {shape} was declared; "
+            "chunks=, drop_axis= and new_axis= describe its result, with NaN for an unknown size"
+        )
+    chunk = fitted(chunk, box[1])
+    chunk = chunk if chunk.shape == shape else chunk.reshape(shape)
+    if isinstance(box, _Relay):
+        box.value = chunk
+    else:
+        _view(box)[...] = chunk
+
+
+def _direct_call(kernel: Any, inputs: Sequence[Box], results: Sequence[Box]) -> Call | None:
+    """Return the call of a ufunc, if its result has exactly the declared shape and dtype."""
+    if getattr(kernel, "func", None) is not run_ufunc or not is_ufunc_call(kernel.args[0]):
+        return None
+    (call,), (_, dtype, _, shape) = kernel.args[0], results[0][:4]
+    if len(results) > 1 or not inputs or not shape or any(box[3] != shape for box in inputs):
+        return None
+    return (
+        call if call_ufunc(call, [np.empty(0, box[1]) for box in inputs]).dtype == dtype else None
+    )
+
+
+def _run_directly(call: Call, inputs: Sequence[Box | _Relay], result: Box | _Relay) -> None:
+    """Chunks with gaps are still copied, because a ufunc's bits may depend on its loops' lengths."""
+    blocks, spare = [], None
+    for box in inputs:
+        if not isinstance(box, _Relay) and (view := _view(box)).flags.c_contiguous:
+            blocks.append(view)
+        else:
+            blocks.append(_own_copy(box))
+            spare = blocks[-1] if box[1] == result[1] else spare
+    if isinstance(result, _Relay):
+        result.value = call_ufunc(call, blocks, spare)
+    else:
+        call_ufunc(call, blocks, _view(result))
+
+
+def _run(kernel: Kernel, number: int, inputs: Sequence[Box], results: Sequence[Box]) -> None:
+    if (call := _direct_call(kernel, inputs, results)) is not None:
+        try:
+            return _run_directly(call, inputs, results[0])
+        except BaseException as error:
+            traceback.clear_frames(error.__traceback__)  # they have views of the library's memory
+            raise
+    starts, sizes = map(_numbers, results[0][2:4])
+    region = tuple(slice(start, start + size) for start, size in zip(starts, sizes, strict=True))
+    made = kernel(Task(number, region, list(map(_own_copy, inputs))))
+    if len(made) != len(results):
+        raise ValueError(f"a function made {len(made)} results where {len(results)} were declared")
+    for box, value in zip(results, made, strict=True):
+        _write(box, value)
+    return None
+
+
+def _attempt(
+    find: Callable[[], Kernel],
+    report: Callable[[BaseException], str],
+    number: int,
+    inputs: Sequence[Box],
+    results: Sequence[Box],
+) -> str | None:
+    try:
+        _run(find(), number, inputs, results)
+    except BaseException as error:
+        return report(error)
+    return None
+
+
+_read = functools.lru_cache(64)(describe.read)
+
+
+def run_own(token: int, description: bytes, *task: Any) -> str | None:
+    """Runs a task of an array that this process made. Returns why it failed, if it did."""
+    if token not in _keepers:  # this process is lent as a worker
+        return run_described(token, description, *task)
+    keeper = _keepers[token]
+    attempt = functools.partial(_attempt, lambda: keeper.kernel, errors.keep, *task)
+    if (context := keeper.context) is not None:
+        attempt = functools.partial(context.copy().run, attempt)
+    return attempt() if keeper.gate is None else keeper.gate(attempt)
+
+
+def run_described(token: int, description: bytes, *task: Any) -> str | None:
+    """The same in a worker."""
+    if not description:
+        return "its function has no name that a worker could offer"
+    return _attempt(lambda: _read(description), errors.report, *task)
+
+
+def run_pickled(
+    token: int, argument: bytes, number: int, inputs: Sequence[Box], results: Sequence[Box]
+) -> str | None:
+    """The same in a worker that allows pickle."""
+    from tessera.array._functions.shipping import part_count, unpack
+
+    count = len(inputs) - part_count(argument)
+    parts = [box[0] for box in inputs[count:]]
+    report = functools.partial(errors.report, with_module=True)
+    return _attempt(lambda: unpack(argument, parts), report, number, inputs[:count], results)
+
+
+def run_stages(
+    runner: str,
+    stages: Sequence[tuple[int, bytes, str]],
+    number: int,
+    inputs: Sequence[Box],
+    results: Sequence[Box],
+) -> str | None:
+    """Run a task: one function, or a chain that the optimizer has fused.
+
+    `runner` names one of the three functions above. Returns why the task failed, if it did.
+    """
+    run: Callable[..., str | None] = globals()[runner]
+    read: Sequence[Any] = inputs
+    try:
+        for token, argument, dtype in stages[:-1]:
+            made = [_Relay(dtype, results[0])]
+            if (failure := run(token, argument, number, read, made)) is not None:
+                return failure
+            read = made
+        return run(*stages[-1][:2], number, read, results)
+    finally:
+        for box in (*inputs, *results):  # a traceback may keep them
+            box[0].release()

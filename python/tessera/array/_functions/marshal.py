@@ -1,0 +1,210 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Functions on chunks whose inputs or results the engine holds in another form.
+
+The engine sees the stored integers of an encoded array, and a masked array as two arrays. The
+function sees what NumPy has.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.collections import Objects
+from tessera._serialize.registry import offered
+from tessera._util import hooks
+from tessera.array._base.adapt import Masked
+from tessera.array._base.dtypes import dtype_of, fitted, is_encoded
+from tessera.array._base.encoded import as_stored, encoded, from_stored, storage_of, stored
+from tessera.array._functions import apply as _apply
+from tessera.array._functions.apply import Kernel, Result, Task
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+
+class MaskedType(NamedTuple):
+    """Stands for the dtype of a result whose chunks are masked arrays."""
+
+    dtype: np.dtype[Any]
+    fill_value: Any = None
+
+
+def parts_of(x: Any) -> list[Any]:
+    """Return the elements and the mask of a masked array, or else just the array."""
+    masked: Any = x
+    return [masked.data, masked.mask] if isinstance(x, Masked) else [x]
+
+
+def type_of(x: Any) -> Any:
+    """Return the dtype of an array of ours or of NumPy's, as a MaskedType if it is masked."""
+    if isinstance(x, Masked):
+        masked: Any = x
+        return MaskedType(masked.dtype, masked._fill)
+    if isinstance(x, np.ma.MaskedArray):
+        return MaskedType(x.dtype, None if x is np.ma.masked else x._fill_value)  # type: ignore[attr-defined]
+    if isinstance(x, Objects):
+        return x._grid.dtype
+    return dtype_of(x.dtype_name) if isinstance(x, _core.Array) else np.asarray(x).dtype
+
+
+def plain_type(kind: Any) -> np.dtype[Any]:
+    """Return the dtype of a MaskedType, or of anything that names one."""
+    return dtype_of(kind.dtype if isinstance(kind, MaskedType) else kind)
+
+
+# How an array travels, as plain data: the description of its dtype if that is encoded, whether a
+# mask follows it, and its fill value.
+Form = tuple[Any, bool, Any]
+
+
+def _form(kind: Any) -> Form:
+    dtype, is_masked = plain_type(kind), isinstance(kind, MaskedType)
+    descr = np.lib.format.dtype_to_descr(dtype) if is_encoded(dtype) else None
+    has_fill = is_masked and kind.fill_value is not None
+    return descr, is_masked, np.array(kind.fill_value, dtype).tobytes() if has_fill else None
+
+
+def _unpacked(blocks: Any, form: Form, has_extra_axis: bool) -> Any:
+    descr, is_masked, fill = form
+    dtype = None if descr is None else np.lib.format.descr_to_dtype(descr)
+    block = next(blocks)
+    if has_extra_axis and (dtype is None or not storage_of(dtype)[1]):
+        block = block[..., 0]
+    block = block if dtype is None else from_stored(block, dtype)
+    if not is_masked:
+        return block
+    fill_value = None if fill is None else np.frombuffer(fill, block.dtype)[0]
+    return np.ma.masked_array(block, next(blocks).reshape(block.shape), fill_value=fill_value)
+
+
+def _packed(value: Any, form: Form) -> list[Any]:
+    descr, is_masked, _ = form
+    if value is None or (not is_masked and np.ma.is_masked(value)):
+        return [value] * (1 + is_masked)  # which the task refuses
+    data = np.ma.getdata(value)
+    if descr is not None:
+        data = as_stored(fitted(data, np.lib.format.descr_to_dtype(descr)))
+    return [data, np.ma.getmaskarray(value)] if is_masked else [data]
+
+
+@offered
+def _run_marshalled(
+    kernel: Kernel,
+    inputs: list[Form],
+    results: list[Form],
+    has_extra_axis: bool,
+    ndim: int,
+    task: Task,
+) -> list[Any]:
+    rest = iter(task.blocks)
+    blocks = [_unpacked(rest, form, has_extra_axis) for form in inputs]
+    made = kernel(Task(task.number, task.region[:ndim], blocks))
+    if len(made) != len(results):
+        raise ValueError(
+            f"a function returned {len(made)} results where {len(results)} were declared"
+        )
+    return [part for pair in zip(made, results, strict=True) for part in _packed(*pair)]
+
+
+def _declared(kind: Any, chunks: Any) -> list[Result]:
+    unit, inner = storage_of(plain_type(kind))
+    data = (unit, (*chunks, *((size,) for size in inner)))
+    return [data, (bool, chunks)] if isinstance(kind, MaskedType) else [data]
+
+
+def apply(
+    kernel: Kernel, inputs: Sequence[Any], results: Sequence[Result], *, is_sliceable: bool = False
+) -> list[Any]:
+    """Like `_apply.apply`, for arrays that may be encoded or masked."""
+    kinds = [*map(type_of, inputs), *(kind for kind, _ in results)]
+    if not any(isinstance(kind, MaskedType) or is_encoded(kind) for kind in kinds):
+        return _apply.apply(kernel, inputs, results, is_sliceable=is_sliceable)
+    forms = list(map(_form, kinds))
+    declared = [part for result in results for part in _declared(*result)]
+    parts = [part for x in inputs for part in parts_of(x)]
+    # Chunks are matched from the last axis on, so all inputs get a hidden axis if one has it.
+    has_extra_axis = any(storage_of(x.dtype)[1] for x in parts)
+    arrays = [
+        stored(x)[..., None] if has_extra_axis and not storage_of(x.dtype)[1] else stored(x)
+        for x in parts
+    ]
+    wrapped = partial(
+        _run_marshalled,
+        kernel,
+        forms[: len(inputs)],
+        forms[len(inputs) :],
+        has_extra_axis,
+        len(results[0][1]),
+    )
+    is_sliceable = is_sliceable and len(declared[0][1]) == len(results[0][1])  # no hidden axis
+    made = iter(_apply.apply(wrapped, arrays, declared, is_sliceable=is_sliceable))
+    return [_result(made, kind, inputs) for kind, _ in results]
+
+
+def _result(made: Any, kind: Any, inputs: Sequence[Any]) -> Any:
+    data = encoded(next(made), plain_type(kind))
+    if not isinstance(kind, MaskedType):
+        return data
+    masked = hooks.masked.MaskedArray(data, next(made), kind.fill_value)
+    masked._was_clear = min(hooks.masked.PRESUMED, hooks.masked.clearness(*inputs))
+    return masked
+
+
+def pass_on(x: Any, result: Result, halos: Sequence[_apply.Halo] = ()) -> Array:
+    """Like `_apply.pass_on`, for dtypes that may be encoded."""
+    margins = [*halos, *[(0, 0, 0, 0.0)] * len(storage_of(x.dtype)[1])] if halos else []
+    return encoded(_apply.pass_on(stored(x), _declared(*result)[0], margins), result[0])
+
+
+def reinterpreted(x: Any, dtype: np.dtype[Any]) -> Array:
+    """Return the bytes of `x` as elements of `dtype`, either of which may be encoded."""
+    if x._encoded is None and not is_encoded(dtype):
+        return _apply.reinterpreted(x, dtype)
+    (unit, inner), raw = storage_of(dtype), stored(x)
+    if raw.ndim == x.ndim and not inner:
+        return encoded(raw if raw.dtype == unit else _apply.reinterpreted(raw, unit), dtype)
+    if dtype.kind == "b":
+        return reinterpreted(x, np.dtype("uint8")).astype(bool)
+    if dtype.itemsize == x.itemsize:
+        return pass_on(x, (dtype, x.chunks))
+    if x.ndim == 0 or x.shape[-1] * x.itemsize % dtype.itemsize != 0:
+        raise ValueError(
+            f"view: cannot view an array of shape {x.shape} and dtype {x.dtype} as {dtype}, "
+            "because the size of its last axis in bytes is not a multiple of the new item size"
+        )
+    if any(size * x.itemsize % dtype.itemsize for size in x.chunks[-1]):
+        x = x.rechunk({-1: x.chunksize[-1] + -x.chunksize[-1] % dtype.itemsize})
+    last = tuple(size * x.itemsize // dtype.itemsize for size in x.chunks[-1])
+    return pass_on(x, (dtype, (*x.chunks[:-1], last)))
+
+
+def sample_of(x: Any) -> Any:
+    """Return what a function is tried on in place of a chunk of `x`."""
+    ones, kind = _apply.sample_of(x), type_of(x)
+    is_masked = isinstance(kind, MaskedType)
+    return np.ma.masked_array(ones, False, fill_value=kind.fill_value) if is_masked else ones
+
+
+def result_type(name: str, dtype: Any, meta: Any, inputs: Sequence[Any], kernel: Kernel) -> Any:
+    """Return the dtype or MaskedType of a function's result, trying it on samples if necessary."""
+
+    def attempt() -> Any:
+        return type_of(kernel(Task(0, (), [sample_of(x) for x in inputs]))[0])
+
+    dtype = _apply.declared_dtype(dtype, meta)
+    if dtype is None:
+        return _apply.tried(name, "dtype", attempt)
+    found = type_of(meta) if hasattr(meta, "dtype") and not isinstance(meta, type) else None
+    if meta is np.ma.MaskedArray or (meta is None and any(isinstance(x, Masked) for x in inputs)):
+        found = MaskedType(dtype)
+        with contextlib.suppress(ValueError):  # as in Dask, a function may fail on samples
+            found = found if meta else _apply.tried(name, "dtype", attempt)
+    if not isinstance(found, MaskedType):
+        return dtype_of(dtype)
+    return MaskedType(dtype_of(dtype), found.fill_value if found.dtype == dtype else None)

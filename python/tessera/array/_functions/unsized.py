@@ -1,0 +1,299 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Functions on chunks whose results have sizes that are unknown, or not those that were declared.
+
+The engine needs all sizes before it runs. So such a function is first *measured*: a compute of its
+own runs it and returns the shape of each chunk. The same tasks put the elements into padded chunks,
+which are persisted if there is room. Otherwise the function runs a second time.
+
+An array of unknown size is *pending*: a placeholder, whose origin tells how to make the real array.
+Operations on it are recorded in the origins of further placeholders. Arrays with declared sizes
+record them too, so that a compute that finds a declaration wrong can measure and start again.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.collections import Masked
+from tessera._graph.plan import PINNED_BYTES_MAX, elements, persisted
+from tessera._graph.scheduling import Scheduling, scheduling_of
+from tessera._runtime.errors import UndeclaredError
+from tessera._serialize.registry import offered
+from tessera.array._base.dtypes import fitted
+from tessera.array._base.encoded import with_origin
+from tessera.array._functions.apply import Kernel, Task, place_of
+from tessera.array._functions.marshal import MaskedType, apply, parts_of, plain_type
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+DEPTH_MAX = 32  # of recorded operations
+ROOM_BYTES_MIN = 2**18  # for one chunk of a function with inputs
+ROOM_BYTES_OF_SOURCE = 2**24  # and for one without
+
+
+def arrays_in(args: Sequence[Any]) -> list[Any]:
+    """Return the arrays among the arguments of a call of the extension, which may be in lists."""
+    flat = (x for arg in args for x in (arg if type(arg) in (list, tuple) else (arg,)))
+    return [x for x in flat if isinstance(x, _core.Array)]
+
+
+def _changed(change: Callable[[Any], Any], arg: Any) -> Any:
+    """Apply `change` to the arrays in an argument."""
+    if type(arg) in (list, tuple):
+        return type(arg)([_changed(change, part) for part in arg])
+    return change(arg) if isinstance(arg, _core.Array) else arg
+
+
+def _squeezed(shape: Sequence[Any]) -> list[Any]:
+    return [size for size in shape if size != 1]
+
+
+@offered
+def _run_measured(kernel: Kernel, declared: Any, descr: Any, room: int, task: Task) -> list[Any]:
+    """Return the shape of a chunk and whether it has a mask; its padded elements; and its mask."""
+    (value,) = kernel(task)
+    if value is None:
+        raise TypeError("a function on chunks returned None")
+    chunk = np.asanyarray(value)
+    place = place_of(task.number, [len(sizes) for sizes in declared])
+    shape = [sizes[i] for sizes, i in zip(declared, place, strict=True)]
+    if _squeezed(chunk.shape) != _squeezed(shape):
+        if chunk.ndim > len(shape):
+            raise ValueError(
+                f"a function returned a chunk of shape {chunk.shape} where {len(shape)} axes were "
+                "declared; declare the new axes with new_axis="
+            )
+        shape = [*[1] * (len(shape) - chunk.ndim), *chunk.shape]  # as in Dask
+    data, mask = np.zeros(room, np.lib.format.descr_to_dtype(descr)), np.zeros(room, bool)
+    if 0 < chunk.size <= room:
+        data[: chunk.size] = fitted(np.ma.getdata(chunk), data.dtype).ravel()
+        mask[: chunk.size] = np.ma.getmask(chunk).ravel()
+    return [np.array([*shape, np.ma.is_masked(chunk)]), data, mask]
+
+
+@offered
+def _run_unpadded(is_masked: bool, task: Task) -> list[Any]:
+    shape = [part.stop - part.start for part in task.region]
+    data, mask = (block.ravel()[: math.prod(shape)].reshape(shape) for block in task.blocks)
+    return [np.ma.masked_array(data, mask) if is_masked else data]
+
+
+class _Function:
+    """The origin of the result of a function. `build(kernel, results=)` applies it to its inputs."""
+
+    depth = 0
+
+    def __init__(
+        self, build: Any, kernel: Kernel, kind: Any, chunks: Any, input_bytes: int
+    ) -> None:
+        self.build, self.kernel, self.kind, self.chunks = build, kernel, kind, chunks
+        self.wish_bytes = (
+            max(2 * input_bytes, ROOM_BYTES_MIN) if input_bytes else ROOM_BYTES_OF_SOURCE
+        )
+        self.count = math.prod(map(len, chunks))
+        self.made: Any = None
+
+    def probes(self, share_bytes: int) -> Any:
+        """Return the results of `_run_measured`, with at most `share_bytes` for a chunk."""
+        dtype = plain_type(self.kind)
+        room = max(1, min(self.wish_bytes, share_bytes) // (dtype.itemsize + 1))
+        grid = tuple((1,) * len(sizes) for sizes in self.chunks)
+        kinds = ("int64", len(grid) + 1), (dtype, room), (bool, room)
+        results = [(kind, (*grid, (size,))) for kind, size in kinds]
+        descr = dtype.name if dtype.name == "bfloat16" else np.lib.format.dtype_to_descr(dtype)
+        return self.build(
+            partial(_run_measured, self.kernel, self.chunks, descr, room), results=results
+        )
+
+    def _sizes(self, shapes: Any) -> tuple[tuple[int, ...], ...]:
+        found = []
+        for axis in range(len(self.chunks)):
+            sizes = np.moveaxis(shapes[..., axis], axis, 0).reshape(len(self.chunks[axis]), -1)
+            if (sizes != sizes[:, :1]).any():
+                raise ValueError(
+                    "a function returned chunks that cannot be joined: neighbouring chunks have "
+                    f"lengths from {sizes.min()} to {sizes.max()} along axis {axis}"
+                )
+            found.append(tuple(sizes[:, 0].tolist()))
+        return tuple(found)
+
+    def finish(self, told: Any, data: Any, mask: Any) -> bool:
+        """Make the array from the computed probes. Return whether it reads the padded chunks."""
+        kind, chunks = self.kind, self._sizes(told)
+        if told[..., -1].any() and not isinstance(kind, MaskedType):
+            kind = MaskedType(plain_type(kind))
+        fits = told[..., :-1].prod(-1).max() <= data.shape[-1]
+        unpad = partial(_run_unpadded, isinstance(kind, MaskedType))
+        make = partial(apply, unpad, [data, mask]) if fits else partial(self.build, self.kernel)
+        self.made = make(results=[(kind, chunks)])[0]
+        return bool(fits)
+
+
+class _Operation:
+    """The origin of the result of `replay(*args)`."""
+
+    def __init__(self, replay: Callable[..., Any], args: tuple[Any, ...], depth: int) -> None:
+        self.replay, self.depth = replay, depth
+        self.args = _changed(_core.alias, args)
+
+
+def is_recorded(x: Any) -> bool:
+    """Whether `x` comes from a function whose results may differ from their declaration."""
+    return isinstance(x, _core.Array) and isinstance(x._origin, (_Function, _Operation))
+
+
+def _is_pending(x: Any) -> bool:
+    return isinstance(x, _core.Array) and x._is_pending
+
+
+def _bare(value: Any) -> Any:
+    """Return `value` with arrays that have no origin. A placeholder becomes an ordinary array."""
+    return _changed(lambda x: x if x._origin is None else with_origin(x, None), value)
+
+
+def _run_all(run: Callable[[list[Any]], Any], arrays: Sequence[Any], join: Any) -> list[Any]:
+    """Call `run` with the parts of arrays, and `join(x, data, mask)` for each masked one."""
+    done = iter(run([part for x in arrays for part in parts_of(x)]))
+    return [
+        join(x, next(done), next(done)) if isinstance(x, Masked) else next(done) for x in arrays
+    ]
+
+
+def _like(x: Any, data: Any, mask: Any) -> Any:
+    return x.like(data, mask)
+
+
+def _measure(functions: list[_Function], how: Scheduling) -> None:
+    """Measure functions in one plan, in which they share the room for their elements."""
+    share_bytes = PINNED_BYTES_MAX // sum(function.count for function in functions)
+    probes = persisted([x for function in functions for x in function.probes(share_bytes)], how)
+    each = zip(functions, elements(probes[::3], how), probes[1::3], probes[2::3], strict=True)
+    kept = [function for function, *found in each if function.finish(*found)]
+    # The padding is freed when the chunks themselves are persisted.
+    held = _run_all(partial(persisted, how=how), [one.made for one in kept], _like) if kept else []
+    for function, x in zip(kept, held, strict=True):
+        function.made = x
+
+
+def _remade(arrays: Sequence[Any], follows: Callable[[Any], bool], how: Scheduling) -> list[Any]:
+    """Make arrays anew from their measured functions, as far as `follows` is true of them."""
+    origins: dict[Any, None] = {}
+    waiting = list(arrays)
+    while waiting:
+        x = waiting.pop()
+        if follows(x) and x._origin not in origins:
+            origins[x._origin] = None
+            waiting += arrays_in(getattr(x._origin, "args", ()))
+    if functions := [one for one in origins if isinstance(one, _Function) and one.made is None]:
+        _measure(functions, how)
+    made: dict[Any, Any] = {}
+
+    def real(x: Any) -> Any:
+        return made[x._origin] if follows(x) else x
+
+    for one in sorted(origins, key=lambda origin: origin.depth):
+        made[one] = (
+            one.made if isinstance(one, _Function) else one.replay(*_changed(real, one.args))
+        )
+    for function in functions:
+        if not any(math.isnan(size) for sizes in function.chunks for size in sizes):
+            function.made = None  # the next compute reads the sources again
+    return list(map(real, arrays))
+
+
+def resolve(*arrays: Any, how: Scheduling | None = None) -> None:
+    """Replace the placeholders among the arrays by what they stand for."""
+    pending = list(filter(_is_pending, arrays))
+    real = _remade(pending, _is_pending, how or scheduling_of({})) if pending else []
+    for x, made in zip(pending, real, strict=True):
+        if isinstance(made, Masked):
+            raise TypeError(
+                "a function returned masked chunks; declare that with meta=numpy.ma.array([])"
+            )
+        _core.replace(x, _core.alias(made))
+
+
+def _joined(x: Any, data: Any, mask: Any) -> Any:
+    made: Any = np.ma.masked_array(data, mask, fill_value=x._fill)
+    return made if made.ndim > 0 else made[()]
+
+
+def computed(run: Callable[[list[Any]], Any], arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Compute arrays by `run`. If a function made something else than was declared, measure the
+    functions and try once more."""
+    try:
+        return _run_all(run, _remade(arrays, _is_pending, how), _joined)
+    except UndeclaredError:
+        if not any(map(is_recorded, arrays)):
+            raise
+    return _run_all(run, _remade(arrays, is_recorded, how), _joined)
+
+
+def _depth_after(args: Any) -> int:
+    return 1 + max((x._origin.depth for x in arrays_in(args) if is_recorded(x)), default=0)
+
+
+def derived(function: Callable[..., Any], args: Any, replay: Callable[..., Any] | None) -> Any:
+    """Return `function(*args)`, where an array among the arguments has an origin.
+
+    `replay` does the same for the real arrays, and None means that the call needs them now.
+    """
+    arrays = arrays_in(args)
+    depth = 1 + max((x._origin.depth for x in arrays if is_recorded(x)), default=DEPTH_MAX)
+    is_pending = any(map(_is_pending, arrays))
+    if replay is not None and depth <= DEPTH_MAX:
+        try:
+            return with_origin(function(*_bare(args)), _Operation(replay, args, depth), is_pending)
+        except (ValueError, IndexError):  # which the sizes of a placeholder may have caused
+            if not is_pending:
+                raise
+    resolve(*arrays)
+    return function(*_bare(args))
+
+
+def postponed(replay: Callable[..., Any], args: tuple[Any, ...], like: Any) -> Any:
+    """Return a placeholder for `replay(*args)`, which would have to count a selection.
+
+    `like` has the dtype of the result, and its sizes where they are known, or else 1.
+    """
+    return with_origin(like, _Operation(replay, args, _depth_after(args)), True)
+
+
+def with_fallback(x: Any, replay: Callable[..., Any], args: tuple[Any, ...]) -> Array:
+    """Return `x`. A compute that fails with an UndeclaredError tries `replay(*args)`."""
+    made: Array = with_origin(x, _Operation(replay, args, _depth_after(args)), x._is_pending)
+    return made
+
+
+def applied(build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks: Any) -> Any:
+    """Return the result of a function, where NaN in `chunks` stands for an unknown size.
+
+    `build(kernel, inputs=, results=)` applies a kernel to `inputs`, which are arrays with labels.
+    """
+    build = partial(
+        build,
+        inputs=[
+            (with_origin(x, None) if isinstance(x, _core.Array) else x.copy(), labels)
+            for x, labels in inputs
+        ],
+    )
+    input_bytes = sum(x.itemsize * math.prod(x.chunksize) for x, _ in inputs)
+    origin = _Function(build, kernel, kind, chunks, input_bytes)
+    unknown = [any(map(math.isnan, sizes)) for sizes in chunks]
+    if isinstance(kind, MaskedType) and any(unknown):  # a masked array needs its shape at once
+        _measure([origin], scheduling_of({}))
+        return origin.made
+    stand_in = [
+        (1,) * len(sizes) if lacks else sizes for sizes, lacks in zip(chunks, unknown, strict=True)
+    ]
+    made = build(kernel, results=[(kind, tuple(stand_in))])[0]
+    if any(unknown):
+        made = made[tuple(slice(1 if lacks else None) for lacks in unknown)]
+    return made if isinstance(made, Masked) else with_origin(made, origin, any(unknown))

@@ -1,0 +1,322 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Functions on chunks whose axes are matched by labels, as in a sum over indices.
+
+The library matches chunks as arrays broadcast. So each input is given all axes of one loop, by a
+view, and its chunks get their own axes back before the function sees them. An axis that the result
+has not is whole.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from functools import partial
+from itertools import accumulate, pairwise
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera._graph.collections import ARRAYS, Objects
+from tessera._graph.task_graph import Block, Call, Calls, Recipe, run_all, snapshot_of_call
+from tessera._serialize.registry import offered
+from tessera._util import hooks
+from tessera._util.warnings import warn_unknown
+from tessera.array._base.adapt import ObjectsError, has_mask
+from tessera.array._base.encoded import has_fixed_size
+from tessera.array._functions.apply import Kernel, Result, Task
+from tessera.array._functions.marshal import apply, plain_type, result_type
+from tessera.array._functions.unsized import applied
+from tessera.array._ops.convert import asarray
+from tessera.array._ops.creation.basic import zeros
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+__all__ = ["blockwise", "unify_chunks"]
+
+Labelled = tuple["Array", tuple[Hashable, ...]]
+Cuts = dict[Hashable, tuple[int, ...]]
+
+
+def with_objects(x: Any) -> Any:
+    """Convert `x` to an array, which may have objects."""
+    try:
+        return asarray(x)
+    except ObjectsError:
+        return hooks.array.array(x)
+
+
+def _involves_objects(inputs: Sequence[Labelled], kinds: Sequence[Any]) -> bool:
+    has_size = all(has_fixed_size(plain_type(kind)) for kind in kinds)
+    return not has_size or any(isinstance(x, Objects) for x, _ in inputs)
+
+
+def with_mask(x: Any) -> Any:
+    """Convert `x` to an array, which may have a mask or objects."""
+    return hooks.masked.masked(x) if has_mask(x) else with_objects(x)
+
+
+def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
+    """The cut that has the borders of both."""
+    if one == other or (sum(other) == 1 and sum(one) != 1):
+        return one
+    if sum(one) == 1:
+        return other
+    if sum(one) != sum(other):
+        raise ValueError(
+            f"the axes with the label {label!r} have different lengths, {sum(one)} and {sum(other)}"
+        )
+    ends = sorted({0, *accumulate(one), *accumulate(other)})
+    return tuple(end - start for start, end in pairwise(ends)) or (0,)
+
+
+def aligned(inputs: Sequence[Labelled]) -> tuple[Cuts, list[Labelled]]:
+    """The inputs, cut alike on axes of one label, and these cuts."""
+    cuts: Cuts = {}
+    for x, labels in inputs:
+        for label, sizes in zip(labels, x.chunks, strict=True):
+            cuts[label] = _common(label, cuts.get(label, sizes), sizes)
+    found = []
+    for x, labels in inputs:
+        axes = zip(labels, x.shape, strict=True)
+        chunks = [cuts[label] if size == sum(cuts[label]) else -1 for label, size in axes]
+        found.append((x.rechunk(chunks), labels))
+    return cuts, found
+
+
+def finest_cuts(inputs: Sequence[Labelled]) -> Cuts:
+    """For each label the cut of the first input that has most chunks there."""
+    cuts: Cuts = {}
+    for x, labels in inputs:
+        for label, sizes in zip(labels, x.chunks, strict=True):
+            if len(sizes) > len(cuts.get(label, ())) or cuts[label] == (1,):
+                cuts[label] = sizes
+    return cuts
+
+
+def _labelled(name: str, args: Sequence[Any]) -> dict[int, Labelled]:
+    """The arrays among pairs of a value and its labels or None, by the number of the pair."""
+    if len(args) % 2 != 0:
+        raise ValueError(f"{name}: each argument must be followed by its index, or by None")
+    pairs = enumerate(zip(args[::2], args[1::2], strict=True))
+    found = {i: (with_mask(x), tuple(labels)) for i, (x, labels) in pairs if labels is not None}
+    for x, labels in found.values():
+        if len(labels) != x.ndim:
+            raise ValueError(f"{name}: the index {labels} does not match the shape {x.shape}")
+    return found
+
+
+def unify_chunks(*args: Any, warn: bool = True, **unknown: Any) -> tuple[Cuts, list[Any]]:
+    """Rechunk arrays so that axes with the same label have the same chunks.
+
+    Parameters
+    ----------
+    *args
+        Each array followed by the labels of its axes, as in `x, "ij", y, "jk"`. A value that is
+        followed by None is returned unchanged.
+    warn : bool, default True
+        Accepted for compatibility with Dask, and ignored.
+    **unknown
+        Any other keyword causes a warning.
+
+    Returns
+    -------
+    chunks : dict
+        The chunk lengths for each label. They have the chunk boundaries of all arrays.
+    arrays : list
+        The rechunked arrays, in order.
+    """
+    warn_unknown("unify_chunks", unknown)
+    given = _labelled("unify_chunks", args)
+    cuts, inputs = aligned(list(given.values()))
+    rest = iter(inputs)
+    return cuts, [next(rest)[0] if i in given else x for i, x in enumerate(args[::2])]
+
+
+def _loop(kept: Sequence[Hashable], inputs: Sequence[Labelled]) -> list[Hashable]:
+    """All labels. Those that are not kept stand where inputs need not be transposed for them."""
+    loop = list(kept)
+    for _, labels in inputs:
+        for axis, label in enumerate(labels):
+            if label not in loop:
+                loop.insert(loop.index(labels[axis - 1]) + 1 if axis > 0 else 0, label)
+    return loop
+
+
+@offered
+def _with_own_axes(kernel: Kernel, places: list[list[int]], task: Task) -> Sequence[Any]:
+    blocks = [
+        np.moveaxis(block, own, range(len(own))).reshape([block.shape[place] for place in own])
+        for block, own in zip(task.blocks, places, strict=False)
+    ]
+    return kernel(Task(task.number, task.region, blocks))
+
+
+def apply_by_labels(
+    kernel: Kernel, inputs: Sequence[Labelled], kept: Cuts, results: Sequence[Result]
+) -> list[Array]:
+    """One task for each chunk of the axes that are `kept`, in their order."""
+    if _involves_objects(inputs, [kind for kind, _ in results]):
+        return hooks.object_functions.apply_by_calls(kernel, inputs, kept, results)
+    loop = _loop(list(kept), inputs)
+    views, places = [], []
+    for x, labels in inputs:
+        if len(set(labels)) != len(labels):
+            raise NotImplementedError(
+                f"blockwise: the index {labels} repeats a label, which is not supported; use "
+                "diagonal() first"
+            )
+        own = [loop.index(label) for label in labels]
+        whole = x.rechunk([None if label in kept else -1 for label in labels])
+        turned = whole.transpose(sorted(range(x.ndim), key=own.__getitem__))
+        views.append(turned[tuple(slice(None) if label in labels else None for label in loop)])
+        places.append(own)
+    cuts = finest_cuts(inputs)
+    if views and any(len(sizes) != len(cuts.get(label, (1,))) for label, sizes in kept.items()):
+        # An input that the kernel does not see gives the loop the chunks of new axes.
+        views.append(zeros([len(kept.get(label, (1,))) for label in loop], bool, chunks=1))
+    if len(views) > len(places) or any(own != list(range(len(loop))) for own in places):
+        kernel = partial(_with_own_axes, kernel, places)
+    return apply(kernel, views, results)
+
+
+def apply_to_chunks(kernel: Kernel, inputs: Sequence[Labelled], kept: Cuts, dtype: Any) -> Array:
+    """The same for one result with the chunks `kept`, whose sizes may be NaN."""
+    if _involves_objects(inputs, [dtype]):
+        return apply_by_labels(kernel, inputs, kept, [(dtype, tuple(kept.values()))])[0]
+    made: Array = applied(
+        partial(apply_by_labels, kept=kept), kernel, inputs, dtype, tuple(kept.values())
+    )
+    return made
+
+
+def with_gaps(call: Call, inputs: Sequence[Labelled]) -> tuple[Calls, list[Labelled]]:
+    """The calls that a task makes, and all its inputs: further arrays in `call` come whole."""
+    recipe = Recipe([x for x, _ in inputs])
+    recipe.calls.add(recipe.add(snapshot_of_call(call)))
+    more = [(x, tuple(("whole", i) for i in range(x.ndim))) for x in recipe.arrays[len(inputs) :]]
+    return recipe.calls, [*inputs, *more]
+
+
+def adjusted(name: str, sizes: tuple[int, ...], change: Any) -> tuple[int, ...]:
+    """The chunks of an axis after a function: by a function of the size, one size, or all."""
+    if callable(change):
+        return tuple(map(change, sizes))
+    found = tuple(change) if isinstance(change, Sequence) else (change,) * len(sizes)
+    if len(found) != len(sizes):
+        raise ValueError(
+            f"{name}: {len(found)} chunks were declared for an axis that has {len(sizes)}"
+        )
+    return found
+
+
+def _nested(block: Any, borders: Sequence[tuple[int, list[int]]]) -> Any:
+    if not borders:
+        return block
+    axis, places = borders[0]
+    return [_nested(part, borders[1:]) for part in np.split(block, places, axis)]
+
+
+@offered
+def _run_blockwise(calls: list[Call], borders: dict[int, Any], task: Task) -> list[Any]:
+    blocks = [_nested(block, borders.get(i, ())) for i, block in enumerate(task.blocks)]
+    return [run_all(calls, blocks)]
+
+
+def blockwise(
+    func: Callable[..., Any],
+    out_ind: Sequence[Hashable],
+    *args: Any,
+    name: Any = None,
+    token: Any = None,
+    dtype: Any = None,
+    adjust_chunks: Mapping[Any, Any] | None = None,
+    new_axes: Mapping[Any, Any] | None = None,
+    align_arrays: bool = True,
+    concatenate: bool | None = None,
+    meta: Any = None,
+    **kwargs: Any,
+) -> Array:
+    """Apply a function to chunks that are matched by the labels of their axes.
+
+    This generalizes `map_blocks` to operations such as outer products and contractions.
+
+    Parameters
+    ----------
+    func : callable
+        Called once for each chunk of the result, with NumPy arrays in place of the lazy ones.
+    out_ind : str or sequence
+        The labels of the axes of the result, such as "ik".
+    *args
+        Each argument of `func` followed by the labels of its axes, as in `x, "ij", y, "jk"`. An
+        argument that is followed by None is passed unchanged.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    token : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    dtype : dtype, optional
+        Dtype of the result. If you omit both `dtype` and `meta`, Tessera infers it by calling
+        `func` on arrays of ones.
+    adjust_chunks : dict, optional
+        For each label whose chunk lengths `func` changes: one new length, a tuple of all lengths,
+        or a function of the old length. NaN stands for an unknown length.
+    new_axes : dict, optional
+        For each label that no input has: the length of that axis, or a tuple of its chunk lengths.
+    align_arrays : bool, default True
+        Rechunk the inputs first, as `unify_chunks` does.
+    concatenate : bool, optional
+        How `func` receives an axis whose label is not in `out_ind`: as one array if true, and
+        otherwise as a list of its chunks.
+    meta : array_like, optional
+        An example of what `func` returns, which supplies the dtype. If it is a masked array, so is
+        the result.
+    **kwargs
+        Passed to `func`.
+
+    Returns
+    -------
+    Array
+        The array whose chunks are the results of `func`.
+
+    Notes
+    -----
+    `func` receives copies of the chunks, so it may change them. If it returns values that the
+    declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
+    Dask does not check the dtype.
+
+    Unlike in Dask, one input cannot have the same label twice; use `diagonal` first. `atop` is an
+    older name for this function.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> x, y = da.asarray([1, 2], chunks=1), da.asarray([1, 10, 100], chunks=2)
+    >>> da.blockwise(np.multiply.outer, "ij", x, "i", y, "j", dtype=int).compute()
+    array([[  1,  10, 100],
+           [  2,  20, 200]])
+    """
+    given = _labelled("blockwise", args)
+    inputs = aligned(list(given.values()))[1] if align_arrays else list(given.values())
+    cuts = finest_cuts(inputs)
+    for label, size in (new_axes or {}).items():
+        cuts[label] = tuple(size) if isinstance(size, Sequence) else (size,)
+    if len(set(out_ind)) != len(out_ind) or not cuts.keys() >= set(out_ind):
+        raise ValueError(f"blockwise: the output index {out_ind!r} has repeated or unknown labels")
+    kept = {label: cuts[label] for label in out_ind}
+    for label, change in (adjust_chunks or {}).items():
+        if label in kept:
+            kept[label] = adjusted("blockwise", kept[label], change)
+    borders = {
+        i: [(a, [*accumulate(x.chunks[a][:-1])]) for a in range(x.ndim) if labels[a] not in kept]
+        for i, (x, labels) in enumerate([] if concatenate else inputs)
+    }
+    values = [Block([*given].index(i)) if i in given else x for i, x in enumerate(args[::2])]
+    calls, inputs = with_gaps((func, tuple(values), kwargs), inputs)
+    kernel = partial(_run_blockwise, calls, borders)
+    dtype = result_type("blockwise", dtype, meta, [x for x, _ in inputs], kernel)
+    return apply_to_chunks(kernel, inputs, kept, dtype)
+
+
+def is_array(value: Any) -> bool:
+    """Whether a function gets chunks of `value`, and not itself."""
+    return isinstance(value, ARRAYS)

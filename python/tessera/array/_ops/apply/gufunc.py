@@ -1,0 +1,263 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Functions over core dimensions, by signatures of NumPy's such as "(i,j),(j)->(i)"."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial, update_wrapper
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.task_graph import Block, Call, run_all
+from tessera._runtime.sessions import current
+from tessera._serialize.registry import offered
+from tessera.array._base.chunks import auto_bytes, shape_of, sizes_of
+from tessera.array._functions.apply import Task, declared_dtype, tried
+from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
+from tessera.array._ops.apply.blockwise import (
+    Cuts,
+    Labelled,
+    apply_by_labels,
+    with_gaps,
+    with_objects,
+)
+from tessera.array._ops.creation.basic import zeros
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+__all__ = ["apply_gufunc", "as_gufunc", "frompyfunc", "gufunc"]
+
+
+def _transposed(x: Array, order: bytes) -> Array:
+    axes = tuple(memoryview(order).cast("i"))
+    return x if axes == tuple(range(x.ndim)) else x.transpose(axes)
+
+
+def _input(x: Array, like: Array, order: bytes, core_ndim: int) -> Labelled:
+    """`x` as the library has laid out `like`. Loop axes are labelled -1, -2, … from the last."""
+    labels = *range(core_ndim - x.ndim, 0), *enumerate(like.shape[x.ndim - core_ndim :])
+    return _transposed(x, order).rechunk(like.chunks), labels
+
+
+@offered
+def _vectorized(function: Any, signature: str, dtypes: Any, /, *args: Any, **keywords: Any) -> Any:
+    call = partial(function, **keywords)
+    if not any(np.dtype(one).kind in "SU" for one in dtypes or ()):
+        return np.vectorize(call, dtypes, signature=signature)(*args)
+    # NumPy would keep one character of each string.
+    made = np.vectorize(call, [object] * len(dtypes), signature=signature)(*args)
+    parts = zip(made if len(dtypes) > 1 else [made], dtypes, strict=True)
+    cast = tuple(part.astype(np.dtype(one).char) for part, one in parts)
+    return cast if len(dtypes) > 1 else cast[0]
+
+
+@offered
+def _run_gufunc(calls: list[Call], count: int, task: Task) -> Any:
+    made = run_all(calls, task.blocks)
+    return [made] if count == 1 else made
+
+
+def _dtypes(output_dtypes: Any, meta: Any, count: int) -> list[Any] | None:
+    given = meta if output_dtypes is None else output_dtypes
+    if given is None:
+        return None
+    several = given if isinstance(given, (list, tuple)) else [given]
+    if len(several) != count:
+        raise ValueError(f"apply_gufunc: got {len(several)} dtypes for {count} results")
+    return [np.dtype(declared_dtype(None, one) if given is meta else one) for one in several]
+
+
+def _sample(x: Array, labels: Sequence[Any]) -> Any:
+    """Ones, with whole core dimensions."""
+    axes = zip(labels, x.shape, strict=True)
+    return np.ones([1 if label in range(-x.ndim, 0) else size for label, size in axes], x.dtype)
+
+
+def apply_gufunc(
+    func: Callable[..., Any],
+    signature: str,
+    *args: Any,
+    axes: Any = None,
+    axis: int | None = None,
+    keepdims: bool = False,
+    output_dtypes: Any = None,
+    output_sizes: Mapping[str, int] | None = None,
+    vectorize: bool | None = None,
+    allow_rechunk: bool = False,
+    meta: Any = None,
+    **kwargs: Any,
+) -> Any:
+    """Apply a function over core dimensions, and broadcast it over the other axes.
+
+    Parameters
+    ----------
+    func : callable
+        Called for each chunk with NumPy arrays, whose core dimensions are whole and come last. It
+        returns one array for each output of the signature.
+    signature : str
+        The core dimensions of the inputs and outputs, in the notation of NumPy's generalized
+        ufuncs, such as "(i,j),(j)->(i)".
+    *args : array_like
+        The inputs.
+    axes : list of tuple of int, optional
+        For each input and output, the axes that are its core dimensions. By default they are the
+        last axes.
+    axis : int, optional
+        A short form of `axes` for a signature with a single core dimension.
+    keepdims : bool, default False
+        If the outputs have no core dimensions, keep those of the inputs in them with length 1.
+    output_dtypes : dtype or sequence of dtype, optional
+        Dtype of each output. If you omit both this and `meta`, Tessera infers them by calling
+        `func` on arrays of ones.
+    output_sizes : dict, optional
+        The length of each core dimension that only outputs have.
+    vectorize : bool, optional
+        Wrap `func` in `numpy.vectorize`, so that it receives only the core dimensions.
+    allow_rechunk : bool, default False
+        Rechunk an input whose core dimension has several chunks. If false, that raises ValueError.
+        Chunks along the other axes are always aligned.
+    meta : array_like or tuple, optional
+        An example of each output, which supplies its dtype.
+    **kwargs
+        Passed to `func`.
+
+    Returns
+    -------
+    Array or tuple of Array
+        One array for each output. A single array is not wrapped in a tuple.
+
+    Notes
+    -----
+    `func` receives copies of the chunks, so it may change them. If it returns values that the
+    declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
+    Dask does not check the dtype. Masked arrays are not supported.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> def extremes(block):
+    ...     return block.min(axis=-1), block.max(axis=-1)
+    >>> x = da.asarray([[3, 1, 2], [9, 5, 7]], chunks=(1, 3))
+    >>> low, high = da.apply_gufunc(extremes, "(i)->(),()", x)
+    >>> da.compute(low, high)
+    (array([1, 5]), array([3, 9]))
+    """
+    if not isinstance(signature, str):
+        raise TypeError(
+            f"apply_gufunc: the signature must be a string, not {type(signature).__name__}"
+        )
+    arrays = list(map(with_objects, args))
+    # The library cannot hold every dtype, so it lays out arrays of one byte for each element.
+    layout = _core.gufunc_layout(
+        current(),
+        "".join(signature.split()),
+        tuple(zeros(x.shape, bool, chunks=x.chunks) for x in arrays),
+        None if axes is None else tuple(map(shape_of, axes)),
+        axis,
+        keepdims,
+        allow_rechunk,
+        max(1, auto_bytes() // max([1, *(x.itemsize for x in arrays)])),
+        ",".join(f"{name}={sizes_of(size)[0]}" for name, size in (output_sizes or {}).items()),
+    )
+    inputs = [_input(x, *operand) for x, operand in zip(arrays, layout, strict=False)]
+    outs = layout[len(arrays) :]
+    loop = outs[0][0].chunks[: outs[0][0].ndim - outs[0][2]]
+    kept: Cuts = dict(enumerate(loop, -len(loop)))
+    dtypes = _dtypes(output_dtypes, meta, len(outs))
+    if vectorize:
+        func = partial(_vectorized, func, signature, dtypes)
+    calls, inputs = with_gaps((func, tuple(map(Block, range(len(args)))), kwargs), inputs)
+    is_ufunc = len(outs) == 1 and is_ufunc_call(calls)
+    kernel = partial(run_ufunc, calls) if is_ufunc else partial(_run_gufunc, calls, len(outs))
+    if dtypes is None:
+        trial = partial(kernel, Task(0, (), [_sample(*one) for one in inputs]))
+        dtypes = [np.asarray(one).dtype for one in tried("apply_gufunc", "output_dtypes", trial)]
+    results = [(dtype, like.chunks) for dtype, (like, _, _) in zip(dtypes, outs, strict=True)]
+    made = apply_by_labels(kernel, inputs, kept, results)
+    moved = tuple(_transposed(x, order) for x, (_, order, _) in zip(made, outs, strict=True))
+    return moved[0] if len(outs) == 1 else moved
+
+
+def gufunc(pyfunc: Callable[..., Any], *, signature: str, **options: Any) -> Callable[..., Any]:
+    """Wrap a function of NumPy arrays as a generalized ufunc of lazy arrays.
+
+    Parameters
+    ----------
+    pyfunc : callable
+        The function to wrap, as for `apply_gufunc`.
+    signature : str
+        The core dimensions of the inputs and outputs, in the notation of NumPy's generalized
+        ufuncs, such as "(i,j),(j)->(i)".
+    **options
+        Options of `apply_gufunc`, such as `output_dtypes` and `vectorize`.
+
+    Returns
+    -------
+    callable
+        A function that passes its arguments to `apply_gufunc`.
+
+    Notes
+    -----
+    In Dask, `gufunc` is a class.
+    """
+    made = update_wrapper(partial(apply_gufunc, pyfunc, signature, **options), pyfunc)
+    vars(made)["_tessera_function"] = pyfunc
+    return made
+
+
+def as_gufunc(signature: str, **options: Any) -> Callable[..., Any]:
+    """Return a decorator that wraps a function with `gufunc`.
+
+    Parameters
+    ----------
+    signature : str
+        The core dimensions of the inputs and outputs, in the notation of NumPy's generalized
+        ufuncs, such as "(i,j),(j)->(i)".
+    **options
+        Options of `apply_gufunc`, such as `output_dtypes` and `vectorize`.
+
+    Returns
+    -------
+    callable
+        The decorator.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> @da.as_gufunc("(i)->()", output_dtypes=float)
+    ... def row_mean(block):
+    ...     return block.mean(axis=-1)
+    >>> row_mean(da.arange(6).reshape(2, 3)).compute()
+    array([1., 4.])
+    """
+    return partial(gufunc, signature=signature, **options)
+
+
+def frompyfunc(func: Any, nin: int, nout: int, *, dtype: Any = None) -> Any:
+    """Wrap a function of scalars as an element-wise function of lazy arrays.
+
+    Parameters
+    ----------
+    func : callable
+        Called once for each element.
+    nin : int
+        Number of arguments of `func`.
+    nout : int
+        Number of results of `func`.
+    dtype : dtype or sequence of dtype, optional
+        Dtype of each result. If you omit it, Tessera infers it by calling `func` on ones.
+
+    Returns
+    -------
+    callable
+        A function that takes `nin` arrays and returns `nout` arrays.
+
+    Notes
+    -----
+    In NumPy and Dask, the results always have the dtype object.
+    """
+    signature = "->".join(",".join(["()"] * count) for count in (nin, nout))
+    return gufunc(func, signature=signature, vectorize=True, output_dtypes=dtype)

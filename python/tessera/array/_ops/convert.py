@@ -1,0 +1,281 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What users give in place of arrays, brought to arrays of the current session."""
+
+from __future__ import annotations
+
+import numbers
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.collections import Masked, Objects, lazy_variables
+from tessera._runtime.sessions import current
+from tessera._util import hooks
+from tessera._util.warnings import warn_unknown
+from tessera.array._base.adapt import MaskError, has_mask, refusal
+from tessera.array._base.chunks import normalize
+from tessera.array._base.dtypes import dtype_name, is_encoded, kind_of
+from tessera.array._base.encoded import TIME_SCALARS, as_stored, cast, encoded, stored, time_scalar
+from tessera.array._functions.sliced import read_lazily
+
+if TYPE_CHECKING:
+    from numpy.typing import DTypeLike
+
+    from tessera.array._base.chunks import Chunks
+    from tessera.array._classes.array import Array
+
+__all__ = ["from_array", "from_dlpack"]
+
+# Numbers of Python's own are weak: they take the dtype of the array that they meet.
+WEAK = (bool, int, float, complex)
+
+
+def is_of_numbers(dtype: DTypeLike) -> bool:
+    """Whether elements are no times, strings, records or objects."""
+    return kind_of(dtype) in "biufc"
+
+
+def is_sliced_lazily(x: Any) -> bool:
+    """Whether `x` may be larger than memory. What has labels is not sliced by places."""
+    return (
+        not isinstance(x, (np.ndarray, np.generic))
+        and isinstance(getattr(x, "dtype", None), np.dtype)
+        and hasattr(x, "shape")
+        and hasattr(x, "__getitem__")
+        and not hasattr(x, "loc")
+    )
+
+
+def without_mask(x: Any) -> Any:
+    """Return `x` for a function that knows no masks, or raise if elements of it may be missing."""
+    if isinstance(x, Objects):
+        raise refusal()
+    if isinstance(x, Masked) and getattr(x, "_was_clear", False):
+        return x._unmasked()  # type: ignore[attr-defined]
+    if isinstance(x, Masked) or (has_mask(x) and np.ma.is_masked(x)):
+        raise MaskError(
+            "this function does not support masked arrays; pass x.filled(nan) or x.compressed() "
+            "instead"
+        )
+    return x
+
+
+class _Swapped(np.ndarray[Any, Any]):
+    """A copy in this machine's byte order of memory that has the other."""
+
+
+def refuse_swapped(x: Array) -> None:
+    """Raise if the bytes of `x` may not be those that its source has."""
+    sources = _core.lenders(current(), (x,))
+    if any(type(source) is _Swapped and source.dtype == stored(x).dtype for source in sources):
+        raise TypeError(
+            "view: the source was converted from the other byte order; take the view of the NumPy "
+            "array, or convert it with astype before from_array"
+        )
+
+
+def from_array(
+    x: Any,
+    chunks: Chunks = "auto",
+    name: Any = None,
+    lock: Any = False,
+    *,
+    getitem: Any = None,
+    meta: Any = None,
+    **unknown: Any,
+) -> Array:
+    """Wrap a NumPy array, or any object that can be sliced, in a lazy array.
+
+    Parameters
+    ----------
+    x : array_like
+        A NumPy array, a masked array, or an object with `shape`, `dtype` and slicing, such as a
+        dataset of h5py. Tasks read such an object only when they need its elements.
+    chunks : int, tuple, dict or str, default "auto"
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    lock : bool or lock, default False
+        A lock that tasks hold while they slice `x`. True creates a new one. Use it if `x` is not
+        thread-safe.
+    getitem : callable, optional
+        A function that is called as `getitem(x, index)` instead of `x[index]`.
+    meta : array_like, optional
+        An example of what slicing `x` returns. If it is a masked array, so is the result.
+    **unknown
+        Dask's `asarray`, `fancy` and `inline_array` are ignored, and any other keyword causes a
+        warning.
+
+    Returns
+    -------
+    Array
+        An array that reads from `x`.
+
+    Raises
+    ------
+    ValueError
+        If `x` is already a Tessera array.
+
+    Notes
+    -----
+    Dask copies a NumPy array. Tessera does not, unless its byte order is not native or the program
+    runs under `python -m tessera`. Each compute reads the current contents of `x`, so do not change
+    them during one. Use `array` if you need a copy.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> x = da.from_array(np.arange(12).reshape(3, 4), chunks=(2, 2))
+    >>> x.chunks
+    ((2, 1), (2, 2))
+    >>> x.sum(axis=0).compute()
+    array([12, 15, 18, 21])
+    """
+    warn_unknown("from_array", unknown, ("asarray", "fancy", "inline_array"))
+    if isinstance(x := without_mask(x), _core.Array):
+        raise ValueError(
+            "from_array: the input is already a Tessera array; use rechunk() to change its chunks"
+        )
+    if getitem is not None or hasattr(lock, "acquire") or is_sliced_lazily(x):
+        return read_lazily(x, chunks, lock, getitem, meta)  # type: ignore[no-any-return]
+    data = np.asarray(x)
+    is_native = data.dtype.isnative
+    data = data.view() if is_native else data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
+    cut = normalize(chunks, data.shape, data.itemsize)
+    if is_encoded(data.dtype):
+        raw = as_stored(data)
+        whole = (*cut, -1)[: raw.ndim]
+        return encoded(_core.from_buffer(current(), raw, raw.dtype.name, whole), data.dtype)
+    made: Array = _core.from_buffer(current(), data, dtype_name(data.dtype), cut)
+    return made
+
+
+def check_device(device: str | None) -> None:
+    """Refuses devices that are not there."""
+    if device not in (None, "cpu"):
+        raise ValueError(f"the device must be 'cpu', not {device!r}")
+
+
+def _has_arrays(a: Any) -> bool:
+    if isinstance(a, (list, tuple)):
+        return any(map(_has_arrays, a))
+    return isinstance(a, (_core.Array, Objects)) or has_mask(a)
+
+
+def _snapshot(a: Any, dtype: DTypeLike | None) -> Any:
+    """Copy `a` into a NumPy array. A mapped file stays a file, and a broadcast stays a broadcast."""
+    if not isinstance(a, np.ndarray):
+        return np.array(a, dtype)
+    if isinstance(a, np.memmap) and a.filename is not None:
+        return np.asarray(a, dtype)
+    if all(a.strides):
+        return np.array(a, dtype)
+    distinct = np.asarray(a)[(*(slice(None if step else 1) for step in a.strides), ...)]
+    return np.broadcast_to(np.array(distinct, dtype), a.shape)
+
+
+def asarray(
+    a: Any, dtype: DTypeLike | None = None, *, chunks: Chunks = "auto", copy: bool | None = True
+) -> Array:
+    """Convert the argument of a function to an array.
+
+    Memory is copied, since the caller may change it before the compute. The public function of this
+    name passes another `copy`: None shares memory where it can, and False raises where it cannot.
+    """
+    if not isinstance(a, _core.Array):
+        a = time_scalar(without_mask(a))
+    if isinstance(a, _core.Array):
+        name = a.dtype_name if dtype is None else dtype_name(dtype)
+        return a if name == a.dtype_name else cast(a, name)  # type: ignore[return-value]
+    if isinstance(a, (list, tuple)) and _has_arrays(a):
+        return asarray(hooks.array.stack([asarray(part, copy=copy or None) for part in a]), dtype)
+    if any(one is getattr(a, "variable", a) for one in lazy_variables(a)):
+        return asarray(a.data, dtype)  # of xarray
+    if is_sliced_lazily(a):
+        return asarray(read_lazily(a, chunks, meta=np.ndarray), dtype)
+    data = _snapshot(a, dtype) if copy else np.asarray(a, dtype)
+    if copy is False and data is not a and not np.may_share_memory(data, a):
+        raise ValueError(
+            f"asarray: cannot convert {type(a).__name__} to an array of {data.dtype} without a copy"
+        )
+    return from_array(data, chunks)
+
+
+def from_dlpack(x: Any, /, *, device: str | None = None, copy: bool | None = None) -> Array:
+    """Wrap an array of another library by the DLPack protocol.
+
+    Parameters
+    ----------
+    x : object
+        An object in main memory that has a `__dlpack__` method.
+    device : str, optional
+        Must be "cpu" or None.
+    copy : bool, optional
+        If true, copy the elements. Otherwise the result shares the memory of `x`.
+
+    Returns
+    -------
+    Array
+        An array with automatic chunks.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
+    check_device(device)
+    data = np.from_dlpack(x)
+    return from_array(data.copy() if copy else data)
+
+
+def optional(x: Any) -> Array | None:
+    """An array, but None stays."""
+    return None if x is None else asarray(x)
+
+
+def operand(x: Any) -> Any:
+    """`x` as an operand of the extension: an array or a weak number."""
+    return x if isinstance(x, _core.Array) or type(x) in WEAK else asarray(x)
+
+
+def operands(*values: Any) -> list[Any]:
+    """Operands of which one at least is an array, so that there is a session."""
+    found = [operand(x) for x in values]
+    if not any(isinstance(x, _core.Array) for x in found):
+        found[0] = asarray(found[0])
+    return found
+
+
+def is_operand(x: Any) -> bool:
+    """Whether an operator takes `x`, or leaves it to the other's own operator."""
+    return isinstance(x, (_core.Array, *WEAK, np.ndarray, np.generic, list, tuple, *TIME_SCALARS))
+
+
+def unusual_operand(x: Any, takes_text: bool = False) -> Any:
+    """Convert an operand that NumPy takes but `is_operand` does not, or return NotImplemented.
+
+    Without this, Python would answer `array == x` with False.
+    """
+    if hasattr(type(x), "__array_ufunc__") or hasattr(x, "__array_priority__"):
+        return NotImplemented
+    if isinstance(x, numbers.Number):
+        value: Any = x
+        if complex(value) != value:
+            raise TypeError(f"{x!r} is not exactly a float; convert it with float()")
+        return int(value) if value == int(value) else float(value)
+    is_sequence = hasattr(x, "__len__") and hasattr(x, "__getitem__") and not hasattr(x, "keys")
+    is_taken = takes_text if isinstance(x, (str, bytes)) else is_sequence
+    return asarray(x) if is_taken else NotImplemented
+
+
+def index_array(given: Any) -> Array:
+    """Indices or a mask as an array. NumPy's are copied, since their owner may change them."""
+    if isinstance(given, (_core.Array, Masked)):
+        return asarray(given)
+    data = np.array(given)
+    if data.dtype.kind in "iu" or (data.size == 0 and not isinstance(given, np.ndarray)):
+        return asarray(data.astype(np.int64, copy=False))
+    if data.dtype.kind != "b":
+        raise IndexError(f"indices must be integers or booleans, not {data.dtype}")
+    return asarray(data)

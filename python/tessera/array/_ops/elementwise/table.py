@@ -1,0 +1,208 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Element-wise functions: one for each row of the C library's table, under the array API's name and,
+where that is another, NumPy's."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, overload
+
+import numpy as np
+
+from tessera import _core
+from tessera._util import hooks
+from tessera.array._base.dtypes import dtype_of
+from tessera.array._base.encoded import cast
+from tessera.array._ops.convert import WEAK, asarray
+from tessera.array._ops.elementwise.large_integers import fitted
+
+if TYPE_CHECKING:
+    from numpy.typing import DTypeLike
+
+    from tessera.array._classes.array import Array
+
+__all__ = ["where"]
+
+Function = Callable[..., "Array"]
+
+# NumPy's names for what the table calls otherwise. What the table has not is left out.
+ALIASES = {
+    "absolute": "abs",
+    "arccos": "acos",
+    "arccosh": "acosh",
+    "arcsin": "asin",
+    "arcsinh": "asinh",
+    "arctan": "atan",
+    "arctan2": "atan2",
+    "arctanh": "atanh",
+    "bitwise_not": "bitwise_invert",
+    "conjugate": "conj",
+    "fix": "trunc",
+    "invert": "bitwise_invert",
+    "left_shift": "bitwise_left_shift",
+    "mod": "remainder",
+    "pow": "power",
+    "right_shift": "bitwise_right_shift",
+    "true_divide": "divide",
+}
+
+# The functions that are an operation's reduce() and accumulate().
+FOLDS = {
+    "add": ("sum", "cumsum"),
+    "fmax": ("nanmax",),
+    "fmin": ("nanmin",),
+    "logical_and": ("all",),
+    "logical_or": ("any",),
+    "maximum": ("max", "cummax"),
+    "minimum": ("min", "cummin"),
+    "multiply": ("prod", "cumprod"),
+}
+
+
+def _choose(mask: Any, x: Array, y: Any) -> Array:
+    made: Array = _core.map(_core.ELEMENTWISE["where"][0], asarray(mask), x, y)
+    return made
+
+
+def placed(name: str, made: Array, out: Any, mask: Any = True) -> Array:
+    """`made`, which from now on `out` stands for if that is given, as in NumPy; where the mask is
+    false, `out` stays as it is."""
+    if out is None:
+        return made if mask is True else _choose(mask, made, asarray(0, made.dtype))
+    found: Any = out[0] if isinstance(out, tuple) and len(out) == 1 else out
+    if not isinstance(found, _core.Array):
+        raise TypeError(f"{name}: out= must be a Tessera array, not {type(found).__name__}")
+    if not np.can_cast(made.dtype, found.dtype_name, "same_kind"):
+        raise TypeError(
+            f"{name}: cannot cast the result from {made.dtype} to {found.dtype_name}, the dtype of "
+            "out="
+        )
+    new = cast(made, found.dtype_name)
+    new = new if mask is True else _choose(mask, new, found)
+    if found.shape != new.shape:
+        raise ValueError(
+            f"{name}: the result has the shape {new.shape}, but out= has the shape {found.shape}"
+        )
+    _core.replace(found, new)
+    return found  # type: ignore[return-value]
+
+
+def _cast_for(name: str, operands: tuple[Any, ...], dtype: DTypeLike) -> list[Any]:
+    """Cast operands to the dtypes of the loop that NumPy chooses for a result of `dtype`."""
+    given = [x if type(x) in WEAK else asarray(x) for x in operands]
+    names = [name, *(alias for alias, own in ALIASES.items() if own == name)]
+    found = [getattr(np, one) for one in names if isinstance(getattr(np, one, None), np.ufunc)]
+    kinds = [dtype_of(dtype)] * len(given)
+    if found:
+        have = [
+            x.dtype if type(x) not in WEAK else np.dtype(bool) if type(x) is bool else type(x)
+            for x in given
+        ]
+        signature = (*[None] * found[0].nin, *[dtype_of(dtype)] * found[0].nout)
+        kinds = found[0].resolve_dtypes((*have, *[None] * found[0].nout), signature=signature)
+    is_weak = [type(x) in WEAK and any(type(y) not in WEAK for y in given) for x in given]
+    return [
+        x if weak else asarray(x, kind)
+        for x, weak, kind in zip(given, is_weak, kinds, strict=False)
+    ]
+
+
+def _apply(
+    name: str, apply: Function, operands: tuple[Any, ...], out: Any, where: Any, dtype: Any
+) -> Any:
+    """The operation with NumPy's options. Where it is not to compute, and into no array, are zeros."""
+    made: Any = apply(*(operands if dtype is None else _cast_for(name, operands, dtype)))
+    if not isinstance(made, tuple):
+        return placed(name, made, out, where)
+    places = (None, None) if out is None else out
+    return tuple(placed(name, x, place, where) for x, place in zip(made, places, strict=True))
+
+
+def _methods(name: str, function: Function) -> dict[str, Function]:
+    """What an operation of two operands has beside its call."""
+
+    def outer(a: Any, b: Any, /, **options: Any) -> Array:
+        x, y = asarray(a), asarray(b)
+        return function(x[(..., *[None] * y.ndim)], y, **options)
+
+    def along(fold: str) -> Function:
+        def apply(array: Any, axis: Any = 0, **options: Any) -> Array:
+            made: Array = getattr(hooks.array, fold)(array, axis=axis, **options)
+            return made
+
+        return apply
+
+    folds = zip(("reduce", "accumulate"), FOLDS.get(name, ()), strict=False)
+    return {"outer": outer} | {method: along(fold) for method, fold in folds}
+
+
+def ufunc(name: str, arity: int, apply: Function) -> Function:
+    """`apply` with the options and methods that NumPy's element-wise functions have."""
+
+    def of_1(
+        x: Any, /, out: Any = None, *, where: Any = True, dtype: DTypeLike | None = None
+    ) -> Any:
+        if out is None and where is True and dtype is None:
+            return apply(x)
+        return _apply(name, apply, (x,), out, where, dtype)
+
+    def of_2(
+        x1: Any, x2: Any, /, out: Any = None, *, where: Any = True, dtype: DTypeLike | None = None
+    ) -> Any:
+        if out is None and where is True and dtype is None:
+            return apply(x1, x2)
+        return _apply(name, apply, (x1, x2), out, where, dtype)
+
+    by_arity: dict[int, Function] = {1: of_1, 2: of_2, 3: apply}
+    function = by_arity[arity]
+    function.__name__ = function.__qualname__ = name
+    function.__module__ = "tessera.array"
+    vars(function).update(_methods(name, function) if arity == 2 else {}, nin=arity)
+    return function
+
+
+def _make(name: str, number: int, arity: int) -> Function:
+    return ufunc(name, arity, lambda *operands: _core.map(number, *fitted(name, *operands)))
+
+
+FUNCTIONS: dict[str, Function] = {
+    name: _make(name, *row) for name, row in _core.ELEMENTWISE.items()
+}
+FUNCTIONS |= {alias: FUNCTIONS[name] for alias, name in ALIASES.items() if name in FUNCTIONS}
+
+
+@overload
+def where(condition: Any) -> tuple[Array, ...]: ...
+@overload
+def where(condition: Any, x: Any, y: Any) -> Array: ...
+def where(condition: Any, x: Any = None, y: Any = None) -> Array | tuple[Array, ...]:
+    """Choose each element from one of two arrays, according to a condition.
+
+    Parameters
+    ----------
+    condition : array_like of bool
+        Where this is true, the result has the element of `x`, and elsewhere that of `y`.
+    x, y : array_like, optional
+        The values to choose from. All three arrays are broadcast. Give both or neither.
+
+    Returns
+    -------
+    Array or tuple of Array
+        The chosen elements. Without `x` and `y`, the result of `nonzero(condition)`.
+
+    Notes
+    -----
+    If an argument is a masked array, so is the result. Dask drops the mask.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(5, chunks=2)
+    >>> da.where(x > 2, x, -1).compute()
+    array([-1, -1, -1,  3,  4])
+    """
+    if x is None and y is None:
+        return asarray(condition).nonzero()
+    if x is None or y is None:
+        raise ValueError("where: either both or neither of x and y should be given")
+    return FUNCTIONS["where"](asarray(condition), x, y)

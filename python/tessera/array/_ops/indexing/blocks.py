@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Parts of an array by the numbers of its chunks."""
+
+from __future__ import annotations
+
+from itertools import accumulate
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera.array._base.calls import make
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+
+def _take(x: Array, axis: int, part: Any) -> Array:
+    """The chunks of one axis that `part` names."""
+    if part is None:
+        raise ValueError("x.blocks[…]: None and np.newaxis are not valid chunk indices")
+    try:
+        chosen = np.atleast_1d(np.arange(x.numblocks[axis])[part])
+    except IndexError:
+        raise IndexError(f"x.blocks[…]: there is no chunk {part} on axis {axis}") from None
+    ends = [0, *accumulate(x.chunks[axis])]
+    together = np.split(chosen, np.flatnonzero(np.diff(chosen) != 1) + 1)
+    spans = [
+        slice(ends[some[0]], ends[some[-1] + 1]) if some.size else slice(0) for some in together
+    ]
+    return make.concatenate([x[(*(slice(None),) * axis, span)] for span in spans], axis)
+
+
+class Blocks:
+    """The chunks of an array, as `Array.blocks` returns them.
+
+    Index it with integers, slices or lists of chunk numbers to get an array of those chunks. The
+    result always has as many axes as the array.
+    """
+
+    def __init__(self, x: Array) -> None:
+        self._x = x
+
+    @property
+    def shape(self) -> tuple[int, ...]:
+        """The number of chunks along each axis."""
+        return self._x.numblocks
+
+    @property
+    def size(self) -> int:
+        """The total number of chunks."""
+        return self._x.npartitions
+
+    def __getitem__(self, key: Any) -> Array:
+        x = self._x.copy()
+        parts = list(key) if isinstance(key, tuple) else [key]
+        gaps = [i for i, part in enumerate(parts) if part is Ellipsis]
+        if gaps:
+            parts[gaps[0] : gaps[0] + 1] = [slice(None)] * (x.ndim + 1 - len(parts))
+        if len(parts) > x.ndim:
+            raise IndexError(
+                f"x.blocks[…]: got {len(parts)} indices for an array with {x.ndim} axes"
+            )
+        for axis, part in enumerate(parts):
+            x = _take(x, axis, part)
+        return x
+
+    def ravel(self) -> list[Array]:
+        """Return all chunks in C order.
+
+        Returns
+        -------
+        list of Array
+            One array for each chunk.
+        """
+        return [self[place] for place in np.ndindex(self.shape)]

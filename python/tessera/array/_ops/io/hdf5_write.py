@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Writing HDF5, by h5py."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import os
+import tempfile
+from collections.abc import Mapping
+from itertools import accumulate, pairwise, product
+from typing import TYPE_CHECKING, Any
+
+from tessera._graph.sources import Sources
+from tessera.array._ops.convert import asarray
+from tessera.array._ops.io.store import store
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+__all__ = ["to_hdf5"]
+
+
+def _require(file: Any, arrays: Mapping[str, Array], chunks: Any, **options: Any) -> list[Any]:
+    """A dataset for each array."""
+    datasets = []
+    for path, x in arrays.items():
+        cut = chunks if chunks is not True else x.chunksize if x.ndim and x.size else None
+        datasets.append(file.require_dataset(path, x.shape, x.dtype, chunks=cut, **options))
+    return datasets
+
+
+def _needs_staging(h5py: Any, filename: Any, arrays: Mapping[str, Array]) -> bool:
+    """Whether writing in place could change the arrays' source, or damage an existing dataset."""
+    if not isinstance(filename, (str, bytes, os.PathLike)) or not h5py.is_hdf5(filename):
+        return False
+    if Sources(list(arrays.values())).may_include_path(filename):
+        return True
+    with h5py.File(filename, "r") as file:
+        return any(path in file for path in arrays)
+
+
+def _stage(h5py: Any, filename: Any, arrays: Mapping[str, Array], stage: Any) -> list[Any]:
+    """Compute the arrays into the file `stage`, if they fit the datasets that they replace."""
+    with h5py.File(filename, "r") as file:
+        for path in filter(file.__contains__, arrays):
+            file.require_dataset(path, arrays[path].shape, arrays[path].dtype)
+    staged = _require(stage, {str(i): x for i, x in enumerate(arrays.values())}, True)
+    store(list(arrays.values()), staged)
+    return staged
+
+
+def _copy(x: Array, source: Any, target: Any) -> None:
+    spans = [[slice(*ends) for ends in pairwise([0, *accumulate(sizes)])] for sizes in x.chunks]
+    for key in product(*spans) if x.size else ():
+        target[key] = source[key]
+
+
+def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> None:
+    """Compute arrays and write them to an HDF5 file, using h5py.
+
+    Parameters
+    ----------
+    filename : str or path-like
+        The file. It is created if it does not exist.
+    *args
+        The path of a dataset followed by an array, or one dict that maps paths to arrays.
+    chunks : bool, tuple or None, default True
+        The chunk shape of new datasets. True uses the `chunksize` of each array. Any other value is
+        passed to h5py.
+    **options
+        Passed to `h5py.Group.require_dataset`, such as `compression`.
+
+    Notes
+    -----
+    If a dataset exists already, or an array is computed from the same file, the arrays are first
+    computed into a temporary file in the same directory. So a failed computation leaves the
+    datasets as they were. The calling process does all writing, as in `store`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.to_hdf5("data.h5", {"/x": da.arange(4, chunks=2), "/y": da.ones(2)})
+    >>> da.from_hdf5("data.h5", "x").compute()
+    array([0, 1, 2, 3])
+    """
+    if len(args) != 2 and not (len(args) == 1 and isinstance(args[0], dict)):
+        raise ValueError(
+            "to_hdf5: the file name must be followed by a path and an array, or by a dict that "
+            "maps paths to arrays"
+        )
+    given = args[0] if len(args) == 1 else {args[0]: args[1]}
+    arrays = {path: asarray(x, copy=None) for path, x in given.items()}
+    h5py = importlib.import_module("h5py")
+    if isinstance(filename, (str, bytes, os.PathLike)):
+        filename = os.path.expanduser(filename)
+    with contextlib.ExitStack() as stack:
+        staged = None
+        if _needs_staging(h5py, filename, arrays):
+            folder = os.path.dirname(os.path.realpath(filename))
+            temporary = stack.enter_context(tempfile.TemporaryFile(dir=folder))
+            staged = _stage(h5py, filename, arrays, stack.enter_context(h5py.File(temporary, "w")))
+        file = stack.enter_context(h5py.File(filename, "a"))
+        new = [path for path in arrays if path not in file]
+        try:
+            datasets = _require(file, arrays, chunks, **options)
+            if staged is None:
+                store(list(arrays.values()), datasets)
+            else:
+                for x, source, target in zip(arrays.values(), staged, datasets, strict=True):
+                    _copy(x, source, target)
+        except BaseException:
+            for path in filter(file.__contains__, new):
+                del file[path]
+            raise
+
+
+def _to_hdf5(x: Array, filename: Any, datapath: str, **options: Any) -> None:
+    """Compute the array and write it to an HDF5 file, using h5py.
+
+    Parameters
+    ----------
+    filename : str or path-like
+        The file. It is created if it does not exist.
+    datapath : str
+        The path of the dataset inside the file.
+    **options
+        Options of `tessera.array.to_hdf5`, such as `chunks` and `compression`.
+    """
+    to_hdf5(filename, datapath, x, **options)

@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Translation of `storage_options`, which have the names of s3fs, for the native backend."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from tessera._runtime.fsspec_config import ALIASES, S3_OPTIONS, configured_options, flattened
+from tessera._runtime.sessions import is_embedded
+from tessera._util.warnings import warn
+
+BUCKET_SCHEMES = ("s3", "gs", "gcs")
+SERVER_OPTIONS = ("anon", "forbidden_is_missing", "attempts", "timeout")
+# Options of s3fs that are supported only with the value that they have by default.
+DEFAULTS = {
+    "requester_pays": False,
+    "verify": True,
+    "use_ssl": True,
+    "version_aware": False,
+    "config_kwargs": {},
+    "s3_additional_kwargs": {},
+}
+# These tune the caches of fsspec, which the native backend does not have.
+CACHE_OPTIONS = (
+    *("default_block_size", "default_cache_type", "default_fill_cache", "cache_regions"),
+    *("block_size", "cache_type", "cache_options", "cache_timeout", "skip_instance_cache"),
+    *("use_listings_cache", "listings_expiry_time", "max_paths"),
+)
+FLAGS = ("anon", "forbidden_is_missing", "requester_pays", "verify", "use_ssl", "version_aware")
+TRUTHS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
+
+
+def _typed(name: str, value: Any) -> Any:
+    """An INI file has only strings, and a variable that looks like a number becomes one."""
+    if name in FLAGS and isinstance(value, str):
+        return TRUTHS.get(value.lower(), value)
+    if name in ("attempts", "timeout") and isinstance(value, str):
+        return (int if name == "attempts" else float)(value)
+    return str(value) if ALIASES.get(name, name) in S3_OPTIONS and type(value) is int else value
+
+
+def with_configuration(location: str, storage_options: Mapping[str, Any] | None) -> dict[str, Any]:
+    """Return the options of a call, completed from fsspec's configuration for the URL's scheme.
+
+    As in fsspec, a given option replaces the configured one as a whole, even `client_kwargs`.
+    """
+    given = dict(storage_options or {})
+    scheme, separator, _ = location.partition("://")
+    configured = configured_options(scheme) if separator else {}
+    kept = flattened({name: value for name, value in configured.items() if name not in given})
+    unused = {*CACHE_OPTIONS, *flattened(given)}
+    return {name: _typed(name, value) for name, value in kept.items() if name not in unused} | given
+
+
+def _flattened(storage_options: Mapping[str, Any] | None) -> dict[str, Any]:
+    """The options under their usual names, without those that change nothing."""
+    given = flattened(storage_options)
+    options = {name: value for name, value in given.items() if value != DEFAULTS.get(name)}
+    if options.get("token") == "anon":  # as gcsfs spells it
+        del options["token"]
+        options["anon"] = True
+    return options
+
+
+def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -> bool:
+    """Whether the native backend understands a path or URL and all of its options.
+
+    No request is made. Anything else needs fsspec.
+    """
+    scheme, separator, rest = location.partition("://")
+    if not separator:
+        return True
+    known = SERVER_OPTIONS + (S3_OPTIONS if scheme == "s3" else ())
+    is_plain = scheme in ("http", "https") and "?" not in rest and "@" not in rest.split("/")[0]
+    return (is_plain or scheme in BUCKET_SCHEMES) and set(_flattened(storage_options)) <= set(known)
+
+
+def _are_configured(settings: list[Any]) -> bool:
+    configured = with_configuration("s3://", None)
+    return settings == [configured.get(name) for name in S3_OPTIONS]
+
+
+def server_of(storage_options: Mapping[str, Any] | None) -> tuple[Any, ...]:
+    """The fields of tess_server_options and tess_s3_options, and the profile.
+
+    Options that are not supported raise TypeError.
+    """
+    options = _flattened(storage_options)
+    settings = [options.pop(name, None) for name in S3_OPTIONS]
+    flags = options.pop("anon", False), options.pop("forbidden_is_missing", False)
+    limits = options.pop("attempts", 0), round(1000 * options.pop("timeout", 0))
+    if options:
+        name = next(iter(options))
+        if name in DEFAULTS:
+            raise TypeError(f"storage_options: {name} is supported only as {DEFAULTS[name]!r}")
+        raise TypeError(f"storage_options: there is no option {name!r}")
+    if any(settings[1:]) and not is_embedded() and not _are_configured(settings):
+        warn(
+            "storage_options: keys, the profile and the region are not sent to a cluster. They are "
+            "used for metadata only; workers use their own AWS_ variables and profile"
+        )
+    return (*flags, *limits, *settings)

@@ -1,0 +1,415 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Arrays into objects that take assignments to slices, and arrays from and to delayed calls."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import math
+import threading
+from collections.abc import Sequence
+from functools import partial
+from itertools import accumulate, pairwise
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.annotations import NOT_RETRIED
+from tessera._graph.collections import ARRAYS, Masked, Objects
+from tessera._graph.compute import compute as compute_all
+from tessera._graph.compute import persist
+from tessera._graph.delayed import Delayed, delayed, has_retries
+from tessera._graph.scheduling import OPTIONS
+from tessera._graph.snapshots import Captured
+from tessera._graph.sources import Sources, unwrapped
+from tessera._graph.task_graph import Recipe
+from tessera._graph.writes import Write, deferred
+from tessera._runtime import sessions
+from tessera._serialize import pickling
+from tessera._serialize.registry import offered
+from tessera._serialize.tokens import with_name
+from tessera._serialize.values import Promise
+from tessera._util import hooks
+from tessera._util.locations import is_zarr_array
+from tessera._util.warnings import warn, warn_unknown
+from tessera.array._base.adapt import MaskError, refusal
+from tessera.array._functions.apply import Task, declared_dtype, place_of
+from tessera.array._functions.marshal import apply
+from tessera.array._functions.sliced import lock_of
+from tessera.array._ops.apply.blockwise import blockwise
+from tessera.array._ops.io.region import Region
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+__all__ = ["from_delayed", "store"]
+
+FETCH_BYTES = 2**28  # of chunks that come from a cluster at once
+FETCH_CHUNKS = 256
+
+# zarr-python rewrites a whole chunk to change a part of it, so such writes must take turns.
+_partial_chunks = threading.RLock()
+
+
+def _parts(source: Any, target: Any) -> list[Array]:
+    """Return the arrays that are written: the elements, and the mask if the target takes one."""
+    if not isinstance(source, Masked):
+        return [source]
+    masked: Any = source
+    return [masked.data, masked.mask] if hasattr(target, "mask") else [_plain(masked)]
+
+
+def _plain(masked: Any) -> Any:
+    if not masked._was_clear:
+        raise MaskError("store: the target cannot hold a mask; store x.filled(value) instead")
+    return masked._unmasked()
+
+
+class _Destination:
+    """Where the chunks of one array go. Making one validates the target and the region."""
+
+    def __init__(self, source: Any, target: Any, region: Any, lock: Any, is_given: bool) -> None:
+        if not hasattr(target, "__setitem__") or isinstance(target, ARRAYS):
+            raise TypeError(f"store: a {type(target).__name__} cannot be a target")
+        if isinstance(target, np.ndarray) and not target.flags.writeable:
+            raise ValueError("store: the target is read-only")
+        self.parts, self.target, self.lock = _parts(source, target), target, lock
+        self.x, self.has_own_lock = self.parts[0], is_given
+        self.is_zarr = is_zarr_array(unwrapped(target))
+        self.region = Region(region, self.x.shape, target)
+        self.spans = [list(pairwise([0, *accumulate(sizes)])) for sizes in self.x.chunks]
+        self.turn: Any = _partial_chunks if self._splits_chunks() else contextlib.nullcontext()
+        self.storing: Any = None  # the write of the library, from written() to its end
+
+    def _splits_chunks(self) -> bool:
+        """Whether a chunk covers only a part of a chunk or shard of a Zarr target."""
+        if not self.is_zarr or not hasattr(self.target, "chunks"):
+            return False
+        units = getattr(self.target, "shards", None) or self.target.chunks
+        for axis, (unit, size) in enumerate(zip(units, self.target.shape, strict=True)):
+            start, step = self.region.spans.get(axis, (0, 0))
+            if step != 1 and min(unit, size) > 1:
+                return True
+            own = self.spans[list(self.region.spans).index(axis)] if step else ()
+            if any((start + i) % unit and start + i != size for span in own for i in span):
+                return True
+        return False
+
+    def part(self, number: int) -> tuple[slice, ...]:
+        """Where a chunk is in the array."""
+        place = place_of(number, [len(spans) for spans in self.spans])
+        return tuple(slice(*spans[i]) for spans, i in zip(self.spans, place, strict=True))
+
+    def write(self, task: Task) -> list[bool]:
+        block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
+        if block.size > 0:
+            with self.lock, self.turn:
+                self.target[self.region.key(self.part(task.number))] = block
+        return [True]
+
+    def read(self, task: Task) -> list[Any]:
+        with self.lock:
+            block = self.target[self.region.key(self.part(task.number))]
+        return [np.ma.getdata(block), np.ma.getmaskarray(block)] if self.parts[1:] else [block]
+
+    def _like_source(self, kernel: Any, inputs: Sequence[Array]) -> Any:
+        made = apply(kernel, inputs, [(x.dtype, x.chunks) for x in self.parts])
+        return made[0] if len(made) == 1 else hooks.masked.MaskedArray(*made)
+
+    def passed(self) -> Any:
+        """The array, to compute which writes it on the way."""
+
+        def write_and_pass(task: Task) -> list[Any]:
+            self.write(task)
+            return task.blocks
+
+        return self._like_source(write_and_pass, self.parts)
+
+    def _begin_natively(self) -> tuple[Any, Any] | None:
+        """Whole chunks of Zarr need no lock, but one that the caller gave is still held."""
+        spans = self.region.spans.values()
+        if not self.is_zarr or self.turn is _partial_chunks or self.has_own_lock:
+            return None
+        if len(self.target.shape) != self.x.ndim or any(step != 1 for _, step in spans):
+            return None
+        from tessera.array._ops.io.zarr_region import begin
+
+        return begin(self.x, self.target, tuple(start for start, _ in spans))
+
+    def written(self) -> Any:
+        """An element for each chunk, to compute which writes it."""
+        if (begun := self._begin_natively()) is not None:
+            self.storing, written = begun
+            return written
+        units = tuple((1,) * count for count in self.x.numblocks)
+        return apply(self.write, self.parts, [(bool, units)])[0]
+
+    def stored(self) -> Any:
+        """The array as the target has it."""
+        return self._like_source(self.read, [])
+
+    def fetch(self) -> None:
+        """Write persisted chunks from this thread, a batch at a time."""
+        chunk_bytes = max(1, self.x.itemsize * math.prod(self.x.chunksize))
+        count = min(FETCH_CHUNKS, max(1, FETCH_BYTES // chunk_bytes))
+        for first in range(0, self.x.npartitions, count):
+            numbers = range(first, min(first + count, self.x.npartitions))
+            chunks = compute_all(*([x[self.part(n)] for x in self.parts] for n in numbers))
+            for number, blocks in zip(numbers, chunks, strict=True):
+                self.write(Task(number, (), blocks))
+
+
+class _ObjectWrite(Write):
+    """A write to objects of this process.
+
+    Tasks write the chunks. But the workers of a cluster cannot reach the targets, and a target that
+    the plan reads must not change until it was read. Then the sources are persisted first.
+    """
+
+    def __init__(self, arrays: Sequence[Any], regions: Sequence[Any], lock: Any) -> None:
+        self.arrays, self.regions, self.lock = arrays, regions, lock_of(lock)
+        self.is_lock_given = lock is not None and not isinstance(lock, bool)
+        self.destinations: list[_Destination] = []
+
+    @property
+    def _planned(self) -> list[_Destination]:
+        return [one for one in self.destinations if not isinstance(one.x, Objects)]
+
+    def _write_objects(self) -> None:
+        """Write the arrays of Python objects, which are in no plan, before any target changes."""
+        own = [one for one in self.destinations if isinstance(one.x, Objects)]
+        arrays = [one.x for one in own]
+        if own and self._is_read(Sources(arrays)):
+            arrays = list(persist(*arrays))
+        for destination, x in zip(own, arrays, strict=True):
+            destination.parts = [x]
+            destination.fetch()
+
+    @property
+    def sources(self) -> Sequence[Any]:
+        return [x for destination in self._planned for x in destination.parts]
+
+    def bound(self, *targets: Any) -> _ObjectWrite:
+        made = copy.copy(self)
+        make = partial(_Destination, lock=self.lock, is_given=self.is_lock_given)
+        made.destinations = list(map(make, self.arrays, targets, self.regions))
+        return made
+
+    def begin(self) -> Sequence[Any]:
+        self._write_objects()
+        return [destination.written() for destination in self._planned]
+
+    def commit(self) -> None:
+        for destination in self.destinations:
+            if destination.storing is not None:
+                _core.store_commit(sessions.current(), destination.storing)
+
+    def close(self) -> None:
+        for destination in self.destinations:
+            destination.storing = None
+
+    def _is_read(self, read: Sources) -> bool:
+        return any(read.include(destination.target) for destination in self.destinations)
+
+    def needs_staging(self, read: Sources) -> bool:
+        return not sessions.is_embedded() or self._is_read(read)
+
+    def _replace_sources(self, arrays: Sequence[Any]) -> None:
+        rest = iter(arrays)
+        for destination in self._planned:
+            destination.parts = [next(rest) for _ in destination.parts]
+
+    def begin_staged(self, persisted: Sequence[Any]) -> None:
+        self._replace_sources(persisted)
+        self._write_objects()
+        for destination in self._planned:
+            destination.fetch()
+
+    def passed(self) -> list[Any]:
+        """Return arrays that write their chunks whenever they are computed."""
+        if self._is_read(Sources(self.sources)):
+            self._replace_sources(persist(*self.sources))
+        return [destination.passed() for destination in self.destinations]
+
+
+def _target(target: Any) -> Any:
+    """Return an argument of a delayed call that stands for the target itself."""
+    is_delayed = isinstance(target, Delayed) or type(target).__module__ == "dask.delayed"
+    return target if is_delayed else Captured(target, by_reference=True)
+
+
+def store(
+    sources: Any,
+    targets: Any,
+    lock: Any = True,
+    regions: Any = None,
+    compute: bool = True,
+    return_stored: bool = False,
+    **options: Any,
+) -> Any:
+    """Compute arrays and write them, chunk by chunk, into objects that support slice assignment.
+
+    Parameters
+    ----------
+    sources : Array or sequence of Array
+        The arrays to write. They are computed together.
+    targets : object or sequence
+        The target of each array, such as a NumPy array, a dataset of h5py or a Zarr array, or a
+        delayed value that gives one. A masked array needs a target that can hold a mask.
+    lock : bool or lock, default True
+        A lock that is held during each write. True creates one lock for all targets, and False uses
+        none.
+    regions : tuple of slice, or a list of them, optional
+        The part of the target to write into. A list has one region for each array.
+    compute : bool, default True
+        If false, return a delayed write instead of writing now.
+    return_stored : bool, default False
+        Return arrays that read the targets. With `compute=False`, return arrays that write their
+        chunks when they are computed.
+    **options
+        Options of `compute`, such as `scheduler`. Other keywords, including Dask's `load_stored`,
+        cause a warning.
+
+    Returns
+    -------
+    None, Delayed, Array or tuple of Array
+        Arrays if `return_stored` is true. Otherwise None, or a delayed write if `compute` is false.
+
+    Notes
+    -----
+    All targets and regions are checked before anything is written.
+
+    Unlike in Dask, the targets are always written by the calling process. On a cluster, or if the
+    arrays are computed from a target, the arrays are persisted first, which needs memory or spill
+    space for all of them. Use `to_zarr` to let workers write in parallel.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> target = np.zeros(6, dtype=int)
+    >>> da.arange(1, 5, chunks=2).store(target, regions=(slice(1, 5),))
+    >>> target
+    array([0, 1, 2, 3, 4, 0])
+    """
+    is_single = isinstance(sources, ARRAYS)
+    arrays, targets = ([sources], [targets]) if is_single else (list(sources), list(targets))
+    regions = list(regions) if isinstance(regions, list) else [regions] * len(arrays)
+    are_arrays = all(isinstance(x, ARRAYS) for x in arrays)
+    if not are_arrays or not len(arrays) == len(targets) == len(regions):
+        raise ValueError(
+            "store: the sources must be Tessera arrays, with one target and one region for each"
+        )
+    warn_unknown("store", options, (*OPTIONS, "flush"))  # xarray passes it, and flushes by itself
+    options = {name: value for name, value in options.items() if name in OPTIONS}
+    if options and not compute:
+        warn(f"store: with compute=False, pass {', '.join(options)} to compute() instead")
+    write = _ObjectWrite([x.copy() for x in arrays], regions, lock)
+    if return_stored and any(isinstance(x, Objects) for x in arrays):
+        raise refusal("store with return_stored")
+    if return_stored:
+        targets = compute_all(*map(_target, targets), traverse=False, **options)
+    wrapped = list(map(_target, targets))
+    are_known = all(isinstance(target, Captured) for target in wrapped)
+    bound = write.bound(*targets) if are_known else None  # which validates them
+    later = deferred(write, *wrapped)
+    if compute:
+        later.compute(**options)
+    if bound is None or not return_stored:
+        return None if compute else later
+    stored = [one.stored() for one in bound.destinations] if compute else bound.passed()
+    return stored[0] if is_single else tuple(stored)
+
+
+@offered
+def _value(value: Any) -> Any:
+    return value
+
+
+def _has_python_workers() -> bool:
+    return not sessions.is_embedded() and pickling.is_open(sessions.current())
+
+
+def from_delayed(
+    value: Any, shape: Sequence[float], dtype: Any = None, meta: Any = None, name: Any = None
+) -> Array:
+    """Create an array of one chunk from a delayed value or a future.
+
+    Parameters
+    ----------
+    value : Delayed or Future
+        Gives a NumPy array when it is computed.
+    shape : tuple of int
+        Shape of that array. NaN stands for an unknown length.
+    dtype : dtype, optional
+        Dtype of that array. Either this or `meta` is required.
+    meta : array_like, optional
+        An example of that array, which supplies the dtype. If it is a masked array, so is the
+        result.
+    name : str, optional
+        The `name` of the result.
+
+    Returns
+    -------
+    Array
+        An array with a single chunk. Join several with `stack`, `concatenate` or `block`.
+
+    Notes
+    -----
+    If the values do not fit the declared dtype, the compute raises TypeError. Dask does not check
+    the dtype.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera
+    >>> import tessera.array as da
+    >>> parts = [tessera.delayed(np.full)(2, i) for i in range(2)]
+    >>> da.stack([da.from_delayed(part, shape=(2,), dtype=int) for part in parts]).compute()
+    array([[0, 0],
+           [1, 1]])
+    """
+    dtype = declared_dtype(dtype, meta)
+    if dtype is None:
+        raise ValueError("from_delayed: either dtype= or meta= is required")
+    if not isinstance(value, Delayed):
+        if not hasattr(value, "compute") and not hasattr(value, "result"):
+            raise TypeError(
+                f"from_delayed: expected a delayed value or a future, not {type(value).__name__}"
+            )
+        get = value.compute if hasattr(value, "compute") else value.result
+        value = delayed(value) if isinstance(value, Promise) else Delayed(partial(get))
+    (recipe := Recipe()).add(value)
+    if any(map(has_retries, recipe.calls.origins.values())) and not _has_python_workers():
+        warn(NOT_RETRIED)
+    axes = dict(enumerate(shape))
+    made = blockwise(_value, list(axes), value, None, new_axes=axes, dtype=dtype, meta=meta)
+    return with_name(made, name)  # type: ignore[no-any-return]
+
+
+def to_delayed(x: Array, optimize_graph: bool = True) -> Any:
+    """Return each chunk as a delayed value.
+
+    Parameters
+    ----------
+    optimize_graph : bool, default True
+        If false, the optimizer is off in every compute of delayed calls that read these chunks.
+
+    Returns
+    -------
+    numpy.ndarray
+        An array of `Delayed` objects, with the shape `numblocks`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> chunks = da.arange(5, chunks=3).to_delayed()
+    >>> chunks[1].compute()
+    array([3, 4])
+    """
+    found = np.empty(x.numblocks, object)
+    for place in np.ndindex(x.numblocks):
+        block = delayed(x.blocks[place])
+        found[place] = block if optimize_graph else block._without_optimizer()
+    return found

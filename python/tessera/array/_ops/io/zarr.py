@@ -1,0 +1,441 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Zarr, with the arguments of Dask and zarr-python. Neither of them is needed."""
+
+from __future__ import annotations
+
+import copy
+import os
+import re
+from collections.abc import Mapping
+from functools import partial
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from tessera import _core
+from tessera._graph.collections import Objects
+from tessera._graph.delayed import Delayed
+from tessera._graph.writes import deferred, perform
+from tessera._runtime.sessions import current
+from tessera._util.warnings import warn, warn_unknown
+from tessera.array._base.chunks import Chunks
+from tessera.array._ops.convert import asarray, from_array
+from tessera.array._ops.io import zarr2, zarr_python
+from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of, is_lacking
+from tessera.array._ops.io.files import is_url, native_text, text_of
+from tessera.array._ops.io.open import open_store
+from tessera.array._ops.io.storage_options import server_of, with_configuration
+from tessera.array._ops.io.store import store
+from tessera.array._ops.io.zarr_settings import (
+    APPEND,
+    CREATE,
+    FOREIGN_SETTINGS,
+    REGION,
+    REPLACE,
+    Options,
+    as_json,
+    dimension_arguments,
+    with_codecs,
+    with_settings,
+)
+from tessera.array._ops.io.zarr_write import ZarrWrite, joined
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+__all__ = ["consolidate_zarr", "from_zarr", "to_zarr", "to_zarr_group"]
+
+
+def _location_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | None:
+    """Return the path or URL by which the library reaches `url`, or None if it cannot."""
+    if type(getattr(url, "store", None)).__name__ == "LocalStore":  # an array or a group
+        return text_of(f"{url.store.root}/{url.path}")
+    text = text_of(url)
+    # Keys cannot be added to a URL with a query. The library refuses that, and a password.
+    is_web = text is not None and re.match(r"https?://", text) is not None
+    is_plain = is_web and not with_configuration(str(text), storage_options)
+    return text if is_plain else native_text(url, storage_options)
+
+
+def _absolute(location: str) -> str:
+    """A location that does not depend on links."""
+    return location if is_url(location) or not location else os.path.realpath(location)
+
+
+def _of_format(entry: Entry, zarr_format: int | None) -> Entry:
+    if zarr_format is not None and entry.format != f"zarr{zarr_format}":
+        raise ValueError(f"from_zarr: the store is {entry.format}, not of format {zarr_format}")
+    return entry
+
+
+def from_zarr(
+    url: Any,
+    component: str | None = None,
+    storage_options: Mapping[str, Any] | None = None,
+    chunks: Chunks = None,
+    name: str | None = None,
+    inline_array: bool = False,
+    *,
+    zarr_format: int | None = None,
+    **options: bool,
+) -> Array:
+    """Open a Zarr array as a lazy array.
+
+    The call reads only metadata. Tasks read and decode the chunks that they need.
+
+    Parameters
+    ----------
+    url : str, path-like or store
+        A directory, a zip file, or a URL such as "s3://bucket/data.zarr". It may also be a store, a
+        group or an array of zarr-python, or a mapper of fsspec.
+    component : str, optional
+        The path of the array inside the store.
+    storage_options : dict, optional
+        Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
+        one of them, all are passed to fsspec.
+    chunks : int, tuple, dict or str, optional
+        Chunk sizes of the result. By default they follow the stored chunks. "auto" combines stored
+        chunks to about 16 MiB.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    inline_array : bool, default False
+        Accepted for compatibility with Dask, and ignored.
+    zarr_format : {2, 3}, optional
+        The format that the store must have. By default either is accepted.
+    **options
+        `decode_cf` and `missing_is_error`, as in `open_store`.
+
+    Returns
+    -------
+    Array
+        The stored array.
+
+    Notes
+    -----
+    Tessera reads Zarr 2 and 3 itself. Unlike Dask, it needs zarr-python or fsspec only for stores,
+    dtypes and codecs that it does not support.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> da.arange(6, chunks=3).to_zarr("data.zarr", "x")
+    >>> x = da.from_zarr("data.zarr", "x")
+    >>> x.chunks
+    ((3, 3),)
+    >>> x[2:5].compute()
+    array([2, 3, 4])
+    """
+    if unknown := options.keys() - {"decode_cf", "missing_is_error"}:
+        raise TypeError(f"from_zarr: unexpected keyword argument {min(unknown)!r}")
+    location = _location_of(url, storage_options)
+    if location is None and hasattr(url, "shape"):
+        is_decoded = hasattr(url, "metadata") and options.pop("decode_cf", False)
+        given: dict[str, Any] = {"component": component, "storage_options": storage_options}
+        given |= options
+        given["zarr_format"] = None if hasattr(url, "metadata") else zarr_format
+        warn_unknown("from_zarr", [key for key, value in given.items() if value])
+        if hasattr(url, "metadata"):
+            return _of_format(open_store(url, decode_cf=is_decoded), zarr_format).array(chunks)
+        return from_array(url, url.chunks if chunks is None else chunks)
+    if location is None:
+        from tessera.array._ops.io.fallback import dataset_of
+
+        dataset = dataset_of(url, storage_options, may_be_file=False, **options)
+        return _of_format(Entry(dataset, component or ""), zarr_format).array(chunks)
+    if is_url(location) and not location.endswith(".zip"):
+        # By its own address the array is read by its own document, not by consolidated metadata.
+        location, component = joined(location, component or ""), None
+    entry = entry_of(NativeDataset(location, storage_options, **options), component or "")
+    return _of_format(entry, zarr_format).array(chunks)
+
+
+def _start_of(region: Any, shape: tuple[int, ...], stored: tuple[int, ...]) -> tuple[int, ...]:
+    slices = region if isinstance(region, tuple) else (region,)
+    slices += (slice(None),) * (len(stored) - len(slices))
+    if len(slices) == len(stored) and all(isinstance(one, slice) for one in slices):
+        ranges = [range(size)[one] for one, size in zip(slices, stored, strict=True)]
+        if all(one.step == 1 for one in ranges) and tuple(map(len, ranges)) == shape:
+            return tuple(one.start for one in ranges)
+    raise ValueError(
+        f"to_zarr: the region {region} of the stored shape {stored} must have the shape {shape} "
+        "and steps of 1"
+    )
+
+
+class _Request(NamedTuple):
+    """The arguments of `to_zarr` that say where and how to write."""
+
+    url: Any
+    component: str | None
+    storage_options: Mapping[str, Any] | None
+    region: Any
+    compute: bool
+    return_stored: bool
+    mode: str
+    overwrite: bool
+    append_axis: int | None
+
+    @property
+    def is_in_place(self) -> bool:
+        is_array = hasattr(self.url, "shape")
+        return self.append_axis is None and (self.region is not None or is_array)
+
+
+def _converted(x: Array, stored: Array, url: Any) -> Array:
+    """Cast `x` for an array that exists. As in Dask, an array of zarr-python takes any number."""
+    if x._encoded is not None:
+        return x.astype(stored.dtype, casting="safe") if x.dtype.kind == stored.dtype.kind else x
+    is_rounded = x.dtype.kind == stored.dtype.kind and x.dtype.kind in "fc"
+    is_assigned = hasattr(url, "shape") and stored._encoded is None
+    return x.astype(stored.dtype) if is_rounded or is_assigned else x
+
+
+def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
+    storage_options = copy.deepcopy(with_configuration(location, how.storage_options))
+    options = Options(REPLACE if how.overwrite else CREATE, server=server_of(storage_options))
+    location = _absolute(location)
+    stored = partial(from_zarr, location, how.component, storage_options)
+    if how.mode == "r+":
+        open_store(location, storage_options=storage_options)
+    if how.append_axis is not None or how.is_in_place:
+        old = stored()
+        if how.append_axis is not None:
+            options = options._replace(mode=APPEND, axis=how.append_axis)
+        else:
+            start = _start_of(() if how.region is None else how.region, x.shape, old.shape)
+            options = options._replace(mode=REGION, start=start)
+        x = _converted(x, old, how.url)
+        for name in sorted(settings.keys() - {"attributes", "write_empty_chunks", "durable"}):
+            warn(f"to_zarr: {name!r} has no effect on an array that exists")
+    elif settings.get("zarr_format") is None and x.dtype.name != "bfloat16":
+        root = partial(open_store, location, storage_options=storage_options)
+        settings["zarr_format"] = zarr2.default_format(settings, root)
+    write = ZarrWrite(
+        x,
+        location,
+        how.component or "",
+        dimension_arguments(settings.pop("dimension_names", None), x.ndim),
+        with_settings(x, options, **with_codecs(**settings)),
+        lambda: stored()[how.region or ()] if how.return_stored else None,
+    )
+    if how.compute:
+        return perform(write)
+    write.prepare()
+    return deferred(write)
+
+
+def _replace(target: zarr_python.Target, return_stored: bool, x: Any) -> Any:
+    array = target.created(x, overwrite=True)
+    return store(zarr_python.aligned(x, array), array, False, return_stored=return_stored)
+
+
+def _append(target: zarr_python.Target, axis: int, return_stored: bool, x: Any) -> Any:
+    array = zarr_python.append(x, target, axis)
+    return from_zarr(array) if return_stored else None
+
+
+def _after_computing(x: Any, finish: Any, compute: bool) -> Any:
+    """Call `finish` with `x` when that is persisted, so that a failure leaves the store as it was."""
+    if isinstance(x, Objects):
+        later = Delayed(partial(lambda lazy: finish(lazy.persist()), x))
+    else:
+        later = deferred(zarr_python.Staged(x, finish))
+    return later.compute() if compute else later
+
+
+def _write_through_zarr(x: Any, how: _Request, settings: dict[str, Any]) -> Any:
+    is_array = hasattr(how.url, "shape")
+    if is_array:
+        given = {"component": how.component, "storage_options": how.storage_options}
+        warn_unknown("to_zarr", [key for key, value in given.items() if value])
+    where = how.url if is_array else zarr_python.store_of(how.url, how.storage_options, False)
+    target = zarr_python.Target(where, how.component, settings)
+    if how.mode == "r+" and not is_array:
+        open_store(how.url, storage_options=how.storage_options)
+    if how.append_axis is not None:
+        finish = partial(_append, target, how.append_axis, how.return_stored)
+        return finish(x) if how.compute else _after_computing(x, finish, False)
+    ends = {"compute": how.compute, "return_stored": how.return_stored}
+    if how.is_in_place:
+        made = store(x, array := target.opened(), regions=how.region, **ends)
+        target.label(array)
+        return made
+    if how.overwrite and target.is_replaced(x):
+        return _after_computing(x, partial(_replace, target, how.return_stored), how.compute)
+    array = target.created(x)
+    return store(zarr_python.aligned(x, array), array, False, **ends)
+
+
+def to_zarr(
+    arr: Any,
+    url: Any,
+    component: str | None = None,
+    storage_options: Mapping[str, Any] | None = None,
+    region: Any = None,
+    compute: bool = True,
+    return_stored: bool = False,
+    mode: str = "a",
+    *,
+    overwrite: bool = False,
+    append_axis: int | None = None,
+    **settings: Any,
+) -> Any:
+    """Compute an array and write it to a Zarr store.
+
+    By default this creates a new array, and fails if one exists. `overwrite`, `region` and
+    `append_axis` change that; give at most one of them.
+
+    Parameters
+    ----------
+    arr : array_like
+        Input array.
+    url : str, path-like or store
+        A directory, a zip file, or a URL such as "s3://bucket/data.zarr". It may also be a store, a
+        group or an array of zarr-python, or a mapper of fsspec. An array of zarr-python is written
+        in place.
+    component : str, optional
+        The path of the array inside the store.
+    storage_options : dict, optional
+        Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
+        one of them, all are passed to fsspec.
+    region : tuple of slice, optional
+        Write into this part of an existing array.
+    compute : bool, default True
+        If false, return a delayed write. A new array is created at once, and is empty until the
+        write runs.
+    return_stored : bool, default False
+        Return a lazy array that reads what was written.
+    mode : {"a", "w", "w-", "r+"}, default "a"
+        "w" is the same as `overwrite=True`. With "r+", the store must exist. "a" and "w-" have no
+        further effect.
+    overwrite : bool, default False
+        Replace an existing array. The old array stays if the computation fails, and it may be the
+        source of the new one.
+    append_axis : int, optional
+        Append to an existing array along this axis.
+    **settings
+        For a new array: `zarr_format` (3, or 2 beside zarr-python 2),
+        `chunks` (those of the array by default),
+        `shards`, `codecs` ("zstd" by default) or else `filters` and `compressors`, `level`,
+        `fill_value`, `chunk_key_encoding` and `dimension_names`.
+
+        For any write: `attributes`, which are added to the existing ones; `write_empty_chunks`,
+        which also stores chunks that hold only the fill value; and `durable`, which waits until the
+        data is on disk.
+
+    Returns
+    -------
+    None, Delayed or Array
+        None by default. A delayed write if `compute` is false, and otherwise the stored array if
+        `return_stored` is true.
+
+    Notes
+    -----
+    One task writes each stored chunk or shard, so you do not have to rechunk first. Unlike Dask,
+    Tessera needs zarr-python only for stores, dtypes and codecs that it does not support. Dask does
+    not have `append_axis`.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.arange(4, chunks=2)
+    >>> x.to_zarr("series.zarr")
+    >>> (x * 10).to_zarr("series.zarr", append_axis=0)
+    >>> da.from_zarr("series.zarr").compute()
+    array([ 0,  1,  2,  3,  0, 10, 20, 30])
+    """
+    x: Any = arr if isinstance(arr, Objects) else asarray(arr, copy=None if compute else True)
+    if mode not in ("a", "w", "w-", "r+"):
+        raise ValueError(f"to_zarr: cannot write with the mode {mode!r}")
+    overwrite = overwrite or (mode == "w" and not hasattr(url, "shape"))
+    if (region is not None) + (append_axis is not None) + overwrite > 1:
+        raise ValueError("to_zarr: only one of overwrite, region and append_axis may be given")
+    if getattr(url, "read_only", False):
+        raise ValueError("to_zarr: the store was opened in read-only mode")
+    how = _Request(
+        url,
+        component,
+        storage_options,
+        region,
+        compute,
+        return_stored,
+        mode,
+        overwrite,
+        append_axis,
+    )
+    location = _location_of(url, storage_options)
+    is_number = x.dtype.kind in "biufcmM" or x.dtype.name == "bfloat16"
+    if location is not None and is_number and FOREIGN_SETTINGS.isdisjoint(settings):
+        try:
+            return _write_natively(x, location, how, dict(settings))
+        except ValueError as error:
+            if not is_lacking(error):
+                raise
+            refusal = error
+        if find_spec("zarr") is None:
+            raise refusal
+    return _write_through_zarr(x, how, settings)
+
+
+def to_zarr_group(
+    url: Any,
+    component: str | None = None,
+    storage_options: Mapping[str, Any] | None = None,
+    *,
+    attributes: Mapping[str, Any] | None = None,
+    zarr_format: int | None = None,
+) -> None:
+    """Create a Zarr group if it does not exist, and set its attributes.
+
+    Parameters
+    ----------
+    url : str, path-like or store
+        The store, as in `to_zarr`.
+    component : str, optional
+        The path of the group inside the store. The default is the root.
+    storage_options : dict, optional
+        Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
+        one of them, all are passed to fsspec.
+    attributes : dict, optional
+        Attributes that replace those of the group. They must be convertible to JSON.
+    zarr_format : {2, 3}, optional
+        The format of a new group.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
+    location = _location_of(url, storage_options)
+    if location is None:
+        where = zarr_python.store_of(url, storage_options, False)
+        zarr_python.write_group(where, component, attributes, zarr_format)
+        return
+    server = server_of(with_configuration(location, storage_options))
+    root = partial(open_store, location, storage_options=storage_options)
+    zarr_format = zarr_format or zarr2.default_format({}, root)
+    options = Options(server=server, format=zarr_format or 0, attributes=as_json(attributes))
+    _core.store_group(current(), os.fsencode(location), os.fsencode(component or ""), options)
+
+
+def consolidate_zarr(url: Any, storage_options: Mapping[str, Any] | None = None) -> None:
+    """Collect the metadata of all members of a Zarr group in the group itself.
+
+    Readers can then list the group with one request. Later native writes of Tessera keep the
+    consolidated metadata up to date. After a write through zarr-python, call this function again.
+
+    Parameters
+    ----------
+    url : str, path-like or store
+        The group, as in `to_zarr`.
+    storage_options : dict, optional
+        Options for a remote store, as in `to_zarr`.
+
+    Notes
+    -----
+    Dask does not have this function.
+    """
+    location = _location_of(url, storage_options)
+    if location is None:
+        zarr_python.consolidate(zarr_python.store_of(url, storage_options, False))
+    else:
+        options = Options(server=server_of(with_configuration(location, storage_options)))
+        _core.consolidate(current(), os.fsencode(location), options)

@@ -1,0 +1,278 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Zarr through zarr-python, for stores, dtypes and codecs that the library does not have."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from tessera._graph.sources import Sources
+from tessera._graph.writes import Write
+from tessera._util.warnings import warn
+from tessera.array._base.chunks import normalize_chunks
+from tessera.array._ops.io import zarr2
+from tessera.array._ops.io.files import File, Stream, is_url, library, options_for_fsspec, text_of
+from tessera.array._ops.io.store import store
+
+
+def _zarr() -> Any:
+    found = library("zarr", "this Zarr store, dtype or codec")
+    return zarr2 if zarr2.is_installed() else found
+
+
+def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_only: bool) -> Any:
+    """Return what zarr-python takes as the store for a path, a URL, a mapper or a store."""
+    _zarr()
+    text = text_of(location)
+    if text is not None and is_url(text):
+        if zarr2.is_installed():
+            return zarr2.url_store(text, options_for_fsspec(storage_options), is_read_only)
+        from tessera.array._ops.io.zarr_stores import url_store
+
+        return url_store(text, options_for_fsspec(storage_options), is_read_only)
+    if storage_options:
+        raise TypeError("storage_options apply only to a URL")
+    if location is None:  # for which zarr-python would make a store in memory
+        raise TypeError("expected a path, a URL or a Zarr store, not None")
+    if zarr2.is_installed():  # which takes groups and mappings as they are
+        return location if text is None else text
+    if isinstance(location, _zarr().Group):
+        return location.store_path
+    if text is None and isinstance(location, Mapping):
+        from tessera.array._ops.io.zarr_stores import mapping_store
+
+        return mapping_store(location, is_read_only)
+    return location if text is None else text
+
+
+def zip_store(file: File) -> Any:
+    """Return the store in a zip file that the library cannot open."""
+    return store_of("zip://", {"fo": Stream(file)}, True)
+
+
+def _in_any_mode(where: Any) -> Any:
+    """zarr-python refuses to read some writable stores, unless they are given with a path."""
+    if zarr2.is_installed() or not isinstance(where, _zarr().abc.store.Store):
+        return where
+    return _zarr().core.sync.sync(_zarr().storage.StorePath.open(where, path=""))
+
+
+def open_array(where: Any, name: str | None, mode: str) -> Any:
+    """Open an array that exists."""
+    if getattr(where, "read_only", False) and mode != "r":
+        raise ValueError("to_zarr: the store was opened in read-only mode")
+    given = {"store": _in_any_mode(where), "path": name or "", "mode": mode}
+    try:
+        return _zarr().open_array(**given)
+    except KeyError as error:  # the levels of tifffile raise this for the document of format 3
+        if error.args != ("zarr.json",):
+            raise
+    return _zarr().open_array(zarr_format=2, **given)
+
+
+def _wrong_node_errors() -> Any:
+    return FileNotFoundError if zarr2.is_installed() else _zarr().errors.NodeTypeValidationError
+
+
+def _metadata(node: Any, name: str, default: Any) -> Any:
+    return default if zarr2.is_installed() else getattr(node.metadata, name, default)
+
+
+def _node(where: Any, name: str) -> Any:
+    if hasattr(type(where), "shape"):
+        if name:
+            raise ValueError(f"open_store: an array has no member {name!r}")
+        return where
+    try:
+        return open_array(where, name, "r")
+    except (_wrong_node_errors(), FileNotFoundError):  # formats 3 and 2
+        return _zarr().open_group(_in_any_mode(where), path=name, mode="r")
+
+
+def described(where: Any, listed: dict[str, Any], name: str) -> dict[str, Any]:
+    """Return the description of a group or an array. The members of a group are kept in `listed`."""
+    node = listed[name] if name in listed else _node(where, name)
+    told = {"format": f"zarr{_metadata(node, 'zarr_format', 2)}", "attrs": dict(node.attrs)}
+    if not hasattr(type(node), "shape"):
+        members = dict(node.items() if zarr2.is_installed() else node.members())
+        listed |= {f"{name}/{key}".lstrip("/"): member for key, member in members.items()}
+        return told | {"members": tuple(sorted(members))}
+    names = told["attrs"].pop("_ARRAY_DIMENSIONS", None)  # type: ignore[attr-defined]
+    names = _metadata(node, "dimension_names", None) or names or [None] * node.ndim
+    return told | {
+        "source": node,
+        "dimensions": tuple(names),
+        "chunks": node.chunks,
+        "shards": getattr(node, "shards", None),
+        "fill": node.fill_value,
+    }
+
+
+def _compressor(name: str, level: int, zarr_format: int | None) -> Any:
+    """Return the codec of zarr-python for one of the library's names."""
+    amount = {"lzma": "preset", "lz4": "acceleration", "blosc": "clevel"}.get(name, "level")
+    given = {amount: level} if level else {}
+    if zarr_format == 2:
+        return library("numcodecs", "this codec").get_codec({"id": name, **given})
+    if name in ("zstd", "gzip", "blosc"):
+        return getattr(_zarr().codecs, f"{name.title()}Codec")(**given)
+    return {"name": f"numcodecs.{name}", "configuration": given}
+
+
+def _codecs(settings: dict[str, Any]) -> dict[str, Any]:
+    """Remove `codecs` and `level` from the settings, and return zarr-python's for them."""
+    codecs, level = settings.pop("codecs", "zstd"), settings.pop("level", 0)
+    if codecs is None or codecs == "none":
+        return {"compressors": None}
+    if isinstance(codecs, str):
+        return {"compressors": _compressor(codecs, level, settings.get("zarr_format"))}
+    if settings.get("zarr_format") == 2:
+        return {"filters": list(codecs[:-1]), "compressors": codecs[-1]}
+    parsed = _zarr().core.metadata.v3.parse_codecs(codecs)
+    kinds = _zarr().abc.codec
+    return {
+        "filters": [one for one in parsed if isinstance(one, kinds.ArrayArrayCodec)],
+        "serializer": next((x for x in parsed if isinstance(x, kinds.ArrayBytesCodec)), "auto"),
+        "compressors": [one for one in parsed if isinstance(one, kinds.BytesBytesCodec)],
+    }
+
+
+def _arguments(x: Any, settings: dict[str, Any]) -> dict[str, Any]:
+    """Return the arguments of `zarr.create_array` for the settings of `to_zarr`."""
+    given = {"chunks": x.chunksize, "dtype": x.dtype} | settings
+    if "compressor" in given:
+        given["compressors"] = given.pop("compressor")
+    codecs = [given.get(name) for name in ("filters", "compressors")]
+    listed = [x for one in codecs for x in (one if isinstance(one, (list, tuple)) else [one])]
+    if any(hasattr(one, "get_config") for one in listed):  # those of numcodecs
+        given["zarr_format"] = given.get("zarr_format") or 2
+    if given.keys() & {"codecs", "level"}:
+        if given.keys() & {"filters", "compressors"}:
+            raise TypeError("to_zarr: codecs cannot be combined with filters or compressors")
+        given |= _codecs(given)
+    for name in ("chunks", "shards"):
+        if given.get(name) not in (None, "auto"):
+            sizes = normalize_chunks(given[name], x.shape, dtype=x.dtype)
+            given[name] = tuple(max(1, *axis) for axis in sizes)
+    return given | {"shape": x.shape}
+
+
+def write_group(where: Any, name: str | None, attributes: Any, zarr_format: int | None) -> None:
+    group = _zarr().open_group(where, path=name or "", mode="a", zarr_format=zarr_format)
+    if attributes is not None:
+        group.attrs.put(dict(attributes))
+
+
+def consolidate(where: Any) -> None:
+    _zarr().consolidate_metadata(where)
+
+
+def _exists(where: Any, name: str | None) -> bool:
+    try:
+        open_array(where, name, "r")
+    except FileNotFoundError:
+        return False
+    return True
+
+
+class Target:
+    """An array that is written through zarr-python, with the settings of `to_zarr`."""
+
+    def __init__(self, where: Any, name: str | None, settings: dict[str, Any]) -> None:
+        self.where, self.name, self.settings = where, name, dict(settings)
+        if self.settings.pop("durable", False):
+            raise TypeError("to_zarr: `durable` is not supported where zarr-python writes")
+        self.keeps_fill = self.settings.pop("write_empty_chunks", None)
+
+    def _configured(self, array: Any) -> Any:
+        config = {"write_empty_chunks": self.keeps_fill}
+        if self.keeps_fill is None or hasattr(array, "with_config"):  # since zarr-python 3.1.6
+            return array if self.keeps_fill is None else array.with_config(config)
+        if zarr2.is_installed():
+            stores = {"chunk_store": array.chunk_store, "synchronizer": array.synchronizer}
+            return type(array)(array.store, array.path, **stores, **config)
+        parsed = _zarr().core.array_spec.ArrayConfig.from_dict(config)
+        return type(array)(_zarr().AsyncArray(array.metadata, array.store_path, parsed))
+
+    def opened(self) -> Any:
+        for name in sorted(self.settings.keys() - {"attributes"}):
+            warn(f"to_zarr: {name!r} has no effect on an array that exists")
+        is_open = hasattr(self.where, "shape")
+        return self._configured(self.where if is_open else open_array(self.where, self.name, "r+"))
+
+    def is_replaced(self, x: Any) -> bool:
+        """Validate the settings of a new array, and return whether there is an old one."""
+        _zarr().create_array({}, **_arguments(x, self._format_of_root() | self.settings))
+        return _exists(self.where, self.name)
+
+    def _format_of_root(self) -> dict[str, Any]:
+        """A new array takes the format of the group that it goes into."""
+        if zarr2.is_installed():
+            return {"zarr_format": 2}
+        try:
+            root = _zarr().open_group(_in_any_mode(self.where), mode="r") if self.name else None
+        except FileNotFoundError:
+            return {}
+        return {} if root is None else {"zarr_format": root.metadata.zarr_format}
+
+    def created(self, x: Any, overwrite: bool = False) -> Any:
+        if isinstance(self.where, str) and self.where.endswith(".zip"):
+            raise TypeError(f"to_zarr: {x.dtype} with these codecs cannot be written to a zip file")
+        given = _arguments(x, self._format_of_root() | self.settings)
+        made = _zarr().create_array(self.where, name=self.name, overwrite=overwrite, **given)
+        return self._configured(made)
+
+    def label(self, array: Any) -> None:
+        """Add the attributes to an array that exists."""
+        if attributes := self.settings.get("attributes"):
+            array.attrs.update(attributes)
+
+
+def aligned(x: Any, array: Any) -> Any:
+    """Return `x` in chunks that each cover whole stored objects of the new `array`."""
+    units = getattr(array, "shards", None) or array.chunks
+    sizes = [max(1, size // unit) * unit for size, unit in zip(x.chunksize, units, strict=True)]
+    return x.rechunk(tuple(sizes))
+
+
+def append(x: Any, target: Target, axis: int) -> Any:
+    """Write `x` behind the end of an array. After a failure the array has its old shape."""
+    array = target.opened()
+    old = tuple(array.shape)
+    if not -len(old) <= axis < len(old):
+        raise ValueError(f"to_zarr: the stored array has no axis {axis}")
+    axis %= len(old)
+    if x.ndim != len(old) or any(x.shape[a] != old[a] for a in range(x.ndim) if a != axis):
+        raise ValueError(f"to_zarr: {x.shape} does not fit {old} along axis {axis}")
+    array.resize(tuple(size + x.shape[a] * (a == axis) for a, size in enumerate(old)))
+    try:
+        store(x, array, regions=(slice(None),) * axis + (slice(old[axis], None),))
+    except BaseException:
+        array.resize(old)
+        raise
+    target.label(array)
+    return array
+
+
+class Staged(Write):
+    """Computes an array before `finish` changes the store, which the array may depend on."""
+
+    def __init__(self, x: Any, finish: Any) -> None:
+        self.x, self.finish = x.copy(), finish
+        self._result: Any = None
+
+    @property
+    def sources(self) -> Sequence[Any]:
+        return [self.x]
+
+    def needs_staging(self, read: Sources) -> bool:
+        return True
+
+    def begin(self) -> Sequence[Any]:
+        raise AssertionError("this write is always staged")
+
+    def begin_staged(self, persisted: Sequence[Any]) -> None:
+        self._result = self.finish(persisted[0])
+
+    def commit(self) -> Any:
+        return self._result

@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The same elements, cut otherwise."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from tessera._graph.collections import Objects
+from tessera._util import hooks
+from tessera.array._base.calls import make
+from tessera.array._base.chunks import auto_bytes, axes_in, normalize, normalize_chunks
+from tessera.array._ops.convert import asarray
+
+if TYPE_CHECKING:
+    from tessera.array._base.chunks import Chunks
+    from tessera.array._classes.array import Array
+
+__all__ = ["rechunk"]
+
+
+def _balanced(sizes: tuple[int, ...]) -> int:
+    """A step near that of `sizes` that leaves no small chunk at the end."""
+    count = len(sizes) - (len(sizes) > 1 and 2 * min(sizes) <= max(sizes))
+    return -(-sum(sizes) // count)
+
+
+def rechunk(
+    x: Any,
+    chunks: Chunks = "auto",
+    threshold: Any = None,
+    block_size_limit: int | str | None = None,
+    balance: bool = False,
+    method: Any = None,
+) -> Array:
+    """Return an array with the same elements and new chunk sizes.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    chunks : int, tuple, dict or str, default "auto"
+        The new chunk sizes. Give one entry for all axes, a tuple with an entry for each axis, or a
+        dict that maps axes to entries. An entry is one of these:
+
+        - An integer: the length of each chunk. The last chunk may be shorter.
+        - -1: the whole axis in one chunk.
+        - A tuple of integers, inside a tuple or a dict: the lengths of all chunks.
+        - "auto", or a size such as "64MiB": a length that gives chunks of about that size.
+        - None, inside a tuple or a dict: keep the current chunks. So does an axis that a dict
+          omits.
+    threshold : int, optional
+        Accepted for compatibility with Dask, and ignored.
+    block_size_limit : int or str, optional
+        Target size of automatic chunks, in bytes or as a string such as "64MiB". The default is the
+        setting `array.chunk-size`, or else 16 MiB.
+    balance : bool, default False
+        Adjust the lengths so that the last chunk of an axis is not much shorter than the others.
+    method : str, optional
+        Accepted for compatibility with Dask, and ignored.
+
+    Returns
+    -------
+    Array
+        The rechunked array.
+
+    Notes
+    -----
+    Rechunking moves data between tasks. It is most expensive when each new chunk overlaps many old
+    ones, as in a change from rows to columns.
+
+    Dask's automatic chunks have 128 MiB by default.
+
+    Examples
+    --------
+    >>> import tessera.array as da
+    >>> x = da.ones((4, 6), chunks=2)
+    >>> x.rechunk((4, 3)).chunks
+    ((4,), (3, 3))
+    >>> x.rechunk({1: -1}).chunks
+    ((2, 2), (6,))
+    >>> da.rechunk(x, ((1, 3), 4)).chunks
+    ((1, 3), (4, 2))
+    """
+    if isinstance(x, Objects):
+        made: Array = hooks.object_moves.rechunked(
+            x, lambda y: rechunk(y, chunks, threshold, block_size_limit, balance)
+        )
+        return made
+    a = asarray(x)
+    parts: Any = chunks
+    if isinstance(chunks, Mapping):
+        named = dict(zip(axes_in(list(chunks), a.ndim, "rechunk"), chunks.values(), strict=True))
+        parts = [named.get(axis) for axis in range(a.ndim)]
+    if isinstance(parts, (tuple, list)) and len(parts) == a.ndim:
+        parts = [a.chunks[axis] if part is None else part for axis, part in enumerate(parts)]
+    several = parts if isinstance(parts, (tuple, list)) else [parts]
+    if balance or any(isinstance(part, str) for part in several):
+        parts = normalize_chunks(parts, a.shape, block_size_limit, a.dtype, a.chunks)
+    if balance:
+        parts = [_balanced(sizes) for sizes in parts]
+    return make.rechunk(a, normalize(parts, a.shape, a.itemsize))
+
+
+def made_whole(x: Array, axes: Sequence[int]) -> Array:
+    """`x` with one chunk on some axes. The others are cut finer if chunks would grow too large."""
+    whole = rechunk(x, dict.fromkeys(axes, -1))
+    limit = max(auto_bytes(), x.itemsize * math.prod(x.chunksize))
+    if x.itemsize * math.prod(whole.chunksize) <= limit:
+        return whole
+    return rechunk(x, [-1 if axis in axes else "auto" for axis in range(x.ndim)], None, limit)

@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reductions by functions of one's own, as a tree whose form follows from the chunks alone."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera.array._base.calls import make
+from tessera.array._base.chunks import axes_in, sizes_of
+from tessera.array._base.dtypes import kind_of
+from tessera.array._base.encoded import has_fixed_size
+from tessera.array._functions.apply import quietly
+from tessera.array._ops.apply.blockwise import with_objects
+from tessera.array._ops.apply.map_blocks import keywords_of, map_blocks
+from tessera.array._ops.creation.basic import zeros
+from tessera.array._ops.elementwise.table import placed
+from tessera.array._ops.manipulation.rechunk import rechunk
+from tessera.array._ops.manipulation.shape import broadcast_to
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+__all__ = ["reduction"]
+
+SPLIT_EVERY = 16
+
+Function = Callable[..., Any]
+
+
+def _folded_dtype(function: Function, *arrays: Array) -> Any:
+    with quietly():
+        made = function(*(np.ones((1,) * x.ndim, x.dtype) for x in arrays))
+    if kind_of(np.asarray(made).dtype) not in "biufc":
+        raise TypeError(f"reduction: each function must return an array of numbers, not {made!r}")
+    return np.asarray(made).dtype
+
+
+def _fold(function: Function, axes: tuple[int, ...], size: int, x: Array, *more: Array) -> Array:
+    """Each chunk folded to `size` elements on the axes, in the dtype that the function chooses."""
+    dtype = _folded_dtype(function, x, *more) if has_fixed_size(x.dtype) else object
+    chunks = [
+        tuple(min(size, max(1, n)) for n in sizes) if axis in axes else sizes
+        for axis, sizes in enumerate(x.chunks)
+    ]
+    return map_blocks(function, x, *more, chunks=chunks, dtype=dtype)
+
+
+def _grouped(x: Array, axes: tuple[int, ...], split_every: Any) -> Array:
+    """`x` with a chunk for each task of the next level. It may have objects, so zeros stand in."""
+    is_by_axis = isinstance(split_every, Mapping)
+    counts = [split_every.get(i, 2) for i in sorted(axes)] if is_by_axis else [split_every]
+    like = zeros(x.shape, bool, chunks=x.chunks)
+    return rechunk(x, make.reduction_group(like, axes, sizes_of(counts)).chunks)
+
+
+def reduction(
+    x: Any,
+    chunk: Function,
+    aggregate: Function,
+    axis: Any = None,
+    keepdims: bool = False,
+    dtype: Any = None,
+    split_every: Any = None,
+    combine: Function | None = None,
+    name: Any = None,
+    out: Any = None,
+    concatenate: bool = True,
+    output_size: int = 1,
+    meta: Any = None,
+    weights: Any = None,
+) -> Array:
+    """Reduce an array with your own functions, in a tree.
+
+    `chunk` reduces each chunk. `combine` then reduces groups of these partial results until one
+    group is left, and `aggregate` reduces that. Each function is called as
+    `f(block, axis=axes, keepdims=...)`, and also receives `dtype` if it has such a parameter.
+
+    Parameters
+    ----------
+    x : array_like
+        Input array.
+    chunk : callable
+        Reduces one chunk. With `weights`, it receives their chunk as a second argument.
+    aggregate : callable
+        Reduces the last group of partial results, which are concatenated into one array.
+    axis : int or tuple of int, optional
+        The axes to reduce. The default is all axes.
+    keepdims : bool, default False
+        Keep the reduced axes in the result, with length 1.
+    dtype : dtype, required, optional
+        Dtype of the result.
+    split_every : int or dict, optional
+        How many partial results one task combines, in total or for each axis. The default is 16.
+    combine : callable, optional
+        Reduces an intermediate group. The default is `aggregate`.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    out : Array, optional
+        An array to change in place so that it holds the lazy result. It keeps its dtype.
+    concatenate : bool, default True
+        Must be true.
+    output_size : int, default 1
+        Length of the reduced axes in what the functions return.
+    meta : array_like, optional
+        Accepted for compatibility with Dask, and ignored.
+    weights : array_like, optional
+        Weights, which are broadcast to the shape of `x`.
+
+    Returns
+    -------
+    Array
+        The reduced array.
+
+    Notes
+    -----
+    Partial results must be arrays, because Tessera plans their memory. Dask also allows dicts and
+    lists, and `concatenate=False`. To find their dtype, Tessera calls `chunk` and `combine` on an
+    array of ones.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> def sum_of_squares(block, axis, keepdims):
+    ...     return np.sum(block**2, axis=axis, keepdims=keepdims)
+    >>> int(da.reduction(da.arange(5, chunks=2), sum_of_squares, np.sum, dtype=int))
+    30
+    """
+    if dtype is None:
+        raise ValueError("reduction: dtype= is required")
+    if not concatenate:
+        raise NotImplementedError(
+            "reduction: concatenate=False is not supported; partial results are always "
+            "concatenated arrays"
+        )
+    a = with_objects(x)
+    axes = axes_in(range(a.ndim) if axis is None else axis, a.ndim, "reduction")
+
+    def bound(function: Function, keeps: bool = True) -> Function:
+        typed = dict.fromkeys(keywords_of(function, "dtype"), dtype)
+        return partial(function, axis=axes, keepdims=keeps, **typed)
+
+    a = rechunk(a, {i: tuple(filter(None, a.chunks[i])) or (0,) for i in axes})
+    more = [] if weights is None else [rechunk(broadcast_to(weights, a.shape), a.chunks)]
+    a = _fold(bound(chunk), axes, output_size, a, *more)
+    while True:
+        a = _grouped(a, axes, SPLIT_EVERY if split_every in (None, 0) else split_every)
+        if all(a.numblocks[i] == 1 for i in axes):
+            break
+        a = _fold(bound(combine or aggregate), axes, output_size, a)
+    kept = [output_size if i in axes else sizes for i, sizes in enumerate(a.chunks)]
+    form: dict[str, Any] = {"chunks": kept} if keepdims else {"drop_axis": axes}
+    return placed("reduction", map_blocks(bound(aggregate, keepdims), a, dtype=dtype, **form), out)

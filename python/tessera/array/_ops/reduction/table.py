@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reductions: one function for each row of the C library's table."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera import _core
+from tessera.array._base.calls import make
+from tessera.array._base.chunks import Axes, axes_of
+from tessera.array._base.dtypes import kind_of
+from tessera.array._base.encoded import cast
+from tessera.array._ops.convert import asarray, optional
+from tessera.array._ops.elementwise.table import FUNCTIONS, placed
+from tessera.array._ops.manipulation.axes import moveaxis
+
+if TYPE_CHECKING:
+    from numpy.typing import DTypeLike
+
+    from tessera.array._classes.array import Array
+
+Axis = Axes | None
+Function = Callable[..., "Array"]
+
+LISTED_MAX = 2**18  # labels of groups that are copied into a plan
+SWEPT_TWICE_MAX = 8  # chunks along the axis of a variance
+
+# In the order of tess_statistic.
+STATISTICS = (
+    "sum",
+    "prod",
+    "min",
+    "max",
+    "any",
+    "all",
+    "count",
+    "mean",
+    "var",
+    "std",
+    "first",
+    "last",
+    "argmin",
+    "argmax",
+    "median",
+)
+
+# What stands for an element that is skipped.
+NONE = {"nansum": 0, "nanprod": 1}
+
+
+def mask_of(where: Any) -> Array | None:
+    """The argument where= for the extension."""
+    return None if where is True else asarray(where)
+
+
+def _range_of_some(x: Array, folded: Any, where: Any, initial: Any) -> Array:
+    """0 where there is no element."""
+    if initial is not None:
+        return of_some("max", x, folded, where, initial) - of_some("min", x, folded, where, initial)
+    spread = of_some("max", x, folded, where, -np.inf) - of_some("min", x, folded, where, np.inf)
+    return FUNCTIONS["where"](of_some("count", x, folded, where), spread, 0)
+
+
+def of_some(
+    name: str, x: Array, folded: Any, where: Any, initial: Any = None, ddof: float = 0
+) -> Array:
+    """The reduction `name` of the elements that `where` chooses, and of `initial`."""
+    if name == "count_nonzero":
+        return of_some("sum", x.astype(bool), folded, where, initial)
+    if name == "ptp":
+        return _range_of_some(x, folded, where, initial)
+    if x.dtype.kind in "mM" and type(initial) is float and math.isinf(initial):
+        initial = np.array(np.iinfo(np.int64).max * (1 if initial > 0 else -1)).view(x.dtype)
+    plain = name.removeprefix("nan")
+    made = make.reduce_where(
+        x, folded, STATISTICS.index(plain), mask_of(where), optional(initial), plain != name, ddof
+    )
+    if type(initial) is int and made.dtype.kind in "iu":
+        limits = np.iinfo(made.dtype)
+        if not limits.min <= initial <= limits.max:
+            raise OverflowError(f"{name}: initial={initial} does not fit {made.dtype}")
+    return made
+
+
+def _is_long(x: Array, axes: Any) -> bool:
+    """Whether floats have so many chunks along one axis that two sweeps would hold too much."""
+    is_plain = axes is not None and len(axes) == 1 and x.dtype.kind == "f" and x._is_counted
+    return bool(is_plain and x.size > 0 and x.numblocks[axes[0]] > SWEPT_TWICE_MAX)
+
+
+def grouped(x: Array, codes: Any, size: int, func: str, ddof: float) -> Array:
+    """Reduce numbers by `size` groups. `codes` has the shape of the last axes of `x`."""
+    statistic = STATISTICS.index(func.removeprefix("nan"))
+    rest = x.ndim - codes.ndim, size, statistic, func.startswith("nan"), ddof
+    if isinstance(codes, np.ndarray) and codes.shape == x.shape[-1:] and codes.size <= LISTED_MAX:
+        return make.groupby_list(x, codes.tolist(), *rest)
+    return make.groupby(x, asarray(codes), *rest)
+
+
+def _variance_in_one_pass(x: Array, name: str, axes: Any, keepdims: bool, ddof: float) -> Array:
+    """Return "nanvar" or "nanstd" along one axis, as that of a single group."""
+    (axis,) = axes
+    lines = moveaxis(x, axis, -1)
+    made = grouped(lines, np.broadcast_to(0, x.shape[axis]), 1, name, ddof)
+    made = made.rechunk((*lines.chunks[:-1], 1))
+    return moveaxis(made, -1, axis) if keepdims else made[..., 0]
+
+
+def _reduce(
+    number: int,
+    name: str,
+    a: Any,
+    axis: Any,
+    dtype: Any,
+    keepdims: bool,
+    ddof: float,
+    where: Any,
+    initial: Any = None,
+) -> Array:
+    x = asarray(a)
+    if dtype is not None:
+        if name in NONE and np.dtype(dtype).kind in "iu" and kind_of(x.dtype) in "fc":
+            isnan = _core.map(_core.ELEMENTWISE["isnan"][0], x)  # integers have no NaN to skip
+            x = _core.map(_core.ELEMENTWISE["where"][0], isnan, NONE[name], x)
+        x = cast(x, dtype)
+    axes = axes_of(axis, x.ndim, name)
+    if where is True and name in ("nanvar", "nanstd") and _is_long(x, axes):
+        made = _variance_in_one_pass(x, name, axes, keepdims, ddof)
+    elif where is True and initial is None:
+        made = _core.reduce(number, x, axes, keepdims, ddof)
+    else:
+        made = of_some(name, x, (axes, keepdims), where, initial, ddof)
+    return made if dtype is None else made.astype(dtype)
+
+
+def _make(name: str, number: int, has_ddof: int) -> Function:
+    # The further arguments of Dask's say how its graph is made or where a result goes.
+    def plain(
+        a: Any,
+        axis: Axis = None,
+        dtype: DTypeLike | None = None,
+        keepdims: bool = False,
+        split_every: Any = None,
+        out: Any = None,
+        *,
+        where: Any = True,
+        initial: Any = None,
+    ) -> Array:
+        return placed(
+            name, _reduce(number, name, a, axis, dtype, keepdims, 0.0, where, initial), out
+        )
+
+    def without_dtype(
+        a: Any,
+        axis: Axis = None,
+        keepdims: bool = False,
+        split_every: Any = None,
+        out: Any = None,
+        *,
+        where: Any = True,
+        initial: Any = None,
+    ) -> Array:
+        return placed(
+            name, _reduce(number, name, a, axis, None, keepdims, 0.0, where, initial), out
+        )
+
+    def with_ddof(
+        a: Any,
+        axis: Axis = None,
+        dtype: DTypeLike | None = None,
+        keepdims: bool = False,
+        ddof: float = 0,
+        split_every: Any = None,
+        out: Any = None,
+        *,
+        correction: float | None = None,
+        where: Any = True,
+    ) -> Array:
+        less = ddof if correction is None else correction
+        return placed(name, _reduce(number, name, a, axis, dtype, keepdims, less, where), out)
+
+    takes_dtype = name in ("sum", "prod", "mean", "nansum", "nanprod", "nanmean")
+    function: Function = with_ddof if has_ddof else plain if takes_dtype else without_dtype
+    function.__name__ = function.__qualname__ = name
+    function.__module__ = "tessera.array"
+    return function
+
+
+FUNCTIONS_OF_TABLE: dict[str, Function] = {
+    name: _make(name, *row) for name, row in _core.REDUCTIONS.items()
+}
