@@ -7,16 +7,17 @@
 #   python3 scripts/tidy.py
 #
 # The rules: sizes of files and functions, the licence line, no allocation around engine/base, the
-# direction of includes (the table of layers is the one in CMakeLists.txt), where ZeroMQ and BLAS
-# may be seen, no file in docs/ARCHITECTURE.md that is not there, every public name documented, no
-# dead links in the documentation, no mention of a page that is not there, every page listed in
-# docs/README.md, no paths of somebody's machine, no part of Criterion that tests/plain does not
-# have, no known mistake that cannot be planted any more.
+# direction of includes (the table of layers is the one in CMakeLists.txt) and of Python's imports
+# (scripts/layers.py), where ZeroMQ and BLAS may be seen, no file in docs/ARCHITECTURE.md that is
+# not there, every public name documented, no dead links in the documentation, no mention of a page
+# that is not there, every page listed in docs/README.md, no paths of somebody's machine, no part of
+# Criterion that tests/plain does not have, no known mistake that cannot be planted any more.
 
 import pathlib
 import re
 import sys
 
+import layers as python_layers
 from mutants_known import KNOWN
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -226,6 +227,9 @@ def check_architecture(files):
         for word in expand(match.group()):
             if word not in sources and "include/" + word not in sources and word not in basenames:
                 breach(name, line_of(text, match.start()), f"there is no {word}")
+    for match in re.finditer(r"`([\w/]+\.py)`", text):
+        if not any(path.endswith("/" + match[1]) or path == match[1] for path in files):
+            breach(name, line_of(text, match.start()), f"there is no {match[1]}")
 
 
 def check_public_names(files):
@@ -292,6 +296,8 @@ def main():
             check_includes(name, text, layers, files)
         if name.endswith(".md"):
             check_links(name, text, files)
+    for found in python_layers.breaches(files):
+        breach(*found)
     check_blas(files)
     check_criterion(files)
     check_architecture(files)

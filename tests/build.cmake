@@ -6,6 +6,7 @@ set(build_tests ${CMAKE_CURRENT_SOURCE_DIR}/build)
 
 tess_add_test(build.headers build COMMAND sh ${build_tests}/headers.sh ${CMAKE_C_COMPILER})
 tess_add_test(build.axes build COMMAND sh ${build_tests}/axes.sh ${CMAKE_C_COMPILER})
+tess_add_test(build.layers build COMMAND python3 -B ${build_tests}/planted_imports.py)
 tess_add_test(build.arguments build COMMAND python3 ${build_tests}/arguments.py)
 tess_add_test(build.buffer build COMMAND sh ${build_tests}/buffer.sh ${CMAKE_C_COMPILER})
 tess_add_test(build.exports build COMMAND sh ${build_tests}/exports.sh $<TARGET_FILE:tessera>)

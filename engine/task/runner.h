@@ -14,8 +14,9 @@
 // Fails with TESS_EINVAL.
 tess_status tsi_runner_check(const tess_offer *offers, size_t count, struct tsi_error *error);
 
-// The function that runs pickled calls, as in python/tessera/_distributed/calls/pickled.py. With "@" and a
-// worker's name it is that worker's alone, and with "#" and a number after that one runner's.
+// The function that runs pickled calls, as in python/tessera/_distributed/calls/pickled.py. With
+// "@" and a worker's name it is that worker's alone, and with "#" and a number after that one
+// runner's.
 #define TSI_RUNNER_PICKLED "tessera.pickled"
 
 // Offers functions without running any. Returns when it is told to stop, or after it has given back

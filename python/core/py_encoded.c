@@ -16,7 +16,8 @@ tsi_py_any_handle(PyObject *object, void *array)
     if (!((struct tsi_py_array *)object)->is_pending) {
         return 1;
     }
-    PyObject *done = tsi_py_call_back("tessera.array._functions.unsized", "resolve", PyTuple_Pack(1, object));
+    PyObject *done =
+        tsi_py_call_back("tessera.array._functions.unsized", "resolve", PyTuple_Pack(1, object));
     Py_XDECREF(done);
     return done != NULL;
 }

@@ -3,9 +3,9 @@
 // Calls from the library into Python: tasks of Python's functions, and the look at signals while a
 // routine waits.
 //
-// All functions of Python's are one to the library; tessera.array._functions.execution finds the one that is meant by
-// the task's arguments. It has two names. Workers know the first, which is for what can be
-// described without code, and only the process that made the array knows the second.
+// All functions of Python's are one to the library; tessera.array._functions.execution finds the
+// one that is meant by the task's arguments. It has two names. Workers know the first, which is for
+// what can be described without code, and only the process that made the array knows the second.
 
 #include "engine/base/reads.h"
 #include "engine/function/function.h"
@@ -133,8 +133,8 @@ describe_exception(void)
     return text;
 }
 
-// The task's `user` names the function of tessera.array._functions.execution that runs a stage. That returns None, or
-// why the task failed.
+// The task's `user` names the function of tessera.array._functions.execution that runs a stage.
+// That returns None, or why the task failed.
 static tess_status
 run_task(tess_task *task)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// tess_serve() for functions of Python. Each is given the list of arguments; tessera._worker.runner says
-// what an exception means.
+// tess_serve() for functions of Python. Each is given the list of arguments; tessera._worker.runner
+// says what an exception means.
 
 #include "python/core/py_task.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Functions on chunks on their way to a cluster. tessera.array._functions.shipping pickles them when a compute is
-// planned, so arrays that are computed in this process never pay for it.
+// Functions on chunks on their way to a cluster. tessera.array._functions.shipping pickles them
+// when a compute is planned, so arrays that are computed in this process never pay for it.
 
 #include "engine/base/reads.h"
 #include "python/core/py.h"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Python's own types are converted here. For all others tessera._serialize.values is asked, in terms of
-// *parts*: kind, name of the dtype or None, integer, shape as bytes of int64, and bytes or items.
+// Python's own types are converted here. For all others tessera._serialize.values is asked, in
+// terms of *parts*: kind, name of the dtype or None, integer, shape as bytes of int64, and bytes or
+// items.
 
 #include "python/core/py_task.h"
 
@@ -44,8 +45,8 @@ convert_items(PyObject *sequence, PyObject *home, PyObject *keep, int depth, tes
 static bool
 convert_other(PyObject *object, PyObject *home, PyObject *keep, int depth, tess_value *value)
 {
-    PyObject *parts =
-        hold(keep, tsi_py_call_back("tessera._serialize.values", "parts_of", PyTuple_Pack(2, object, home)));
+    PyObject *parts = hold(keep, tsi_py_call_back("tessera._serialize.values", "parts_of",
+                                                  PyTuple_Pack(2, object, home)));
     PyObject *dtype;
     PyObject *contents;
     const char *shape;

@@ -211,7 +211,7 @@ class Client(Work):
             awaits_workers=queued_bytes > 0,
         )
         if self.cluster is not None:
-            self.cluster._room.note_sockets()
+            self.cluster._workdir.note_sockets()
         self._by_key = weakref.WeakValueDictionary[Any, Future]()
         self._executor = concurrent.futures.ThreadPoolExecutor(thread_name_prefix="tessera")
         _pickling.set_rule(self.session, self._allow_pickle, self.cluster, self._timeout)

@@ -26,7 +26,7 @@ from tessera._distributed.cluster.base import (
     listen_flags,
     log_flags,
 )
-from tessera._distributed.cluster.daemons import Room
+from tessera._distributed.cluster.daemons import WorkDirectory
 from tessera._distributed.slurm import script
 from tessera._distributed.slurm.control import Control
 from tessera._distributed.slurm.demand import Adaptive
@@ -160,10 +160,10 @@ class SLURMCluster(Cluster):
         self._queued_worker_bytes = int(CHUNK_SHARE * settings.worker_bytes)
         if settings.log_directory is not None:
             os.makedirs(settings.log_directory, exist_ok=True)
-        super().__init__(Room(_shared_directory(shared)))
+        super().__init__(WorkDirectory(_shared_directory(shared)))
         try:
             self._start_scheduler(flags, is_silent=silence_logs is True)
-            self._control = Control(settings, self._room, self.scheduler_file, self.name)
+            self._control = Control(settings, self._workdir, self.scheduler_file, self.name)
             self._finalizer.detach()
             self._finalizer = weakref.finalize(self, self._control.close)
             self.scale(n_workers)
@@ -182,7 +182,7 @@ class SLURMCluster(Cluster):
         return script.script(self._job, self.scheduler_file, f"{self.name}-N")
 
     def _ask_for(self, method: str, target: int | Adaptive) -> None:
-        self._room.check_owner(method)
+        self._workdir.check_owner(method)
         if not self._finalizer.alive:
             raise RuntimeError(f"{method}: the cluster is closed")
         self._control.ask_for(target)

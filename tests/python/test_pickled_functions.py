@@ -17,7 +17,7 @@ from daemons import PATIENCE, Daemons, until
 from grids import check
 from tessera._serialize import pickling
 from tessera.array._functions import shipping
-from tessera.array._functions.execution import Keeper
+from tessera.array._functions.execution import FunctionHandle
 from tessera.distributed import Client, LocalCluster
 
 DATA = np.arange(24.0).reshape(6, 4)
@@ -122,7 +122,7 @@ def test_calls_share_a_large_function():
 
     with Client(n_workers=1, timeout=PATIENCE, dashboard_address=None) as client:
         packer = shipping.Packer(client.session, str)
-        packed = [packer.pack(Keeper((look_up, i), 1, True), 8) for i in range(3)]
+        packed = [packer.pack(FunctionHandle((look_up, i), 1, True), 8) for i in range(3)]
     assert all(len(argument) < 200 for argument, _ in packed)
     assert len({id(part) for _, parts in packed for part in parts}) == 1
 

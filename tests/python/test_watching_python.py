@@ -160,7 +160,7 @@ def test_an_outcome_that_is_only_for_its_caller_is_not_listed(cluster):
     def end_with(text):
         raise threads.Failed(text)
 
-    runner = threads.Worker("own", cluster.file, {"end_with": threads.Offer(end_with)})
+    runner = threads.Worker("own", cluster.file, {"end_with": threads.Registration(end_with)})
     runner._add_thread()
     for text in (b"shown \xff\fhidden", b"\fhidden"):
         send_task("end_with", (text,)).get(PATIENCE, propagate=False)

@@ -59,7 +59,7 @@ def _fits(wrapper: Function, usual: Function) -> bool:
     return needed <= {one.kind for one in ours}
 
 
-def _guarded(usual: Function, wrapper: Function, place: str) -> Function:
+def _guarded(usual: Function, wrapper: Function, target: str) -> Function:
     """Return a function that calls `wrapper`, or `usual` if the wrapper lacks an internal."""
     first = next(iter(inspect.signature(usual).parameters), "")
 
@@ -81,7 +81,7 @@ def _guarded(usual: Function, wrapper: Function, place: str) -> Function:
             if "_is_of_library" in vars(error):
                 raise
             made = usual(*args, **keywords)
-            releases.report(place, f"lacks what the wrapper of {place} needs ({error})")
+            releases.report(target, f"lacks what the wrapper of {target} needs ({error})")
             return made
 
     return call
@@ -111,31 +111,31 @@ def with_module(function: Any, name: str, module: Any) -> Function:
     return with_globals(function, __builtins__=vars(builtins) | {"__import__": find})
 
 
-def _wrap_in_place(function: Any, wrapper: Function, place: str) -> None:
+def _wrap_in_place(function: Any, wrapper: Function, target: str) -> None:
     usual: Any = types.FunctionType(
         function.__code__, function.__globals__, None, function.__defaults__
     )
     usual.__kwdefaults__ = function.__kwdefaults__
     vars(usual).update(vars(function))
-    call = _guarded(usual, wrapper, place)
+    call = _guarded(usual, wrapper, target)
     function.__code__, function.__defaults__ = _forward.__code__, None
     function.__kwdefaults__ = {"_tessera_wrapper": call}
     function.__wrapped__ = usual
 
 
-def _install(place: str, wrapper: Function, everywhere: bool, reads: Collection[str]) -> None:
-    owner, name = releases.locate(place)
+def _install(target: str, wrapper: Function, everywhere: bool, reads: Collection[str]) -> None:
+    owner, name = releases.locate(target)
     usual = getattr(owner, name)
     if not _fits(wrapper, usual) or not inspect.signature(usual).parameters.keys() >= set(reads):
-        releases.report(place, f"has other parameters for {place}")
+        releases.report(target, f"has other parameters for {target}")
     elif everywhere and isinstance(usual, types.FunctionType) and usual.__closure__ is None:
-        _wrap_in_place(usual, wrapper, place)
+        _wrap_in_place(usual, wrapper, target)
     else:
-        setattr(owner, name, _guarded(usual, wrapper, place))
+        setattr(owner, name, _guarded(usual, wrapper, target))
 
 
 def wraps(
-    *places: str, everywhere: bool = False, optional: bool = False, reads: Collection[str] = ()
+    *targets: str, everywhere: bool = False, optional: bool = False, reads: Collection[str] = ()
 ) -> Callable[[Function], Function]:
     """Replace "module:attribute" by the decorated function, which gets the original first.
 
@@ -145,12 +145,12 @@ def wraps(
     """
 
     def install(wrapper: Function) -> Function:
-        for place in places:
-            if releases.has(place):
-                with releases.Reporting(place):
-                    _install(place, wrapper, everywhere, reads)
+        for target in targets:
+            if releases.has(target):
+                with releases.Reporting(target):
+                    _install(target, wrapper, everywhere, reads)
             elif not optional:
-                releases.report(place, f"has no {place}")
+                releases.report(target, f"has no {target}")
         return wrapper
 
     return install

@@ -50,18 +50,18 @@ class _Misfits:
 _misfits = _Misfits()
 
 
-def report(place: str, what: str) -> None:
-    """Note a misfit in the library of `place`. `what` continues the words "xarray, which"."""
+def report(target: str, what: str) -> None:
+    """Note a misfit in the library of `target`. `what` continues the words "xarray, which"."""
     if not _misfits.is_told:
-        _misfits.found.append((place.partition(":")[0].partition(".")[0], what))
+        _misfits.found.append((target.partition(":")[0].partition(".")[0], what))
         _misfits.tell()
 
 
 class Reporting:
     """Turns any failure in a `with` block into a report on the library of `place`."""
 
-    def __init__(self, place: str) -> None:
-        self._place = place
+    def __init__(self, target: str) -> None:
+        self._place = target
 
     def __enter__(self) -> None:
         _misfits.holds += 1
@@ -82,34 +82,34 @@ def adapt(library: str, *modules: str) -> None:
                 importlib.import_module(module)
 
 
-def locate(place: str) -> tuple[Any, str]:
+def locate(target: str) -> tuple[Any, str]:
     """Return the module or class that has the object, and its name there, or raise ImportError."""
-    module, _, path = place.partition(":")
+    module, _, path = target.partition(":")
     *owners, name = path.split(".")
     for candidate in (module, *FORMERLY.get(module, ())):
         with contextlib.suppress(Exception):  # importing a module of a library may fail in any way
             owner = functools.reduce(getattr, owners, importlib.import_module(candidate))
             if hasattr(owner, name):
                 return owner, name
-    raise ImportError(f"there is no {place}")
+    raise ImportError(f"there is no {target}")
 
 
-def has(place: str) -> bool:
+def has(target: str) -> bool:
     """Whether the installed release has an object."""
     try:
-        locate(place)
+        locate(target)
     except ImportError:
         return False
     return True
 
 
-def internal(place: str) -> Any:
+def internal(target: str) -> Any:
     """Return a function of a library. If it is gone, report that, and return one that raises."""
 
     def missing(*args: Any, **keywords: Any) -> NoReturn:
-        raise ImportError(f"there is no {place}")
+        raise ImportError(f"there is no {target}")
 
-    if has(place):
-        return getattr(*locate(place))
-    report(place, f"has no {place}")
+    if has(target):
+        return getattr(*locate(target))
+    report(target, f"has no {target}")
     return missing

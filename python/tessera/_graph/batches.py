@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from tessera._graph.task_graph import Block, Recipe
+from tessera._graph.task_graph import ArrayReference, TaskGraph
 from tessera._util.nested import leaves
 
 BATCH_BYTES = 2**28
@@ -18,24 +18,28 @@ BATCH_BLOCKS = 256
 
 
 class Batch(NamedTuple):
-    """Numbers of calls and of arrays of a recipe."""
+    """Numbers of calls and of arrays of a task graph."""
 
     calls: list[int]
     arrays: list[int]  # that are computed before these calls
     spent: list[int]  # that nothing reads after them
 
 
-def batches_of(recipe: Recipe, numbers: Iterable[int], wanted: Any) -> list[Batch]:
+def batches_of(graph: TaskGraph, numbers: Iterable[int], wanted: Any) -> list[Batch]:
     """Divide some calls in their order. The arrays in `wanted` come first and are never spent."""
-    stay = {gap.number for gap in leaves(wanted, Block)}
+    stay = {reference.number for reference in leaves(wanted, ArrayReference)}
     batches = [Batch([], sorted(stay), [])]
     last = dict.fromkeys(stay, batches[0])
     size = count = 0
     for number in numbers:
-        read = [gap.number for gap in leaves(recipe.calls[number], Block)] if recipe.arrays else []
+        read = (
+            [reference.number for reference in leaves(graph.calls[number], ArrayReference)]
+            if graph.arrays
+            else []
+        )
         new = [one for one in dict.fromkeys(read) if one not in last]
-        blocks = [one for one in new if recipe.arrays[one].npartitions == 1]
-        more = sum(_bytes_of(recipe.arrays[one]) for one in blocks)
+        blocks = [one for one in new if graph.arrays[one].npartitions == 1]
+        more = sum(_bytes_of(graph.arrays[one]) for one in blocks)
         if blocks and count > 1 and (size + more > BATCH_BYTES or count >= BATCH_BLOCKS):
             batches.append(Batch([], [], []))
             size = count = 0

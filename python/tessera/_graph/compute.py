@@ -18,7 +18,15 @@ from tessera._graph.plan import announce, elements, persisted, run_plan
 from tessera._graph.results import Results
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, scheduling_of
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import Block, Calls, Deferred, Recipe, Step, filled, run
+from tessera._graph.task_graph import (
+    ArrayReference,
+    Calls,
+    Deferred,
+    ResultReference,
+    TaskGraph,
+    filled,
+    run,
+)
 from tessera._graph.writes import Write, perform
 from tessera._runtime import sessions
 from tessera._serialize.values import Promise
@@ -47,37 +55,37 @@ def _bound(write: Write, *targets: Any) -> Write:
 
 
 def _in_batches(
-    recipe: Recipe, batches: list[Batch], how: Scheduling, results: Results
+    graph: TaskGraph, batches: list[Batch], how: Scheduling, results: Results
 ) -> dict[int, Any]:
     """Run all calls, with only the blocks of one batch in memory. Returns the wanted blocks."""
-    announce(recipe.arrays, how, results)
+    announce(graph.arrays, how, results)
     blocks: dict[int, Any] = {}
     for batch in batches:
-        arrays = [recipe.arrays[number] for number in batch.arrays]
+        arrays = [graph.arrays[number] for number in batch.arrays]
         blocks.update(zip(batch.arrays, elements(arrays, how, results), strict=True))
-        results.run(recipe.calls, batch.calls, blocks, how.threads)
+        results.run(graph.calls, batch.calls, blocks, how.threads)
         for number in batch.spent:
             del blocks[number]
     return blocks
 
 
 def run_in_rounds(
-    recipe: Recipe, kept: Sequence[Any], how: Scheduling, results: Results
+    graph: TaskGraph, to_persist: Sequence[Any], how: Scheduling, results: Results
 ) -> tuple[list[Any], list[Any]]:
-    """Run all calls and writes. Returns all blocks, and `kept` as persisted arrays."""
-    calls = recipe.calls
+    """Run all calls and writes. Returns all blocks, and `to_persist` as persisted arrays."""
+    calls = graph.calls
     blocks: list[Any] = []
     held: list[Any] = []
     for numbers in _rounds(calls):
         needed = calls.with_ancestors(read for number in numbers for read in calls.reads[number])
-        if not blocks and leaves([calls[number] for number in (*needed, *numbers)], Block):
-            blocks = run_plan(recipe.arrays, (), (), how, results)[0]
+        if not blocks and leaves([calls[number] for number in (*needed, *numbers)], ArrayReference):
+            blocks = run_plan(graph.arrays, (), (), how, results)[0]
         results.run(calls, needed, blocks, how.threads)
         writes = [
             run((_bound, *calls[number][1:]), blocks, results.inputs(calls, number))
             for number in numbers
         ]
-        arrays, keep = () if blocks else recipe.arrays, () if held else kept
+        arrays, keep = () if blocks else graph.arrays, () if held else to_persist
         computed, made, outcomes = run_plan(arrays, keep, writes, how, results)
         blocks, held = blocks or computed, held or made
         for number, outcome in zip(numbers, outcomes, strict=True):
@@ -87,17 +95,17 @@ def run_in_rounds(
 
 
 def evaluate(
-    values: Any, kept: Sequence[Any], how: Scheduling, *, keeps_results: bool = False
+    values: Any, to_persist: Sequence[Any], how: Scheduling, *, keeps_results: bool = False
 ) -> tuple[Any, list[Any]]:
-    """Return `values` with arrays and delayed calls computed, and `kept` as persisted arrays.
+    """Return `values` with arrays and delayed calls computed, and `to_persist` as persisted arrays.
 
     With `keeps_results`, a result that is on the workers stays there, and its future is returned.
     """
-    recipe, results = Recipe(), Results()
+    task_graph, results = TaskGraph(), Results()
     if not (is_local := sessions.is_local(how.session)):
-        recipe = hooks.cluster_graphs.recipe_for(how.session)
-    wanted, calls = recipe.add(values), recipe.calls
-    outputs = [gap.number for gap in leaves(wanted, Step)]
+        task_graph = hooks.cluster_graphs.graph_builder_for(how.session)
+    wanted, calls = task_graph.add(values), task_graph.calls
+    outputs = [reference.number for reference in leaves(wanted, ResultReference)]
     results.expect(calls, outputs)
     if any(hasattr(one, "_skips_optimizer") for one in calls.origins.values()):
         how = how._replace(disabled=("*",))
@@ -105,17 +113,17 @@ def evaluate(
     held: list[Any] = []
     with sessions.using(how.session) if how.is_chosen else contextlib.nullcontext():
         if calls and not is_local:
-            if graph := hooks.cluster_graphs.graph_for(recipe, how, results):
-                return graph.evaluate(wanted, kept, keeps_results=keeps_results)
-            announce([*recipe.arrays, *kept], how, results)
+            if graph := hooks.cluster_graphs.graph_for(task_graph, how, results):
+                return graph.evaluate(wanted, to_persist, keeps_results=keeps_results)
+            announce([*task_graph.arrays, *to_persist], how, results)
         if how.queued:
             warn(NOT_QUEUED)
-        is_divisible = not kept and not any(call[0] is perform for call in calls)
-        batches = batches_of(recipe, range(len(calls)), wanted) if is_divisible else []
+        is_divisible = not to_persist and not any(call[0] is perform for call in calls)
+        batches = batches_of(task_graph, range(len(calls)), wanted) if is_divisible else []
         if len(batches) > 1:
-            blocks = _in_batches(recipe, batches, how, results)
+            blocks = _in_batches(task_graph, batches, how, results)
         else:
-            blocks, held = run_in_rounds(recipe, kept, how, results)
+            blocks, held = run_in_rounds(task_graph, to_persist, how, results)
     found = {number: results.values[calls.keys[number]] for number in outputs}
     return filled(wanted, blocks, found), held
 

@@ -18,7 +18,7 @@ from tessera import _core, config
 from tessera._graph.annotations import annotated
 from tessera._graph.snapshots import ARRAY_BYTES_MAX, Captured
 from tessera._graph.task_graph import Deferred
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera._util import hooks
 from tessera._util.nested import SCALARS, leaves, parts_of
 from tessera._util.warnings import warn_unknown
@@ -30,7 +30,7 @@ NOTHING = object()
 ITERATORS: tuple[type, ...] = (type(iter([])), type(iter(())), type(iter(set())))
 
 
-@offered
+@registered
 def _itself(value: Any) -> Any:
     return value
 

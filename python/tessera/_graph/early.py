@@ -40,10 +40,10 @@ class Early:
 
 @contextlib.contextmanager
 def early_values(
-    keepers: Sequence[Any], how: Scheduling, results: Results | None
+    handles: Sequence[Any], how: Scheduling, results: Results | None
 ) -> Iterator[None]:
     """Compute what the functions of a plan read early, for the duration of that plan."""
-    found = {call[0] for one in keepers for call in one.calls if type(call[0]) is Early}
+    found = {call[0] for one in handles for call in one.calls if type(call[0]) is Early}
     known = _by_compute.setdefault(results, {}) if found and results else {}
     if missing := [early for early in found if early not in known]:
         from tessera._graph.compute import evaluate

@@ -40,36 +40,40 @@ REUSED_BYTES_MIN = 2**23
 _NUMPY_API = cast("Any", np.empty).__self__._ARRAY_API
 
 
-def keepers_of(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the Python functions that the arrays call, if the compute has to know them."""
     kernels = hooks.loaded("function_runner")
     if kernels is None or not (how.limit or kernels.with_delayed_calls):
         return []
-    return [x for x in _core.lenders(how.session, tuple(arrays)) if isinstance(x, kernels.Keeper)]
+    return [
+        x
+        for x in _core.lenders(how.session, tuple(arrays))
+        if isinstance(x, kernels.FunctionHandle)
+    ]
 
 
-def _on_open_cluster(keepers: Sequence[Any], how: Scheduling) -> list[Any]:
+def _on_open_cluster(handles: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the functions that read delayed calls, if they are pickled for a cluster."""
-    sharing = [keeper for keeper in keepers if len(keeper.calls) > 1]
+    sharing = [handle for handle in handles if len(handle.calls) > 1]
     is_open = sharing and not sessions.is_local(how.session) and pickling.is_open(how.session)
     return sharing if is_open else []
 
 
 def announce(arrays: Sequence[Any], how: Scheduling, results: Results) -> None:
     """Keep the delayed results that `arrays` read, before other calls run or several plans do."""
-    keepers = keepers_of(arrays, how) if arrays else []
+    handles = function_handles(arrays, how) if arrays else []
     if sessions.is_local(how.session):
-        for keeper in keepers:
-            if len(keeper.calls) > 1:
-                results.expect_kernel(keeper)
-    elif sharing := _on_open_cluster(keepers, how):
+        for handle in handles:
+            if len(handle.calls) > 1:
+                results.expect_kernel(handle)
+    elif sharing := _on_open_cluster(handles, how):
         hooks.shared_dependencies.prepare(sharing, how, results)
 
 
-def _warn_of_repeats(keepers: Sequence[Any], results: Results) -> None:
+def _warn_of_repeats(handles: Sequence[Any], results: Results) -> None:
     runs: Counter[Any] = Counter()
-    for keeper in keepers:
-        runs.update(dict.fromkeys(keeper.calls.keys[:-1], keeper.task_count))
+    for handle in handles:
+        runs.update(dict.fromkeys(handle.calls.keys[:-1], handle.task_count))
     if any(count > 1 or results.is_expected(key) for key, count in runs.items()):
         warn(
             "compute: without --allow-pickle, each task that reads a delayed call runs that call again; "
@@ -79,26 +83,26 @@ def _warn_of_repeats(keepers: Sequence[Any], results: Results) -> None:
 
 @contextlib.contextmanager
 def _attached(
-    keepers: Sequence[Any], how: Scheduling, gate: Gate | None, results: Results | None
+    handles: Sequence[Any], how: Scheduling, gate: Gate | None, results: Results | None
 ) -> Iterator[None]:
     """Let the functions of a plan share delayed results and pass through `gate`."""
     results = results or Results()
-    sharing = [keeper for keeper in keepers if len(keeper.calls) > 1]
+    sharing = [handle for handle in handles if len(handle.calls) > 1]
     if sharing and not sessions.is_local(how.session):
         _warn_of_repeats(sharing, results)
         sharing = []
     try:
-        for keeper in keepers:
-            keeper.gate = gate
-        for keeper in sharing:
-            results.expect_kernel(keeper)
-            keeper.calls.shared = results
+        for handle in handles:
+            handle.gate = gate
+        for handle in sharing:
+            results.expect_kernel(handle)
+            handle.calls.shared = results
         yield
     finally:
-        for keeper in keepers:
-            keeper.gate = None
-        for keeper in sharing:
-            keeper.calls.shared = None
+        for handle in handles:
+            handle.gate = None
+        for handle in sharing:
+            handle.calls.shared = None
 
 
 def _run(
@@ -113,26 +117,28 @@ def _run(
         return how.through({key: (job,)}, [key])[0]
     if how.disabled:
         start = functools.partial(without_passes, how.disabled, how.session, start)
-    keepers = keepers_of(arrays, how)
-    if not keepers:
+    handles = function_handles(arrays, how)
+    if not handles:
         return start(_progress.current())
-    with early_values(keepers, how, results):
-        return _run_with_functions(start, keepers, how, results)
+    with early_values(handles, how, results):
+        return _run_with_functions(start, handles, how, results)
 
 
 def _run_with_functions(
     start: Callable[[_progress.Progress | None], Any],
-    keepers: Sequence[Any],
+    handles: Sequence[Any],
     how: Scheduling,
     results: Results | None,
 ) -> Any:
-    if sharing := _on_open_cluster(keepers, how):
+    if sharing := _on_open_cluster(handles, how):
         begin = functools.partial(start, _progress.current())
-        return hooks.shared_dependencies.run_supplied(begin, sharing, how, results or Results())
+        return hooks.shared_dependencies.run_with_dependencies(
+            begin, sharing, how, results or Results()
+        )
     if how.is_synchronous:
-        with _attached(keepers, how, thread := CallingThread(), results):
+        with _attached(handles, how, thread := CallingThread(), results):
             return thread.serve(start)
-    with _attached(keepers, how, limited(how.limit) if how.limit else None, results):
+    with _attached(handles, how, limited(how.limit) if how.limit else None, results):
         return start(_progress.current())
 
 
@@ -222,35 +228,35 @@ def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = 
     if any(x._is_pending for x in arrays):
         hooks.unsized.resolve(*(arrays := list(map(_core.alias, arrays))), how=how)
     own = _prepared(arrays, how, results)
-    keepers = keepers_of(own, how)
+    handles = function_handles(own, how)
     with _sharing_context(own, how):
         made = _run(lambda progress: _core.persist(how.session, own, progress), own, how, results)
-    for keeper in keepers:
-        keeper.calls.let_go_of_arrays()
+    for handle in handles:
+        handle.calls.let_go_of_arrays()
     return list(made)
 
 
 def run_plan(
     wanted: Sequence[Any],
-    kept: Sequence[Any],
+    to_persist: Sequence[Any],
     writes: Sequence[Write],
     how: Scheduling,
     results: Results,
 ) -> tuple[list[Any], list[Any], list[Any]]:
-    """Return the elements of `wanted`, `kept` as persisted arrays, and the results of `writes`."""
-    read = Sources([*wanted, *kept, *(x for write in writes for x in write.sources)])
+    """Return the elements of `wanted`, `to_persist` as persisted arrays, and the results of `writes`."""
+    read = Sources([*wanted, *to_persist, *(x for write in writes for x in write.sources)])
     staged = [write for write in writes if write.needs_staging(read)]
     with contextlib.ExitStack() as begun:
         for write in writes:
             begun.callback(write.close)
         writers = [x for write in writes if write not in staged for x in write.begin()]
-        arrays = [*wanted, *kept, *(x for write in staged for x in write.sources), *writers]
-        if not kept and not staged:
+        arrays = [*wanted, *to_persist, *(x for write in staged for x in write.sources), *writers]
+        if not to_persist and not staged:
             blocks, held = elements(arrays, how, results)[: len(wanted)], []
         else:
             made = iter(persisted(arrays, how, results))
             blocks = elements(list(islice(made, len(wanted))), how)
-            held = list(islice(made, len(kept)))
+            held = list(islice(made, len(to_persist)))
             for write in staged:
                 write.begin_staged(list(islice(made, len(write.sources))))
         return blocks, held, [write.commit() for write in writes]

@@ -31,8 +31,10 @@ class Results:
         self._lock = threading.Lock()
         self.is_on_workers = False  # the compute's own calls are
         self.runs: dict[Hashable, Any] = {}  # of calls that were sent to the workers beforehand
-        self.supplies: dict[int, list[int]] = {}  # the shared calls of each function on a cluster
-        self.supplied: dict[Hashable, Any] = {}  # their results or runs
+        self.shared_calls: dict[
+            int, list[int]
+        ] = {}  # the shared calls of each function on a cluster
+        self.dependencies: dict[Hashable, Any] = {}  # their results or runs
 
     def expect(self, calls: Calls, wanted: Iterable[int], times: float = math.inf) -> None:
         """Count the readers in `calls`, and `times` more for each of the results `wanted`."""
@@ -45,12 +47,12 @@ class Results:
             for number in wanted:
                 self._readers[calls.keys[number]] += times
 
-    def expect_kernel(self, keeper: Any) -> None:
+    def expect_kernel(self, handle: Any) -> None:
         """Count the tasks of a function on chunks as readers, once for all plans."""
-        if keeper.token not in self._kernels:
-            self._kernels.add(keeper.token)
-            times = 1 if keeper.task_count == 1 else math.inf
-            self.expect(keeper.calls, keeper.calls.reads[-1], times)
+        if handle.token not in self._kernels:
+            self._kernels.add(handle.token)
+            times = 1 if handle.task_count == 1 else math.inf
+            self.expect(handle.calls, handle.calls.reads[-1], times)
 
     def is_expected(self, key: Hashable) -> bool:
         return key in self._running

@@ -13,7 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Objects
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import Recipe
+from tessera._graph.task_graph import TaskGraph
 from tessera._runtime.sessions import current
 from tessera._util.locations import file_locations, identity, is_zarr_array, location_of
 from tessera._util.nested import leaves
@@ -52,9 +52,9 @@ class Sources:
 
     def __init__(self, arrays: Sequence[Any]) -> None:
         self._arrays = tuple(x for x in arrays if not isinstance(x, Objects))
-        self._recipe = Recipe()  # of the arrays of Python objects
-        self._recipe.add([x._grid.blocks() for x in arrays if isinstance(x, Objects)])
-        self._arrays += tuple(self._recipe.arrays)
+        self._task_graph = TaskGraph()  # of the arrays of Python objects
+        self._task_graph.add([x._grid.blocks() for x in arrays if isinstance(x, Objects)])
+        self._arrays += tuple(self._task_graph.arrays)
 
     @functools.cached_property
     def _lenders(self) -> list[Any]:
@@ -64,7 +64,7 @@ class Sources:
     def objects(self) -> list[Any]:
         """The array-like objects that Python tasks read."""
         found = (x for one in self._lenders for x in getattr(one, "objects", [one]))
-        captured = (one.original for one in leaves(list(self._recipe.calls), Captured))
+        captured = (one.original for one in leaves(list(self._task_graph.calls), Captured))
         return [unwrapped(x) for x in (*found, *captured) if hasattr(x, "shape")]
 
     @functools.cached_property

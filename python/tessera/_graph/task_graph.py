@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arguments with gaps: where they had arrays and delayed calls, a task puts chunks and results."""
+"""Task graphs: calls in whose arguments references replace arrays and delayed values.
+
+Before a call runs, its references are resolved to chunks and to the results of earlier calls.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ from tessera._serialize.values import Promise
 from tessera._util.nested import SCALARS, leaves, mapped, parts_of, rebuilt
 
 
-class Gap:
+class Reference:
     """A numbered placeholder in the arguments of a call."""
 
     __slots__ = ("number",)
@@ -24,14 +27,14 @@ class Gap:
         self.number = number
 
 
-class Block(Gap):
-    """Stands for the elements of an array of a recipe."""
+class ArrayReference(Reference):
+    """Stands for the elements of an array of a task graph."""
 
     __slots__ = ()
 
 
-class Step(Gap):
-    """Stands for the result of a call of a recipe."""
+class ResultReference(Reference):
+    """Stands for the result of a call of a task graph."""
 
     __slots__ = ()
 
@@ -78,11 +81,11 @@ def _awaited(leaf: Any) -> Any:
 def futures_in(value: Any) -> Iterator[Any]:
     """The futures that a deferred call reads."""
     if isinstance(value, Deferred):
-        (recipe := Recipe()).add(value)
-        yield from (call[0].future for call in recipe.calls if type(call[0]) is Awaited)
+        (graph := TaskGraph()).add(value)
+        yield from (call[0].future for call in graph.calls if type(call[0]) is Awaited)
 
 
-LAZY = (_core.Array, Deferred, Gap, Captured)
+LAZY = (_core.Array, Deferred, Reference, Captured)
 
 
 def _snapshot(value: Any) -> Any:
@@ -152,7 +155,7 @@ class Calls(list[Call]):
 
     def let_go_of_arrays(self) -> None:
         """A persisted array must not keep the arrays that its delayed calls took."""
-        if leaves(self[:-1], Block):
+        if leaves(self[:-1], ArrayReference):
             self.origins = weakref.WeakValueDictionary(self.origins)
 
     def for_workers(self) -> list[Call]:
@@ -171,10 +174,12 @@ class Calls(list[Call]):
     def add(self, call: Call, key: Hashable = None) -> None:
         self.append(call)
         self.keys.append(key)
-        self.reads.append(list(dict.fromkeys(gap.number for gap in leaves(call, Step))))
+        self.reads.append(
+            list(dict.fromkeys(reference.number for reference in leaves(call, ResultReference)))
+        )
 
 
-class Recipe:
+class TaskGraph:
     """Gathers the arrays and calls that values need: each once, a call after those that it reads.
 
     `started` returns the future of a call that need not run again, by its key, or else None.
@@ -185,17 +190,17 @@ class Recipe:
     ) -> None:
         self.arrays, self._started = list(arrays), started
         self.calls = Calls()
-        self._blocks: dict[int, Block] = {}
-        self._steps: dict[Hashable, Step] = {}
+        self._blocks: dict[int, ArrayReference] = {}
+        self._steps: dict[Hashable, ResultReference] = {}
 
     def add(self, value: Any) -> Any:
-        """Return `value` with gaps in place of its arrays and deferred calls."""
-        return mapped(self._gap, value)
+        """Return `value` with references in place of its arrays and deferred calls."""
+        return mapped(self._reference, value)
 
-    def _gap(self, leaf: Any) -> Any:
+    def _reference(self, leaf: Any) -> Any:
         if isinstance(leaf, _core.Array):
             if leaf._node not in self._blocks:
-                self._blocks[leaf._node] = Block(len(self.arrays))
+                self._blocks[leaf._node] = ArrayReference(len(self.arrays))
                 self.arrays.append(leaf)
             return self._blocks[leaf._node]
         if not isinstance(leaf, Deferred):
@@ -214,20 +219,24 @@ class Recipe:
             if needed:
                 stack += [top, *reversed(needed)]
             elif top._key not in self._steps:
-                self._steps[top._key] = Step(len(self.calls))
+                self._steps[top._key] = ResultReference(len(self.calls))
                 self.calls.add(self.add(call), top._key)
                 self.calls.origins[len(self.calls) - 1] = top
 
 
 def filled(value: Any, blocks: Any, results: Any, loans: contextlib.ExitStack | None = None) -> Any:
-    """`value` with its gaps filled. Captured arguments are borrowed until `loans` is closed."""
+    """`value` with its references resolved. Captured arguments are borrowed until `loans` is closed."""
 
     def fill(leaf: Any) -> Any:
         kind = type(leaf)
         if kind is Captured and loans is not None:
             return loans.enter_context(leaf.lent())
         return (
-            blocks[leaf.number] if kind is Block else results[leaf.number] if kind is Step else leaf
+            blocks[leaf.number]
+            if kind is ArrayReference
+            else results[leaf.number]
+            if kind is ResultReference
+            else leaf
         )
 
     return mapped(fill, value)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._graph.collections import as_deferred
-from tessera._graph.task_graph import Block, Recipe
+from tessera._graph.task_graph import ArrayReference, TaskGraph
 from tessera._util import hooks
 from tessera._util.nested import leaves, mapped, parts_of
 from tessera._util.warnings import warn, warn_unknown
@@ -54,13 +54,13 @@ class Plan:
         self.values, self._style = values, style
 
     @functools.cached_property
-    def _recipe(self) -> Recipe:
-        recipe = Recipe()
-        recipe.add(mapped(as_deferred, self.values))
-        return recipe
+    def _task_graph(self) -> TaskGraph:
+        graph = TaskGraph()
+        graph.add(mapped(as_deferred, self.values))
+        return graph
 
     def _explained(self, form: int) -> str:
-        arrays = self._recipe.arrays
+        arrays = self._task_graph.arrays
         text = str(_core.routines.explain_many(arrays, form)) if arrays else ""
         if text.startswith("explain: "):
             raise ValueError(text)
@@ -68,13 +68,13 @@ class Plan:
 
     def _shown_calls(self) -> dict[int, str]:
         """The names of the calls, without those that only load an object around its arrays."""
-        calls = enumerate(self._recipe.calls)
+        calls = enumerate(self._task_graph.calls)
         names = {number: funcname(call[0]) for number, call in calls}
-        read = {number for reads in self._recipe.calls.reads for number in reads}
+        read = {number for reads in self._task_graph.calls.reads for number in reads}
         return {n: name.lstrip("_") for n, name in names.items() if n in read or name != "_loaded"}
 
     def _calls_as_dot(self) -> str:
-        names, calls = self._shown_calls(), self._recipe.calls
+        names, calls = self._shown_calls(), self._task_graph.calls
         kinds = {name: number for number, name in names.items()}
         node = {n: kinds[name] if len(names) > CALLS_MAX else n for n, name in names.items()}
         lines = [
@@ -83,7 +83,9 @@ class Plan:
         ]
         for n in names:
             lines += [f"  call{node[read]} -> call{node[n]};\n" for read in calls.reads[n]]
-            lines += [f"  result{x.number} -> call{node[n]};\n" for x in leaves(calls[n], Block)]
+            lines += [
+                f"  result{x.number} -> call{node[n]};\n" for x in leaves(calls[n], ArrayReference)
+            ]
         return "".join(dict.fromkeys(lines))
 
     def to_dot(self) -> str:
@@ -142,7 +144,7 @@ class Graph(Plan):
 
     def __len__(self) -> int:
         tasks = re.search(r"^(\d+) tasks; ", self._explained(TEXT), re.MULTILINE)
-        return (int(tasks[1]) if tasks else 0) + len(self._recipe.calls)
+        return (int(tasks[1]) if tasks else 0) + len(self._task_graph.calls)
 
     def visualize(self, filename: Any = "dask-hlg.svg", format: str | None = None) -> Plan:
         """Draw the plan to a file.

@@ -114,8 +114,8 @@ def summary(error: BaseException, with_module: bool = False) -> str:
     return f"raised {module}{kind.__name__}: {error} ({frame.filename}:{frame.lineno})"
 
 
-def _trace(error: BaseException, room: int) -> str:
-    """A traceback with as many of the innermost frames as fit in `room` bytes."""
+def _trace(error: BaseException, capacity: int) -> str:
+    """A traceback with as many of the innermost frames as fit in `capacity` bytes."""
     import traceback
 
     frames = traceback.extract_tb(error.__traceback__)
@@ -124,7 +124,7 @@ def _trace(error: BaseException, room: int) -> str:
     last = traceback.format_exception_only(type(error), error)[0][:120].rstrip("\n")
     while lines:
         text = _clean(f"{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{last}\n")
-        if len(text.encode()) <= room:
+        if len(text.encode()) <= capacity:
             return text
         del lines[0]
     return ""
@@ -137,11 +137,11 @@ def _clean(text: str) -> str:
 def report(error: BaseException, with_module: bool = False) -> str:
     """The text that a worker sends: the summary, a traceback, and what rebuilds the exception."""
     head = _clean(summary(error, with_module))
-    room = REPORT_BYTES_MAX - len(head.encode())
-    details = exceptions.describe(error, min(room, DETAILS_BYTES_MAX)).decode()
+    capacity = REPORT_BYTES_MAX - len(head.encode())
+    details = exceptions.describe(error, min(capacity, DETAILS_BYTES_MAX)).decode()
     if len(error.args) == 1 and not vars(error) and '..."' in details:
         details = ""  # they have only a shortened message
-    return head + _trace(error, room - len(details)) + details
+    return head + _trace(error, capacity - len(details)) + details
 
 
 def keep(error: BaseException) -> str:

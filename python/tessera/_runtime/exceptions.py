@@ -16,7 +16,7 @@ import numpy as np
 from tessera._util.moved import exception_class
 
 MARK = "\fdetails:"
-ROOM_MIN = 50  # characters for one value
+CAPACITY_MIN = 50  # characters for one value
 ARRAY_SIZE_MAX = 5000  # more elements fit in no message
 
 # Attributes of built-in exceptions that are in neither `args` nor `__dict__`.
@@ -81,14 +81,14 @@ def _parts(error: BaseException) -> tuple[str, str, tuple[Any, ...], dict[str, A
     return kind.__module__, kind.__qualname__, error.args, state
 
 
-def _shortened(value: Any, room: int) -> Any:
-    """Return `value`, or the start of its text if it needs more than `room` characters."""
+def _shortened(value: Any, capacity: int) -> Any:
+    """Return `value`, or the start of its text if it needs more than `capacity` characters."""
     with contextlib.suppress(RecursionError):
-        if len(json.dumps(_written(value))) <= room:
+        if len(json.dumps(_written(value))) <= capacity:
             return value
     text = value if isinstance(value, str) else repr(value)
-    text = text[:room]
-    while len(json.dumps(text)) > room:
+    text = text[:capacity]
+    while len(json.dumps(text)) > capacity:
         text = text[: len(text) * 3 // 4]
     return text + "..."
 
@@ -97,14 +97,14 @@ def describe(error: BaseException, size_max: int) -> bytes:
     """Return the end of a failure's text, in `size_max` bytes at most. Large values are cut."""
     with contextlib.suppress(Exception):  # the repr of an attribute may raise
         module, name, args, state = _parts(error)
-        room = size_max
-        while room >= ROOM_MIN:
-            some = tuple(_shortened(value, room) for value in args)
-            fields = {key: _shortened(value, room) for key, value in state.items()}
+        capacity = size_max
+        while capacity >= CAPACITY_MIN:
+            some = tuple(_shortened(value, capacity) for value in args)
+            fields = {key: _shortened(value, capacity) for key, value in state.items()}
             text = MARK + json.dumps(_written((module, name, some, fields)), separators=(",", ":"))
             if len(text) <= size_max:
                 return text.encode()
-            room = room * 3 // 4
+            capacity = capacity * 3 // 4
     return b""
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The functions that a worker offers, by name. A name is looked up here and never imported."""
+"""The functions that are registered on a worker, by name. A name is looked up here and never imported."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tessera._util.moved import current_name
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
-OFFERED: dict[str, Callable[..., Any]] = {}
+FUNCTIONS: dict[str, Callable[..., Any]] = {}
 
 
 def _stem(path: str) -> str:
@@ -34,7 +34,7 @@ def _bare(value: Any) -> Any:
 
 
 def name_of(function: Any) -> str | None:
-    """The name under which a worker would offer it; None unless it stands at the top of a module."""
+    """Return the name under which a worker would register it. Only top-level functions have one."""
     name = getattr(function, "__name__", None)
     home = getattr(function, "__module__", "numpy")  # ufuncs before NumPy 2.2 do not tell
     module = sys.modules.get(home)
@@ -43,22 +43,22 @@ def name_of(function: Any) -> str | None:
     return f"{known_as(home)}.{name}"
 
 
-def offered(function: Function) -> Function:
-    """Marks a function of the package that all workers offer: it is safe with any arguments."""
-    OFFERED[f"{function.__module__}.{function.__name__}"] = function
+def registered(function: Function) -> Function:
+    """Register a function of the package on all workers. It must be safe with any arguments."""
+    FUNCTIONS[f"{function.__module__}.{function.__name__}"] = function
     return function
 
 
 def find(name: str) -> Callable[..., Any]:
-    """Return the function that this worker offers under `name`."""
-    if name not in OFFERED and "." in name:  # a journal may be from an earlier release
+    """Return the function that is registered under `name`."""
+    if name not in FUNCTIONS and "." in name:  # a journal may be from an earlier release
         name = ".".join(current_name(*name.rsplit(".", 1)))
-    if name not in OFFERED:
+    if name not in FUNCTIONS:
         raise LookupError(
             f"this worker has no {name}: load it with tessera-worker --python-module, or "
             "start the worker with --allow-pickle so that it accepts any function"
         )
-    return OFFERED[name]
+    return FUNCTIONS[name]
 
 
 def _import_file(path: str) -> ModuleType:
@@ -72,8 +72,10 @@ def _import_file(path: str) -> ModuleType:
 
 
 def load(where: str | bytes) -> ModuleType:
-    """Imports a file that ends in .py, or a module by its name, and offers its functions: those of
-    its `__all__`, or else those that it defines itself and that begin with no underscore."""
+    """Import a file that ends in .py, or a module by its name, and register its functions.
+
+    These are those of its `__all__`, or else the public functions that it defines itself.
+    """
     path = os.path.expanduser(os.fsdecode(where))
     module = _import_file(path) if path.endswith(".py") else importlib.import_module(path)
     own = [
@@ -84,5 +86,5 @@ def load(where: str | bytes) -> ModuleType:
     for attribute in getattr(module, "__all__", own):
         function = _bare(getattr(module, attribute))
         if callable(function) and (name := name_of(function)):
-            OFFERED[name] = function
+            FUNCTIONS[name] = function
     return module

@@ -15,18 +15,18 @@ from tessera._runtime import tickets
 from tessera._util import hooks, nested
 
 # Kinds of include/tessera/value.h.
-BYTES, BIG_INT, MAP, KEYWORDS, ARRAY, KEPT, TICKET, TAGGED = 5, 6, 9, 10, 11, 12, 13, 14
+BYTES, BIG_INT, MAP, KEYWORDS, ARRAY, PERSISTED, TICKET, TAGGED = 5, 6, 9, 10, 11, 12, 13, 14
 
 # Kind, dtype, integer, shape, and bytes or items.
 Parts = tuple[int, Any, int, bytes, Any]
 
 COPIED_BYTES_MAX = 2**25  # a larger value is shared with a call in this process
 
-# In place of a session: arrays of Tessera arrive as Kept.
+# In place of a session: arrays of Tessera arrive as PersistedArray.
 TOKENS: Any = SimpleNamespace(takes_tokens=True)
 
 
-class Kept:
+class PersistedArray:
     """An array on the workers, by its token. `array` is the handle that keeps it there, if any."""
 
     __slots__ = ("__weakref__", "array", "dtype", "token")
@@ -42,7 +42,7 @@ class Kept:
 class Promise:
     """A future of a client. As an argument it stands for its result."""
 
-    def _run_in(self, dispatcher: Any) -> Any:
+    def _task_in(self, dispatcher: Any) -> Any:
         """The run that makes the result."""
         raise NotImplementedError
 
@@ -95,7 +95,7 @@ def can_travel(value: Any) -> bool:
     """Whether something that is no list, tuple or dict is a value."""
     from tessera._util.tagged import tagged
 
-    kinds = (int, float, str, bytes, bytearray, memoryview, Kept, Promise, tickets.Ticket)
+    kinds = (int, float, str, bytes, bytearray, memoryview, PersistedArray, Promise, tickets.Ticket)
     is_array = _has_elements(value) or issubclass(type(value), _core.Array)
     return value is None or isinstance(value, kinds) or is_array or tagged(value) is not None
 
@@ -104,8 +104,8 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
     if isinstance(value, dict):
         kind = KEYWORDS if isinstance(value, tickets.Keywords) else MAP
         return kind, None, 0, b"", [part for pair in value.items() for part in pair]
-    if isinstance(value, Kept):
-        return KEPT, value.dtype, value.token, b"", b""
+    if isinstance(value, PersistedArray):
+        return PERSISTED, value.dtype, value.token, b"", b""
     if isinstance(value, Promise):
         return TICKET, None, 0, b"", value._as_argument()
     if isinstance(value, tickets.Ticket):
@@ -117,7 +117,7 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
     if _has_elements(value):
         return _elements(value)
     if issubclass(type(value), _core.Array):
-        return KEPT, value.dtype.name, _core.keep(tickets.for_arrays(home), value), b"", b""
+        return PERSISTED, value.dtype.name, _core.keep(tickets.for_arrays(home), value), b"", b""
     from tessera._util.tagged import tagged
 
     if (pair := tagged(value)) is not None:
@@ -131,11 +131,11 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
 
 def object_of(parts: Parts, home: Any) -> Any:
     kind, dtype, integer, shape, contents = parts
-    if kind == KEPT:
+    if kind == PERSISTED:
         if getattr(home, "takes_tokens", False):
-            return Kept(dtype, integer)
-        given = home if isinstance(home, _core.Session) else None  # or the offer of a runner
-        return Kept(dtype, integer).borrowed(tickets.for_arrays(given))
+            return PersistedArray(dtype, integer)
+        given = home if isinstance(home, _core.Session) else None  # or the registration of a runner
+        return PersistedArray(dtype, integer).borrowed(tickets.for_arrays(given))
     if kind == ARRAY:
         import numpy as np
 

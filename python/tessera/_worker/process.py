@@ -16,7 +16,7 @@ from tessera._serialize import registry
 
 
 def load(module: bytes) -> None:
-    """Offer the functions of a --python-module."""
+    """Register the functions of a --python-module."""
     registry.load(module)
     import tessera.array._functions.execution  # noqa: F401 - so that the worker's memory limit counts it
 

@@ -19,7 +19,7 @@ from tessera.tasks._task import REGISTERED, milliseconds
 STOP_FD = 3  # of engine/task/runner.h
 
 
-class Offer:
+class Registration:
     """A function as the extension calls it."""
 
     def __init__(self, function: Callable[..., Any]) -> None:
@@ -52,17 +52,21 @@ def main(name: str, *modules: str) -> None:
         registry.load(module)
     functions = {
         key: function
-        for key, function in registry.OFFERED.items()
+        for key, function in registry.FUNCTIONS.items()
         if not key.startswith("tessera.") and not isinstance(function, (Task, type))
     }
-    offers = {key: Offer(function) for key, function in (functions | REGISTERED).items()}
+    registrations = {
+        key: Registration(function) for key, function in (functions | REGISTERED).items()
+    }
     celery = "tessera.celery" in sys.modules and importlib.import_module("tessera.celery._startup")
     if celery:
-        offers |= celery.offers()
-    rows = tuple((key, offer, offer.rate) for key, offer in offers.items())
+        registrations |= celery.registrations()
+    rows = tuple(
+        (key, registration, registration.rate) for key, registration in registrations.items()
+    )
     worker = pickled.start(name) if pickling.is_allowed() else threads.Worker(name, None, {})
     worker._is_runner = True
-    own = tuple((key, offer, 0.0) for key, offer in worker._offers.items())
+    own = tuple((key, registration, 0.0) for key, registration in worker._registrations.items())
     _core.serve(rows + own, None, os.fsencode(name), STOP_FD, True)
     worker._close()
     if celery:

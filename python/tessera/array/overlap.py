@@ -15,15 +15,15 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.chunks import axes_in
 from tessera.array._base.dtypes import constant
 from tessera.array._base.encoded import time_scalar
-from tessera.array._functions.apply import Halo, Task, place_of
+from tessera.array._functions.apply import Halo, Task, chunk_index
 from tessera.array._functions.marshal import apply, pass_on, type_of
 from tessera.array._ops.apply.blockwise import aligned, is_array, with_mask
-from tessera.array._ops.apply.map_blocks import from_the_last, map_blocks, result_cuts
+from tessera.array._ops.apply.map_blocks import from_the_last, map_blocks, result_chunking
 from tessera.array._ops.creation.basic import zeros
 from tessera.array._ops.elementwise.table import where
 from tessera.array._ops.scan.scans import push as push
@@ -127,10 +127,10 @@ def _passed(x: Any, halos: Sequence[Halo]) -> Any:
     return pass_on(x, (x.dtype, chunks), halos)
 
 
-@offered
+@registered
 def _run_trim(margins: list[Margins], task: Task) -> list[Any]:
-    place, block = place_of(task.number, [len(axis) for axis in margins]), task.blocks[0]
-    axes = zip(margins, place, block.shape, strict=True)
+    index, block = chunk_index(task.number, [len(axis) for axis in margins]), task.blocks[0]
+    axes = zip(margins, index, block.shape, strict=True)
     return [block[tuple(slice(axis[i][0], size - axis[i][1]) for axis, i, size in axes)]]
 
 
@@ -310,7 +310,7 @@ def map_overlap(
     inputs = [from_the_last(x.rechunk([_at_least(1, sizes) for sizes in x.chunks])) for x in args]
     inputs = aligned(inputs)[1] if align_arrays else inputs
     axes = kwargs.get("drop_axis"), kwargs.get("new_axis")
-    kept = result_cuts(inputs, kwargs.get("chunks"), *axes)
+    kept = result_chunking(inputs, kwargs.get("chunks"), *axes)
     arrays = [x.rechunk([None if label in kept else -1 for label in own]) for x, own in inputs]
     depths, ends = (
         _by_arrays(depth, len(args), "depth"),

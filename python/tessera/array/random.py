@@ -24,12 +24,12 @@ from tessera import _core
 from tessera.array._base.calls import make
 from tessera.array._base.missing import attribute_error
 from tessera.array._ops.convert import asarray
-from tessera.array._ops.elementwise.table import placed
-from tessera.array._ops.random.continuous import ContinuousLaws
-from tessera.array._ops.random.discrete import DiscreteLaws
+from tessera.array._ops.elementwise.table import assigned_to_out
+from tessera.array._ops.random.continuous import ContinuousDistributions
+from tessera.array._ops.random.discrete import DiscreteDistributions
 from tessera.array._ops.random.distributions import floats
-from tessera.array._ops.random.gamma import GammaLaws
-from tessera.array._ops.random.integers import IntegerLaws
+from tessera.array._ops.random.gamma import GammaDistributions
+from tessera.array._ops.random.integers import IntegerDistributions
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -42,7 +42,9 @@ if TYPE_CHECKING:
 DIGITS = {"bfloat16": 8, "float16": 11, "float32": 24}  # binary ones
 
 
-class Generator(ContinuousLaws, DiscreteLaws, GammaLaws, IntegerLaws):
+class Generator(
+    ContinuousDistributions, DiscreteDistributions, GammaDistributions, IntegerDistributions
+):
     """A source of lazy random arrays.
 
     Two generators with the same seed return the same sequence of arrays. Computing an array twice
@@ -131,7 +133,7 @@ class Generator(ContinuousLaws, DiscreteLaws, GammaLaws, IntegerLaws):
         (2, 2)
         """
         if out is not None:
-            return placed("random", self.random(size or out.shape, dtype, chunks), out)
+            return assigned_to_out("random", self.random(size or out.shape, dtype, chunks), out)
         kind = floats("random", dtype)
         if kind.name not in DIGITS:
             return self.uniform(0.0, 1.0, size, chunks).astype(kind)
@@ -278,11 +280,11 @@ class Generator(ContinuousLaws, DiscreteLaws, GammaLaws, IntegerLaws):
             raise attribute_error("a random generator", name, dir(type(self)))
 
 
-def _with_chunks_at(place: int, method: Callable[..., Array]) -> Any:
+def _with_chunks_at(index: int, method: Callable[..., Array]) -> Any:
     @functools.wraps(method)
     def moved(self: Generator, *args: Any, **options: Any) -> Array:
-        if len(args) == place + 1:
-            return method(self, *args[:place], chunks=args[place], **options)
+        if len(args) == index + 1:
+            return method(self, *args[:index], chunks=args[index], **options)
         return method(self, *args, **options)
 
     return moved

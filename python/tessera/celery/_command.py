@@ -16,7 +16,7 @@ from typing import Any
 
 from tessera.celery import _current, _startup, exceptions
 from tessera.celery._beat import Beat
-from tessera.celery._execution import offers_of, queues_of
+from tessera.celery._execution import queues_of, registrations_of
 from tessera.celery._startup import SCRIPT, find_app
 from tessera.celery._supervisor import Supervisor
 
@@ -130,7 +130,7 @@ def _worker(app: Any, given: Any) -> int:
     queues = [one for one in given.queues or queues_of(app) if one not in given.exclude_queues]
     if count < 1 or not queues:
         raise exceptions.ImproperlyConfigured("a worker needs at least one process and one queue")
-    offers_of(app, queues)  # to find bad rate limits here, and not in each runner
+    registrations_of(app, queues)  # to find bad rate limits here, and not in each runner
     options |= {"app": given.app, "name": name, "queues": queues, "path": sys.path[:1]}
     options |= {
         "concurrency": 1 if given.pool == "solo" else count,

@@ -111,7 +111,7 @@ def _first_failure(value: Any) -> Failure | None:
     return value if isinstance(value, Failure) else next(filter(None, inner), None)
 
 
-class Offer:
+class Registration:
     """One task in one queue."""
 
     def __init__(self, task: Task, queue: str) -> None:
@@ -301,7 +301,7 @@ class Offer:
         return verdict, pause, b"\f" * (verdict == IS_RETRIED) + report  # which is not logged
 
 
-class ErrbackOffer:
+class ErrbackRegistration:
     """Calls the error callbacks of a task that was killed."""
 
     rate = 0.0
@@ -325,11 +325,11 @@ def queues_of(app: Any) -> list[str]:
     return list(_send.declared(app.conf)) or [app.conf.task_default_queue]
 
 
-def offers_of(app: Any, queues: list[str]) -> dict[str, Any]:
+def registrations_of(app: Any, queues: list[str]) -> dict[str, Any]:
     """Return the functions for the runner, by their names."""
-    offers: dict[str, Any] = {}
+    registrations: dict[str, Any] = {}
     for queue in queues:
-        offers[_send.function_name(_send.ERRBACK_TASK, queue)] = ErrbackOffer(app)
+        registrations[_send.function_name(_send.ERRBACK_TASK, queue)] = ErrbackRegistration(app)
         for name, task in app.tasks.items():
-            offers[_send.function_name(name, queue)] = Offer(task, queue)
-    return offers
+            registrations[_send.function_name(name, queue)] = Registration(task, queue)
+    return registrations

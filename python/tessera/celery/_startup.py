@@ -13,7 +13,7 @@ from typing import Any
 
 from tessera.celery import _current, signals
 from tessera.celery._app import SCRIPT_MODULE, Celery
-from tessera.celery._execution import offers_of, queues_of
+from tessera.celery._execution import queues_of, registrations_of
 from tessera.celery._settings import imported
 from tessera.celery.exceptions import ImproperlyConfigured
 from tessera.celery.utils.log import task_logger
@@ -99,7 +99,7 @@ def load(app: Any, options: dict[str, Any]) -> None:
     app._import_modules()
 
 
-def offers() -> dict[str, Any]:
+def registrations() -> dict[str, Any]:
     """Return the functions of this runner. Without the command, those of all loaded applications."""
     options = json.loads(os.environ.pop(VARIABLE, "null"))
     if options is None:
@@ -107,7 +107,9 @@ def offers() -> dict[str, Any]:
         for app in apps:
             app._import_modules()
         signals.worker_process_init.send(None)
-        return {name: one for app in apps for name, one in offers_of(app, queues_of(app)).items()}
+        return {
+            name: one for app in apps for name, one in registrations_of(app, queues_of(app)).items()
+        }
     sys.path[:0] = options["path"]
     _current.is_runner, os.environ[LOGS_ITSELF] = True, "1"
     app = find_app(options["app"])
@@ -116,7 +118,7 @@ def offers() -> dict[str, Any]:
     signals.celeryd_init.send(options["name"], instance=None, conf=app.conf, options=options)
     signals.worker_init.send(options["name"])
     signals.worker_process_init.send(None)
-    return offers_of(app, options["queues"])
+    return registrations_of(app, options["queues"])
 
 
 def end() -> None:

@@ -64,9 +64,9 @@ class Keeper:
 
     def __init__(self, expires: Any) -> None:
         state = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")
-        self._room = pathlib.Path(state, "tessera-queue", os.uname().nodename)
-        self._room.mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._lock = os.open(self._room / "lock", os.O_WRONLY | os.O_CREAT, 0o600)
+        self._workdir = pathlib.Path(state, "tessera-queue", os.uname().nodename)
+        self._workdir.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self._lock = os.open(self._workdir / "lock", os.O_WRONLY | os.O_CREAT, 0o600)
         is_span = isinstance(expires, datetime.timedelta)
         self._lease = (expires.total_seconds() if is_span else expires) or YEAR_SECONDS
         self._probed, self._failures = -PROBE_SECONDS, 0
@@ -88,7 +88,7 @@ class Keeper:
                 raise exceptions.OperationalError(
                     "the scheduler cannot start; see its output above"
                 )
-            flags = [f"--journal={self._room}", f"--result-lease={self._lease:.3f}s"]
+            flags = [f"--journal={self._workdir}", f"--result-lease={self._lease:.3f}s"]
             self.process = _start([path_of("tessera-scheduler"), *flags, "--log-level=warning"])
         self._probed = time.monotonic()
 

@@ -118,7 +118,7 @@ class chain(_Composite):
         super().__init__(*tasks, app=app, **options)
         steps = (one.tasks if _is_bare(one, chain) else [one] for one in self.tasks)  # type: ignore[attr-defined]
         flat = enumerate(itertools.chain.from_iterable(steps))
-        self.kwargs["tasks"] = [_unrolled(one) if place else one for place, one in flat]
+        self.kwargs["tasks"] = [_unrolled(one) if index else one for index, one in flat]
 
     def set_immutable(self, immutable: bool) -> None:
         """Set whether the first task ignores further arguments.
@@ -134,12 +134,12 @@ class chain(_Composite):
     def _steps(self, options: Mapping[str, Any]) -> Iterator[tuple[Signature, dict[str, Any]]]:
         steps = [one for one in self.tasks if not isinstance(one, chain) or one.tasks]
         steps = steps or self.tasks[-1:]
-        for place, step in enumerate(steps):
-            own = _only(options, OF_ALL) if place else _without(options, OF_LAST)
-            if place == len(steps) - 1:
+        for index, step in enumerate(steps):
+            own = _only(options, OF_ALL) if index else _without(options, OF_LAST)
+            if index == len(steps) - 1:
                 yield step, own | _only(options, OF_LAST)
             else:
-                yield step, own | IS_INPUT | {"next": steps[place + 1].task}
+                yield step, own | IS_INPUT | {"next": steps[index + 1].task}
 
     def _launch(self, args: Any, kwargs: Any, options: Mapping[str, Any]) -> Any:
         args, kwargs, options = self._split(args, kwargs, options)
@@ -330,8 +330,8 @@ class group(_Composite):
         group
             This group.
         """
-        for place, member in enumerate(self.tasks):
-            member.set(countdown=min(start + place * step, stop or float("inf")))
+        for index, member in enumerate(self.tasks):
+            member.set(countdown=min(start + index * step, stop or float("inf")))
         return self
 
     def __call__(self, /, *args: Any, **options: Any) -> Any:

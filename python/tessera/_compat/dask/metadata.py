@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The package metadata of a served distribution."""
+"""The package metadata that Dask and its relatives have in Dask mode."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pathlib
 from typing import Any
 
 
-class Served(importlib.metadata.Distribution):
+class DaskDistribution(importlib.metadata.Distribution):
     """A distribution that has a name and a version, and no files."""
 
     def __init__(self, name: str, version: str) -> None:

@@ -125,9 +125,9 @@ class _Finder:
         """Libraries look up Dask's version in its metadata."""
         if (name := str(getattr(context, "name", None)).replace("-", "_")) not in PACKAGES:
             return []
-        from tessera._compat.dask.metadata import Served
+        from tessera._compat.dask.metadata import DaskDistribution
 
-        return [Served(context.name, VERSIONS[name])]
+        return [DaskDistribution(context.name, VERSIONS[name])]
 
 
 def install() -> None:

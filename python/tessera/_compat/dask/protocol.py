@@ -46,7 +46,8 @@ class _Request:
     def __call__(self) -> tuple[Any, ...]:
         # Only Dask's synchronous scheduler runs a task on the thread that built the graph.
         is_synchronous = self._thread == threading.get_ident()
-        return hooks.array.compute(*self.objects, scheduler="sync" if is_synchronous else None)
+        scheduler = "sync" if is_synchronous else None
+        return tuple(hooks.array.compute(*self.objects, scheduler=scheduler))
 
     def __dask_tokenize__(self) -> tuple[str, ...]:
         return (self._token,)

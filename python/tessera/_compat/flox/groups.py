@@ -55,14 +55,14 @@ def _quantile_of_runs(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any
         np.array("NaT", x.dtype) if is_time else np.array(np.nan, np.result_type(x.dtype, 1.0))
     )
     parts = [da.full((1 if q is None else len(q), *x.shape[:-1], 1), missing)]
-    places = np.zeros(size, np.int64)
+    indices = np.zeros(size, np.int64)
     for groups, table in _members(codes, size, is_exact=True):
-        places[groups] = sum(part.shape[-1] for part in parts) + np.arange(len(groups))
+        indices[groups] = sum(part.shape[-1] for part in parts) + np.arange(len(groups))
         if q is None:
             parts.append((da.nanmedian if skips else da.median)(x[..., table], -1)[None])
         else:
             parts.append((da.nanquantile if skips else da.quantile)(x[..., table], q, axis=-1))
-    return da.concatenate(parts, -1)[..., places]
+    return da.concatenate(parts, -1)[..., indices]
 
 
 def _quantile_of_times(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:
@@ -80,8 +80,8 @@ def _quantile_of_times(x: Any, codes: Any, size: int, q: Any, skips: bool) -> An
     starts, parts = da.cumsum(lengths) - lengths, []
     for share in [0.5] if q is None else q:
         *ranks, between = statistics.ranks(count, lengths, float(share), skips)
-        places = (da.minimum(starts + rank, codes.size - 1) for rank in ranks)
-        low, high = (da.take_along_axis(ordered, place, -1) for place in places)
+        indices = (da.minimum(starts + rank, codes.size - 1) for rank in ranks)
+        low, high = (da.take_along_axis(ordered, index, -1) for index in indices)
         if q is None:
             parts.append(statistics.midpoint(low, high, x.dtype))
         else:
@@ -124,10 +124,10 @@ def _of_numbers(x: Any, codes: Any, size: int, func: str, options: dict[str, Any
 def _end(x: Any, codes: Any, size: int, func: str) -> Any:
     """The first or last element of each group, found by its index."""
     line = x.reshape(*x.shape[: x.ndim - codes.ndim], codes.size)
-    places = da.broadcast_to(da.arange(codes.size, dtype=float), line.shape, line.chunks)
+    indices = da.broadcast_to(da.arange(codes.size, dtype=float), line.shape, line.chunks)
     if func.startswith("nan"):
-        places = da.where(is_missing(line), np.nan, places)
-    found = _of_numbers(places, codes.ravel(), size, func, {})
+        indices = da.where(is_missing(line), np.nan, indices)
+    found = _of_numbers(indices, codes.ravel(), size, func, {})
     taken = da.take_along_axis(line, da.nan_to_num(found).astype(np.int64), -1)
     nothing = np.array("NaT" if x.dtype.kind in "mM" else "", x.dtype)
     return da.where(da.isnan(found), nothing, taken)
@@ -222,8 +222,8 @@ def reduce_groups(
     """
     made = _reduced(x, codes, size, func, axes, options)
     kept = [x.chunks[a] for a in range(x.ndim) if a not in axes]
-    room = max(CHUNK_ELEMENTS, math.prod(x.chunksize)) // max(1, math.prod(map(max, kept)))
-    step = max(1, min(made.chunksize[-1], room))
+    capacity = max(CHUNK_ELEMENTS, math.prod(x.chunksize)) // max(1, math.prod(map(max, kept)))
+    step = max(1, min(made.chunksize[-1], capacity))
     return made.rechunk((*[-1] * (made.ndim - 1 - len(kept)), *kept, step))
 
 
@@ -231,10 +231,10 @@ def scan_groups(x: Any, codes: Any, scan: Callable[..., Any]) -> Any:
     """Apply `scan(array, axis=-1)` to each group along the last axis. `codes` has one axis."""
     if x.size == 0:
         return scan(x, axis=-1)
-    parts, places, done = [], np.zeros(codes.size, np.int64), 0
+    parts, indices, done = [], np.zeros(codes.size, np.int64), 0
     distinct, codes = np.unique(codes, return_inverse=True)
     for _, table in _members(codes, len(distinct), is_exact=False):
         members, firsts = np.unique(table, return_index=True)
-        places[members], done = done + firsts, done + table.size
+        indices[members], done = done + firsts, done + table.size
         parts.append(scan(x[..., table], axis=-1).reshape(*x.shape[:-1], table.size))
-    return da.concatenate(parts, -1)[..., places].rechunk(x.chunks)
+    return da.concatenate(parts, -1)[..., indices].rechunk(x.chunks)

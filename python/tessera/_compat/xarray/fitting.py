@@ -79,5 +79,7 @@ def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
     for dim, (old, new) in labels.items():
         data = _linear(data, x.get_axis_num(dim), old.values, new.values)
         data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
-    chunks = tuple(-1 if dim in labels else cut for dim, cut in zip(x.dims, x.chunks, strict=True))
+    chunks = tuple(
+        -1 if dim in labels else chunking for dim, chunking in zip(x.dims, x.chunks, strict=True)
+    )
     return type(x)(dims, data.rechunk(chunks), x.attrs)

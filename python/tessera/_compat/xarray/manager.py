@@ -39,8 +39,12 @@ def _late(function: Callable[..., Any], module: str) -> Any:
 
     @functools.wraps(function)
     def call(*args: Any, **kwargs: Any) -> Any:
-        is_served = mode.is_dask
-        run = getattr(importlib.import_module(module), function.__name__) if is_served else function
+        is_dask_mode = mode.is_dask
+        run = (
+            getattr(importlib.import_module(module), function.__name__)
+            if is_dask_mode
+            else function
+        )
         made = run(*map(_without_units, args), **kwargs)
         if all(_without_units(x) is x for x in args):
             return made

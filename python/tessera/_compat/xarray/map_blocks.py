@@ -27,14 +27,14 @@ from tessera._graph.task_graph import LAZY
 from tessera._util.nested import leaves
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions import marshal
-from tessera.array._functions.apply import Task, place_of
+from tessera.array._functions.apply import Task, chunk_index
 
 LABELLED = (xarray.DataArray, xarray.Dataset)
 DATA = "<the array>"  # the name of the variable of a DataArray
 INPUTS_MAX, RESULTS_MAX, NDIM_MAX = 64, 16, 15  # of a function on chunks
 
 Chunks = Mapping[Hashable, tuple[int, ...]]
-Place = dict[Hashable, int]  # the number of a block along each dimension
+ChunkIndex = dict[Hashable, int]  # the number of a block along each dimension
 
 
 def _dataset(obj: Any) -> Any:
@@ -89,14 +89,14 @@ def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
     return whole[DATA].rename(made.name) if isinstance(made, xarray.DataArray) else whole
 
 
-def _slices(chunks: Chunks, place: Place) -> dict[Hashable, slice]:
-    ends = {dim: [0, *accumulate(chunks[dim])] for dim in place if dim in chunks}
-    return {dim: slice(*ends[dim][place[dim] : place[dim] + 2]) for dim in ends}
+def _slices(chunks: Chunks, index: ChunkIndex) -> dict[Hashable, slice]:
+    ends = {dim: [0, *accumulate(chunks[dim])] for dim in index if dim in chunks}
+    return {dim: slice(*ends[dim][index[dim] : index[dim] + 2]) for dim in ends}
 
 
-def _block(obj: Any, chunks: Chunks, place: Place) -> Any:
+def _block(obj: Any, chunks: Chunks, index: ChunkIndex) -> Any:
     is_labelled = isinstance(obj, LABELLED)
-    return obj.isel(_slices(chunks, place), missing_dims="ignore") if is_labelled else obj
+    return obj.isel(_slices(chunks, index), missing_dims="ignore") if is_labelled else obj
 
 
 class _Expected:
@@ -112,21 +112,21 @@ class _Expected:
             if name not in frame.xindexes and (has_fixed_size(one.dtype) or name not in known)
         }
 
-    def sizes(self, place: Place) -> dict[Hashable, int]:
-        return {dim: sizes[place.get(dim, 0)] for dim, sizes in self.chunks.items()}
+    def sizes(self, index: ChunkIndex) -> dict[Hashable, int]:
+        return {dim: sizes[index.get(dim, 0)] for dim, sizes in self.chunks.items()}
 
-    def data(self, result: Any, place: Place) -> list[Any]:
+    def data(self, result: Any, position: ChunkIndex) -> list[Any]:
         """Check the result for one block, and return the data of its variables."""
         _check_type(result)
         if missing := self.chunks.keys() - result.sizes.keys():
             raise ValueError(f"map_blocks: Dimensions {missing} missing from the result of a block")
-        for dim, size in self.sizes(place).items():
+        for dim, size in self.sizes(position).items():
             if result.sizes[dim] != size:
                 raise ValueError(
                     f"map_blocks: Received dimension {dim!r} of length {result.sizes[dim]}, and "
                     f"the template says {size}"
                 )
-        for name, index in _block(self.indexes, self.chunks, place).xindexes.items():
+        for name, index in _block(self.indexes, self.chunks, position).xindexes.items():
             if name in result.xindexes and not index.equals(result.xindexes[name]):
                 raise ValueError(f"map_blocks: Expected index {name!r} to be that of the template")
         check_result_variables(result, self.names, "coords")
@@ -146,9 +146,9 @@ class _Labels:
         self.rest, self.data_vars = whole.drop_vars(lazy), list(whole.data_vars)
         self.name = [obj.name] if isinstance(obj, xarray.DataArray) else []
 
-    def around(self, blocks: Any, chunks: Chunks, place: Place) -> Any:
+    def around(self, blocks: Any, chunks: Chunks, index: ChunkIndex) -> Any:
         """Return one block of the object, taking its chunks from the iterator `blocks`."""
-        rest, loaded = _block(self.rest, chunks, place), {}
+        rest, loaded = _block(self.rest, chunks, index), {}
         for name, (dims, attrs) in self.lazy.items():
             wide = xarray.Variable(self.dims, next(blocks), attrs)
             loaded[name] = wide.isel(dict.fromkeys(set(self.dims) - set(dims), 0)).transpose(*dims)
@@ -159,11 +159,13 @@ class _Labels:
 
 def _run(call: Any, expected: _Expected, chunks: Chunks, orders: Any, task: Task) -> list[Any]:
     func, inputs, kwargs = call
-    place = dict(zip(chunks, place_of(task.number, list(map(len, chunks.values()))), strict=True))
+    index = dict(
+        zip(chunks, chunk_index(task.number, list(map(len, chunks.values()))), strict=True)
+    )
     blocks = iter(task.blocks)
-    given = [x.around(blocks, chunks, place) if isinstance(x, _Labels) else x for x in inputs]
+    given = [x.around(blocks, chunks, index) if isinstance(x, _Labels) else x for x in inputs]
     made = zip(
-        expected.data(func(*given, **kwargs), place), expected.lazy.values(), orders, strict=True
+        expected.data(func(*given, **kwargs), index), expected.lazy.values(), orders, strict=True
     )
     return [xarray.Variable(own, data).set_dims(order).data for data, (own, _), order in made]
 
@@ -186,7 +188,7 @@ def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _E
         or len(lazy) > INPUTS_MAX
         or len(orders) > RESULTS_MAX
         or max(map(len, [dims, *orders])) > NDIM_MAX
-        or not all(math.prod(map(min, cut.values())) for cut in (chunks, expected.chunks))
+        or not all(math.prod(map(min, chunking.values())) for chunking in (chunks, expected.chunks))
     ):
         return None
     labels = [_Labels(x, dims) if isinstance(x, LABELLED) else x for x in inputs]
@@ -205,8 +207,8 @@ def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _E
     ]
 
 
-def _call(func: Any, expected: _Expected, place: Place, kwargs: Any, *blocks: Any) -> Any:
-    return expected.data(func(*blocks, **kwargs), place)
+def _call(func: Any, expected: _Expected, index: ChunkIndex, kwargs: Any, *blocks: Any) -> Any:
+    return expected.data(func(*blocks, **kwargs), index)
 
 
 def _joined(pieces: Mapping[tuple[int, ...], Any], counts: Sequence[int], at: Any = ()) -> Any:
@@ -222,13 +224,13 @@ def _by_calls(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _Ex
     call = partial(Delayed, _call) if (is_deferred := runs_python()) else _call
     shared = Captured(expected, by_reference=True) if is_deferred else expected
     for numbers in product(*(range(len(sizes)) for sizes in chunks.values())):
-        place = dict(zip(chunks, numbers, strict=True))
-        made: Any = call(func, shared, place, kwargs, *(_block(x, chunks, place) for x in inputs))  # type: ignore[arg-type]
-        sizes = expected.sizes(place)
+        index = dict(zip(chunks, numbers, strict=True))
+        made: Any = call(func, shared, index, kwargs, *(_block(x, chunks, index) for x in inputs))  # type: ignore[arg-type]
+        sizes = expected.sizes(index)
         for i, (dims, dtype) in enumerate(expected.lazy.values()):
             shape = tuple(sizes[dim] for dim in dims)
             piece = da.from_delayed(made[i], shape, dtype) if is_deferred else da.array(made[i])
-            pieces[i][tuple(place.get(dim, 0) for dim in dims)] = piece
+            pieces[i][tuple(index.get(dim, 0) for dim in dims)] = piece
     counts = [[len(expected.chunks[dim]) for dim in dims] for dims, _ in expected.lazy.values()]
     return list(map(_joined, pieces, counts))
 

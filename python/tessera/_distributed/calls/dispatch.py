@@ -19,13 +19,21 @@ from typing import Any, NamedTuple
 from tessera import _core
 from tessera._distributed.calls import payloads, pickled, threads
 from tessera._distributed.calls.in_process import InProcess, Memo, private
-from tessera._distributed.calls.pickled import PARCEL, PLAIN
-from tessera._distributed.calls.task_state import INPUTS, LOCAL, USUAL, Book, Ready, Run, Watcher
+from tessera._distributed.calls.pickled import PAYLOAD, PLAIN
+from tessera._distributed.calls.task_state import (
+    INPUTS,
+    LOCAL,
+    USUAL,
+    Ready,
+    Registry,
+    TaskState,
+    Watcher,
+)
 from tessera._graph.delayed import _itself
 from tessera._graph.labels import label_of_call
 from tessera._runtime import tickets
 from tessera._serialize import values as _values
-from tessera._serialize.values import Kept, Promise
+from tessera._serialize.values import PersistedArray, Promise
 
 INPUTS_MAX = 128  # whose inline results fit the arguments of one task
 SMALL_BYTES = 2**11  # of a pickle that always travels with its call
@@ -45,14 +53,14 @@ os.register_at_fork(after_in_child=by_session.clear)
 class _Pickle(NamedTuple):
     data: bytes
     digest: bytes | None
-    references: list[Kept | Run]
+    references: list[PersistedArray | TaskState]
 
 
 def as_list(*values: Any) -> list[Any]:
     return list(values)
 
 
-class Dispatcher(Book):
+class Dispatcher(Registry):
     """Submits calls for a client, which it does not keep alive."""
 
     def __init__(self, client: Any, address: str, allow_pickle: bool | None) -> None:
@@ -63,8 +71,10 @@ class Dispatcher(Book):
         self.watcher = Watcher()
         self.watch = self.watcher.add
         self.futures = weakref.WeakSet[Any]()
-        self.started = weakref.WeakValueDictionary[Hashable, Run]()  # delayed calls, by their keys
-        self._stored = weakref.WeakValueDictionary[bytes, Kept]()
+        self.started = weakref.WeakValueDictionary[
+            Hashable, TaskState
+        ]()  # delayed calls, by their keys
+        self._stored = weakref.WeakValueDictionary[bytes, PersistedArray]()
         self._sent: dict[bytes, int] = {}
         self.here = InProcess(self)
         self._status: tuple[float, dict[str, Any]] = (-STATUS_SECONDS, {})
@@ -102,31 +112,33 @@ class Dispatcher(Book):
         is_wanted = self.cluster is None or self.allow_pickle or self.cluster.pickles_calls
         return bool(is_wanted) and not self.wants_threads and self.may_pickle()
 
-    def run_of(self, value: Any) -> Run:
+    def task_of(self, value: Any) -> TaskState:
         """The run of a future, or of the result of a task."""
         if isinstance(value, Promise):
-            return value._run_in(self)  # type: ignore[no-any-return]
-        if isinstance(value, Run):
+            return value._task_in(self)  # type: ignore[no-any-return]
+        if isinstance(value, TaskState):
             return value
-        return Run.of(self if value.home is self.home else Book(value.home), PLAIN, value.handle)
+        return TaskState.of(
+            self if value.home is self.home else Registry(value.home), PLAIN, value.handle
+        )
 
-    def portable(self, value: Any) -> Run:
+    def portable(self, value: Any) -> TaskState:
         """Return a run with the result of a future that the workers can read."""
-        run = self.run_of(value)
-        if run.form != LOCAL and run.book.home is self.home:
-            return run
-        if run.portable is None or run.portable.book is not self:
+        task = self.task_of(value)
+        if task.form != LOCAL and task.registry.home is self.home:
+            return task
+        if task.portable is None or task.portable.registry is not self:
             pack = functools.partial(payloads.pack, home=lambda: self.home)
-            run.portable = self.here.handed_over(run, pack, PARCEL)
-        return run.portable
+            task.portable = self.here.handed_over(task, pack, PAYLOAD)
+        return task.portable
 
-    def exported(self, run: Run) -> Run:
+    def exported(self, task: TaskState) -> TaskState:
         """Return a run whose result is the same as a plain value, for a task that has a name."""
-        if run.form == PLAIN:
-            return run
-        if run.form == LOCAL:
-            return self.here.handed_over(run, _itself, PLAIN)
-        return self.pickled(_itself, [run], {}, is_export=True)
+        if task.form == PLAIN:
+            return task
+        if task.form == LOCAL:
+            return self.here.handed_over(task, _itself, PLAIN)
+        return self.pickled(_itself, [task], {}, is_export=True)
 
     def _pickle(self, value: Any, memo: Memo, arrays: Callable[[Any], Any] | None) -> _Pickle:
         def reference(part: Any) -> Any:
@@ -141,11 +153,11 @@ class Dispatcher(Book):
         data, references = payloads.dumps(value, reference, arrays)
         digest = hashlib.sha256(data).digest() if len(data) > SMALL_BYTES else None
         made = _Pickle(data, digest, references)
-        if not any(type(one) is Run for one in references):  # which would keep their results
+        if not any(type(one) is TaskState for one in references):  # which would keep their results
             memo[id(value)] = value, made
         return made
 
-    def _shipped(self, one: _Pickle, room: int) -> bytes | Kept:
+    def _shipped(self, one: _Pickle, capacity: int) -> bytes | PersistedArray:
         """Return the bytes of a pickle, or the array in which the workers have them."""
         if one.digest is None:
             return one.data
@@ -153,7 +165,10 @@ class Dispatcher(Book):
             if len(self._sent) > 4096:
                 self._sent.clear()
             sent = self._sent[one.digest] = self._sent.get(one.digest, 0) + len(one.data)
-            if len(one.data) <= min(room, payloads.INLINE_BYTES_MAX) and sent <= REPEATED_BYTES_MAX:
+            if (
+                len(one.data) <= min(capacity, payloads.INLINE_BYTES_MAX)
+                and sent <= REPEATED_BYTES_MAX
+            ):
                 return one.data
             found = payloads.stored(self.home, one.data, recovers=True)
             self._stored[one.digest] = found
@@ -162,10 +177,10 @@ class Dispatcher(Book):
 
     def _parts(
         self, values: Sequence[Any], memo: Memo, arrays: Callable[[Any], Any] | None
-    ) -> tuple[list[Any], list[Run]]:
-        """Return the parcels of a function and its arguments, and the inputs that they name."""
-        inputs: dict[Run, int] = {}
-        parts, room = [], CALL_BYTES_MAX
+    ) -> tuple[list[Any], list[TaskState]]:
+        """Return the payloads of a function and its arguments, and the inputs that they name."""
+        inputs: dict[TaskState, int] = {}
+        parts, capacity = [], CALL_BYTES_MAX
         for value in values:
             if payloads.is_scalar(value):
                 parts.append(value)
@@ -173,16 +188,16 @@ class Dispatcher(Book):
                 parts.append([inputs.setdefault(self.portable(value), len(inputs))])
             else:
                 one = self._pickle(value, memo, arrays)
-                data = self._shipped(one, room)
-                room -= len(data) if type(data) is bytes else 0
+                data = self._shipped(one, capacity)
+                capacity -= len(data) if type(data) is bytes else 0
                 references = [
-                    inputs.setdefault(x, len(inputs)) if isinstance(x, Run) else x
+                    inputs.setdefault(x, len(inputs)) if isinstance(x, TaskState) else x
                     for x in one.references
                 ]
                 parts.append((data, one.digest, references))
         return parts, list(inputs)
 
-    def _bundled(self, inputs: Sequence[Run], options: tickets.Options) -> list[Run]:
+    def _bundled(self, inputs: Sequence[TaskState], options: tickets.Options) -> list[TaskState]:
         """Collect many inputs in lists, which are stored on the workers if they are large."""
         starts = range(0, len(inputs), INPUTS_MAX)
         return [self.pickled(as_list, inputs[i : i + INPUTS_MAX], {}, options) for i in starts]
@@ -198,7 +213,7 @@ class Dispatcher(Book):
         name: str = pickled.NAME,
         arrays: Callable[[Any], Any] | None = None,
         is_export: bool = False,
-    ) -> Run:
+    ) -> TaskState:
         """Submit a call to the workers. Arguments in `memo` are not pickled again."""
         values = [function, *args, *keywords.values()]
         parts, inputs = self._parts(values, {} if memo is None else memo, arrays)
@@ -209,35 +224,35 @@ class Dispatcher(Book):
         header, names = (self.secret, options[1], depth, levels, is_export), list(keywords)
         label = label_of_call(function, args)  # which only the scheduler reads
 
-        def start(run: Run) -> object:
-            given, forms = [one.argument for one in run.inputs], [one.form for one in run.inputs]
+        def start(task: TaskState) -> object:
+            given, forms = [one.argument for one in task.inputs], [one.form for one in task.inputs]
             arguments = label, header, parts, names, given, forms
             return tickets.call(self.home, name, arguments, {}, options)
 
-        return Run.started(self, PLAIN if is_export else PARCEL, start, inputs)
+        return TaskState.started(self, PLAIN if is_export else PAYLOAD, start, inputs)
 
-    def scattered(self, value: Any) -> Run:
+    def scattered(self, value: Any) -> TaskState:
         if self.pickles_calls():
-            parcel = payloads.pack(value, lambda: self.home, recovers=True)
-            return Run.of(self, PARCEL, Ready(parcel))
-        return Run.of(self, LOCAL, Ready(_values.copied(value, private)))
+            payload = payloads.pack(value, lambda: self.home, recovers=True)
+            return TaskState.of(self, PAYLOAD, Ready(payload))
+        return TaskState.of(self, LOCAL, Ready(_values.copied(value, private)))
 
     def cancel_all(self) -> None:
         """Cancel the calls of all futures, and the calls that those wait for."""
-        stack, seen = [future._run for future in list(self.futures)], {None}
+        stack, seen = [future._task for future in list(self.futures)], {None}
         while stack:
-            if (run := stack.pop()) not in seen:
-                seen.add(run)
-                stack += run.inputs
-                if run.handle is not None:
-                    _core.ticket_terminate(run.handle, tickets.CANCEL_GRACE_MS)
+            if (task := stack.pop()) not in seen:
+                seen.add(task)
+                stack += task.inputs
+                if task.handle is not None:
+                    _core.ticket_terminate(task.handle, tickets.CANCEL_GRACE_MS)
 
     def forget_stored(self) -> None:
         """Later calls store their large arguments again, and reuse no delayed calls."""
         self._stored.clear()
         self.started.clear()
 
-    def call_back(self, run: Run, callback: Callable[[], object]) -> None:
+    def call_back(self, task: TaskState, callback: Callable[[], object]) -> None:
         """Call `callback` on the thread for callbacks, once the run has ended."""
 
         def guarded() -> None:
@@ -252,7 +267,7 @@ class Dispatcher(Book):
             except RuntimeError:  # the interpreter is ending
                 guarded()
 
-        self.watcher.add(run, submit)
+        self.watcher.add(task, submit)
 
     def abandon(self) -> None:
         """In a forked child: the parent's threads are gone, and may have held any lock."""

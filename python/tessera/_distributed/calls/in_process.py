@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._distributed.calls import payloads
 from tessera._distributed.calls import threads as _threads
-from tessera._distributed.calls.task_state import INPUTS, LOCAL, USUAL, Run
+from tessera._distributed.calls.task_state import INPUTS, LOCAL, USUAL, TaskState
 from tessera._runtime import tickets
 from tessera._serialize import values
 from tessera._util.nested import SCALARS
@@ -46,7 +46,7 @@ def private(value: Any) -> Any:
 
 
 def _filled(leaf: Any) -> Any:
-    return leaf.value() if type(leaf) is Run else private(leaf)
+    return leaf.value() if type(leaf) is TaskState else private(leaf)
 
 
 class InProcess:
@@ -66,60 +66,67 @@ class InProcess:
             self._has_told = True
             logging.getLogger("tessera").warning(NOTICE)
 
-    def _offered(self, kind: str, threads: int) -> str:
+    def _registered(self, kind: str, threads: int) -> str:
         """Return the name of the function that some threads offer."""
         with self._dispatcher.lock:
             if kind not in self._workers:
-                offer = _threads.Offer(lambda *given: self._run(self._workers[kind], *given))
-                offers = {f"{kind}.{os.urandom(4).hex()}": offer}
-                worker = _threads.Worker("client", self._dispatcher.address, offers)
+                registration = _threads.Registration(
+                    lambda *given: self._run(self._workers[kind], *given)
+                )
+                registrations = {f"{kind}.{os.urandom(4).hex()}": registration}
+                worker = _threads.Worker("client", self._dispatcher.address, registrations)
                 worker._client, self._workers[kind] = self._dispatcher.client, worker
                 for _ in range(threads):
                     worker._add_thread()
-            return next(iter(self._workers[kind]._offers))
+            return next(iter(self._workers[kind]._registrations))
 
     def _run(self, worker: _threads.Worker, number: int, depth: int, *waited_for: Any) -> Any:
         _threads.task.worker, _threads.task.depth = worker, depth
-        run = self._dispatcher.local.get(number)
-        if run is None or (job := run.job) is None:  # it was cancelled, or has run before
+        task = self._dispatcher.local.get(number)
+        if task is None or (job := task.job) is None:  # it was cancelled, or has run before
             return None
         try:
-            return job(run)
+            return job(task)
         except BaseException as error:
-            run.failure = error, _threads.without_own_frames(error).__traceback__
+            task.failure = error, _threads.without_own_frames(error).__traceback__
             tail = f"\f{self._dispatcher.secret} local {number}".encode()
             raise _threads.Failed(_threads.report_of(error) + tail) from None
 
     def _submit(
-        self, name: str, job: Callable[[Run], Any], inputs: Sequence[Run], form: int, options: Any
-    ) -> Run:
-        book = self._dispatcher
+        self,
+        name: str,
+        job: Callable[[TaskState], Any],
+        inputs: Sequence[TaskState],
+        form: int,
+        options: Any,
+    ) -> TaskState:
+        registry = self._dispatcher
         depth, options = _threads.nested(options)
 
-        def start(run: Run) -> object:
+        def start(task: TaskState) -> object:
             number = next(self._numbers)
-            book.local[number], run.job = run, job
-            own = [one.argument for one in run.inputs if one.book.home is book.home]
-            return tickets.call(book.home, name, (number, depth, *own), {}, options)
+            registry.local[number], task.job = task, job
+            own = [one.argument for one in task.inputs if one.registry.home is registry.home]
+            return tickets.call(registry.home, name, (number, depth, *own), {}, options)
 
-        return Run.started(book, form, start, inputs)
+        return TaskState.started(registry, form, start, inputs)
 
-    def handed_over(self, run: Run, convert: Callable[[Any], Any], form: int) -> Run:
+    def handed_over(self, task: TaskState, convert: Callable[[Any], Any], form: int) -> TaskState:
         """Give the queue a result that only this process can read."""
-        name = self._offered("client.results", 1)
-        return self._submit(name, lambda own: convert(own.inputs[0].value()), [run], form, USUAL)
+        name = self._registered("client.results", 1)
+        return self._submit(name, lambda own: convert(own.inputs[0].value()), [task], form, USUAL)
 
-    def awaited(self, future: concurrent.futures.Future[Any]) -> Run:
+    def awaited(self, future: concurrent.futures.Future[Any]) -> TaskState:
         """Return a run that ends with a compute of this process.
 
         One thread waits for all of them in turn. That cannot deadlock, since a future is older than
         the calls that take it.
         """
 
-        def job(run: Run) -> None:
-            run.result = concurrent.futures.Future.result(future)
+        def job(task: TaskState) -> None:
+            task.result = concurrent.futures.Future.result(future)
 
-        return self._submit(self._offered("client.computes", 1), job, (), LOCAL, USUAL)
+        return self._submit(self._registered("client.computes", 1), job, (), LOCAL, USUAL)
 
     def call(
         self,
@@ -128,14 +135,14 @@ class InProcess:
         keywords: Mapping[str, Any],
         options: tickets.Options,
         memo: Memo,
-    ) -> Run:
+    ) -> TaskState:
         """Submit a call. Its arguments are copied, except those that are in `memo` already."""
         dispatcher = self._dispatcher
-        inputs: list[Run] = []
+        inputs: list[TaskState] = []
 
         def at_the_call(leaf: Any) -> Any:
             if isinstance(leaf, INPUTS):
-                inputs.append(dispatcher.run_of(leaf))
+                inputs.append(dispatcher.task_of(leaf))
                 return inputs[-1]
             if isinstance(leaf, _core.Array):
                 return payloads.persisted(dispatcher.home, leaf)
@@ -154,12 +161,12 @@ class InProcess:
         if not is_bare:
             given = [snapshot(one) for one in args], {k: snapshot(v) for k, v in keywords.items()}
 
-        def job(run: Run) -> None:
+        def job(task: TaskState) -> None:
             own_args, own_keywords = given if is_bare else values.copied(given, _filled)
-            run.result = values.copied(_threads.awaited(function(*own_args, **own_keywords)))
+            task.result = values.copied(_threads.awaited(function(*own_args, **own_keywords)))
 
         self.tell()
-        name = self._offered("client", dispatcher.cluster.threads)
+        name = self._registered("client", dispatcher.cluster.threads)
         return self._submit(name, job, list(dict.fromkeys(inputs)), LOCAL, options)
 
     def close(self) -> None:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Python objects as values of the task queue.
 
-A parcel is a small scalar itself, or a tuple of a pickle, its hash and its references. A large
+A payload is a small scalar itself, or a tuple of a pickle, its hash and its references. A large
 pickle is stored on the workers as an array of bytes, so the scheduler sees only its token. The
 references are the persisted arrays and the inputs of a call that the object contains.
 """
@@ -19,7 +19,7 @@ from typing import Any
 from tessera import _core
 from tessera._serialize import pickling
 from tessera._serialize.secrets import for_cluster
-from tessera._serialize.values import Kept
+from tessera._serialize.values import PersistedArray
 
 INLINE_BYTES_MAX = 2**17
 CHUNK_BYTES = 2**24
@@ -115,13 +115,13 @@ def persisted(home: _core.Session, x: Any) -> Any:
     return plan.persisted([x], scheduling.Scheduling(home, is_chosen=True))[0]
 
 
-def kept(home: _core.Session, x: Any) -> Kept:
+def kept(home: _core.Session, x: Any) -> PersistedArray:
     """Let the queue refer to the chunks of an array, which is persisted for that."""
     x = _core.alias(x)
-    return Kept(x.dtype.name, _core.keep(home, x), x)
+    return PersistedArray(x.dtype.name, _core.keep(home, x), x)
 
 
-def stored(home: _core.Session, *pieces: bytes | memoryview, recovers: bool) -> Kept:
+def stored(home: _core.Session, *pieces: bytes | memoryview, recovers: bool) -> PersistedArray:
     """Put bytes on the workers. If they `recover`, they survive those while the result is alive."""
     from tessera.array import concatenate
 
@@ -130,14 +130,14 @@ def stored(home: _core.Session, *pieces: bytes | memoryview, recovers: bool) -> 
     return kept(home, persisted(home, x) if recovers else x)
 
 
-def borrowed(home: _core.Session, array: Kept) -> Any:
+def borrowed(home: _core.Session, array: PersistedArray) -> Any:
     try:
         return array.borrowed(home)
     except (ValueError, RuntimeError) as error:
         raise Lost(array.token) from error
 
 
-def _elements(home: _core.Session, x: Any, array: Kept) -> Any:
+def _elements(home: _core.Session, x: Any, array: PersistedArray) -> Any:
     import numpy as np
 
     out = np.empty(x.shape, x.dtype)
@@ -150,12 +150,12 @@ def _elements(home: _core.Session, x: Any, array: Kept) -> Any:
     return out if out.ndim > 0 else out[()]
 
 
-def fetched(home: _core.Session, array: Kept) -> memoryview:
+def fetched(home: _core.Session, array: PersistedArray) -> memoryview:
     """Return bytes that are on the workers."""
     return memoryview(_elements(home, borrowed(home, array), array))
 
 
-def is_lost(home: _core.Session, array: Kept) -> bool:
+def is_lost(home: _core.Session, array: PersistedArray) -> bool:
     """Whether a chunk of stored bytes is gone."""
     try:
         x = borrowed(home, array)
@@ -165,17 +165,17 @@ def is_lost(home: _core.Session, array: Kept) -> bool:
     return False
 
 
-def elements(parcel: Any, home: _core.Session) -> Any:
-    """Return the NumPy array for the parcel of an array of Tessera."""
-    return _elements(home, unpack(parcel, lambda: home), parcel[2][0])
+def elements(payload: Any, home: _core.Session) -> Any:
+    """Return the NumPy array for the payload of an array of Tessera."""
+    return _elements(home, unpack(payload, lambda: home), payload[2][0])
 
 
 def pack(value: Any, home: Callable[[], _core.Session], *, recovers: bool = False) -> Any:
-    """Return the parcel of a result."""
+    """Return the payload of a result."""
     if is_scalar(value):
         return value
 
-    def reference(part: Any) -> Kept | None:
+    def reference(part: Any) -> PersistedArray | None:
         return kept(home(), part.array) if type(part) is Persisted else None
 
     buffers: list[memoryview] = []
@@ -186,16 +186,16 @@ def pack(value: Any, home: Callable[[], _core.Session], *, recovers: bool = Fals
     return data if is_small else stored(home(), data, recovers=recovers), None, arrays
 
 
-def unpack(parcel: Any, home: Callable[[], _core.Session]) -> Any:
+def unpack(payload: Any, home: Callable[[], _core.Session]) -> Any:
     """Return the value that `pack` was given."""
-    if type(parcel) is not tuple:
-        return parcel
-    data, _, arrays = parcel
-    data = fetched(home(), data) if type(data) is Kept else data
+    if type(payload) is not tuple:
+        return payload
+    data, _, arrays = payload
+    data = fetched(home(), data) if type(data) is PersistedArray else data
     return loads(data, [borrowed(home(), array) for array in arrays], is_own=True)
 
 
-def tokens_of(parcel: Any) -> list[int]:
-    """The tokens of the arrays without which a parcel cannot be read."""
-    parts = [parcel[0], *parcel[2]] if type(parcel) is tuple else []
-    return [part.token for part in parts if type(part) is Kept]
+def tokens_of(payload: Any) -> list[int]:
+    """The tokens of the arrays without which a payload cannot be read."""
+    parts = [payload[0], *payload[2]] if type(payload) is tuple else []
+    return [part.token for part in parts if type(part) is PersistedArray]

@@ -16,14 +16,14 @@ from typing import Any
 from tessera import _core
 from tessera._distributed.calls import failures, payloads, threads
 from tessera._runtime import tickets
-from tessera._serialize.values import Kept
+from tessera._serialize.values import PersistedArray
 from tessera._util.nested import mapped
 
 NAME = "tessera.pickled"  # as in engine/task/runner.h
 
-# How the input of a call is given: as a value of the queue, a parcel, or the parcel of an array
+# How the input of a call is given: as a value of the queue, a payload, or the payload of an array
 # whose elements the call takes.
-PLAIN, PARCEL, ELEMENTS = range(3)
+PLAIN, PAYLOAD, ELEMENTS = range(3)
 
 CACHE_BYTES_MAX, CACHE_ITEMS_MAX = 2**28, 256
 CACHE_SECONDS = 5  # for which an unused item stays
@@ -88,12 +88,12 @@ _cache = _Cache()
 
 
 def _bytes_of(data: Any) -> tuple[Any, int]:
-    found = payloads.fetched(tickets.session(), data) if type(data) is Kept else data
+    found = payloads.fetched(tickets.session(), data) if type(data) is PersistedArray else data
     return found, len(found)
 
 
 def _lazy(leaf: Any) -> Any:
-    return payloads.borrowed(tickets.session(), leaf) if type(leaf) is Kept else leaf
+    return payloads.borrowed(tickets.session(), leaf) if type(leaf) is PersistedArray else leaf
 
 
 def _loaded(data: Any) -> tuple[Any, int]:
@@ -106,7 +106,7 @@ def _input(value: Any, form: int) -> Any:
         return payloads.elements(value, tickets.session())
     if form == PLAIN:
         return mapped(_lazy, value)
-    is_large = type(value) is tuple and type(value[0]) is Kept and not value[2]
+    is_large = type(value) is tuple and type(value[0]) is PersistedArray and not value[2]
     if is_large and _cache.is_repeated(value[0].token):
         return _cache.get(value[0].token, lambda: _loaded(value[0]))
     return payloads.unpack(value, tickets.session)
@@ -134,7 +134,7 @@ def _argument(part: Any, inputs: list[Any], *, is_function: bool = False) -> Any
     if type(part) is not tuple:
         return inputs[part[0]] if type(part) is list else part
     data, digest, references = part
-    if type(data) is Kept:
+    if type(data) is PersistedArray:
         data = _cache.get(digest, lambda: _bytes_of(part[0]))
         if is_function and not references and len(data) > payloads.INLINE_BYTES_MAX:
             return _cache.get(("function", digest), lambda: _loaded(data))
@@ -172,7 +172,7 @@ def _run(
     secret, retries, depth, levels, is_export = header
     threads.task.worker, threads.task.depth = worker, depth
     for value, form in zip(values, forms, strict=True):
-        if form == PARCEL and type(value) is list:
+        if form == PAYLOAD and type(value) is list:
             if is_export:
                 raise threads.Failed(value[1])
             return value
@@ -193,14 +193,16 @@ def _run(
 
 
 def start(name: str) -> threads.Worker:
-    """Return the worker whose offers the runner adds to its own.
+    """Return the worker whose functions the runner adds to its own.
 
     A second thread takes the calls of Client.run(), which do not wait for a long call to end.
     """
     # The first of six arguments is a label. Calls in older journals have only the other five.
-    offer = threads.Offer(lambda *arguments: _run(worker, *arguments[-5:]))
-    worker: threads.Worker = threads.Worker(name, None, {NAME: offer, name_at(name): offer})
+    registration = threads.Registration(lambda *arguments: _run(worker, *arguments[-5:]))
+    worker: threads.Worker = threads.Worker(
+        name, None, {NAME: registration, name_at(name): registration}
+    )
     worker._is_runner = True
-    worker._add_thread({name_at(name, runner_place()[0]): offer})
+    worker._add_thread({name_at(name, runner_place()[0]): registration})
     threading.Thread(target=_cache.expire, daemon=True).start()
     return worker

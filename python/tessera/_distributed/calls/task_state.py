@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 from tessera import _core
 from tessera._distributed.calls import failures, payloads, threads
-from tessera._distributed.calls.pickled import ELEMENTS, PARCEL, PLAIN
+from tessera._distributed.calls.pickled import ELEMENTS, PAYLOAD, PLAIN
 from tessera._runtime import tickets
 from tessera._serialize import values
 
@@ -36,43 +36,42 @@ class Ready(NamedTuple):
     result: Any
 
 
-Start = Callable[["Run"], object]  # returns the handle of a ticket, or Ready
+Start = Callable[["TaskState"], object]  # returns the handle of a ticket, or Ready
 
 
 class Call:
-    """How a result is made. It may outlive its Run."""
+    """How a result is made. It may outlive its TaskState."""
 
     __slots__ = ("form", "inputs", "losses", "run", "start")
 
-    def __init__(self, start: Start, inputs: Sequence[Run], form: int) -> None:
+    def __init__(self, start: Start, inputs: Sequence[TaskState], form: int) -> None:
         self.start, self.form = start, form
         self.losses = 0  # of its result
-        self.inputs: Sequence[Call | Run] = [
-            one.call if one.call and one.form in (PARCEL, ELEMENTS) else one for one in inputs
+        self.inputs: Sequence[Call | TaskState] = [
+            one.call if one.call and one.form in (PAYLOAD, ELEMENTS) else one for one in inputs
         ]
-        self.run: Callable[[], Run | None] = lambda: None
+        self.run: Callable[[], TaskState | None] = lambda: None
 
 
-class Book:
-    """What the runs of one client share."""
+class Registry:
+    """What the tasks of one client share."""
 
     def __init__(self, home: _core.Session, secret: str = "") -> None:
         self.home = home
         self.secret = secret  # marks the failures of this client's own calls
         self.lost: set[int] = set()
-        self.local = weakref.WeakValueDictionary[int, Run]()
+        self.local = weakref.WeakValueDictionary[int, TaskState]()
         self.lock = threading.RLock()
-        self.watch: Callable[[Run], None] = lambda run: None
+        self.watch: Callable[[TaskState], None] = lambda task: None
 
 
-class Run:
+class TaskState:
     """One call. It keeps the results of its inputs until it has succeeded."""
 
     __slots__ = (
         "__weakref__",
         "_missed",
         "_status",
-        "book",
         "call",
         "failure",
         "form",
@@ -80,15 +79,18 @@ class Run:
         "inputs",
         "job",
         "portable",
+        "registry",
         "result",
     )
 
-    def __init__(self, book: Book, form: int, call: Call | None, inputs: Sequence[Run] = ()):
-        self.book, self.form, self.call, self.inputs = book, form, call, inputs
+    def __init__(
+        self, registry: Registry, form: int, call: Call | None, inputs: Sequence[TaskState] = ()
+    ):
+        self.registry, self.form, self.call, self.inputs = registry, form, call, inputs
         self.handle: Any = None
-        self.job: Callable[[Run], Any] | None = None  # of a call in this process
-        self.portable: Run | None = None  # a copy of the result that workers can read
-        self.result: Any = None  # a parcel or a local object
+        self.job: Callable[[TaskState], Any] | None = None  # of a call in this process
+        self.portable: TaskState | None = None  # a copy of the result that workers can read
+        self.result: Any = None  # a payload or a local object
         self.failure: tuple[BaseException, Any] | None = None  # with its own traceback
         self._status = "pending" if call is None else "lost"
         self._missed: tuple[str, ...] = ()  # the lost values that it has failed by
@@ -96,23 +98,25 @@ class Run:
             call.run = weakref.ref(self)
 
     @classmethod
-    def started(cls, book: Book, form: int, start: Start, inputs: Sequence[Run] = ()) -> Run:
-        run = cls(book, form, Call(start, inputs, form), inputs)
-        run._start()
-        return run
+    def started(
+        cls, registry: Registry, form: int, start: Start, inputs: Sequence[TaskState] = ()
+    ) -> TaskState:
+        task = cls(registry, form, Call(start, inputs, form), inputs)
+        task._start()
+        return task
 
     @classmethod
-    def of(cls, book: Book, form: int, outcome: object) -> Run:
-        """A run that cannot be repeated, from a handle or from Ready."""
-        run = cls(book, form, None)
-        run._take(outcome)
-        return run
+    def of(cls, registry: Registry, form: int, outcome: object) -> TaskState:
+        """A task that cannot be repeated, from a handle or from Ready."""
+        task = cls(registry, form, None)
+        task._take(outcome)
+        return task
 
     @classmethod
-    def cancelled(cls, book: Book) -> Run:
-        run = cls(book, PLAIN, None)
-        run._status, run.failure = "cancelled", (CancelledError("the future was released"), None)
-        return run
+    def cancelled(cls, registry: Registry) -> TaskState:
+        task = cls(registry, PLAIN, None)
+        task._status, task.failure = "cancelled", (CancelledError("the future was released"), None)
+        return task
 
     def _take(self, outcome: object) -> None:
         if isinstance(outcome, Ready):
@@ -125,7 +129,7 @@ class Run:
         self.failure = None
         self._take(self.call.start(self))
         if self.inputs or self.form == LOCAL:
-            self.book.watch(self)
+            self.registry.watch(self)
 
     @property
     def argument(self) -> Any:
@@ -134,10 +138,10 @@ class Run:
             return None if self.form == LOCAL else self.result
         if self.handle is None:
             raise CancelledError("a future among the arguments was released or cancelled")
-        return tickets.Ticket(self.book.home, self.handle)
+        return tickets.Ticket(self.registry.home, self.handle)
 
     def _succeed(self) -> str:
-        if self.form == PARCEL:
+        if self.form == PAYLOAD:
             self.result = result = _core.ticket_outcome(self.handle, values.TOKENS)
             if type(result) is list:
                 return "error"
@@ -150,13 +154,13 @@ class Run:
 
     def _tail(self) -> tuple[str, str]:
         """What one of this client's own calls has said about the failure."""
-        text = _core.ticket_outcome(self.handle, self.book.home).partition("\f")[2]
+        text = _core.ticket_outcome(self.handle, self.registry.home).partition("\f")[2]
         secret, _, rest = text.partition(" ")
         kind, _, detail = rest.partition(" ")
-        return (kind, detail) if secret and secret == self.book.secret else ("", "")
+        return (kind, detail) if secret and secret == self.registry.secret else ("", "")
 
     def _look(self) -> str:
-        """Bring the state up to date. The book is locked."""
+        """Bring the state up to date. The registry is locked."""
         if self._status != "pending":
             return self._status
         if (code := _core.ticket_status(self.handle)) == "TESS_OK":
@@ -164,7 +168,7 @@ class Run:
         elif code != "TESS_RUNNING":
             kind, detail = self._tail()
             if kind == "lost":
-                self.book.lost.update(map(int, detail.split()))
+                self.registry.lost.update(map(int, detail.split()))
                 self._missed += (detail,)
             # What is missed again and again cannot be replaced.
             can_repeat = kind == "lost" and self.call and self._missed.count(detail) <= MISSES_MAX
@@ -172,34 +176,34 @@ class Run:
         return self._status
 
     def _is_stale(self, states: Sequence[str]) -> bool:
-        if (status := self._look()) == "finished" and self.form in (PARCEL, ELEMENTS):
-            is_lost = not self.book.lost.isdisjoint(payloads.tokens_of(self.result))
+        if (status := self._look()) == "finished" and self.form in (PAYLOAD, ELEMENTS):
+            is_lost = not self.registry.lost.isdisjoint(payloads.tokens_of(self.result))
             return is_lost and self.call is not None and self.call.losses < LOSSES_MAX
         return status in states and self.call is not None
 
-    def _recalled(self, source: Call | Run) -> Run:
-        if isinstance(source, Run):
+    def _recalled(self, source: Call | TaskState) -> TaskState:
+        if isinstance(source, TaskState):
             return source
-        return source.run() or Run(self.book, source.form, source)
+        return source.run() or TaskState(self.registry, source.form, source)
 
     def repeat(self, states: Sequence[str] = ("lost",)) -> None:
         """Submit this call again if it has one of the states, and likewise its inputs."""
-        with self.book.lock:
+        with self.registry.lock:
             stack, seen = [(self, False)], set()
             while stack:
-                run, has_inputs = stack.pop()
+                task, has_inputs = stack.pop()
                 if has_inputs:
-                    run._start()
-                elif run not in seen and run._is_stale(states) and run.call is not None:
-                    seen.add(run)
-                    run.call.losses += run._status == "finished"
-                    run.inputs = list(map(self._recalled, run.call.inputs))
-                    stack += [(run, True), *((one, False) for one in run.inputs)]
+                    task._start()
+                elif task not in seen and task._is_stale(states) and task.call is not None:
+                    seen.add(task)
+                    task.call.losses += task._status == "finished"
+                    task.inputs = list(map(self._recalled, task.call.inputs))
+                    stack += [(task, True), *((one, False) for one in task.inputs)]
 
     def status(self) -> str:
         """One of "pending", "finished", "error" and "cancelled"."""
         if self._status in ("pending", "lost"):
-            with self.book.lock:
+            with self.registry.lock:
                 if self._look() == "lost":
                     self._repeat_or_fail()
         return self._status
@@ -216,18 +220,18 @@ class Run:
         threads.before_waiting()
         deadline = tickets.Deadline(timeout)
         while (status := self.status()) == "pending":
-            ticket = tickets.Ticket(self.book.home, self.handle)
+            ticket = tickets.Ticket(self.registry.home, self.handle)
             if ticket.handle and not tickets.wait_for_any([ticket], deadline.left()):
                 raise TimeoutError("the task did not finish in time")
         return status
 
     def _exception(self) -> BaseException:
-        home, code = self.book.home, _core.ticket_status(self.handle)
+        home, code = self.registry.home, _core.ticket_status(self.handle)
         if code == "TESS_OK":
             text, (kind, detail) = self.result[1].decode(errors="replace"), ("large", "")
         else:
             text, (kind, detail) = _core.ticket_outcome(self.handle, home), self._tail()
-        if kind == "local" and (origin := self.book.local.get(int(detail))) and origin.failure:
+        if kind == "local" and (origin := self.registry.local.get(int(detail))) and origin.failure:
             return origin.failure[0].with_traceback(origin.failure[1])
         try:
             if kind in ("raised", "large"):
@@ -247,8 +251,8 @@ class Run:
         return self.failure[0].with_traceback(self.failure[1])
 
     def _read(self) -> Any:
-        home = self.book.home
-        if self.form == PARCEL:
+        home = self.registry.home
+        if self.form == PAYLOAD:
             return payloads.unpack(self.result, lambda: home)
         if self.form == ELEMENTS:
             return payloads.elements(self.result, home)
@@ -262,13 +266,13 @@ class Run:
             try:
                 return self._read()
             except payloads.Lost as lost:
-                if self.book.home.closed:
+                if self.registry.home.closed:
                     raise CancelledError(
                         "the result was on a cluster whose client is closed"
                     ) from None
                 if self.call is None or self.call.losses >= LOSSES_MAX:
                     raise
-                self.book.lost.update(lost.args)
+                self.registry.lost.update(lost.args)
                 self.repeat()
         raise error
 
@@ -277,13 +281,13 @@ class Run:
             _core.ticket_terminate(self.handle, tickets.CANCEL_GRACE_MS)
 
 
-INPUTS = (Run, values.Promise, tickets.Ticket)  # what stands for a result among arguments
+INPUTS = (TaskState, values.Promise, tickets.Ticket)  # what stands for a result among arguments
 
 
-def ended(runs: Sequence[Run]) -> list[int]:
+def ended(tasks: Sequence[TaskState]) -> list[int]:
     """Return the places of the runs that have ended."""
-    places = _core.tickets_ended([run.handle for run in runs])
-    return [place for place in places if runs[place].status() != "pending"]
+    indices = _core.tickets_ended([task.handle for task in tasks])
+    return [index for index in indices if tasks[index].status() != "pending"]
 
 
 class Watcher:
@@ -293,15 +297,15 @@ class Watcher:
     """
 
     def __init__(self) -> None:
-        self._callbacks: dict[Run, list[Callable[[], object]]] = {}
+        self._callbacks: dict[TaskState, list[Callable[[], object]]] = {}
         self._held: dict[Any, float] = {}
         self._lock = threading.Lock()
         self._thread: threading.Thread | None = None
         self._news = 0.0  # when something happened last
 
-    def add(self, run: Run, callback: Callable[[], object] | None = None) -> None:
+    def add(self, task: TaskState, callback: Callable[[], object] | None = None) -> None:
         with self._lock:
-            self._callbacks.setdefault(run, []).extend([callback] if callback else [])
+            self._callbacks.setdefault(task, []).extend([callback] if callback else [])
             self._wake()
 
     def hold(self, value: Any, seconds: float) -> None:
@@ -318,11 +322,11 @@ class Watcher:
 
     def _look(self) -> None:
         with self._lock:
-            runs, now = list(self._callbacks), time.monotonic()
+            tasks, now = list(self._callbacks), time.monotonic()
             self._held = {value: end for value, end in self._held.items() if end > now}
-        for place in ended(runs):
+        for index in ended(tasks):
             with self._lock:
-                callbacks, self._news = self._callbacks.pop(runs[place]), now
+                callbacks, self._news = self._callbacks.pop(tasks[index]), now
             for callback in callbacks:
                 callback()
 

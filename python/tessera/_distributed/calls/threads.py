@@ -65,7 +65,7 @@ class Failed(Exception):
         self.text, self.may_retry = text, may_retry
 
 
-class Offer:
+class Registration:
     """A function of this package as the extension calls it."""
 
     takes_tokens = True
@@ -87,9 +87,12 @@ class Offer:
 
 
 class _Thread(threading.Thread):
-    def __init__(self, worker: Worker, offers: Mapping[str, Offer]) -> None:
+    def __init__(self, worker: Worker, registrations: Mapping[str, Registration]) -> None:
         super().__init__(name="tessera-calls", daemon=True)
-        self._worker, self._rows = worker, tuple((name, one, 0.0) for name, one in offers.items())
+        self._worker, self._rows = (
+            worker,
+            tuple((name, one, 0.0) for name, one in registrations.items()),
+        )
         self._stop_fd, writer = os.pipe()
         self._writer = os.fdopen(writer, "wb", 0)
 
@@ -113,9 +116,11 @@ class _Thread(threading.Thread):
 class Worker:
     """The process that runs a call, as get_worker() returns it. Calls may set attributes on it."""
 
-    def __init__(self, name: str, scheduler: str | None, offers: Mapping[str, Offer]) -> None:
+    def __init__(
+        self, name: str, scheduler: str | None, registrations: Mapping[str, Registration]
+    ) -> None:
         self.name = self.id = name
-        self._scheduler, self._offers = scheduler, offers
+        self._scheduler, self._registrations = scheduler, registrations
         self._is_runner = False  # whose process may be ended to stop a call
         self._threads: set[_Thread] = set()
         self._lock = threading.Lock()
@@ -137,8 +142,8 @@ class Worker:
         self._directory = tempfile.TemporaryDirectory(prefix="tessera-calls-")
         return self._directory.name
 
-    def _add_thread(self, offers: Mapping[str, Offer] | None = None) -> _Thread:
-        self._threads.add(thread := _Thread(self, offers or self._offers))
+    def _add_thread(self, registrations: Mapping[str, Registration] | None = None) -> _Thread:
+        self._threads.add(thread := _Thread(self, registrations or self._registrations))
         thread.start()
         return thread
 

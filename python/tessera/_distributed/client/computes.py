@@ -32,11 +32,11 @@ def _gets_future_in_dask(value: Any) -> bool:
     return isinstance(value, (dict, set)) or hooks.dask_graphs.is_dask_collection(value)
 
 
-def _picked(futures: list[Any], places: Any) -> Any:
+def _picked(futures: list[Any], indices: Any) -> Any:
     """A place is a number, a list of places, or a tuple with a value that needs no future."""
-    if type(places) is list:
-        return [_picked(futures, one) for one in places]
-    return places[0] if type(places) is tuple else futures[places]
+    if type(indices) is list:
+        return [_picked(futures, one) for one in indices]
+    return indices[0] if type(indices) is tuple else futures[indices]
 
 
 def _begin(
@@ -86,7 +86,7 @@ def futures_for(
         values.append(mapped(_snapshot, part))
         return len(values) - 1
 
-    places = listed(collections)
+    indices = listed(collections)
     futures: Any = None
     is_queued = all(name in QUEUE_OPTIONS for name in options)
     if values and is_queued and all(isinstance(one, Deferred) for one in values):
@@ -99,4 +99,4 @@ def futures_for(
         dispatcher.futures.add(future)
         if isinstance(value, Deferred):
             future.key = getattr(value, "key", future.key)
-    return _picked(futures, places)
+    return _picked(futures, indices)

@@ -37,7 +37,7 @@ class Executor(concurrent.futures.Executor):
 
         def forget(ended: concurrent.futures.Future[Any]) -> None:
             self._open.discard(ended)
-            ours._run.cancel()
+            ours._task.cancel()
 
         self._open.add(theirs)
         theirs.add_done_callback(forget)

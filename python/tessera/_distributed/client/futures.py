@@ -14,7 +14,7 @@ from tessera import _core
 from tessera._distributed.calls import dispatch, threads
 from tessera._distributed.calls.current_client import get_client
 from tessera._distributed.calls.pickled import PLAIN
-from tessera._distributed.calls.task_state import LOCAL, Book, Call, Run
+from tessera._distributed.calls.task_state import LOCAL, Call, Registry, TaskState
 from tessera._graph.delayed import _itself
 from tessera._graph.task_graph import futures_in
 from tessera._runtime import tickets
@@ -85,8 +85,8 @@ class _Common(Promise):
 
     def _as_argument(self) -> Any:
         if self._dispatcher is None:
-            return self._run_in(None).argument.handle
-        return self._dispatcher.exported(self._run_in(self._dispatcher)).argument.handle
+            return self._task_in(None).argument.handle
+        return self._dispatcher.exported(self._task_in(self._dispatcher)).argument.handle
 
     def __deepcopy__(self, memo: Any) -> Any:
         return self
@@ -127,36 +127,36 @@ class Future(_Common, tickets.Ticket):
         if not isinstance(home, _core.Session):
             raise NotImplementedError("a Future cannot be made from a key; submit() returns one")
         self.home, self._dispatcher = home, dispatch.by_session.get(home)
-        self._ticket = None if type(handle) is Run else handle
-        if type(handle) is Run:
-            self._run = handle
+        self._ticket = None if type(handle) is TaskState else handle
+        if type(handle) is TaskState:
+            self._task = handle
 
     @functools.cached_property
-    def _run(self) -> Run:
+    def _task(self) -> TaskState:
         """A task that has a name needs none if it succeeds and only its result is asked for."""
-        run = Run.of(self._dispatcher or Book(self.home), PLAIN, self._ticket)
+        task = TaskState.of(self._dispatcher or Registry(self.home), PLAIN, self._ticket)
         if (named := self._named) is not None:
-            run.call = Call(lambda _: tickets.call(*named), (), PLAIN)
-        first: Run = vars(self).setdefault("_run", run)  # another thread may have made one
+            task.call = Call(lambda _: tickets.call(*named), (), PLAIN)
+        first: TaskState = vars(self).setdefault("_task", task)  # another thread may have made one
         self._ticket = self._named = None
         return first
 
     @property
     def handle(self) -> object:  # type: ignore[override]
         """The engine's reference to the task. Programs do not need it."""
-        return self._ticket or self._run.handle
+        return self._ticket or self._task.handle
 
     def _as_argument(self) -> Any:
         return self._ticket or super()._as_argument()
 
-    def _run_in(self, dispatcher: Any) -> Run:
-        return self._run
+    def _task_in(self, dispatcher: Any) -> TaskState:
+        return self._task
 
     def _value(self, timeout: float | None = None) -> Any:
         if (ticket := self._ticket) is not None and _core.ticket_status(ticket) == "TESS_OK":
             self._named = None
             return _core.ticket_outcome(ticket, self.home)
-        return self._run.value(timeout)
+        return self._task.value(timeout)
 
     def outcome(self, timeout: float | None = None) -> Any:
         """Return the result like `result`, but block even if the client is asynchronous.
@@ -212,12 +212,12 @@ class Future(_Common, tickets.Ticket):
         """
         if self._is_awaited():
             return self._later(self.exception, timeout)
-        return self._run.error(seconds_of(timeout))
+        return self._task.error(seconds_of(timeout))
 
     @property
     def status(self) -> str:
         """The state of the call: "pending", "finished", "error" or "cancelled"."""
-        return self._run.status()
+        return self._task.status()
 
     def done(self) -> bool:
         """Return whether the call has ended.
@@ -227,7 +227,7 @@ class Future(_Common, tickets.Ticket):
         bool
             True if it has finished, failed or been cancelled.
         """
-        return self._run.status() != "pending"
+        return self._task.status() != "pending"
 
     def cancelled(self) -> bool:
         """Return whether the call was cancelled.
@@ -237,7 +237,7 @@ class Future(_Common, tickets.Ticket):
         bool
             True if `status` is "cancelled".
         """
-        return self._run.status() == "cancelled"
+        return self._task.status() == "cancelled"
 
     def cancel(self) -> bool:
         """Cancel the call, and the calls that wait for its result.
@@ -253,8 +253,8 @@ class Future(_Common, tickets.Ticket):
         one second. A call on a thread of this process runs to its end. Cancelling a finished future
         has no effect.
         """
-        self._run.cancel()
-        if self._run.wait(None) != "cancelled" and getattr(self._dispatcher, "is_dask", False):
+        self._task.cancel()
+        if self._task.wait(None) != "cancelled" and getattr(self._dispatcher, "is_dask", False):
             self.release()
         return self.cancelled()
 
@@ -263,11 +263,11 @@ class Future(_Common, tickets.Ticket):
 
         Calls that have already been given the future still receive the result.
         """
-        self._run = Run.cancelled(self._run.book)
+        self._task = TaskState.cancelled(self._task.registry)
 
     def retry(self) -> None:
         """Run the call again if it has failed, after any failed calls that it depends on."""
-        self._run.repeat(("lost", "error"))
+        self._task.repeat(("lost", "error"))
 
     def add_done_callback(self, fn: Callable[[Future], object]) -> None:
         """Call a function on a thread of the client when the call has ended.
@@ -277,7 +277,7 @@ class Future(_Common, tickets.Ticket):
         fn : callable
             The function, which receives this future.
         """
-        self._dispatcher.call_back(self._run, lambda: fn(self))
+        self._dispatcher.call_back(self._task, lambda: fn(self))
 
 
 class Computed(_Common, concurrent.futures.Future[Any]):
@@ -306,12 +306,12 @@ class Computed(_Common, concurrent.futures.Future[Any]):
     ) -> None:
         super().__init__()
         self._dispatcher, self._begin, self._wanted = dispatcher, begin, wanted
-        self._run: Run | None = None
+        self._task: TaskState | None = None
 
-    def _run_in(self, dispatcher: Any) -> Run:
-        if self._run is None:
-            self._run = self._dispatcher.here.awaited(self)
-        return self._run
+    def _task_in(self, dispatcher: Any) -> TaskState:
+        if self._task is None:
+            self._task = self._dispatcher.here.awaited(self)
+        return self._task
 
     def _value(self, timeout: float | None = None) -> Any:
         if not self.done():
@@ -390,11 +390,11 @@ class Computed(_Common, concurrent.futures.Future[Any]):
 
     def _reset(self) -> None:
         concurrent.futures.Future.__init__(self)
-        self._run, self._has_started = None, False
+        self._task, self._has_started = None, False
 
     def release(self) -> None:
         """Drop the result or stop the computation, unless a call has been given this future."""
-        if self._run is None and not self.cancel():
+        if self._task is None and not self.cancel():
             self._reset()
             self.cancel()
 
@@ -413,14 +413,14 @@ _shared: dict[str, Any] = {}  # futures of this process that a queue or a variab
 def reference_to(future: Any) -> tuple[str, int, str, Any]:
     """Return plain data by which `attached` finds the result, in any process that may read it."""
     dispatcher = future._dispatcher
-    run = future._run_in(dispatcher)
-    if run.form == LOCAL and not dispatcher.pickles_calls():
+    task = future._task_in(dispatcher)
+    if task.form == LOCAL and not dispatcher.pickles_calls():
         _shared[name := os.urandom(8).hex()] = future
         return name, LOCAL, "", str(future.key)
-    run = dispatcher.portable(run)
-    if run.handle is None:
-        run = dispatcher.pickled(_itself, [run], {})
-    return _core.ticket_detach(run.handle), run.form, dispatcher.secret, str(future.key)
+    task = dispatcher.portable(task)
+    if task.handle is None:
+        task = dispatcher.pickled(_itself, [task], {})
+    return _core.ticket_detach(task.handle), task.form, dispatcher.secret, str(future.key)
 
 
 def attached(name: str, form: int, secret: str, key: Any) -> Any:
@@ -433,7 +433,7 @@ def attached(name: str, form: int, secret: str, key: Any) -> Any:
     if form != PLAIN and not dispatcher.may_pickle():
         raise PermissionError(f"the result of the future {key} is a pickle, which is not allowed")
     handle = _core.ticket_open(dispatcher.home, "attach", name)
-    future = Future(dispatcher.home, Run.of(Book(dispatcher.home, secret), form, handle))
+    future = Future(dispatcher.home, TaskState.of(Registry(dispatcher.home, secret), form, handle))
     future.key = key
     return future
 

@@ -17,7 +17,7 @@ import numpy as np
 from tessera import _core
 from tessera._distributed.calls import dispatch, payloads, task_state
 from tessera._distributed.calls.pickled import ELEMENTS
-from tessera._distributed.calls.task_state import Ready, Run
+from tessera._distributed.calls.task_state import Ready, TaskState
 from tessera._distributed.client.futures import Future
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
@@ -29,7 +29,15 @@ from tessera._graph.explicit import Node
 from tessera._graph.results import Results
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import Awaited, Block, Calls, Recipe, Step, filled, run
+from tessera._graph.task_graph import (
+    ArrayReference,
+    Awaited,
+    Calls,
+    ResultReference,
+    TaskGraph,
+    filled,
+    run,
+)
 from tessera._graph.writes import perform
 from tessera._runtime import progress as _progress
 from tessera._runtime import tickets
@@ -66,32 +74,32 @@ def _options(queued: dict[str, Any]) -> tickets.Options:
     return options_of(default_retry_delay=0, **queue_options(dict(queued)))
 
 
-def recipe_for(session: _core.Session) -> Recipe:
-    """Return a recipe that reuses the calls which Client.compute() has started and still holds."""
+def graph_builder_for(session: _core.Session) -> TaskGraph:
+    """Return a task graph that reuses the calls which Client.compute() has started and still holds."""
     if (dispatcher := dispatch.by_session.get(session)) is None or not dispatcher.started:
-        return Recipe()
+        return TaskGraph()
 
     def started(key: Hashable) -> Future | None:
         found = dispatcher.started.get(key)
         is_usable = found is not None and found.status() in ("pending", "finished")
         return Future(session, found) if is_usable else None
 
-    return Recipe(started=started)
+    return TaskGraph(started=started)
 
 
-def graph_for(recipe: Recipe, how: Scheduling, results: Results) -> Graph | None:
-    """Return the graph that runs the calls of a recipe, or None if they run in this process.
+def graph_for(graph: TaskGraph, how: Scheduling, results: Results) -> Graph | None:
+    """Return the graph that runs the calls of a task graph, or None if they run in this process.
 
     Calls of this package that only put results together stay here, unless a worker reads them.
     """
-    dispatcher, calls = dispatch.by_session.get(how.session), recipe.calls
+    dispatcher, calls = dispatch.by_session.get(how.session), graph.calls
     theirs = [n for n, call in enumerate(calls) if not _assembles(call[0])]
     if dispatcher is None or not theirs:
         return None
     if not needs_this_process(calls):
         if dispatcher.pickles_calls():
             results.is_on_workers = True
-            return Graph(dispatcher, recipe, how, results, theirs)
+            return Graph(dispatcher, graph, how, results, theirs)
         dispatcher.here.tell()
     if any(has_retries(calls.origins.get(number)) for number in theirs):
         warn(NOT_RETRIED)
@@ -104,32 +112,37 @@ class Graph:
     def __init__(
         self,
         dispatcher: dispatch.Dispatcher,
-        recipe: Recipe,
+        graph: TaskGraph,
         how: Scheduling,
         results: Results,
         numbers: Iterable[int],
     ) -> None:
-        self._dispatcher, self._recipe, self._how, self._results = dispatcher, recipe, how, results
-        self.numbers = recipe.calls.with_ancestors(numbers)
+        self._dispatcher, self._task_graph, self._how, self._results = (
+            dispatcher,
+            graph,
+            how,
+            results,
+        )
+        self.numbers = graph.calls.with_ancestors(numbers)
         self.is_shared = False  # with later computes
         self._queued = annotated() | (how.queued or {})
         self._options = _options(self._queued) if self._queued else task_state.USUAL
-        self._steps: dict[int, Any] = {}  # a Run, or the value of a call that only wraps one
-        self._blocks: dict[int, Run] = {}
+        self._steps: dict[int, Any] = {}  # a task, or the value of a call that only wraps one
+        self._blocks: dict[int, TaskState] = {}
         self._persisted: dict[int, Any] = {}
-        self._places = {x._node: number for number, x in enumerate(recipe.arrays)}
+        self._places = {x._node: number for number, x in enumerate(graph.arrays)}
         self._memo: dict[int, Any] = {}
         self._submitted: list[Any] = []  # weak references to all runs
 
-    def _block(self, x: Any, persisted: Any) -> Run:
+    def _block(self, x: Any, persisted: Any) -> TaskState:
         """The run of an array that the workers keep. If it is lost, it is computed again."""
         home, how, first = self._dispatcher.home, self._how, [persisted]
 
-        def start(run: Run) -> Ready:
+        def start(task: TaskState) -> Ready:
             made = first.pop() if first else plan.persisted([x], how)[0]
             return Ready(payloads.pack(made, lambda: home))
 
-        return Run.started(self._dispatcher, ELEMENTS, start)
+        return TaskState.started(self._dispatcher, ELEMENTS, start)
 
     def _equivalent(self, x: Any) -> Any:
         """An object of xarray needs no copy of the expressions whose blocks its call takes."""
@@ -139,18 +152,18 @@ class Graph:
         kind = type(leaf)
         if kind is Captured:
             return leaf.snapshot
-        if kind is Step:
+        if kind is ResultReference:
             return self._steps[leaf.number]
-        return self._blocks[leaf.number] if kind is Block else leaf
+        return self._blocks[leaf.number] if kind is ArrayReference else leaf
 
     def _start(self, number: int, *, is_wanted: bool) -> Any:
-        calls, dispatcher = self._recipe.calls, self._dispatcher
+        calls, dispatcher = self._task_graph.calls, self._dispatcher
         if (known := self._results.runs.get(calls.keys[number])) is not None:
             return known
         if type(calls[number][0]) is Awaited:
-            return dispatcher.run_of(calls[number][0].future)
+            return dispatcher.task_of(calls[number][0].future)
         function, args, keywords = mapped(self._fill, calls[number])
-        if function is _itself and (not is_wanted or type(args[0]) is Run):
+        if function is _itself and (not is_wanted or type(args[0]) is TaskState):
             return args[0]
         own = _annotations_of(calls, number)
         options = _options(self._queued | own) if own else self._options
@@ -168,7 +181,7 @@ class Graph:
                 raise error
 
     def _persist(self, batch: Batch, extra: Sequence[Any]) -> list[Any]:
-        arrays = [self._recipe.arrays[number] for number in batch.arrays]
+        arrays = [self._task_graph.arrays[number] for number in batch.arrays]
         if not arrays:
             return list(extra)
         made = plan.persisted([*arrays, *extra], self._how, self._results)
@@ -176,20 +189,22 @@ class Graph:
             self._blocks[number], self._persisted[number] = self._block(x, persisted), persisted
         return made[len(arrays) :]
 
-    def submit(self, wanted: set[int], extra: Sequence[Any] = ()) -> tuple[dict[int, Run], Any]:
+    def submit(
+        self, wanted: set[int], extra: Sequence[Any] = ()
+    ) -> tuple[dict[int, TaskState], Any]:
         """Submit all calls, and return the runs of those that are wanted.
 
         The `extra` arrays are returned too. They are persisted if the calls take arrays, since they
         may share input with those.
         """
-        calls = self._recipe.calls
+        calls = self._task_graph.calls
         readers = Counter(read for number in self.numbers for read in calls.reads[number])
         ends = [0, 0]  # of the two batches before, among the submitted runs
-        for place, batch in enumerate(batches_of(self._recipe, self.numbers, ())):
-            self._wait_for(self._submitted[ends[0] : ends[1]] if place > 1 else ())
+        for index, batch in enumerate(batches_of(self._task_graph, self.numbers, ())):
+            self._wait_for(self._submitted[ends[0] : ends[1]] if index > 1 else ())
             ends = [ends[1], len(self._submitted)]
-            made = self._persist(batch, () if place else extra)
-            extra = extra if place else made
+            made = self._persist(batch, () if index else extra)
+            extra = extra if index else made
             for number in batch.calls:
                 self._steps[number] = self._start(number, is_wanted=number in wanted)
                 for read in calls.reads[number]:
@@ -213,7 +228,7 @@ class Graph:
         while not stream.is_empty():
             stream._wait(is_brief=True)
             for future in stream.next_batch(block=False):
-                if (error := future._run.error()) is not None:
+                if (error := future._task.error()) is not None:
                     raise error
             if progress and (seconds := time.monotonic() - start) > shown + 0.1:
                 alive = filter(None, (reference() for reference in self._submitted))
@@ -222,32 +237,39 @@ class Graph:
         if progress:
             progress(total, total, time.monotonic() - start)
 
-    def evaluate(self, wanted: Any, kept: Sequence[Any], *, keeps_results: bool) -> tuple[Any, Any]:
-        """Return `wanted` with its gaps filled, and `kept` as persisted arrays.
+    def evaluate(
+        self, wanted: Any, to_persist: Sequence[Any], *, keeps_results: bool
+    ) -> tuple[Any, Any]:
+        """Return `wanted` with its references resolved, and `to_persist` as persisted arrays.
 
-        With `keeps_results` the gaps of calls are filled with futures, and nothing waits for them.
+        With `keeps_results` references to calls become futures, and nothing waits for them.
         """
         if keeps_results:
-            self.numbers = list(range(len(self._recipe.calls)))
-            self.is_shared = not self._recipe.arrays
-        calls, remote, home = self._recipe.calls, set(self.numbers), self._dispatcher.home
+            self.numbers = list(range(len(self._task_graph.calls)))
+            self.is_shared = not self._task_graph.arrays
+        calls, remote, home = self._task_graph.calls, set(self.numbers), self._dispatcher.home
         here = [number for number in range(len(calls)) if number not in remote]
-        outputs = {gap.number for gap in leaves(wanted, Step)}
+        outputs = {reference.number for reference in leaves(wanted, ResultReference)}
         read = {one for number in here for one in calls.reads[number]}
-        places = sorted({gap.number for gap in leaves([wanted, [calls[n] for n in here]], Block)})
+        indices = sorted(
+            {
+                reference.number
+                for reference in leaves([wanted, [calls[n] for n in here]], ArrayReference)
+            }
+        )
         try:
-            plan.announce([*self._recipe.arrays, *kept], self._how, self._results)
-            extra = [*(self._recipe.arrays[place] for place in places), *kept]
+            plan.announce([*self._task_graph.arrays, *to_persist], self._how, self._results)
+            extra = [*(self._task_graph.arrays[index] for index in indices), *to_persist]
             found, extra = self.submit((outputs | read) & remote, extra)
-            own, own_kept = extra[: len(places)], extra[len(places) :]
-            computed, held, _ = plan.run_plan(own, own_kept, (), self._how, self._results)
+            own, own_persisted = extra[: len(indices)], extra[len(indices) :]
+            computed, held, _ = plan.run_plan(own, own_persisted, (), self._how, self._results)
             futures = {number: Future(home, one) for number, one in found.items()}
             if not keeps_results:
                 self._wait(list(futures.values()))
         except BaseException:
             self.cancel()
             raise
-        blocks = dict(zip(places, computed, strict=True))
+        blocks = dict(zip(indices, computed, strict=True))
         if keeps_results:
             self._dispatcher.futures.update(futures.values())
             return filled(wanted, blocks, futures), held
@@ -261,11 +283,13 @@ def submitted(
     dispatcher: dispatch.Dispatcher, values: Sequence[Any], queued: dict[str, Any]
 ) -> list[Future] | None:
     """Submit delayed values that take no arrays, and return their futures; else None."""
-    recipe = recipe_for(dispatcher.home)
-    steps = [recipe.add(value).number for value in values]
-    if recipe.arrays or needs_this_process(recipe.calls) or not dispatcher.pickles_calls():
+    task_graph = graph_builder_for(dispatcher.home)
+    steps = [task_graph.add(value).number for value in values]
+    if task_graph.arrays or needs_this_process(task_graph.calls) or not dispatcher.pickles_calls():
         return None
-    graph = Graph(dispatcher, recipe, Scheduling(dispatcher.home, queued=queued), Results(), steps)
+    graph = Graph(
+        dispatcher, task_graph, Scheduling(dispatcher.home, queued=queued), Results(), steps
+    )
     graph.is_shared = True
     found = graph.submit(set(steps))[0]
     return [Future(dispatcher.home, found[step]) for step in steps]

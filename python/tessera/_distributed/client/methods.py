@@ -315,7 +315,7 @@ class Work(Administration):
         found = list(find_futures(futures, (tickets.Ticket, *FUTURES)))
         for future in reversed(found):
             if isinstance(future, Future):
-                future._run.cancel()
+                future._task.cancel()
         for future in found:
             future.cancel()
 

@@ -115,7 +115,7 @@ class Submission:
         self._client, self._method, self._function, self._kwargs = client, method, function, kwargs
         self._dispatcher: dispatch.Dispatcher = client._dispatcher
         self._memo: dict[int, Any] = {}
-        self._name = self._offered_name()
+        self._name = self._registered_name()
         label = self._name or getattr(getattr(function, "func", function), "__name__", "call")
         self._label = str(label).strip("<>")
         given = queue_options(annotated()) | queue_options(kwargs)
@@ -138,7 +138,7 @@ class Submission:
     def _must_be_named(self) -> bool:
         return isinstance(self._function, (str, Task))
 
-    def _offered_name(self) -> str | None:
+    def _registered_name(self) -> str | None:
         """The name by which workers offer the function. This also finds out if it can be pickled."""
         function, dispatcher = self._function, self._dispatcher
         self._pickles = False
@@ -167,7 +167,7 @@ class Submission:
         dispatcher = self._dispatcher
         if self._pickles and not self._must_be_named():
             futures = leaves((row, self._kwargs), Promise)
-            if any(dispatcher.run_of(one).form != PLAIN for one in futures):
+            if any(dispatcher.task_of(one).form != PLAIN for one in futures):
                 return None
         named = dispatcher.home, name, row, self._kwargs, self._options
         try:
@@ -185,12 +185,12 @@ class Submission:
             return future
         call = self._function, row, self._kwargs, self._options, self._memo
         if self._pickles:
-            run = dispatcher.pickled(*call, name=next(self._places))
+            task = dispatcher.pickled(*call, name=next(self._places))
         else:
-            run = dispatcher.here.call(*call)
+            task = dispatcher.here.call(*call)
         for value in () if self.shares_rows else row:
             self._memo.pop(id(value), None)
-        future = Future(dispatcher.home, run)
+        future = Future(dispatcher.home, task)
         future._label = self._label
         dispatcher.futures.add(future)
         return future

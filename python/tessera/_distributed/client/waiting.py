@@ -39,7 +39,7 @@ def _pause(futures: list[Any], seconds: float) -> None:
 def _ended(futures: list[Any]) -> list[Any]:
     tasks = [one for one in futures if type(one) is Future]
     others = [one for one in futures if type(one) is not Future] if tasks != futures else []
-    found = [tasks[place] for place in task_state.ended([one._run for one in tasks])]
+    found = [tasks[index] for index in task_state.ended([one._task for one in tasks])]
     return found + [one for one in others if one.done()]
 
 

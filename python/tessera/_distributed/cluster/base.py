@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Self
 from tessera import _core
 from tessera._distributed.calls.current_client import client_class
 from tessera._distributed.client.administration import Workers
-from tessera._distributed.cluster.daemons import Room
+from tessera._distributed.cluster.daemons import WorkDirectory
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
 from tessera._util.warnings import warn
@@ -105,15 +105,15 @@ class Cluster:
     # If workers are queued, a client waits for them without a limit and plans for their memory.
     _queued_worker_bytes = 0
 
-    def __init__(self, room: Room) -> None:
-        self._room = room
-        self._finalizer = weakref.finalize(self, room.close)
-        self.scheduler_file = str(pathlib.Path(room.path, "scheduler.json"))
+    def __init__(self, workdir: WorkDirectory) -> None:
+        self._workdir = workdir
+        self._finalizer = weakref.finalize(self, workdir.close)
+        self.scheduler_file = str(pathlib.Path(workdir.path, "scheduler.json"))
 
     def _start_scheduler(self, flags: list[str], *, is_silent: bool) -> None:
         words = ["tessera-scheduler", "--scheduler-file", self.scheduler_file]
         words += configured_scheduler_flags() + flags
-        self._room.start(words, is_silent=is_silent)
+        self._workdir.start(words, is_silent=is_silent)
         end = clock.now() + START_SECONDS
         while not os.path.exists(self.scheduler_file):
             log = "".join(Cluster.get_logs(self).values())  # a subclass is not complete yet
@@ -131,7 +131,7 @@ class Cluster:
     @property
     def worker_count(self) -> int:
         """The number of workers that are child processes of this process."""
-        return max(0, len(self._room.daemons) - 1)
+        return max(0, len(self._workdir.daemons) - 1)
 
     def get_client(self) -> Client:
         """Connect a new client to this cluster.
@@ -168,7 +168,7 @@ class Cluster:
         dict
             The text of each log file, by the name of its program.
         """
-        paths = sorted(pathlib.Path(self._room.path).glob("*.log"))
+        paths = sorted(pathlib.Path(self._workdir.path).glob("*.log"))
         return {path.stem: path.read_text(errors="replace") for path in paths}
 
     @property

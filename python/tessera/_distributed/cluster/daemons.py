@@ -53,12 +53,15 @@ def _input_of(shell: subprocess.Popen[bytes]) -> IO[bytes]:
 class Daemon:
     """A program that goes when this process does."""
 
-    def __init__(self, words: list[str], room: str, *, is_silent: bool) -> None:
+    def __init__(self, words: list[str], workdir: str, *, is_silent: bool) -> None:
         name = words[0]
         environment = {"TESSERA_PYTHON": sys.executable, **os.environ, **import_paths()}
         environment = worker_variables() | environment
-        environment["XDG_RUNTIME_DIR"] = room
-        with open(pathlib.Path(room, f"{name}.log"), "ab") as log, contextlib.ExitStack() as stack:
+        environment["XDG_RUNTIME_DIR"] = workdir
+        with (
+            open(pathlib.Path(workdir, f"{name}.log"), "ab") as log,
+            contextlib.ExitStack() as stack,
+        ):
             passed = []
             if "--allow-pickle" in words:  # the program's own functions print where it does
                 with contextlib.suppress(OSError):  # it has no standard error
@@ -91,7 +94,7 @@ class Daemon:
             self._shell.wait()
 
 
-class Room:
+class WorkDirectory:
     """A private directory and the daemons that use it. Both are removed if this process is killed."""
 
     def __init__(self, parent: str | None = None) -> None:

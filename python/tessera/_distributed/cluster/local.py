@@ -20,7 +20,7 @@ from tessera._distributed.cluster.base import (
     listen_flags,
     log_flags,
 )
-from tessera._distributed.cluster.daemons import Room
+from tessera._distributed.cluster.daemons import WorkDirectory
 from tessera._runtime import clock, settings
 from tessera._util import mode
 from tessera._util.warnings import warn, warn_unknown
@@ -159,7 +159,7 @@ class LocalCluster(Cluster):
         is_soft = memory_limit == "auto"  # a function may take more than an equal share
         if is_soft:
             memory_limit = f"{1 / max(1, count):.3f}"
-        super().__init__(Room())
+        super().__init__(WorkDirectory())
         self.threads = max(1, count) * threads
         self.python_modules = [os.fspath(module) for module in python_modules]
         modules = list(modules)
@@ -235,15 +235,15 @@ class LocalCluster(Cluster):
         n : int
             The number of workers.
         """
-        self._room.check_owner("scale")
+        self._workdir.check_owner("scale")
         if not self._finalizer.alive:
             raise RuntimeError("scale: the cluster is closed")
         while self.worker_count < n:
-            daemon = self._room.start(self._worker, is_silent=self._is_silent)
+            daemon = self._workdir.start(self._worker, is_silent=self._is_silent)
             daemon.is_patient = self._has_modules or not self.pickles_calls
         while self.worker_count > max(0, n):
-            self._room.daemons[-1].is_patient = True
-            self._room.stop_last()
+            self._workdir.daemons[-1].is_patient = True
+            self._workdir.stop_last()
 
     def __repr__(self) -> str:
         return f"LocalCluster({self.worker_count} workers)"

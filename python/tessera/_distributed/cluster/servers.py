@@ -7,7 +7,7 @@ import weakref
 from collections.abc import Generator
 from typing import Any, Self
 
-from tessera._distributed.cluster.daemons import Room
+from tessera._distributed.cluster.daemons import WorkDirectory
 from tessera._distributed.cluster.local import LocalCluster
 from tessera._util.warnings import warn_unknown
 
@@ -135,9 +135,9 @@ class Worker(_Server):
         words = ["tessera-worker", scheduler_ip, f"--nthreads={nthreads or 0}"]
         words += [f"--memory-limit={memory_limit or 0}", "--log-level=warning"]
         words += ["--allow-pickle"] * allow_pickle + ([] if name is None else [f"--name={name}"])
-        room = Room()
-        self._finalizer = weakref.finalize(self, room.close)
-        room.start(words, is_silent=False)
+        workdir = WorkDirectory()
+        self._finalizer = weakref.finalize(self, workdir.close)
+        workdir.start(words, is_silent=False)
 
     def _stop(self) -> None:
         self._finalizer()

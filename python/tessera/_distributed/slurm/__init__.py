@@ -3,5 +3,5 @@
 
 In the client, settings.py checks the arguments, script.py writes the job script, and the thread of
 control.py submits, follows and ends jobs, as many as demand.py asks for. job.py runs inside a job.
-slurm.py has Slurm's commands.
+commands.py has Slurm's commands.
 """

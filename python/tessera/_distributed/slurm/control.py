@@ -22,7 +22,7 @@ import time
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.cluster.daemons import Room, import_paths
+from tessera._distributed.cluster.daemons import WorkDirectory, import_paths
 from tessera._distributed.slurm import commands, demand, script
 from tessera._distributed.slurm.job import drain_seconds, working_seconds
 from tessera._distributed.slurm.settings import Settings
@@ -63,8 +63,8 @@ class Job:
 class Control:
     """Other threads call its public methods, which only leave wishes."""
 
-    def __init__(self, settings: Settings, room: Room, file: str, name: str) -> None:
-        self._settings, self._room, self._file, self._name = settings, room, file, name
+    def __init__(self, settings: Settings, workdir: WorkDirectory, file: str, name: str) -> None:
+        self._settings, self._workdir, self._file, self._name = settings, workdir, file, name
         self._directory = os.getcwd()
         self._environment = os.environ | ({} if settings.python else import_paths())
         self._session = _core.Session(file)
@@ -96,7 +96,7 @@ class Control:
 
     def close(self) -> None:
         """Cancel the jobs, and end the scheduler."""
-        if os.getpid() == self._room.owner:
+        if os.getpid() == self._workdir.owner:
             self._is_closing = True
             self._wake.set()
             if threading.current_thread() is not self._thread:
@@ -118,7 +118,7 @@ class Control:
         self.jobs = []
         self._fail_work("--all", "SLURMCluster: the cluster was closed")
         self._session.close()
-        self._room.close()
+        self._workdir.close()
 
     def _turn(self) -> None:
         while self._wishes:
@@ -211,12 +211,12 @@ class Control:
                     self._forget(job)
 
     def _set_jobs(self, jobs: list[Job]) -> None:
-        self._room.run_if_killed(commands.cancel_commands([job.id for job in jobs]))
+        self._workdir.run_if_killed(commands.cancel_commands([job.id for job in jobs]))
         self.jobs, self._changed_at = jobs, time.monotonic()
 
     def _submit(self) -> bool:
         name = f"{self._name}-{next(self._numbers)}"
-        path = os.path.join(self._room.path, "job.sh")
+        path = os.path.join(self._workdir.path, "job.sh")
         try:
             with open(path, "wb") as file:
                 file.write(os.fsencode(script.script(self._settings, self._file, name)))

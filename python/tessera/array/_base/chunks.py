@@ -21,7 +21,7 @@ Chunks = (
 )
 Size = SupportsIndex | float | Sequence[SupportsIndex | float] | np.ndarray[Any, Any]
 Axes = SupportsIndex | Sequence[SupportsIndex]
-Cut = tuple[int | bytes, ...]
+AxisChunks = tuple[int | bytes, ...]
 Sizes = tuple[tuple[int, ...], ...]  # of all chunks on each axis
 
 AUTO_BYTES = 2**24
@@ -68,8 +68,8 @@ def axes_in(axes: Any, ndim: int, what: str) -> tuple[int, ...]:
     return found
 
 
-def packed(chunks: Sequence[Sequence[int]]) -> Cut:
-    """The cut into chunks of these sizes."""
+def packed(chunks: Sequence[Sequence[int]]) -> AxisChunks:
+    """Return chunks of these sizes in the form that the extension takes."""
     return tuple(array("q", sizes).tobytes() for sizes in chunks)
 
 
@@ -148,8 +148,8 @@ def _limit(parts: list[Any], given: int | str | None = None) -> int:
     return limits.pop() if limits else auto_bytes() if config.get("array.chunk-size") else 0
 
 
-def normalize(chunks: Chunks, shape: tuple[int, ...], itemsize: int) -> Cut:
-    """The cut of an array of `shape` that `chunks` stands for."""
+def normalize(chunks: Chunks, shape: tuple[int, ...], itemsize: int) -> AxisChunks:
+    """Return the chunking of an array of `shape` that `chunks` stands for."""
     if type(chunks) is int and chunks > 0:
         return (chunks,) * len(shape)
     parts = _by_axes(chunks, shape)

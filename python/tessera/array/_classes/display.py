@@ -37,7 +37,7 @@ def bytes_text(count: float) -> str:
 
 
 def _lines(chunks: tuple[int, ...], length: float) -> list[float]:
-    """Where an axis of `length` pixels is cut, its ends included."""
+    """Where an axis of `length` pixels has chunk boundaries, including its ends."""
     size = sum(chunks)
     if size == 0:
         return [0.0, length]
@@ -47,7 +47,7 @@ def _lines(chunks: tuple[int, ...], length: float) -> list[float]:
 
 
 def svg(x: Array, side: int = SIDE) -> str:
-    """The last two axes with their cut."""
+    """The last two axes with their chunks."""
     chunks = ((1,), (1,), *x.chunks)[-2:]
     sizes = [max(1, sum(sizes)) for sizes in chunks]
     height, width = (max(10.0, side * size / max(sizes)) for size in sizes)
@@ -64,7 +64,7 @@ def svg(x: Array, side: int = SIDE) -> str:
 
 
 def html(x: Array) -> str:
-    """A table of sizes beside a drawing of the cut."""
+    """A table of sizes beside a drawing of the chunks."""
     if x._is_pending:
         return f"<code>{escape(text(x))}</code>"
     size = x.itemsize

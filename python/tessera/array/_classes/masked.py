@@ -12,7 +12,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.delayed import Delayed
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves
 from tessera.array._base.adapt import JOINING, MOVING, PRODUCTS, Masked, MaskError, has_mask
@@ -48,7 +48,7 @@ OF_DATA = (
 PRESUMED, CLEAR = 1, 2
 
 
-@offered
+@registered
 def _run_unmask(task: Task) -> list[Any]:
     if np.ma.is_masked(task.blocks[0]):
         raise MaskError(

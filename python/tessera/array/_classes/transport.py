@@ -31,11 +31,11 @@ def _source(x: Any, lender: Any) -> tuple[Any, ...]:
 
 
 def _function(pickled: bytes, task_count: int, is_source: bool) -> tuple[Any, int]:
-    from tessera.array._functions.execution import Keeper
+    from tessera.array._functions.execution import FunctionHandle
 
     kernel = pickling.loads(pickled)
-    keeper = Keeper(kernel, task_count, is_source)
-    return _core.from_buffer(sessions.current(), keeper, "uint8", (-1,)), keeper.token
+    handle = FunctionHandle(kernel, task_count, is_source)
+    return _core.from_buffer(sessions.current(), handle, "uint8", (-1,)), handle.token
 
 
 def _values(values: Any, chunks: Any) -> tuple[Any, int]:

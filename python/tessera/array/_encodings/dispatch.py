@@ -17,7 +17,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.plan import explained
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera._util import hooks
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._base.encoded import cast, storage_of, stored
@@ -109,7 +109,7 @@ def routine(name: str, *args: Any) -> Any:
     return _checked(name, NotImplemented if rule is None else rule(*args), args)
 
 
-@offered
+@registered
 def _run_astype(descr: Any, task: Task) -> list[Any]:
     return [task.blocks[0].astype(np.lib.format.descr_to_dtype(descr))]
 

@@ -48,8 +48,8 @@ def ranks(count: Any, length: Any, shares: Any, skips: bool) -> tuple[Any, Any, 
 
     `length` elements are sorted so that the `count` valid ones come before NaT.
     """
-    places = FUNCTIONS["maximum"](count - 1, 0) * shares
+    indices = FUNCTIONS["maximum"](count - 1, 0) * shares
     if not skips:
-        places = where(count < length, length - 1, places)
-    below = FUNCTIONS["floor"](places)
-    return below.astype("int64"), FUNCTIONS["ceil"](places).astype("int64"), places - below
+        indices = where(count < length, length - 1, indices)
+    below = FUNCTIONS["floor"](indices)
+    return below.astype("int64"), FUNCTIONS["ceil"](indices).astype("int64"), indices - below

@@ -224,8 +224,8 @@ def _cumsum(x: Any, axis: int) -> Any:
 
 def _fill_forward(x: Any, axis: int) -> Any:
     axis %= x.ndim
-    places = arange(x.shape[axis], chunks=(x.chunks[axis],))[(..., *[None] * (x.ndim - 1 - axis))]
-    return make.take_along_axis(x, make.cummax(where(stored(x) == NAT, 0, places), axis), axis)
+    indices = arange(x.shape[axis], chunks=(x.chunks[axis],))[(..., *[None] * (x.ndim - 1 - axis))]
+    return make.take_along_axis(x, make.cummax(where(stored(x) == NAT, 0, indices), axis), axis)
 
 
 def _around_shares(name: str, x: Any, shares: Any, folded: Any) -> tuple[Any, Any, Any]:

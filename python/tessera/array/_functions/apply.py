@@ -51,18 +51,18 @@ def apply(
     A kernel without inputs is sliceable if it can make any `region`, and needs no `number`.
     """
     from tessera.array._functions.describe import describe
-    from tessera.array._functions.execution import Keeper
+    from tessera.array._functions.execution import FunctionHandle
 
-    keeper = Keeper(kernel, math.prod(map(len, results[0][1])), is_source=not inputs)
+    handle = FunctionHandle(kernel, math.prod(map(len, results[0][1])), is_source=not inputs)
     description = describe(kernel)
-    label = label_of_call(*keeper.calls[-1][:2]) if keeper.calls else label_of(kernel)
+    label = label_of_call(*handle.calls[-1][:2]) if handle.calls else label_of(kernel)
     # NumPy has a copy of each chunk that is read or made.
     copies = [*((x.dtype, x.chunks) for x in inputs), *results]
     return _core.apply(
         ("python.local" if description is None else "python") + (label and f"\n{label}"),
-        keeper.token,
+        handle.token,
         description or b"",
-        _core.from_buffer(current(), keeper, "uint8", (-1,)),
+        _core.from_buffer(current(), handle, "uint8", (-1,)),
         tuple(inputs),
         _declared(results),
         sum(np.dtype(dtype).itemsize * math.prod(map(max, chunks)) for dtype, chunks in copies),
@@ -96,9 +96,9 @@ def reinterpreted(x: Array, dtype: np.dtype[Any]) -> Array:
     return pass_on(x, (dtype, (*x.chunks[:-1], last)))
 
 
-def place_of(number: int, counts: Sequence[int]) -> tuple[int, ...]:
+def chunk_index(number: int, counts: Sequence[int]) -> tuple[int, ...]:
     """Where a chunk is among `counts` chunks an axis."""
-    return tuple(int(place) for place in np.unravel_index(number, tuple(counts)))
+    return tuple(int(index) for index in np.unravel_index(number, tuple(counts)))
 
 
 def sample_of(x: Array) -> Any:

@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import Block, Calls, Step
+from tessera._graph.task_graph import ArrayReference, Calls, ResultReference
 from tessera._serialize.registry import find, name_of
 
 ARRAY_BYTES_MAX = 2**20  # a larger argument is better an array of Tessera
@@ -45,9 +45,10 @@ PARTS: dict[type, Callable[[Any], Any]] = {
     bytes: lambda value: (value.hex(),),
     type(...): lambda value: (),
     partial: lambda value: (value.func, value.args, value.keywords),
-    Block: lambda value: (value.number,),
-    Step: lambda value: (value.number,),
+    ArrayReference: lambda value: (value.number,),
+    ResultReference: lambda value: (value.number,),
 }
+TAGS: dict[type, str] = {ArrayReference: "Block", ResultReference: "Step"}  # as journals have them
 
 
 def _form(value: Any) -> Any:
@@ -56,7 +57,7 @@ def _form(value: Any) -> Any:
     if value is None or kind in (bool, int, float, str):
         return value
     if kind in PARTS:
-        return [kind.__name__, *map(_form, PARTS[kind](value))]
+        return [TAGS.get(kind, kind.__name__), *map(_form, PARTS[kind](value))]
     is_number_type = kind is type and value in (bool, int, float, complex, *np.sctypeDict.values())
     if kind is np.ndarray or isinstance(value, (np.generic, np.dtype)) or is_number_type:
         return _form_of_numpy(value)
@@ -87,8 +88,8 @@ MAKERS: dict[str, Callable[..., Any]] = {
     "bytes": bytes.fromhex,
     "ellipsis": lambda: ...,
     "partial": lambda function, args, keywords: partial(function, *args, **keywords),
-    "Block": Block,
-    "Step": Step,
+    "Block": ArrayReference,
+    "Step": ResultReference,
     "dtype": np.dtype,
     "type": lambda name: np.dtype(name).type,
     "array": _array,

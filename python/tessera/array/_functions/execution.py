@@ -35,8 +35,8 @@ from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_
 
 Box = tuple[memoryview, str, bytes, bytes, bytes]  # elements, dtype, and start, size, strides
 
-_keepers: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
-with_delayed_calls: weakref.WeakValueDictionary[int, Keeper] = weakref.WeakValueDictionary()
+_handles: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
+with_delayed_calls: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
 
 
 def _arguments(kernel: Any) -> Iterator[Any]:
@@ -45,7 +45,7 @@ def _arguments(kernel: Any) -> Iterator[Any]:
         yield from _arguments(argument) if type(argument) is functools.partial else [argument]
 
 
-class Keeper(bytearray):
+class FunctionHandle(bytearray):
     """A byte that holds a kernel. It is lent to the library, which knows how long it is needed."""
 
     def __init__(self, kernel: Kernel, task_count: int, is_source: bool) -> None:
@@ -55,7 +55,7 @@ class Keeper(bytearray):
         self.calls = next((x for x in _arguments(kernel) if type(x) is Calls), Calls())
         self.gate: Gate | None = None  # of the compute that is running
         self.context: contextvars.Context | None = None  # of its caller
-        _keepers[self.token] = self
+        _handles[self.token] = self
         if len(self.calls) > 1:
             with_delayed_calls[self.token] = self
 
@@ -71,15 +71,15 @@ def sharing_context(session: _core.Session, arrays: tuple[Any, ...]) -> Iterator
     """Let the functions of a compute see the context variables of this thread, as in Dask."""
     context = contextvars.copy_context()
     found = _core.lenders(session, arrays) if len(context) > 0 else []
-    keepers = [x for x in found if isinstance(x, Keeper)]
-    for keeper in keepers:
-        keeper.context = context
+    handles = [x for x in found if isinstance(x, FunctionHandle)]
+    for handle in handles:
+        handle.context = context
     try:
         yield
     finally:
-        for keeper in keepers:
-            if keeper.context is context:  # unless another thread computes it too
-                keeper.context = None
+        for handle in handles:
+            if handle.context is context:  # unless another thread computes it too
+                handle.context = None
 
 
 def _numbers(packed: bytes) -> tuple[int, ...]:
@@ -203,13 +203,13 @@ _read = functools.lru_cache(64)(describe.read)
 
 def run_own(token: int, description: bytes, *task: Any) -> str | None:
     """Runs a task of an array that this process made. Returns why it failed, if it did."""
-    if token not in _keepers:  # this process is lent as a worker
+    if token not in _handles:  # this process is lent as a worker
         return run_described(token, description, *task)
-    keeper = _keepers[token]
-    attempt = functools.partial(_attempt, lambda: keeper.kernel, errors.keep, *task)
-    if (context := keeper.context) is not None:
+    handle = _handles[token]
+    attempt = functools.partial(_attempt, lambda: handle.kernel, errors.keep, *task)
+    if (context := handle.context) is not None:
         attempt = functools.partial(context.copy().run, attempt)
-    return attempt() if keeper.gate is None else keeper.gate(attempt)
+    return attempt() if handle.gate is None else handle.gate(attempt)
 
 
 def run_described(token: int, description: bytes, *task: Any) -> str | None:

@@ -16,7 +16,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Objects
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera._util import hooks
 from tessera.array._base.adapt import Masked
 from tessera.array._base.dtypes import dtype_of, fitted, is_encoded
@@ -93,7 +93,7 @@ def _packed(value: Any, form: Form) -> list[Any]:
     return [data, np.ma.getmaskarray(value)] if is_masked else [data]
 
 
-@offered
+@registered
 def _run_marshalled(
     kernel: Kernel,
     inputs: list[Form],

@@ -116,8 +116,8 @@ class Packer:
 
         def as_part(value: Any) -> int | None:
             digest = self._digest_of(value)
-            room = parts_max - (1 if type(value) is Stored else 1 + stored)
-            if digest is not None and digest not in digests and len(digests) < room:
+            capacity = parts_max - (1 if type(value) is Stored else 1 + stored)
+            if digest is not None and digest not in digests and len(digests) < capacity:
                 digests.append(digest)
             return digests.index(digest) if digest in digests else None
 
@@ -126,14 +126,14 @@ class Packer:
             return b"", [*digests, self._added(main)]
         return main, digests
 
-    def pack(self, keeper: Any, parts_max: int) -> tuple[bytes, tuple[Any, ...]] | None:
+    def pack(self, handle: Any, parts_max: int) -> tuple[bytes, tuple[Any, ...]] | None:
         """Return the argument and the parts of a pickled call, or None for a call by name."""
-        if not self._is_open or not hasattr(keeper, "kernel"):
+        if not self._is_open or not hasattr(handle, "kernel"):
             return None
         try:
-            values = [one.value for one in keeper.calls.constants.values()]
+            values = [one.value for one in handle.calls.constants.values()]
             stored = len({id(value) for value in values if type(value) is Stored})
-            main, digests = self._pickled(keeper.kernel, parts_max, stored)
+            main, digests = self._pickled(handle.kernel, parts_max, stored)
         except Exception as error:
             raise TypeError(
                 f"compute: a function on chunks, one of its arguments or a source of from_array "
@@ -153,7 +153,7 @@ class _Unpickler(pickle.Unpickler):
         if type(reference) is int:
             return self._parts[reference]
         name, module = reference
-        if name in registry.OFFERED or module is None:
+        if name in registry.FUNCTIONS or module is None:
             return registry.find(name)
         return registry._bare(self.find_class(module, name.rpartition(".")[2]))
 

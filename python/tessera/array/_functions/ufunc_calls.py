@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._graph.task_graph import Block, Call, run_all
-from tessera._serialize.registry import offered
+from tessera._graph.task_graph import ArrayReference, Call, run_all
+from tessera._serialize.registry import registered
 
 if TYPE_CHECKING:
     from tessera.array._functions.apply import Task
@@ -26,11 +26,11 @@ def is_ufunc_call(calls: Sequence[Call]) -> bool:
         type(function) is np.ufunc
         and (len(calls), len(args), len(keywords)) == (1, function.nin, 0)
         and (function.nout, function.signature) == (1, None)
-        and all(type(one) in (Block, bool, int, float, complex) for one in args)
+        and all(type(one) in (ArrayReference, bool, int, float, complex) for one in args)
     )
 
 
-@offered
+@registered
 def run_ufunc(calls: Sequence[Call], task: Task) -> list[Any]:
     """The kernel of such a call. A task recognizes it, and uses `call_ufunc` where it can."""
     return [run_all(calls, task.blocks)]
@@ -39,4 +39,6 @@ def run_ufunc(calls: Sequence[Call], task: Task) -> list[Any]:
 def call_ufunc(call: Call, blocks: Sequence[Any], out: Any = None) -> Any:
     """Return the result of the ufunc on these chunks."""
     function, args, _ = call
-    return function(*(blocks[one.number] if type(one) is Block else one for one in args), out=out)
+    return function(
+        *(blocks[one.number] if type(one) is ArrayReference else one for one in args), out=out
+    )

@@ -24,18 +24,18 @@ from tessera._graph.collections import Masked
 from tessera._graph.plan import PINNED_BYTES_MAX, elements, persisted
 from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._runtime.errors import UndeclaredError
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera.array._base.dtypes import fitted
 from tessera.array._base.encoded import with_origin
-from tessera.array._functions.apply import Kernel, Task, place_of
+from tessera.array._functions.apply import Kernel, Task, chunk_index
 from tessera.array._functions.marshal import MaskedType, apply, parts_of, plain_type
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 DEPTH_MAX = 32  # of recorded operations
-ROOM_BYTES_MIN = 2**18  # for one chunk of a function with inputs
-ROOM_BYTES_OF_SOURCE = 2**24  # and for one without
+CAPACITY_MIN = 2**18  # for one chunk of a function with inputs
+CAPACITY_OF_SOURCE = 2**24  # and for one without
 
 
 def arrays_in(args: Sequence[Any]) -> list[Any]:
@@ -55,15 +55,17 @@ def _squeezed(shape: Sequence[Any]) -> list[Any]:
     return [size for size in shape if size != 1]
 
 
-@offered
-def _run_measured(kernel: Kernel, declared: Any, descr: Any, room: int, task: Task) -> list[Any]:
+@registered
+def _run_measured(
+    kernel: Kernel, declared: Any, descr: Any, capacity: int, task: Task
+) -> list[Any]:
     """Return the shape of a chunk and whether it has a mask; its padded elements; and its mask."""
     (value,) = kernel(task)
     if value is None:
         raise TypeError("a function on chunks returned None")
     chunk = np.asanyarray(value)
-    place = place_of(task.number, [len(sizes) for sizes in declared])
-    shape = [sizes[i] for sizes, i in zip(declared, place, strict=True)]
+    index = chunk_index(task.number, [len(sizes) for sizes in declared])
+    shape = [sizes[i] for sizes, i in zip(declared, index, strict=True)]
     if _squeezed(chunk.shape) != _squeezed(shape):
         if chunk.ndim > len(shape):
             raise ValueError(
@@ -71,14 +73,14 @@ def _run_measured(kernel: Kernel, declared: Any, descr: Any, room: int, task: Ta
                 "declared; declare the new axes with new_axis="
             )
         shape = [*[1] * (len(shape) - chunk.ndim), *chunk.shape]  # as in Dask
-    data, mask = np.zeros(room, np.lib.format.descr_to_dtype(descr)), np.zeros(room, bool)
-    if 0 < chunk.size <= room:
+    data, mask = np.zeros(capacity, np.lib.format.descr_to_dtype(descr)), np.zeros(capacity, bool)
+    if 0 < chunk.size <= capacity:
         data[: chunk.size] = fitted(np.ma.getdata(chunk), data.dtype).ravel()
         mask[: chunk.size] = np.ma.getmask(chunk).ravel()
     return [np.array([*shape, np.ma.is_masked(chunk)]), data, mask]
 
 
-@offered
+@registered
 def _run_unpadded(is_masked: bool, task: Task) -> list[Any]:
     shape = [part.stop - part.start for part in task.region]
     data, mask = (block.ravel()[: math.prod(shape)].reshape(shape) for block in task.blocks)
@@ -94,22 +96,20 @@ class _Function:
         self, build: Any, kernel: Kernel, kind: Any, chunks: Any, input_bytes: int
     ) -> None:
         self.build, self.kernel, self.kind, self.chunks = build, kernel, kind, chunks
-        self.wish_bytes = (
-            max(2 * input_bytes, ROOM_BYTES_MIN) if input_bytes else ROOM_BYTES_OF_SOURCE
-        )
+        self.wish_bytes = max(2 * input_bytes, CAPACITY_MIN) if input_bytes else CAPACITY_OF_SOURCE
         self.count = math.prod(map(len, chunks))
         self.made: Any = None
 
     def probes(self, share_bytes: int) -> Any:
         """Return the results of `_run_measured`, with at most `share_bytes` for a chunk."""
         dtype = plain_type(self.kind)
-        room = max(1, min(self.wish_bytes, share_bytes) // (dtype.itemsize + 1))
+        capacity = max(1, min(self.wish_bytes, share_bytes) // (dtype.itemsize + 1))
         grid = tuple((1,) * len(sizes) for sizes in self.chunks)
-        kinds = ("int64", len(grid) + 1), (dtype, room), (bool, room)
+        kinds = ("int64", len(grid) + 1), (dtype, capacity), (bool, capacity)
         results = [(kind, (*grid, (size,))) for kind, size in kinds]
         descr = dtype.name if dtype.name == "bfloat16" else np.lib.format.dtype_to_descr(dtype)
         return self.build(
-            partial(_run_measured, self.kernel, self.chunks, descr, room), results=results
+            partial(_run_measured, self.kernel, self.chunks, descr, capacity), results=results
         )
 
     def _sizes(self, shapes: Any) -> tuple[tuple[int, ...], ...]:

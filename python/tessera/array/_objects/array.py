@@ -182,7 +182,7 @@ class ObjectArray(Objects):
 
     def delayed(self) -> Deferred:
         """A call that joins all blocks to a NumPy array."""
-        keys = [((...,), (*self._grid.box(place), ...)) for place in self._grid.places()]
+        keys = [((...,), (*self._grid.box(index), ...)) for index in self._grid.places()]
         return Delayed(gathered, self.shape, self.dtype, keys, *self._grid.blocks())
 
     def with_blocks(self, blocks: Sequence[Delayed]) -> ObjectArray:

@@ -12,21 +12,21 @@ from typing import Any
 import numpy as np
 
 from tessera._graph.delayed import Delayed
-from tessera._graph.task_graph import Block, Calls, Step
+from tessera._graph.task_graph import ArrayReference, Calls, ResultReference
 from tessera._util.nested import mapped
 from tessera.array._functions.apply import Kernel, Result, Task
 from tessera.array._functions.marshal import MaskedType
 from tessera.array._objects.grid import (
     REPEATED_CALLS_MAX,
+    ChunkIndex,
     Grid,
-    Place,
     array_of,
     bounded,
     checked,
     grid_of,
     layout_of,
 )
-from tessera.array._ops.apply.blockwise import Cuts, Labelled
+from tessera.array._ops.apply.blockwise import Chunking, Labelled
 
 
 def _without_calls(kernel: Any, first: int, deferred: list[Any]) -> Any:
@@ -41,8 +41,13 @@ def _without_calls(kernel: Any, first: int, deferred: list[Any]) -> Any:
         return kernel
     reads = kernel.reads[-1]
     deferred += [kernel.origins[number] for number in reads]
-    gaps = {number: Block(first + i) for i, number in enumerate(reads)}
-    return [mapped(lambda leaf: gaps[leaf.number] if type(leaf) is Step else leaf, kernel[-1])]
+    references = {number: ArrayReference(first + i) for i, number in enumerate(reads)}
+    return [
+        mapped(
+            lambda leaf: references[leaf.number] if type(leaf) is ResultReference else leaf,
+            kernel[-1],
+        )
+    ]
 
 
 def _run(kernel: Kernel, count: int, dtypes: Any, number: int, shapes: Any, *blocks: Any) -> Any:
@@ -59,7 +64,9 @@ def _run(kernel: Kernel, count: int, dtypes: Any, number: int, shapes: Any, *blo
 class _Tasks:
     """Builds the call for each chunk of the axes that are `kept`."""
 
-    def __init__(self, kernel: Kernel, inputs: Any, kept: Cuts, results: Sequence[Result]) -> None:
+    def __init__(
+        self, kernel: Kernel, inputs: Any, kept: Chunking, results: Sequence[Result]
+    ) -> None:
         self.inputs: list[tuple[Grid, tuple[Hashable, ...]]] = inputs
         self.labels, self.counts = list(kept), tuple(map(len, kept.values()))
         self.layouts = [layout_of(chunks) for _, chunks in results]
@@ -80,24 +87,24 @@ class _Tasks:
             self._repeated[block._key] = bounded(block, REPEATED_CALLS_MAX)
         return self._repeated[block._key]
 
-    def __call__(self, place: Place) -> Any:
-        place = place[: len(self.counts)]  # further axes are core dimensions, in one chunk
-        at = dict(zip(self.labels, place, strict=True))
+    def __call__(self, index: ChunkIndex) -> Any:
+        index = index[: len(self.counts)]  # further axes are core dimensions, in one chunk
+        at = dict(zip(self.labels, index, strict=True))
         shapes = [
-            (*map(operator.getitem, one.chunks, place), *one.shape[len(place) :])
+            (*map(operator.getitem, one.chunks, index), *one.shape[len(index) :])
             for one in self.layouts
         ]
-        number = int(np.ravel_multi_index(place, self.counts)) if place else 0
+        number = int(np.ravel_multi_index(index, self.counts)) if index else 0
         blocks = [self._input(grid, labels, at) for grid, labels in self.inputs]
         return self.run, number, shapes, *blocks, *self.deferred
 
 
-def _result(tasks: Grid, number: int, place: Place) -> Any:
-    return operator.itemgetter(number), tasks.block(place[: len(tasks.chunks)])
+def _result(tasks: Grid, number: int, index: ChunkIndex) -> Any:
+    return operator.itemgetter(number), tasks.block(index[: len(tasks.chunks)])
 
 
 def apply_by_calls(
-    kernel: Kernel, inputs: Sequence[Labelled], kept: Cuts, results: Sequence[Result]
+    kernel: Kernel, inputs: Sequence[Labelled], kept: Chunking, results: Sequence[Result]
 ) -> list[Any]:
     """Like `apply_by_labels`, where an input or a result has no fixed size."""
     if any(isinstance(kind, MaskedType) for kind, _ in results):

@@ -22,7 +22,7 @@ from tessera._graph.collections import Masked, Objects
 from tessera._graph.delayed import Delayed
 from tessera._graph.early import Early
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import Recipe
+from tessera._graph.task_graph import TaskGraph
 from tessera._serialize.tokens import tokenize
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Sizes, normalize_chunks
@@ -35,7 +35,7 @@ DEPTH_MAX = 24  # of grids that wait for each other, which takes recursion
 ARRAYS_MAX = 32  # that a block may bring to a task of the engine
 REPEATED_CALLS_MAX = 32  # that a block may bring to each of many tasks
 
-Place = tuple[int, ...]
+ChunkIndex = tuple[int, ...]
 
 
 class Grid:
@@ -49,12 +49,16 @@ class Grid:
     """
 
     def __init__(
-        self, chunks: Sizes, dtype: Any, build: Callable[[Place], Any], reads: Sequence[Grid] = ()
+        self,
+        chunks: Sizes,
+        dtype: Any,
+        build: Callable[[ChunkIndex], Any],
+        reads: Sequence[Grid] = (),
     ) -> None:
         self.chunks, self.dtype, self._build = chunks, dtype, build
         self.shape, self.numblocks = tuple(map(sum, chunks)), tuple(map(len, chunks))
         self.depth: int = 1 + max((one.depth for one in reads), default=0)
-        self._blocks: dict[Place, Delayed] = {}
+        self._blocks: dict[ChunkIndex, Delayed] = {}
         is_foreign = reads and all(one.has_dates is False for one in reads)
         self.has_dates: bool | None = False if is_foreign else None
         if self.depth > DEPTH_MAX:
@@ -75,24 +79,24 @@ class Grid:
     def __getstate__(self) -> dict[str, Any]:
         return vars(self) | {"_blocks": {}}
 
-    def places(self) -> Iterator[Place]:
+    def places(self) -> Iterator[ChunkIndex]:
         return iter(np.ndindex(self.numblocks))
 
-    def box(self, place: Place) -> tuple[slice, ...]:
+    def box(self, index: ChunkIndex) -> tuple[slice, ...]:
         """Where a block is in the array."""
         return tuple(
-            slice(*ends[i : i + 2].tolist()) for ends, i in zip(self.borders, place, strict=True)
+            slice(*ends[i : i + 2].tolist()) for ends, i in zip(self.borders, index, strict=True)
         )
 
-    def block(self, place: Place) -> Delayed:
+    def block(self, index: ChunkIndex) -> Delayed:
         """The call for a block. Those of equal grids have equal keys, so they run once."""
-        if place not in self._blocks:
-            made = self._build(place)
+        if index not in self._blocks:
+            made = self._build(index)
             if not isinstance(made, Delayed):
                 made = Delayed(*made)
-                made._key = f"{self.name}-{place}"
-            self._blocks[place] = made
-        return self._blocks[place]
+                made._key = f"{self.name}-{index}"
+            self._blocks[index] = made
+        return self._blocks[index]
 
     def blocks(self) -> list[Delayed]:
         return list(map(self.block, self.places()))
@@ -123,8 +127,8 @@ def _read(getitem: Any, lock: Any, dtype: Any, source: Any, box: Any) -> Any:
     return checked(value, tuple(part.stop - part.start for part in box), dtype)
 
 
-def _part_of(source: Any, read: Any, layout: Grid, place: Place) -> Any:
-    box = layout.box(place)
+def _part_of(source: Any, read: Any, layout: Grid, index: ChunkIndex) -> Any:
+    box = layout.box(index)
     if isinstance(source, (_core.Array, Masked)):
         return partial(np.asanyarray), source[box]  # type: ignore[index]
     if read is None:  # a worker gets only its part of an array in memory
@@ -176,8 +180,8 @@ def bounded(block: Delayed, calls_max: float = np.inf) -> Delayed:
     Such a task gets all calls and arrays behind a block. If they are many, as after a reduction,
     the block is computed before the plan instead.
     """
-    (recipe := Recipe()).add(block)
-    if len(recipe.arrays) <= ARRAYS_MAX and len(recipe.calls) <= calls_max:
+    (graph := TaskGraph()).add(block)
+    if len(graph.arrays) <= ARRAYS_MAX and len(graph.calls) <= calls_max:
         return block
     made = Delayed(Early(block))
     made._key = f"early-{block._key}"
@@ -192,10 +196,10 @@ def array_of(grid: Grid) -> Any:
         return ObjectArray(grid)
     parts = [
         from_delayed(
-            bounded(grid.block(place)),
-            [one.stop - one.start for one in grid.box(place)],
+            bounded(grid.block(index)),
+            [one.stop - one.start for one in grid.box(index)],
             grid.dtype,
         )
-        for place in grid.places()
+        for index in grid.places()
     ]
     return make.block(parts, grid.numblocks).rechunk(grid.chunks) if grid.shape else parts[0]

@@ -21,7 +21,7 @@ from tessera import _core
 from tessera._graph.delayed import Delayed
 from tessera._runtime import sessions
 from tessera._util.nested import leaves
-from tessera.array._objects.grid import Grid, Place, array_of, grid_of, layout_of
+from tessera.array._objects.grid import ChunkIndex, Grid, array_of, grid_of, layout_of
 from tessera.array._ops.creation.basic import coordinates, full
 
 POSITIONS_KEPT_MAX = 2**16  # more are computed block by block
@@ -63,17 +63,17 @@ def _groups(numbers: Any) -> list[Any]:
     return np.split(order, np.flatnonzero(np.diff(numbers[order])) + 1) if len(order) else []
 
 
-def _located(grid: Grid, positions: Any) -> Iterator[tuple[Place, Any, Any]]:
+def _located(grid: Grid, positions: Any) -> Iterator[tuple[ChunkIndex, Any, Any]]:
     """Yield each block that has some of `positions`, which those are, and where it has them."""
     indices = np.unravel_index(positions, grid.shape) if grid.shape else ()
     places = [
         ends.searchsorted(i, "right") - 1 for ends, i in zip(grid.borders, indices, strict=True)
     ]
     for some in _groups(_flat(places, grid.numblocks, np.zeros_like(positions))):
-        box = grid.box(place := tuple(int(one[some[0]]) for one in places))
+        box = grid.box(index := tuple(int(one[some[0]]) for one in places))
         shape = tuple(part.stop - part.start for part in box)
         inner = [i[some] - part.start for i, part in zip(indices, box, strict=True)]
-        yield place, some, _compact(_flat(inner, shape, np.zeros_like(some)), shape)
+        yield index, some, _compact(_flat(inner, shape, np.zeros_like(some)), shape)
 
 
 def gathered(shape: Any, dtype: Any, keys: Sequence[Any], *blocks: Any) -> Any:
@@ -89,12 +89,14 @@ def gathered(shape: Any, dtype: Any, keys: Sequence[Any], *blocks: Any) -> Any:
     return made
 
 
-def _picked(grid: Grid, start: int, place: Place, positions: Any, block: Any) -> tuple[Any, Any]:
+def _picked(
+    grid: Grid, start: int, index: ChunkIndex, positions: Any, block: Any
+) -> tuple[Any, Any]:
     """Return the keys for `gathered` and the elements that one block has of `positions`."""
     inner = np.ravel(positions) - start
     own = np.flatnonzero((inner >= 0) & (inner < math.prod(grid.shape)))
     for found, some, key in _located(grid, inner[own]):
-        if found == place:
+        if found == index:
             return own[some], block[key].ravel() if type(key) is tuple else block.ravel()[key]
     return own[:0], block.ravel()[:0]
 
@@ -129,15 +131,15 @@ class _Move:
         positions = self.positions[box]
         picks = [
             Delayed(
-                partial(_picked, layout_of(grid.chunks), start, place), positions, grid.block(place)
+                partial(_picked, layout_of(grid.chunks), start, index), positions, grid.block(index)
             )
             for grid, start in zip(self.grids, self.starts, strict=False)
-            for place in grid.places()
+            for index in grid.places()
         ]
         return partial(_merged, positions.shape, self.dtype), *picks
 
-    def __call__(self, place: Place) -> Any:
-        box = self.layout.box(place)
+    def __call__(self, index: ChunkIndex) -> Any:
+        box = self.layout.box(index)
         if self.is_lazy:
             return self._from_all_blocks(box)
         is_small = self.positions.size <= POSITIONS_KEPT_MAX

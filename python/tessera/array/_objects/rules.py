@@ -165,7 +165,7 @@ def _reduce(name: str, a: Any, axis: Any = None, dtype: Any = None, keepdims: bo
     return reduction(x, fold, fold, axis, keepdims, object)
 
 
-def _extreme_place(name: str, a: Any, axis: Any = None, *, keepdims: bool = False) -> Any:
+def _extreme_index(name: str, a: Any, axis: Any = None, *, keepdims: bool = False) -> Any:
     x = _public("asarray")(a)
     line, (along,) = (x.ravel(), (0,)) if axis is None else (x, axes_in(axis, x.ndim, name))
     find = partial(getattr(np, name), axis=-1)
@@ -213,7 +213,7 @@ ADAPTING: dict[str, Function] = {
 RULES: dict[str, Function] = {
     **{name: partial(_ufunc, name) for name in FUNCTIONS if hasattr(np, name)},
     **{name: partial(_reduce, name) for name in FOLDS},
-    **{name: partial(_extreme_place, name) for name in ("argmax", "argmin")},
+    **{name: partial(_extreme_index, name) for name in ("argmax", "argmin")},
     **{name: operator.attrgetter(name) for name in ("ndim", "shape", "size")},
     "clip": _clip,
     "from_array": _from_array,

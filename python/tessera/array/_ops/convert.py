@@ -143,12 +143,12 @@ def from_array(
     data = np.asarray(x)
     is_native = data.dtype.isnative
     data = data.view() if is_native else data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
-    cut = normalize(chunks, data.shape, data.itemsize)
+    chunking = normalize(chunks, data.shape, data.itemsize)
     if is_encoded(data.dtype):
         raw = as_stored(data)
-        whole = (*cut, -1)[: raw.ndim]
+        whole = (*chunking, -1)[: raw.ndim]
         return encoded(_core.from_buffer(current(), raw, raw.dtype.name, whole), data.dtype)
-    made: Array = _core.from_buffer(current(), data, dtype_name(data.dtype), cut)
+    made: Array = _core.from_buffer(current(), data, dtype_name(data.dtype), chunking)
     return made
 
 

@@ -16,8 +16,15 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._graph.collections import ARRAYS, Objects
-from tessera._graph.task_graph import Block, Call, Calls, Recipe, run_all, snapshot_of_call
-from tessera._serialize.registry import offered
+from tessera._graph.task_graph import (
+    ArrayReference,
+    Call,
+    Calls,
+    TaskGraph,
+    run_all,
+    snapshot_of_call,
+)
+from tessera._serialize.registry import registered
 from tessera._util import hooks
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import ObjectsError, has_mask
@@ -34,7 +41,7 @@ if TYPE_CHECKING:
 __all__ = ["blockwise", "unify_chunks"]
 
 Labelled = tuple["Array", tuple[Hashable, ...]]
-Cuts = dict[Hashable, tuple[int, ...]]
+Chunking = dict[Hashable, tuple[int, ...]]
 
 
 def with_objects(x: Any) -> Any:
@@ -56,7 +63,7 @@ def with_mask(x: Any) -> Any:
 
 
 def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
-    """The cut that has the borders of both."""
+    """Return the chunking that has the boundaries of both."""
     if one == other or (sum(other) == 1 and sum(one) != 1):
         return one
     if sum(one) == 1:
@@ -69,28 +76,28 @@ def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tu
     return tuple(end - start for start, end in pairwise(ends)) or (0,)
 
 
-def aligned(inputs: Sequence[Labelled]) -> tuple[Cuts, list[Labelled]]:
-    """The inputs, cut alike on axes of one label, and these cuts."""
-    cuts: Cuts = {}
+def aligned(inputs: Sequence[Labelled]) -> tuple[Chunking, list[Labelled]]:
+    """Rechunk the inputs so that axes of one label agree. Return them and that chunking."""
+    chunking: Chunking = {}
     for x, labels in inputs:
         for label, sizes in zip(labels, x.chunks, strict=True):
-            cuts[label] = _common(label, cuts.get(label, sizes), sizes)
+            chunking[label] = _common(label, chunking.get(label, sizes), sizes)
     found = []
     for x, labels in inputs:
         axes = zip(labels, x.shape, strict=True)
-        chunks = [cuts[label] if size == sum(cuts[label]) else -1 for label, size in axes]
+        chunks = [chunking[label] if size == sum(chunking[label]) else -1 for label, size in axes]
         found.append((x.rechunk(chunks), labels))
-    return cuts, found
+    return chunking, found
 
 
-def finest_cuts(inputs: Sequence[Labelled]) -> Cuts:
-    """For each label the cut of the first input that has most chunks there."""
-    cuts: Cuts = {}
+def finest_chunking(inputs: Sequence[Labelled]) -> Chunking:
+    """Return, for each label, the chunks of the first input that has most chunks there."""
+    chunking: Chunking = {}
     for x, labels in inputs:
         for label, sizes in zip(labels, x.chunks, strict=True):
-            if len(sizes) > len(cuts.get(label, ())) or cuts[label] == (1,):
-                cuts[label] = sizes
-    return cuts
+            if len(sizes) > len(chunking.get(label, ())) or chunking[label] == (1,):
+                chunking[label] = sizes
+    return chunking
 
 
 def _labelled(name: str, args: Sequence[Any]) -> dict[int, Labelled]:
@@ -105,7 +112,7 @@ def _labelled(name: str, args: Sequence[Any]) -> dict[int, Labelled]:
     return found
 
 
-def unify_chunks(*args: Any, warn: bool = True, **unknown: Any) -> tuple[Cuts, list[Any]]:
+def unify_chunks(*args: Any, warn: bool = True, **unknown: Any) -> tuple[Chunking, list[Any]]:
     """Rechunk arrays so that axes with the same label have the same chunks.
 
     Parameters
@@ -127,9 +134,9 @@ def unify_chunks(*args: Any, warn: bool = True, **unknown: Any) -> tuple[Cuts, l
     """
     warn_unknown("unify_chunks", unknown)
     given = _labelled("unify_chunks", args)
-    cuts, inputs = aligned(list(given.values()))
+    chunking, inputs = aligned(list(given.values()))
     rest = iter(inputs)
-    return cuts, [next(rest)[0] if i in given else x for i, x in enumerate(args[::2])]
+    return chunking, [next(rest)[0] if i in given else x for i, x in enumerate(args[::2])]
 
 
 def _loop(kept: Sequence[Hashable], inputs: Sequence[Labelled]) -> list[Hashable]:
@@ -142,23 +149,23 @@ def _loop(kept: Sequence[Hashable], inputs: Sequence[Labelled]) -> list[Hashable
     return loop
 
 
-@offered
-def _with_own_axes(kernel: Kernel, places: list[list[int]], task: Task) -> Sequence[Any]:
+@registered
+def _with_own_axes(kernel: Kernel, indices: list[list[int]], task: Task) -> Sequence[Any]:
     blocks = [
-        np.moveaxis(block, own, range(len(own))).reshape([block.shape[place] for place in own])
-        for block, own in zip(task.blocks, places, strict=False)
+        np.moveaxis(block, own, range(len(own))).reshape([block.shape[index] for index in own])
+        for block, own in zip(task.blocks, indices, strict=False)
     ]
     return kernel(Task(task.number, task.region, blocks))
 
 
 def apply_by_labels(
-    kernel: Kernel, inputs: Sequence[Labelled], kept: Cuts, results: Sequence[Result]
+    kernel: Kernel, inputs: Sequence[Labelled], kept: Chunking, results: Sequence[Result]
 ) -> list[Array]:
     """One task for each chunk of the axes that are `kept`, in their order."""
     if _involves_objects(inputs, [kind for kind, _ in results]):
         return hooks.object_functions.apply_by_calls(kernel, inputs, kept, results)
     loop = _loop(list(kept), inputs)
-    views, places = [], []
+    views, indices = [], []
     for x, labels in inputs:
         if len(set(labels)) != len(labels):
             raise NotImplementedError(
@@ -169,17 +176,19 @@ def apply_by_labels(
         whole = x.rechunk([None if label in kept else -1 for label in labels])
         turned = whole.transpose(sorted(range(x.ndim), key=own.__getitem__))
         views.append(turned[tuple(slice(None) if label in labels else None for label in loop)])
-        places.append(own)
-    cuts = finest_cuts(inputs)
-    if views and any(len(sizes) != len(cuts.get(label, (1,))) for label, sizes in kept.items()):
+        indices.append(own)
+    chunking = finest_chunking(inputs)
+    if views and any(len(sizes) != len(chunking.get(label, (1,))) for label, sizes in kept.items()):
         # An input that the kernel does not see gives the loop the chunks of new axes.
         views.append(zeros([len(kept.get(label, (1,))) for label in loop], bool, chunks=1))
-    if len(views) > len(places) or any(own != list(range(len(loop))) for own in places):
-        kernel = partial(_with_own_axes, kernel, places)
+    if len(views) > len(indices) or any(own != list(range(len(loop))) for own in indices):
+        kernel = partial(_with_own_axes, kernel, indices)
     return apply(kernel, views, results)
 
 
-def apply_to_chunks(kernel: Kernel, inputs: Sequence[Labelled], kept: Cuts, dtype: Any) -> Array:
+def apply_to_chunks(
+    kernel: Kernel, inputs: Sequence[Labelled], kept: Chunking, dtype: Any
+) -> Array:
     """The same for one result with the chunks `kept`, whose sizes may be NaN."""
     if _involves_objects(inputs, [dtype]):
         return apply_by_labels(kernel, inputs, kept, [(dtype, tuple(kept.values()))])[0]
@@ -189,12 +198,12 @@ def apply_to_chunks(kernel: Kernel, inputs: Sequence[Labelled], kept: Cuts, dtyp
     return made
 
 
-def with_gaps(call: Call, inputs: Sequence[Labelled]) -> tuple[Calls, list[Labelled]]:
+def with_references(call: Call, inputs: Sequence[Labelled]) -> tuple[Calls, list[Labelled]]:
     """The calls that a task makes, and all its inputs: further arrays in `call` come whole."""
-    recipe = Recipe([x for x, _ in inputs])
-    recipe.calls.add(recipe.add(snapshot_of_call(call)))
-    more = [(x, tuple(("whole", i) for i in range(x.ndim))) for x in recipe.arrays[len(inputs) :]]
-    return recipe.calls, [*inputs, *more]
+    graph = TaskGraph([x for x, _ in inputs])
+    graph.calls.add(graph.add(snapshot_of_call(call)))
+    more = [(x, tuple(("whole", i) for i in range(x.ndim))) for x in graph.arrays[len(inputs) :]]
+    return graph.calls, [*inputs, *more]
 
 
 def adjusted(name: str, sizes: tuple[int, ...], change: Any) -> tuple[int, ...]:
@@ -212,11 +221,11 @@ def adjusted(name: str, sizes: tuple[int, ...], change: Any) -> tuple[int, ...]:
 def _nested(block: Any, borders: Sequence[tuple[int, list[int]]]) -> Any:
     if not borders:
         return block
-    axis, places = borders[0]
-    return [_nested(part, borders[1:]) for part in np.split(block, places, axis)]
+    axis, indices = borders[0]
+    return [_nested(part, borders[1:]) for part in np.split(block, indices, axis)]
 
 
-@offered
+@registered
 def _run_blockwise(calls: list[Call], borders: dict[int, Any], task: Task) -> list[Any]:
     blocks = [_nested(block, borders.get(i, ())) for i, block in enumerate(task.blocks)]
     return [run_all(calls, blocks)]
@@ -297,12 +306,12 @@ def blockwise(
     """
     given = _labelled("blockwise", args)
     inputs = aligned(list(given.values()))[1] if align_arrays else list(given.values())
-    cuts = finest_cuts(inputs)
+    chunking = finest_chunking(inputs)
     for label, size in (new_axes or {}).items():
-        cuts[label] = tuple(size) if isinstance(size, Sequence) else (size,)
-    if len(set(out_ind)) != len(out_ind) or not cuts.keys() >= set(out_ind):
+        chunking[label] = tuple(size) if isinstance(size, Sequence) else (size,)
+    if len(set(out_ind)) != len(out_ind) or not chunking.keys() >= set(out_ind):
         raise ValueError(f"blockwise: the output index {out_ind!r} has repeated or unknown labels")
-    kept = {label: cuts[label] for label in out_ind}
+    kept = {label: chunking[label] for label in out_ind}
     for label, change in (adjust_chunks or {}).items():
         if label in kept:
             kept[label] = adjusted("blockwise", kept[label], change)
@@ -310,8 +319,10 @@ def blockwise(
         i: [(a, [*accumulate(x.chunks[a][:-1])]) for a in range(x.ndim) if labels[a] not in kept]
         for i, (x, labels) in enumerate([] if concatenate else inputs)
     }
-    values = [Block([*given].index(i)) if i in given else x for i, x in enumerate(args[::2])]
-    calls, inputs = with_gaps((func, tuple(values), kwargs), inputs)
+    values = [
+        ArrayReference([*given].index(i)) if i in given else x for i, x in enumerate(args[::2])
+    ]
+    calls, inputs = with_references((func, tuple(values), kwargs), inputs)
     kernel = partial(_run_blockwise, calls, borders)
     dtype = result_type("blockwise", dtype, meta, [x for x, _ in inputs], kernel)
     return apply_to_chunks(kernel, inputs, kept, dtype)

@@ -9,12 +9,12 @@ from typing import Any
 
 import numpy as np
 
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera._util import hooks
 from tessera.array._base.chunks import axes_in
 from tessera.array._ops.apply.gufunc import apply_gufunc
 from tessera.array._ops.convert import WEAK, asarray
-from tessera.array._ops.elementwise.table import FUNCTIONS, placed
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
 
 NUMPY_UFUNCS = "numpy.core.umath" if np.__version__.startswith("1.") else "numpy._core.umath"
 
@@ -36,7 +36,7 @@ def _call_namesake(ufunc: np.ufunc, x: Any, **options: Any) -> Any:
     return getattr(hooks.array, ufunc.__name__)(asarray(x, dtype), **options)
 
 
-@offered
+@registered
 def _with_numbers(ufunc: np.ufunc, numbers: list[Any], /, *blocks: Any, **options: Any) -> Any:
     """Call the ufunc on `numbers`, with the next block in the place of each None."""
     rest = iter(blocks)
@@ -60,9 +60,11 @@ def _call(ufunc: np.ufunc, *inputs: Any, out: Any = None, where: Any = True, **o
     is_namesake = name in FUNCTIONS and _is_from("scipy.special", ufunc) and ufunc.nin == 1
     made = (_call_namesake if is_namesake else _call_on_chunks)(ufunc, *inputs, **options)
     if ufunc.nout == 1:
-        return placed(name, made, out, where)
-    places = out or [None] * ufunc.nout
-    return tuple(placed(name, x, place, where) for x, place in zip(made, places, strict=True))
+        return assigned_to_out(name, made, out, where)
+    indices = out or [None] * ufunc.nout
+    return tuple(
+        assigned_to_out(name, x, index, where) for x, index in zip(made, indices, strict=True)
+    )
 
 
 def _outer(ufunc: np.ufunc, a: Any, b: Any, **options: Any) -> Any:
@@ -70,13 +72,13 @@ def _outer(ufunc: np.ufunc, a: Any, b: Any, **options: Any) -> Any:
     return _call(ufunc, x[(..., *[None] * y.ndim)], y, **options)
 
 
-@offered
+@registered
 def _reduce_block(ufunc: np.ufunc, count: int, dtype: Any, options: Any, block: Any) -> Any:
     """Reduce the last `count` axes."""
     return np.ufunc.reduce(ufunc, block, tuple(range(-count, 0)), dtype, **options)
 
 
-@offered
+@registered
 def _accumulate_block(ufunc: np.ufunc, dtype: Any, block: Any) -> Any:
     return np.ufunc.accumulate(ufunc, block, -1, dtype)
 
@@ -107,7 +109,7 @@ def _reduce(
         allow_rechunk=True,
     )
     kept = tuple(None if a in axes else slice(None) for a in range(x.ndim))
-    return placed(name, made[kept] if keepdims else made, out)
+    return assigned_to_out(name, made[kept] if keepdims else made, out)
 
 
 def _accumulate(
@@ -115,7 +117,7 @@ def _accumulate(
 ) -> Any:
     scan = partial(_accumulate_block, ufunc, dtype)
     made = apply_gufunc(scan, "(i)->(i)", array, axis=axis, allow_rechunk=True)
-    return placed(f"{ufunc.__name__}.accumulate", made, out)
+    return assigned_to_out(f"{ufunc.__name__}.accumulate", made, out)
 
 
 METHODS: dict[str, Any] = {

@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.task_graph import Block, Call, run_all
+from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._runtime.sessions import current
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera.array._base.chunks import auto_bytes, shape_of, sizes_of
 from tessera.array._functions.apply import Task, declared_dtype, tried
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
-    Cuts,
+    Chunking,
     Labelled,
     apply_by_labels,
-    with_gaps,
     with_objects,
+    with_references,
 )
 from tessera.array._ops.creation.basic import zeros
 
@@ -42,7 +42,7 @@ def _input(x: Array, like: Array, order: bytes, core_ndim: int) -> Labelled:
     return _transposed(x, order).rechunk(like.chunks), labels
 
 
-@offered
+@registered
 def _vectorized(function: Any, signature: str, dtypes: Any, /, *args: Any, **keywords: Any) -> Any:
     call = partial(function, **keywords)
     if not any(np.dtype(one).kind in "SU" for one in dtypes or ()):
@@ -54,7 +54,7 @@ def _vectorized(function: Any, signature: str, dtypes: Any, /, *args: Any, **key
     return cast if len(dtypes) > 1 else cast[0]
 
 
-@offered
+@registered
 def _run_gufunc(calls: list[Call], count: int, task: Task) -> Any:
     made = run_all(calls, task.blocks)
     return [made] if count == 1 else made
@@ -165,11 +165,13 @@ def apply_gufunc(
     inputs = [_input(x, *operand) for x, operand in zip(arrays, layout, strict=False)]
     outs = layout[len(arrays) :]
     loop = outs[0][0].chunks[: outs[0][0].ndim - outs[0][2]]
-    kept: Cuts = dict(enumerate(loop, -len(loop)))
+    kept: Chunking = dict(enumerate(loop, -len(loop)))
     dtypes = _dtypes(output_dtypes, meta, len(outs))
     if vectorize:
         func = partial(_vectorized, func, signature, dtypes)
-    calls, inputs = with_gaps((func, tuple(map(Block, range(len(args)))), kwargs), inputs)
+    calls, inputs = with_references(
+        (func, tuple(map(ArrayReference, range(len(args)))), kwargs), inputs
+    )
     is_ufunc = len(outs) == 1 and is_ufunc_call(calls)
     kernel = partial(run_ufunc, calls) if is_ufunc else partial(_run_gufunc, calls, len(outs))
     if dtypes is None:

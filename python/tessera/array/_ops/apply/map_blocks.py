@@ -11,21 +11,21 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._graph.task_graph import Block, Call, run_all
-from tessera._serialize.registry import offered
+from tessera._graph.task_graph import ArrayReference, Call, run_all
+from tessera._serialize.registry import registered
 from tessera.array._base.chunks import Sizes, axes_in, normalize_chunks, shape_of
-from tessera.array._functions.apply import Kernel, Task, place_of, tried
+from tessera.array._functions.apply import Kernel, Task, chunk_index, tried
 from tessera.array._functions.marshal import plain_type, result_type
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
-    Cuts,
+    Chunking,
     Labelled,
     adjusted,
     apply_to_chunks,
-    finest_cuts,
+    finest_chunking,
     is_array,
-    with_gaps,
     with_mask,
+    with_references,
 )
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.creation.basic import coordinates
@@ -50,37 +50,37 @@ def keywords_of(function: Any, *names: str) -> list[str]:
         return []
 
 
-def _info(chunks: Sizes, place: tuple[int, ...]) -> dict[str, Any]:
-    spans = [(sum(sizes[:i]), sum(sizes[: i + 1])) for sizes, i in zip(chunks, place, strict=True)]
+def _info(chunks: Sizes, index: tuple[int, ...]) -> dict[str, Any]:
+    spans = [(sum(sizes[:i]), sum(sizes[: i + 1])) for sizes, i in zip(chunks, index, strict=True)]
     return {
         "shape": tuple(map(sum, chunks)),
         "num-chunks": tuple(map(len, chunks)),
         "array-location": spans,
-        "chunk-location": place,
+        "chunk-location": index,
     }
 
 
-@offered
+@registered
 def _block_id(counts: list[int], number: int) -> tuple[int, ...]:
-    return place_of(number, counts)
+    return chunk_index(number, counts)
 
 
-@offered
+@registered
 def _block_info(layouts: Layouts, chunks: Sizes, dtype: Any, number: int) -> dict[int | None, Any]:
-    place = place_of(number, [len(sizes) for sizes in chunks])
+    index = chunk_index(number, [len(sizes) for sizes in chunks])
     found: dict[int | None, Any] = {}
     for position, (own, axes) in layouts.items():
-        found[position] = _info(own, tuple(0 if axis is None else place[axis] for axis in axes))
-    shape = tuple(sizes[i] for sizes, i in zip(chunks, place, strict=True))
-    return found | {None: _info(chunks, place) | {"chunk-shape": shape, "dtype": dtype}}
+        found[position] = _info(own, tuple(0 if axis is None else index[axis] for axis in axes))
+    shape = tuple(sizes[i] for sizes, i in zip(chunks, index, strict=True))
+    return found | {None: _info(chunks, index) | {"chunk-shape": shape, "dtype": dtype}}
 
 
-@offered
+@registered
 def _run_blocks(calls: list[Call], told: dict[str, Any], task: Task) -> list[Any]:
     return [run_all(calls, task.blocks, **{name: tell(task.number) for name, tell in told.items()})]
 
 
-@offered
+@registered
 def _run_checking_ndim(kernel: Kernel, ndim: int, task: Task) -> Sequence[Any]:
     made = kernel(task)
     if np.ndim(made[0]) != ndim:
@@ -90,7 +90,7 @@ def _run_checking_ndim(kernel: Kernel, ndim: int, task: Task) -> Sequence[Any]:
     return made
 
 
-def _layout(x: Array, labels: Sequence[Any], kept: Cuts) -> tuple[Sizes, list[int | None]]:
+def _layout(x: Array, labels: Sequence[Any], kept: Chunking) -> tuple[Sizes, list[int | None]]:
     axes = list(zip(labels, x.chunks, strict=True))
     return (
         tuple(sizes if label in kept else (sum(sizes),) for label, sizes in axes),
@@ -105,25 +105,29 @@ def _new_sizes(sizes: Any) -> tuple[Any, ...]:
     )
 
 
-def result_cuts(inputs: Sequence[Labelled], chunks: Any, drop_axis: Any, new_axis: Any) -> Cuts:
+def result_chunking(
+    inputs: Sequence[Labelled], chunks: Any, drop_axis: Any, new_axis: Any
+) -> Chunking:
     """The axes of the result. Those of inputs are labelled -1, -2, … from the last; new ones by
     their place."""
-    cuts = finest_cuts(inputs)
-    dropped = axes_in(drop_axis, len(cuts), "map_blocks: drop_axis")
-    labels = [axis - len(cuts) for axis in range(len(cuts)) if axis not in dropped]
+    chunking = finest_chunking(inputs)
+    dropped = axes_in(drop_axis, len(chunking), "map_blocks: drop_axis")
+    labels = [axis - len(chunking) for axis in range(len(chunking)) if axis not in dropped]
     if new_axis is None and chunks is not None:
         new_axis = range(len(chunks) - len(labels))
     ndim = len(labels) + len(shape_of(new_axis))
     for axis in sorted(axes_in(new_axis, ndim, "map_blocks: new_axis")):
         labels.insert(axis, axis)
     if chunks is None:
-        return {label: cuts.get(label, (1,)) for label in labels}
+        return {label: chunking.get(label, (1,)) for label in labels}
     if len(chunks) != ndim:
         raise ValueError(
             f"map_blocks: got chunks for {len(chunks)} axes, but the result has {ndim}"
         )
     return {
-        label: adjusted("map_blocks", cuts[label], sizes) if label in cuts else _new_sizes(sizes)
+        label: adjusted("map_blocks", chunking[label], sizes)
+        if label in chunking
+        else _new_sizes(sizes)
         for label, sizes in zip(labels, chunks, strict=True)
     }
 
@@ -217,10 +221,12 @@ def map_blocks(
             f"map_blocks: the first argument must be a function, not {type(func).__name__}"
         )
     given = {i: from_the_last(x) for i, x in enumerate(args) if is_array(x)}
-    kept = result_cuts(list(given.values()), chunks, drop_axis, new_axis)
+    kept = result_chunking(list(given.values()), chunks, drop_axis, new_axis)
     sizes = tuple(kept.values())
-    values = tuple(Block([*given].index(i)) if i in given else x for i, x in enumerate(args))
-    calls, inputs = with_gaps((func, values, kwargs), list(given.values()))
+    values = tuple(
+        ArrayReference([*given].index(i)) if i in given else x for i, x in enumerate(args)
+    )
+    calls, inputs = with_references((func, values, kwargs), list(given.values()))
     layouts = {i: _layout(x, labels, kept) for i, (x, labels) in given.items()}
 
     def kernel_for(kind: Any) -> Callable[[Task], list[Any]]:
@@ -239,7 +245,7 @@ def map_blocks(
     return apply_to_chunks(kernel, inputs, kept, dtype)
 
 
-@offered
+@registered
 def _along_axis(block: Any, function: Any, axis: int, args: Any, keywords: Any) -> Any:
     return np.apply_along_axis(function, axis, block, *args, **keywords)
 

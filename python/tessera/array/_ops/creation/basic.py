@@ -104,8 +104,8 @@ def eye(
     if isinstance(M, str):  # Dask has the chunks here
         return eye(N, None, k, dtype, M)
     N, columns = sizes_of((N, N if M is None else M))
-    cut = normalize(chunks, (N, columns), kind.itemsize)
-    made: Array = make.eye(N, columns, max(-N, min(k, columns)), cut, kind.name)
+    chunking = normalize(chunks, (N, columns), kind.itemsize)
+    made: Array = make.eye(N, columns, max(-N, min(k, columns)), chunking, kind.name)
     return made
 
 

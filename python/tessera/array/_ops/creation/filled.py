@@ -58,10 +58,10 @@ def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks)
     value = fill_value if isinstance(fill_value, (int, float)) else np.asarray(fill_value).item()
     if kind.kind in "iu" and isinstance(value, float) and not math.isfinite(value):
         raise ValueError(f"full: {value} cannot be represented in {kind}")
-    cut = normalize(chunks, sizes, kind.itemsize)
+    chunking = normalize(chunks, sizes, kind.itemsize)
     if isinstance(value, complex):
         return full(sizes, asarray(np.array(value, kind)), chunks=chunks)
-    made: Array = _core.full(current(), sizes, cut, dtype_name(kind), value)
+    made: Array = _core.full(current(), sizes, chunking, dtype_name(kind), value)
     return made
 
 
@@ -303,8 +303,10 @@ def full_like(
         value = full((), fill_value, x.dtype if dtype is None else dtype)
         return ordered("full_like", FUNCTIONS["where"](x.astype(bool), value, value), order, x)
     sizes = x.shape if shape is None else sizes_of(shape)
-    cut = x.chunks if chunks is None and sizes == x.shape else "auto" if chunks is None else chunks
-    made = full(sizes, fill_value, x.dtype if dtype is None else dtype, cut)
+    chunking = (
+        x.chunks if chunks is None and sizes == x.shape else "auto" if chunks is None else chunks
+    )
+    made = full(sizes, fill_value, x.dtype if dtype is None else dtype, chunking)
     return ordered("full_like", made, order, x)
 
 

@@ -140,8 +140,8 @@ def arange(
         if count != max(0, math.ceil((float(last) - float(first)) / step)):  # ends beyond 2**53
             apart: float = (first + step) - float(first)
             return (arange(count, chunks=chunks) * apart + float(first)).astype(kind)
-    cut = normalize(chunks, (count,), kind.itemsize)
-    made: Array = _core.arange(current(), first, last, step, cut, kind.name)
+    chunking = normalize(chunks, (count,), kind.itemsize)
+    made: Array = _core.arange(current(), first, last, step, chunking, kind.name)
     return made
 
 
@@ -224,15 +224,15 @@ def linspace(
         made = (real + imag * 1j).astype(complex if dtype is None else dtype)
         return (made, step) if retstep else made
     kind = dtype_of(float if dtype is None else dtype)
-    cut = normalize(chunks, (num,), kind.itemsize)
+    chunking = normalize(chunks, (num,), kind.itemsize)
     if kind.kind == "i" and min(start, stop) < 0:  # a cast rounds to 0, NumPy downwards
         lower = FUNCTIONS["floor"](linspace(start, stop, num, endpoint, chunks=chunks))
         made = lower.astype(kind)
     elif endpoint or num < 1:
-        made = make.linspace(start, stop, num, cut, kind.name)
+        made = make.linspace(start, stop, num, chunking, kind.name)
     else:  # all but the last of one more
         more = make.linspace(start, stop, num + 1, (-1,), kind.name)
-        made = make.rechunk(make.slice(more, (slice(-1),)), cut)
+        made = make.rechunk(make.slice(more, (slice(-1),)), chunking)
     return (made, step) if retstep else made
 
 

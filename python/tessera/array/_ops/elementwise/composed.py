@@ -12,7 +12,7 @@ from tessera import _core
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.large_integers import INT64
-from tessera.array._ops.elementwise.table import FUNCTIONS, Function, placed, ufunc
+from tessera.array._ops.elementwise.table import FUNCTIONS, Function, assigned_to_out, ufunc
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -126,7 +126,7 @@ def around(a: Any, decimals: int = 0, out: Any = None) -> Array:
     >>> da.asarray([0.25, 1.234, 15.0]).round(1).compute()
     array([ 0.2,  1.2, 15. ])
     """
-    return placed("around", make.around(asarray(a), decimals), out)
+    return assigned_to_out("around", make.around(asarray(a), decimals), out)
 
 
 def nan_to_num(
@@ -159,7 +159,9 @@ def nan_to_num(
     """
     values = (None if value is None else _weak(value) for value in (nan, posinf, neginf))
     in_place = not copy and isinstance(x, _core.Array)
-    return placed("nan_to_num", make.nan_to_num(asarray(x), *values), x if in_place else None)
+    return assigned_to_out(
+        "nan_to_num", make.nan_to_num(asarray(x), *values), x if in_place else None
+    )
 
 
 def isclose(a: Any, b: Any, rtol: Any = 1e-5, atol: Any = 1e-8, equal_nan: bool = False) -> Array:
@@ -326,7 +328,7 @@ def choose(a: Any, choices: Any, out: Any = None, mode: str = "raise") -> Array:
     if mode not in MODES:
         raise ValueError(f"choose: mode must be one of {', '.join(MODES)}, not {mode!r}")
     made = make.choose(asarray(a), [_weak(x) for x in choices], MODES.index(mode))
-    return placed("choose", made, out)
+    return assigned_to_out("choose", made, out)
 
 
 def isnull(values: Any) -> Array:

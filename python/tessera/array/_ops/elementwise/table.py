@@ -64,7 +64,7 @@ def _choose(mask: Any, x: Array, y: Any) -> Array:
     return made
 
 
-def placed(name: str, made: Array, out: Any, mask: Any = True) -> Array:
+def assigned_to_out(name: str, made: Array, out: Any, mask: Any = True) -> Array:
     """`made`, which from now on `out` stands for if that is given, as in NumPy; where the mask is
     false, `out` stays as it is."""
     if out is None:
@@ -113,9 +113,11 @@ def _apply(
     """The operation with NumPy's options. Where it is not to compute, and into no array, are zeros."""
     made: Any = apply(*(operands if dtype is None else _cast_for(name, operands, dtype)))
     if not isinstance(made, tuple):
-        return placed(name, made, out, where)
+        return assigned_to_out(name, made, out, where)
     places = (None, None) if out is None else out
-    return tuple(placed(name, x, place, where) for x, place in zip(made, places, strict=True))
+    return tuple(
+        assigned_to_out(name, x, place, where) for x, place in zip(made, places, strict=True)
+    )
 
 
 def _methods(name: str, function: Function) -> dict[str, Function]:

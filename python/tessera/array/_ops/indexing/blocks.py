@@ -72,4 +72,4 @@ class Blocks:
         list of Array
             One array for each chunk.
         """
-        return [self[place] for place in np.ndindex(self.shape)]
+        return [self[index] for index in np.ndindex(self.shape)]

@@ -263,10 +263,10 @@ class Entry:
 
     def _native_array(self, chunks: Chunks) -> Array:
         is_cut = chunks is not None and self.dtype is not None and not self.refusal
-        cut = normalize(chunks, self.shape, np.dtype(self.dtype).itemsize) if is_cut else ()
+        chunking = normalize(chunks, self.shape, np.dtype(self.dtype).itemsize) if is_cut else ()
         dataset: Any = self._dataset
         name = os.fsencode(self.name)
-        x: Array = _core.dataset_array(sessions.current(), dataset.handle, name, cut)
+        x: Array = _core.dataset_array(sessions.current(), dataset.handle, name, chunking)
         return encoded(x, self.time_type) if self.time_type else x
 
     def array(self, chunks: Chunks = None) -> Array:

@@ -25,8 +25,8 @@ def _require(file: Any, arrays: Mapping[str, Array], chunks: Any, **options: Any
     """A dataset for each array."""
     datasets = []
     for path, x in arrays.items():
-        cut = chunks if chunks is not True else x.chunksize if x.ndim and x.size else None
-        datasets.append(file.require_dataset(path, x.shape, x.dtype, chunks=cut, **options))
+        chunking = chunks if chunks is not True else x.chunksize if x.ndim and x.size else None
+        datasets.append(file.require_dataset(path, x.shape, x.dtype, chunks=chunking, **options))
     return datasets
 
 

@@ -39,9 +39,9 @@ def open_raw(
     native = dtype if dtype.isnative else dtype.newbyteorder("=")
     unit, inner = storage_of(native)
     order = [*axes, *[len(shape)] * len(inner)]
-    cut = (*normalize(chunks, shape, dtype.itemsize), *[-1] * len(inner))
+    chunking = (*normalize(chunks, shape, dtype.itemsize), *[-1] * len(inner))
     raw = make.open_raw(
-        path, dtype_name(unit), (*shape, *inner), offset, not dtype.isnative, order, cut
+        path, dtype_name(unit), (*shape, *inner), offset, not dtype.isnative, order, chunking
     )
     return encoded(raw, native)
 

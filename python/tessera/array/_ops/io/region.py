@@ -73,8 +73,8 @@ class Region:
         grows, needs = _growing_axes(target, len(sizes)), iter(shape)
         for axis, (entry, size) in enumerate(zip(self._entries, sizes, strict=False)):
             if isinstance(entry, slice):
-                start, step, room = _span(entry, size, grows[axis])
-                self.spans[axis], fits = (start, step), room >= next(needs)
+                start, step, capacity = _span(entry, size, grows[axis])
+                self.spans[axis], fits = (start, step), capacity >= next(needs)
             else:
                 fits = grows[axis] or -size <= entry < size
             if not fits:

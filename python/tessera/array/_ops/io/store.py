@@ -23,18 +23,18 @@ from tessera._graph.delayed import Delayed, delayed, has_retries
 from tessera._graph.scheduling import OPTIONS
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources, unwrapped
-from tessera._graph.task_graph import Recipe
+from tessera._graph.task_graph import TaskGraph
 from tessera._graph.writes import Write, deferred
 from tessera._runtime import sessions
 from tessera._serialize import pickling
-from tessera._serialize.registry import offered
+from tessera._serialize.registry import registered
 from tessera._serialize.tokens import with_name
 from tessera._serialize.values import Promise
 from tessera._util import hooks
 from tessera._util.locations import is_zarr_array
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base.adapt import MaskError, refusal
-from tessera.array._functions.apply import Task, declared_dtype, place_of
+from tessera.array._functions.apply import Task, chunk_index, declared_dtype
 from tessera.array._functions.marshal import apply
 from tessera.array._functions.sliced import lock_of
 from tessera.array._ops.apply.blockwise import blockwise
@@ -98,8 +98,8 @@ class _Destination:
 
     def part(self, number: int) -> tuple[slice, ...]:
         """Where a chunk is in the array."""
-        place = place_of(number, [len(spans) for spans in self.spans])
-        return tuple(slice(*spans[i]) for spans, i in zip(self.spans, place, strict=True))
+        index = chunk_index(number, [len(spans) for spans in self.spans])
+        return tuple(slice(*spans[i]) for spans, i in zip(self.spans, index, strict=True))
 
     def write(self, task: Task) -> list[bool]:
         block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
@@ -322,7 +322,7 @@ def store(
     return stored[0] if is_single else tuple(stored)
 
 
-@offered
+@registered
 def _value(value: Any) -> Any:
     return value
 
@@ -380,8 +380,8 @@ def from_delayed(
             )
         get = value.compute if hasattr(value, "compute") else value.result
         value = delayed(value) if isinstance(value, Promise) else Delayed(partial(get))
-    (recipe := Recipe()).add(value)
-    if any(map(has_retries, recipe.calls.origins.values())) and not _has_python_workers():
+    (graph := TaskGraph()).add(value)
+    if any(map(has_retries, graph.calls.origins.values())) and not _has_python_workers():
         warn(NOT_RETRIED)
     axes = dict(enumerate(shape))
     made = blockwise(_value, list(axes), value, None, new_axes=axes, dtype=dtype, meta=meta)
@@ -409,7 +409,7 @@ def to_delayed(x: Array, optimize_graph: bool = True) -> Any:
     array([3, 4])
     """
     found = np.empty(x.numblocks, object)
-    for place in np.ndindex(x.numblocks):
-        block = delayed(x.blocks[place])
-        found[place] = block if optimize_graph else block._without_optimizer()
+    for index in np.ndindex(x.numblocks):
+        block = delayed(x.blocks[index])
+        found[index] = block if optimize_graph else block._without_optimizer()
     return found

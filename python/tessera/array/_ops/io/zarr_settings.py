@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
-from tessera.array._base.chunks import Chunks, Cut, normalize
+from tessera.array._base.chunks import AxisChunks, Chunks, normalize
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -30,8 +30,8 @@ class Options(NamedTuple):
     keep_fill: bool = False
     server: tuple[Any, ...] = ()
     format: int = 0
-    chunks: Cut = ()
-    shards: Cut = ()
+    chunks: AxisChunks = ()
+    shards: AxisChunks = ()
     codecs: str | None = None
     level: int = 0
     fill_value: bytes = b""

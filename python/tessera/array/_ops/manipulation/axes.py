@@ -143,12 +143,12 @@ def moveaxis(a: Any, source: Axes, destination: Axes) -> Array:
     """
     x = asarray(a)
     taken = axes_of(source, x.ndim, "moveaxis") or ()
-    places = axes_of(destination, x.ndim, "moveaxis") or ()
-    if len(taken) != len(places):
+    indices = axes_of(destination, x.ndim, "moveaxis") or ()
+    if len(taken) != len(indices):
         raise ValueError("moveaxis: source and destination must have the same number of axes")
     order = [i for i in range(x.ndim) if i not in {j % x.ndim for j in taken}]
-    for place, i in sorted((p % x.ndim, i % x.ndim) for p, i in zip(places, taken, strict=True)):
-        order.insert(place, i)
+    for index, i in sorted((p % x.ndim, i % x.ndim) for p, i in zip(indices, taken, strict=True)):
+        order.insert(index, i)
     return transpose(x, order)
 
 
@@ -179,8 +179,10 @@ def expand_dims(a: Any, axis: Axes = 0) -> Array:
     """
     x = asarray(a)
     count = len(shape_of(axis))
-    places = {i % (x.ndim + count) for i in axes_of(axis, x.ndim + count, "expand_dims") or ()}
-    return make.slice(x, tuple(None if i in places else slice(None) for i in range(x.ndim + count)))
+    indices = {i % (x.ndim + count) for i in axes_of(axis, x.ndim + count, "expand_dims") or ()}
+    return make.slice(
+        x, tuple(None if i in indices else slice(None) for i in range(x.ndim + count))
+    )
 
 
 def squeeze(a: Any, axis: Axes | None = None) -> Array:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The same elements, cut otherwise."""
+"""Changing the chunks of an array."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def rechunk(
 
 
 def made_whole(x: Array, axes: Sequence[int]) -> Array:
-    """`x` with one chunk on some axes. The others are cut finer if chunks would grow too large."""
+    """`x` with one chunk on some axes. The others get more chunks if chunks would grow too large."""
     whole = rechunk(x, dict.fromkeys(axes, -1))
     limit = max(auto_bytes(), x.itemsize * math.prod(x.chunksize))
     if x.itemsize * math.prod(whole.chunksize) <= limit:

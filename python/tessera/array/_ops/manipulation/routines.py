@@ -16,7 +16,7 @@ from tessera._util.warnings import warn_unknown
 from tessera.array._ops.convert import asarray as converted
 from tessera.array._ops.convert import check_device, is_sliced_lazily
 from tessera.array._ops.elementwise.large_integers import limited
-from tessera.array._ops.elementwise.table import FUNCTIONS, placed
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
 from tessera.array._ops.manipulation.shape import moveaxis
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ def clip(x: Any, /, min: Any = None, max: Any = None, out: Any = None, **names: 
         made = x[...] if high is None else FUNCTIONS["minimum"](x, high)
     else:
         made = FUNCTIONS["maximum"](x, low) if high is None else FUNCTIONS["clip"](x, low, high)
-    return placed("clip", made, out)
+    return assigned_to_out("clip", made, out)
 
 
 def unstack(x: Any, /, *, axis: int = 0) -> tuple[Array, ...]:
@@ -365,8 +365,8 @@ def apply_over_axes(
     for axis in (axes,) if isinstance(axes, int) else axes:
         made = converted(func(x, axis))
         if made.ndim == x.ndim - 1:
-            place = axis % x.ndim
-            made = made[(*(slice(None),) * place, None)]
+            index = axis % x.ndim
+            made = made[(*(slice(None),) * index, None)]
         if made.ndim != x.ndim:
             raise ValueError(
                 f"apply_over_axes: the function returned the shape {made.shape} for the shape "

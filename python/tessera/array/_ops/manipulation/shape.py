@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Views and new cuts: other shapes of the same elements, none of which copies."""
+"""Functions that give the same elements another shape."""
 
 from __future__ import annotations
 
@@ -226,10 +226,10 @@ def reshape_blockwise(x: Array, shape: Size, chunks: Chunks | None = None) -> Ar
         left = list(x.chunks)
         merged = []
         for size in sizes:
-            cut = left.pop(0) if left and sum(left[0]) <= size else (1,)
-            while left and sum(cut) < size:
-                cut = tuple(a * b for a, b in itertools.product(cut, left.pop(0)))
-            merged.append(cut)
+            chunking = left.pop(0) if left and sum(left[0]) <= size else (1,)
+            while left and sum(chunking) < size:
+                chunking = tuple(a * b for a, b in itertools.product(chunking, left.pop(0)))
+            merged.append(chunking)
         if tuple(map(sum, merged)) != sizes:
             raise TypeError(f"reshape_blockwise: to split {x.shape} into {sizes}, specify chunks")
         chunks = tuple(merged)

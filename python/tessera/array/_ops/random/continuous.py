@@ -5,14 +5,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from tessera.array._ops.random.distributions import Laws
+from tessera.array._ops.random.distributions import Distributions
 
 if TYPE_CHECKING:
     from tessera.array._base.chunks import Chunks, Size
     from tessera.array._classes.array import Array
 
 
-class ContinuousLaws(Laws):
+class ContinuousDistributions(Distributions):
     """The methods of `Generator` for the less common continuous distributions."""
 
     def gumbel(

@@ -6,14 +6,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from tessera.array._ops.convert import asarray
-from tessera.array._ops.random.distributions import Laws
+from tessera.array._ops.random.distributions import Distributions
 
 if TYPE_CHECKING:
     from tessera.array._base.chunks import Chunks, Size
     from tessera.array._classes.array import Array
 
 
-class DiscreteLaws(Laws):
+class DiscreteDistributions(Distributions):
     """The methods of `Generator` for distributions of counts."""
 
     def binomial(self, n: Any, p: Any, size: Size | None = None, chunks: Chunks = "auto") -> Array:

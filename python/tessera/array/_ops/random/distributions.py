@@ -30,7 +30,7 @@ def floats(name: str, dtype: DTypeLike) -> np.dtype[Any]:
     return found
 
 
-class Laws:
+class Distributions:
     """Creates random arrays, each from the next stream of one seed."""
 
     _seed: int
@@ -40,18 +40,18 @@ class Laws:
         self, name: str, size: Size | None, chunks: Chunks, *rest: Any, itemsize: int = 8
     ) -> Array:
         shape = sizes_of(size)
-        cut = normalize(chunks, shape, itemsize)
+        chunking = normalize(chunks, shape, itemsize)
         made: Array = getattr(make, f"random_{name}")(
-            (self._seed, next(self._streams)), shape, cut, *rest
+            (self._seed, next(self._streams)), shape, chunking, *rest
         )
         return made
 
-    def _draw(self, law: str, size: Size | None, chunks: Chunks, *given: Any) -> Array:
-        if law in ("normal", "uniform") and all(isinstance(x, NUMBERS) for x in given):
-            return self._make(law, size, chunks, *given)
+    def _draw(self, distribution: str, size: Size | None, chunks: Chunks, *given: Any) -> Array:
+        if distribution in ("normal", "uniform") and all(isinstance(x, NUMBERS) for x in given):
+            return self._make(distribution, size, chunks, *given)
         arrays = [make.scalar(x) if isinstance(x, NUMBERS) else asarray(x) for x in given]
         shape = np.broadcast_shapes(sizes_of(size), *(x.shape for x in arrays))
-        return self._make("draw", shape, chunks, law, arrays)
+        return self._make("draw", shape, chunks, distribution, arrays)
 
     def exponential(
         self, scale: Any = 1.0, size: Size | None = None, chunks: Chunks = "auto"

@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from tessera.array._ops.convert import asarray
-from tessera.array._ops.random.distributions import Laws, floats
+from tessera.array._ops.random.distributions import Distributions, floats
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 
-class GammaLaws(Laws):
+class GammaDistributions(Distributions):
     """The methods of `Generator` that are based on gamma samples."""
 
     def beta(self, a: Any, b: Any, size: Size | None = None, chunks: Chunks = "auto") -> Array:

@@ -9,7 +9,7 @@ import numpy as np
 
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import where
-from tessera.array._ops.random.distributions import NUMBERS, Laws
+from tessera.array._ops.random.distributions import NUMBERS, Distributions
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 
-class IntegerLaws(Laws):
+class IntegerDistributions(Distributions):
     """The methods of `Generator` for uniformly distributed integers."""
 
     def _below(self, count: int, size: Size | None, chunks: Chunks) -> Array:

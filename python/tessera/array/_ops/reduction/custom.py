@@ -17,7 +17,7 @@ from tessera.array._functions.apply import quietly
 from tessera.array._ops.apply.blockwise import with_objects
 from tessera.array._ops.apply.map_blocks import keywords_of, map_blocks
 from tessera.array._ops.creation.basic import zeros
-from tessera.array._ops.elementwise.table import placed
+from tessera.array._ops.elementwise.table import assigned_to_out
 from tessera.array._ops.manipulation.rechunk import rechunk
 from tessera.array._ops.manipulation.shape import broadcast_to
 
@@ -154,4 +154,6 @@ def reduction(
         a = _fold(bound(combine or aggregate), axes, output_size, a)
     kept = [output_size if i in axes else sizes for i, sizes in enumerate(a.chunks)]
     form: dict[str, Any] = {"chunks": kept} if keepdims else {"drop_axis": axes}
-    return placed("reduction", map_blocks(bound(aggregate, keepdims), a, dtype=dtype, **form), out)
+    return assigned_to_out(
+        "reduction", map_blocks(bound(aggregate, keepdims), a, dtype=dtype, **form), out
+    )

@@ -15,7 +15,7 @@ from tessera.array._base.chunks import Axes, axes_of
 from tessera.array._base.dtypes import kind_of
 from tessera.array._base.encoded import cast
 from tessera.array._ops.convert import asarray, optional
-from tessera.array._ops.elementwise.table import FUNCTIONS, placed
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
 from tessera.array._ops.manipulation.axes import moveaxis
 
 if TYPE_CHECKING:
@@ -150,7 +150,7 @@ def _make(name: str, number: int, has_ddof: int) -> Function:
         where: Any = True,
         initial: Any = None,
     ) -> Array:
-        return placed(
+        return assigned_to_out(
             name, _reduce(number, name, a, axis, dtype, keepdims, 0.0, where, initial), out
         )
 
@@ -164,7 +164,7 @@ def _make(name: str, number: int, has_ddof: int) -> Function:
         where: Any = True,
         initial: Any = None,
     ) -> Array:
-        return placed(
+        return assigned_to_out(
             name, _reduce(number, name, a, axis, None, keepdims, 0.0, where, initial), out
         )
 
@@ -181,7 +181,9 @@ def _make(name: str, number: int, has_ddof: int) -> Function:
         where: Any = True,
     ) -> Array:
         less = ddof if correction is None else correction
-        return placed(name, _reduce(number, name, a, axis, dtype, keepdims, less, where), out)
+        return assigned_to_out(
+            name, _reduce(number, name, a, axis, dtype, keepdims, less, where), out
+        )
 
     takes_dtype = name in ("sum", "prod", "mean", "nansum", "nanprod", "nanmean")
     function: Function = with_ddof if has_ddof else plain if takes_dtype else without_dtype

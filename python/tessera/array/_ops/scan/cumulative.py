@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray
-from tessera.array._ops.elementwise.table import FUNCTIONS, placed, where
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, where
 from tessera.array._ops.indexing.take import along
 from tessera.array._ops.manipulation.join import concatenate
 from tessera.array._ops.manipulation.shape import broadcast_to
@@ -29,7 +29,7 @@ def _scan(
     if for_nan is not None and line.dtype.kind not in "bium":
         line = where(FUNCTIONS["isnan"](line), for_nan, line)
     made = getattr(make, name.removeprefix("nan"))(asarray(line, dtype), axis)
-    return placed(name, asarray(made, dtype), out)
+    return assigned_to_out(name, asarray(made, dtype), out)
 
 
 def cumsum(

@@ -11,7 +11,7 @@ from tessera.array._base.calls import make
 from tessera.array._ops.apply.map_blocks import map_blocks
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.creation.basic import arange
-from tessera.array._ops.elementwise.table import FUNCTIONS, placed, where
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, where
 from tessera.array._ops.indexing.take import along
 from tessera.array._ops.manipulation.join import concatenate
 from tessera.array._ops.manipulation.shape import axis_of, ravel
@@ -99,8 +99,8 @@ def cumreduction(
     if dtype is None:
         dtype = func(np.ones((1,) * line.ndim, line.dtype), axis=axis).dtype
     if line.size == 0:
-        return placed("cumreduction", line.astype(dtype), out)
-    dense = tuple(tuple(size for size in cut if size > 0) for cut in line.chunks)
+        return assigned_to_out("cumreduction", line.astype(dtype), out)
+    dense = tuple(tuple(size for size in chunking if size > 0) for chunking in line.chunks)
     sizes = dense[axis]
     scanned = map_blocks(func, line.astype(dtype).rechunk(dense), dtype=dtype, axis=axis)
     before = (slice(None),) * axis
@@ -117,7 +117,9 @@ def cumreduction(
     totals = scanned[(*before, np.cumsum(sizes) - 1)]
     for power in range((len(sizes) - 1).bit_length()):
         totals = lifted(totals, totals, 2**power)
-    return placed("cumreduction", lifted(scanned, totals, 1) if len(sizes) > 1 else scanned, out)
+    return assigned_to_out(
+        "cumreduction", lifted(scanned, totals, 1) if len(sizes) > 1 else scanned, out
+    )
 
 
 def push(array: Any, n: int | None = None, axis: int = -1) -> Array:
@@ -151,9 +153,9 @@ def push(array: Any, n: int | None = None, axis: int = -1) -> Array:
     filled = make.fill_forward(x, axis)
     if n is None or n >= x.shape[axis] - 1:
         return filled
-    places = arange(x.shape[axis])[(..., *(None,) * (x.ndim - 1 - axis))]
-    last = make.cummax(where(FUNCTIONS["isnan"](x), 0, places), axis)
-    return where(last >= places - n, filled, x)
+    indices = arange(x.shape[axis])[(..., *(None,) * (x.ndim - 1 - axis))]
+    last = make.cummax(where(FUNCTIONS["isnan"](x), 0, indices), axis)
+    return where(last >= indices - n, filled, x)
 
 
 def diff(a: Any, n: int = 1, axis: int = -1, prepend: Any = None, append: Any = None) -> Array:

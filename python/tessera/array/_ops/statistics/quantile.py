@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exact medians and quantiles over any axes, however these are cut."""
+"""Exact medians and quantiles over any axes, with any chunking."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tessera import _core
 from tessera.array._base.calls import make, routine
 from tessera.array._base.chunks import axes_of
 from tessera.array._ops.convert import WEAK, asarray
-from tessera.array._ops.elementwise.table import FUNCTIONS, placed, where
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, where
 from tessera.array._ops.manipulation.shape import moveaxis
 from tessera.array._ops.reduction.table import FUNCTIONS_OF_TABLE, Axis, of_some
 from tessera.array._ops.statistics.weighted import weights_of
@@ -44,7 +44,7 @@ def _median(name: str, a: Any, axis: Axis, keepdims: bool, out: Any, where: Any)
     x = asarray(a)
     folded = axes_of(axis, x.ndim, name), keepdims
     made = routine(name)(x, folded) if where is True else of_some(name, x, folded, where)
-    return placed(name, made, out)
+    return assigned_to_out(name, made, out)
 
 
 def median(
@@ -203,7 +203,7 @@ def _quantile(
         axes = tuple(range(x.ndim)) if axes is None else axes
         found = _weighted(x, make.ravel(shares) / whole, axes, each, name.startswith("nan"))
         made = make.reshape(found, made.shape)
-    return placed(name, made, out)
+    return assigned_to_out(name, made, out)
 
 
 def quantile(

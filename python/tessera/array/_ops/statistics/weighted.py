@@ -11,7 +11,7 @@ from tessera import _core
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import axes_of
 from tessera.array._ops.convert import asarray
-from tessera.array._ops.elementwise.table import placed
+from tessera.array._ops.elementwise.table import assigned_to_out
 from tessera.array._ops.elementwise.table import where as choose
 from tessera.array._ops.manipulation.shape import broadcast_to, moveaxis
 from tessera.array._ops.reduction.table import FUNCTIONS_OF_TABLE, STATISTICS, Axis, mask_of
@@ -168,7 +168,7 @@ def moment(
     """
     x = asarray(a, dtype)
     made = make.moment(x, (axes_of(axis, x.ndim, "moment"), keepdims), mask_of(where), order, ddof)
-    return placed("moment", asarray(made, dtype), out)
+    return assigned_to_out("moment", asarray(made, dtype), out)
 
 
 def _variables(what: str, arrays: tuple[Any, Any], rowvar: bool) -> Array:
