@@ -37,7 +37,7 @@ def exception_class(module: str, qualified_name: str) -> type[Exception] | None:
 
 class _MovedModule(ModuleType):
     def __getattr__(self, name: str) -> Any:
-        if name.startswith("__"):
+        if name in ("__cached__", "__file__", "__path__"):
             raise AttributeError(name)
         module, name = current_name(self.__name__, name)
         return getattr(importlib.import_module(module), name)

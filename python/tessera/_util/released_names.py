@@ -4,6 +4,10 @@
 When you move or rename something that a release has, add a row and update the rows that lead to it.
 """
 
+from types import ModuleType
+
+from tessera._util import hooks
+
 MODULES = {
     "_administration": "_distributed.client.administration",
     "_annotations": "_graph.annotations",
@@ -223,6 +227,7 @@ MODULES = {
 
 # Names that are not in the successor of their module, or have another name there.
 NAMES = {
+    "array._adapt:object_rules": "_util.released_names:object_rules",
     "_calls.graphs:recipe_for": "_distributed.client.graphs:graph_builder_for",
     "_calls.runs:Book": "_distributed.calls.task_state:Registry",
     "_calls.runs:Run": "_distributed.calls.task_state:TaskState",
@@ -260,3 +265,8 @@ NAMES = {
     "celery._offers:offers_of": "celery._execution:registrations_of",
     "celery._serving:offers": "celery._startup:registrations",
 }
+
+
+def object_rules() -> ModuleType:
+    """Release 0.2.0 pickled functions such as `stack` with their code, which calls this."""
+    return hooks.object_rules

@@ -111,6 +111,7 @@ def _adapted(name: str, function: Callable[..., Any], takes_masks: bool) -> Call
             return hooks.object_rules.apply(name, function, args, options)
         return hooks.masked.apply(name, function, args, options)
 
+    call.__module__ = "tessera.array"  # so that a pickle holds its name and not its code
     return call
 
 
