@@ -88,6 +88,22 @@ def test_sources_are_found_and_merged_as_in_dask(home, monkeypatch):
         )
 
 
+def test_inherited_settings_lie_between_files_and_variables(home, monkeypatch):
+    write(home, "mine: {a: 1, b: 1, c: 1}")
+    inherited = dask.config.serialize({"mine": {"b": 2, "c": 2}})
+    monkeypatch.setenv("DASK_INTERNAL_INHERIT_CONFIG", inherited)
+    monkeypatch.setenv("DASK_MINE__C", "3")
+    assert config.get("mine") == {"a": 1, "b": 2, "c": 3}
+    with pytest.raises(ValueError, match="DASK_INTERNAL_INHERIT_CONFIG is malformed"):
+        settings_sources.collect(env={"DASK_INTERNAL_INHERIT_CONFIG": "nothing"})
+
+
+@pytest.mark.parametrize("size", ["1e6", "1e3 kB", "1MB", 1e6, "0.000001TB"])
+def test_the_chunk_size_has_the_forms_that_dask_parses(size):
+    with config.set({"array.chunk-size": size}):
+        assert da.ones(10**8, dtype="i1").chunksize == (dask.utils.parse_bytes(size),)
+
+
 def test_set_overrides_the_sources_until_its_block_ends_or_a_refresh(home):
     write(home, "mine: {a: 1, b_c: 2}")
     with config.set({"mine": {"d": 3}}), config.set(mine__b_c=4, mine__d=5):

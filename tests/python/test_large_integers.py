@@ -200,3 +200,14 @@ def test_the_quantiles_0_and_1_of_integers_are_elements(dtype, q):
     values = (np.iinfo(dtype).max - np.arange(12, dtype=dtype)).reshape(3, 4)
     found = da.quantile(da.from_array(values, 2), q, axis=0)
     assert_array_equal(found.compute(), np.quantile(values, q, axis=0), strict=True)
+
+
+@pytest.mark.parametrize("dtype", ["i8", "u8"])
+@pytest.mark.parametrize(("name", "exact"), [("sum", sum), ("prod", math.prod)])
+def test_grouped_integers_do_not_wrap_if_the_result_is_a_float(dtype, name, exact):
+    groups = [[2**62] * 5, [2**53 + 1, 1], [-(2**40) + 1, 3] if dtype == "i8" else [7, 3]]
+    labels = [number for number, group in enumerate(groups) for _ in group]
+    values = da.from_array(np.array([one for group in groups for one in group], dtype), chunks=2)
+    x = xr.DataArray(values, dims="t", coords={"g": ("t", labels)})
+    made = getattr(x.groupby("g"), name)(min_count=1)
+    assert_array_equal(made.values, [float(exact(group)) for group in groups], strict=True)

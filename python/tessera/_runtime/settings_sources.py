@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 SUFFIXES = (".json", ".yaml", ".yml")
+INHERITED = "DASK_INTERNAL_INHERIT_CONFIG"
 WORDS = {"true": True, "false": False, "none": None, "null": None}
 
 
@@ -97,9 +98,20 @@ def _value_of(text: str) -> Any:
         return WORDS.get(text.lower(), text)
 
 
+def _inherited(text: str) -> dict[Any, Any]:
+    """The settings that Dask's clusters hand to their child processes, as JSON in base 64."""
+    import base64
+    import json
+
+    try:
+        return dict(json.loads(base64.urlsafe_b64decode(text)))
+    except (TypeError, ValueError) as error:
+        raise ValueError(f"the variable {INHERITED} is malformed: {error}") from None
+
+
 def _variables(environment: Mapping[str, str]) -> Iterator[dict[str, Any]]:
     for name in environment:
-        if name.startswith("DASK_"):
+        if name.startswith("DASK_") and name != INHERITED:
             tree = _value_of(environment[name])
             for part in reversed(name[len("DASK_") :].lower().replace("__", ".").split(".")):
                 tree = {part: tree}
@@ -114,14 +126,19 @@ def collect(
 ) -> dict[Any, Any]:
     """Return the settings of the files, overridden by those of the variables.
 
-    A file that cannot be parsed raises ValueError. With `on_error`, it is reported and skipped.
+    A source that cannot be parsed raises ValueError. With `on_error`, it is reported and skipped.
     """
+    env = os.environ if env is None else env
+    files = _files(search_path() if paths is None else map(os.fspath, paths))
+    sources: list[tuple[str, Callable[[str], dict[Any, Any]], str]]
+    sources = [("file", _read, path) for path in files]
+    sources += [("variable", _inherited, env[INHERITED])] if env.get(INHERITED) else []
     trees = []
-    for path in _files(search_path() if paths is None else map(os.fspath, paths)):
+    for kind, read, source in sources:
         try:
-            trees.append(_read(path))
+            trees.append(read(source))
         except ValueError as error:
             if on_error is None:
                 raise
-            on_error(f"{error}\nThe file is ignored.")
-    return merge(*trees, *_variables(os.environ if env is None else env))
+            on_error(f"{error}\nThe {kind} is ignored.")
+    return merge(*trees, *_variables(env))

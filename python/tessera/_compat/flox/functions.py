@@ -135,6 +135,14 @@ def _has_all_groups(codes: Any, size: int, axes: Any) -> bool:
     return is_known and len(np.unique(codes[codes >= 0])) == size
 
 
+def _without_wrapping(x: Any, codes: Any, size: int, axes: Any, func: str) -> Any:
+    """Return the sums or products of integers as floats, which also hold those beyond 64 bits."""
+    if func.endswith("prod"):
+        return reduce_groups(x.astype(np.float64), codes, size, func, axes)
+    high, low = (reduce_groups(part, codes, size, func, axes) for part in (x >> 32, x & 2**32 - 1))
+    return high * 2.0**32 + low
+
+
 def _statistic(
     x: Any,
     codes: Any,
@@ -166,6 +174,9 @@ def _statistic(
         if least <= 1 and _has_all_groups(codes, size, axes):
             return made
         made = made.astype(np.promote_types(made.dtype, np.float32))
+    can_wrap = x.dtype.kind in "iu" and (name == "prod" or (name == "sum" and x.itemsize == 8))
+    if can_wrap and is_nan and dtype is None:
+        made = _without_wrapping(x, codes, size, axes, func)
     if least > 0 and x.dtype.kind in "fcmM":
         return _filled(made, reduce_groups(x, codes, size, "nancount", axes) >= least, fill)
     shape = [n if a in axes or a >= x.ndim - codes.ndim else 1 for a, n in enumerate(x.shape)]

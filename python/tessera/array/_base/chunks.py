@@ -4,6 +4,7 @@ each axis a step (-1: the whole axis, 0: the library's choice), or the sizes as 
 
 from __future__ import annotations
 
+import contextlib
 import math
 import operator
 import re
@@ -14,6 +15,7 @@ from typing import Any, SupportsIndex
 import numpy as np
 
 from tessera import _core, config
+from tessera.utils import parse_bytes
 
 # Entries are Any, since mypy infers `object` for a list or a dict such as {0: "auto", 1: -1}.
 Chunks = (
@@ -27,7 +29,6 @@ Sizes = tuple[tuple[int, ...], ...]  # of all chunks on each axis
 AUTO_BYTES = 2**24
 WHOLE = -1
 AUTO = 0
-UNITS = {"": 1, "k": 10**3, "m": 10**6, "g": 10**9, "ki": 2**10, "mi": 2**20, "gi": 2**30}
 
 
 def shape_of(size: Any) -> tuple[int, ...]:
@@ -50,10 +51,10 @@ def sizes_of(size: Any) -> tuple[int, ...]:
 
 
 def _bytes_of(text: str) -> int:
-    match = re.fullmatch(r"([\d.]+)\s*([kmg]?i?)b?", text.strip().lower())
-    if match is None:
-        raise ValueError(f"chunks: {text!r} is neither 'auto' nor a size such as '16MiB'")
-    return int(float(match[1]) * UNITS[match[2]])
+    with contextlib.suppress(ValueError, OverflowError):
+        if re.match(r"\s*[\d.]", text):
+            return parse_bytes(text)
+    raise ValueError(f"chunks: {text!r} is neither 'auto' nor a size such as '16MiB'")
 
 
 def axes_in(axes: Any, ndim: int, what: str) -> tuple[int, ...]:
