@@ -6,9 +6,9 @@ Decorate a function with `task` in a module that the workers load, for example w
 `add.delay(4, 4).get()` to run it on a worker. Arguments and results must be plain data or arrays;
 nothing is pickled.
 
-To run an existing Celery program, use `tessera.celery` instead. This module differs from Celery in
-several ways: it has no application object, an `eta` without a time zone is local time, groups nest,
-and calling a signature sends it.
+This module is frozen: it keeps working, but new features go into `tessera.celery`, which also runs
+existing Celery programs. This module differs from Celery in several ways: it has no application
+object, an `eta` without a time zone is local time, groups nest, and calling a signature sends it.
 """
 
 from tessera._runtime.tickets import TaskError, TimeLimitExceeded, WorkerLostError
