@@ -11,7 +11,6 @@ import contextlib
 import contextvars
 import copyreg
 import functools
-import hashlib
 import mmap
 import os
 import sys
@@ -68,6 +67,8 @@ def _identity(value: Any) -> Any:
 
 
 def _digest(data: Any) -> str:
+    import hashlib
+
     return hashlib.sha1(data, usedforsecurity=False).hexdigest()[:32]
 
 
@@ -265,6 +266,8 @@ def file_version(path: Any) -> Any:
 
 
 def _contents(x: Any) -> Any:
+    import hashlib
+
     owner = x
     while isinstance(owner.base, np.ndarray):
         owner = owner.base

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-from html import escape
 from itertools import accumulate
 from typing import TYPE_CHECKING
 
@@ -65,6 +64,8 @@ def svg(x: Array, side: int = SIDE) -> str:
 
 def html(x: Array) -> str:
     """A table of sizes beside a drawing of the chunks."""
+    from html import escape
+
     if x._is_pending:
         return f"<code>{escape(text(x))}</code>"
     size = x.itemsize

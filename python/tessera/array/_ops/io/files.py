@@ -10,7 +10,6 @@ import os
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any
-from urllib.parse import unquote
 
 from tessera._runtime.sessions import is_embedded
 from tessera._serialize.secrets import StorageOptions, without_secrets
@@ -89,6 +88,8 @@ def native_text(location: Any, storage_options: Mapping[str, Any] | None) -> str
 
 def split_at_file(path: str) -> tuple[str, str]:
     """Split a path that continues inside a file, such as "climate.nc/temperature"."""
+    from urllib.parse import unquote
+
     if is_url(path):
         found = INSIDE_OF_FILE.fullmatch(path)
         return (found[1], unquote(found[2]).strip("/")) if found else (path, "")

@@ -6,7 +6,6 @@ from __future__ import annotations
 import contextlib
 import importlib
 import os
-import tempfile
 from collections.abc import Mapping
 from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING, Any
@@ -84,6 +83,8 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
     >>> da.from_hdf5("data.h5", "x").compute()
     array([0, 1, 2, 3])
     """
+    import tempfile
+
     if len(args) != 2 and not (len(args) == 1 and isinstance(args[0], dict)):
         raise ValueError(
             "to_hdf5: the file name must be followed by a path and an array, or by a dict that "

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import math
 import os
-import shutil
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -87,6 +86,8 @@ def _relabel(path: str, x: Array, quick: bool) -> None:
 
 
 def _finish(file: Any, header: bytes, elements: Any, quick: bool) -> None:
+    import shutil
+
     file.write(header)
     if elements is not None:
         shutil.copyfileobj(elements, file)

@@ -7,7 +7,6 @@ import os
 import threading
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
-from urllib.parse import quote
 
 from tessera import _core
 from tessera._graph.sources import Sources
@@ -25,6 +24,8 @@ TURN_SECONDS = 10  # the limit of a wait, since the other writer may be waiting 
 
 
 def joined(location: str, name: str) -> str:
+    from urllib.parse import quote
+
     key = "/".join(filter(None, name.split("/")))
     key = quote(key) if location.startswith(("http://", "https://")) else key
     return f"{location.rstrip('/')}/{key}" if key else location
