@@ -32,6 +32,7 @@ LAYERS = [
     """.split(),  # noqa: SIM905
     "",
 ]
+REMEDY = "move the code, or call it through _util/hooks.py"
 LOOKUPS = ("importlib.import_module", "import_module", "__import__", "sys.modules.get")
 
 
@@ -76,7 +77,7 @@ def _import_breaches(path: str, text: str) -> Iterator[tuple[str, int, str]]:
         root, _, module = name.partition(".")
         layer = _layer_of(module) or ""
         if root == "tessera" and LAYERS.index(layer) > LAYERS.index(own):
-            yield path, line, f"the layer {own} must not import {name}, which is above it"
+            yield path, line, f"{name} is in a later layer than {own} (scripts/layers.py); {REMEDY}"
 
 
 def breaches(files: Mapping[str, str]) -> Iterator[tuple[str, int, str]]:

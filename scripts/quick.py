@@ -7,22 +7,26 @@ ones first. It starts no further Python test when two minutes are nearly over, a
 """
 
 import argparse
-import collections
 import pathlib
 import re
 import subprocess
 import sys
 import time
+from collections import Counter, defaultdict
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 SECONDS_MAX = 100  # which leaves time for the last test to end
-C_TESTS_MAX, PYTHON_TESTS_MAX = 8, 8
+C_TESTS_MAX = 12  # each has to be linked
 DEFINITION = re.compile(r"^(?:(?: *def|class) )?([a-zA-Z]\w+)[(:]", re.M)
-HUNK = re.compile(r"^@@ .* @@ (?:def |class )?(\w+)", re.M)
+HUNK = re.compile(r"^@@ \S+ \+(\d+)(?:,(\d+))? @@", re.M)
+OF_THE_PACKAGE = ("test_docstrings", "test_public_names")  # which check every public name
 
 QUICK_LABELS = "unit|api|examples|fuzz|race"
-QUICK_TOPICS = """array calls client create index join map_blocks masked public_names random requests
-    routines scan select shape sort take tasks xarray zarr"""
+# The files of Python tests that take five seconds or more.
+SLOW_TOPICS = """batch buckets call_processes calls celery celery_peer decompose delivery large_results
+    layouts manual misfits mpi operations optimizer_random pauses releases sequences served servers
+    sessions small_matrices statistics store_fallback store_safety task_control tasks transfers types
+    unruly watching_python with_dask xarray_engine xarray_lazy xarray_objects xarray_sources"""
 
 
 def git(*words: str) -> str:
@@ -37,21 +41,27 @@ def changed_files(revision: str) -> list[str]:
 
 def weighted_names(path: str, revision: str) -> dict[str, float]:
     """Return the names that a file defines. Those whose definitions have changed weigh more."""
-    names = dict.fromkeys(DEFINITION.findall((ROOT / path).read_text("utf-8")), 1.0)
-    names |= dict.fromkeys(HUNK.findall(git("diff", "-U0", revision, "--", path)), 10.0)
+    text = (ROOT / path).read_text("utf-8")
+    starts = [(text.count("\n", 0, one.start()) + 1, one[1]) for one in DEFINITION.finditer(text)]
+    names = {name: 1.0 for _, name in starts}
+    for first, count in HUNK.findall(git("diff", "-U0", revision, "--", path)):
+        before = [name for line, name in starts if line <= int(first)]
+        inside = [name for line, name in starts if 0 < line - int(first) < int(count or 1)]
+        names |= dict.fromkeys(before[-1:] + inside, 100.0)
     return names | {name.removeprefix("tess_"): weight for name, weight in names.items()}
 
 
 def closest(tests: list[pathlib.Path], changed: list[str], revision: str) -> list[pathlib.Path]:
     """Order the tests that concern the changed files. A name counts more if few tests have it."""
-    words = {test: set(re.findall(r"\w+", test.read_text("utf-8"))) for test in tests}
-    scores: dict[pathlib.Path, float] = collections.defaultdict(float)
+    words = {test: Counter(re.findall(r"\w+", test.read_text("utf-8"))) for test in tests}
+    scores: dict[pathlib.Path, float] = defaultdict(float)
     for path in changed:
         source = ROOT / path
         topics = {source.stem.strip("_"), source.parent.name.strip("_")}
         for test in tests:
             topic = test.stem.removeprefix("test_")
             scores[test] += 1000 * (test == source) + 10 * (topic in topics)
+            scores[test] += 2 * (test.stem in OF_THE_PACKAGE and path.startswith("python/"))
             scores[test] += 5 * len(topics & set(topic.split("_")))
         if source.stem.startswith("test_"):
             continue
@@ -59,7 +69,7 @@ def closest(tests: list[pathlib.Path], changed: list[str], revision: str) -> lis
         for name, weight in names.items():
             users = [test for test in tests if name in words[test]]
             for test in users:
-                scores[test] += weight / len(users)
+                scores[test] += weight * min(words[test][name], 5) / (5 * len(users))
     return sorted((test for test in tests if scores[test]), key=lambda test: -scores[test])
 
 
@@ -75,13 +85,16 @@ def run_changed(revision: str) -> None:
         sys.exit(f"quick.py: no source differs from {revision}; name an earlier revision")
     in_c = [path for path in changed if not path.endswith(".py") and not path.startswith("python/")]
     suites = [*ROOT.glob("tests/unit/test_*.c"), *ROOT.glob("tests/api/test_*.c")]
-    c_tests = closest(sorted(suites), in_c, revision)[:C_TESTS_MAX]
+    c_tests = closest(sorted(suites), in_c, revision)
     python_tests = []
     if not all(path.startswith("tests/") for path in in_c) or len(in_c) < len(changed):
         found = closest(sorted(ROOT.glob("tests/python/test_*.py")), changed, revision)
-        python_tests = [test.name for test in found[:PYTHON_TESTS_MAX]] or ["test_array.py"]
+        python_tests = [test.name for test in found] or ["test_array.py"]
 
     targets = [f"{test.parent.name}_{test.stem}" for test in c_tests]
+    if left := targets[C_TESTS_MAX:]:
+        print("These C tests are less close, and will not run:", *left)
+        del targets[C_TESTS_MAX:]
     run("cmake", "--preset", "test", "--log-level=WARNING")  # which finds new files
     run("cmake", "--build", "--preset", "test", "--target", "python_package", *targets)
     if targets:
@@ -95,7 +108,8 @@ def run_changed(revision: str) -> None:
 def run_suites() -> None:
     run("cmake", "--build", "--preset", "test")
     run("ctest", "--preset", "test", "--progress", "-L", QUICK_LABELS)
-    run("sh", "tests/python/run.sh", "build/test", *(f"test_{x}.py" for x in QUICK_TOPICS.split()))
+    slow = [f"--ignore=test_{topic}.py" for topic in SLOW_TOPICS.split()]
+    run("sh", "tests/python/run.sh", "build/test", *slow)
 
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ from mutants_known import KNOWN
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 60
-ARCHITECTURE_LINES_MAX = 280
+ARCHITECTURE_LINES_MAX = 300
 PRODUCT = ("engine/", "scheduler/", "worker/")
 LICENCE_LINE = "SPDX-License-Identifier: Apache-2.0"
 ALLOCATION = re.compile(

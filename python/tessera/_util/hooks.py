@@ -69,5 +69,8 @@ def bind(**modules: str) -> None:
 
 
 def loaded(name: str) -> Any:
-    """Return the module of a hook if it has been imported, or else None."""
+    """Return the module of a hook if it has been imported, or else None.
+
+    `function_runner` is used only in this way: without it, no array has a Python function.
+    """
     return sys.modules.get(_modules[name])

@@ -190,7 +190,7 @@ MODULES = {
     "array._shape": "array._ops.manipulation.shape",
     "array._sliced": "array._functions.sliced",
     "array._sort": "array._ops.sort.sorting",
-    "array._statistics": "array._ops.statistics.weighted",
+    "array._statistics": "array._ops.statistics.descriptive",
     "array._stats_moments": "array._ops.statistics.moments",
     "array._storage_options": "array._ops.io.storage_options",
     "array._store": "array._ops.io.store",

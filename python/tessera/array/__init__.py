@@ -97,9 +97,9 @@ from tessera.array._ops.signal.filters import *
 from tessera.array._ops.signal.windows import *
 from tessera.array._ops.sort.sets import *
 from tessera.array._ops.sort.sorting import *
+from tessera.array._ops.statistics.descriptive import *
 from tessera.array._ops.statistics.histogram import *
 from tessera.array._ops.statistics.quantile import *
-from tessera.array._ops.statistics.weighted import *
 from tessera.array.overlap import *
 
 bool = np.dtype(np.bool_)

@@ -38,7 +38,7 @@ from tessera.array._ops.manipulation import rechunk as _rechunk
 from tessera.array._ops.reduction import extremes, sums, table
 from tessera.array._ops.scan import scans
 from tessera.array._ops.sort import sorting
-from tessera.array._ops.statistics import weighted
+from tessera.array._ops.statistics import descriptive
 
 if TYPE_CHECKING:
     from types import ModuleType
@@ -359,7 +359,7 @@ class Array(_core.Array, metaclass=_ArrayType):
     max = method(extremes.max)
     mean = method(sums.mean)
     min = method(extremes.min)
-    moment = method(weighted.moment)
+    moment = method(descriptive.moment)
     nonzero = method(select.nonzero)
     persist = method(methods.persist)
     prod = method(sums.prod)

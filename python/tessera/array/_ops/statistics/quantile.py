@@ -15,7 +15,7 @@ from tessera.array._ops.convert import WEAK, asarray
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, where
 from tessera.array._ops.manipulation.shape import moveaxis
 from tessera.array._ops.reduction.table import FUNCTIONS_OF_TABLE, Axis, of_some
-from tessera.array._ops.statistics.weighted import weights_of
+from tessera.array._ops.statistics.descriptive import weights_of
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Statistics with weights, moments, and those of groups."""
+"""Averages, moments, covariances and grouped statistics."""
 
 from __future__ import annotations
 
