@@ -177,7 +177,9 @@ class Handler(BaseHTTPRequestHandler):
         fault = next(server.faults.get(key, iter(())), None)
         if isinstance(fault, threading.Barrier):
             fault.wait(PATIENCE)
-        if answer := server.hook(self):
+        if (answer := server.hook(self)) == "silent":
+            self.close_connection = True
+        elif answer:
             self.answer(*answer)
         elif server.keys and not self.is_signed(*server.keys):
             self.answer(403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
@@ -220,7 +222,7 @@ class Server(ThreadingHTTPServer):
         self.moved_to = self.url
         self.log = []
         self.faults = {}  # for a key, an iterator of what happens to its next requests
-        self.hook = lambda request: None  # may return the code, body and headers of the answer
+        self.hook = lambda request: None  # may return "silent", or code, body and headers
         self.uploads = {}  # the parts of each multipart upload that has not ended
         self.page_keys = 1000
         self.keys = None

@@ -5,6 +5,7 @@ import base64
 import collections
 import hashlib
 import os
+import re
 import signal
 import socket
 import threading
@@ -67,20 +68,49 @@ def test_a_permanent_error_inside_a_200_fails_the_write_at_once(server):
     assert sum(key == "b/a/c/0" and "Content-MD5" in headers for key, headers in server.log) == 1
 
 
-def test_a_conditional_write_whose_response_was_lost_succeeds(server):
+@pytest.mark.parametrize("loss", [(500, b""), "silent"])
+def test_a_conditional_write_whose_response_was_lost_succeeds(server, loss):
     lost = []
 
     def hook(request):
-        if "If-None-Match" in request.headers and request.key not in lost:
+        is_conditional = "If-None-Match" in request.headers or "If-Match" in request.headers
+        if request.command == "PUT" and is_conditional and request.key not in lost:
             lost.append(request.key)
             request.put(server.root / request.key, request.content)
-            return 500, b""
+            return loss
         return None
 
     server.hook = hook
-    da.to_zarr(A, "s3://b/a")
-    assert "b/a/zarr.json" in lost
-    equal(zarr.open(server.root / "b/a")[...], A)
+    for options, want in [({}, A), ({"append_axis": 0}, np.r_[A, A]), ({"overwrite": True}, A)]:
+        lost.clear()
+        da.to_zarr(A, "s3://b/a", **options)
+        assert "b/a/zarr.json" in lost
+        equal(zarr.open(server.root / "b/a")[...], want)
+
+
+@pytest.mark.parametrize(("suffix", "answer"), [(b"", None), (b" ", "silent")])
+def test_the_write_of_another_program_is_not_taken_for_a_lost_response(server, suffix, answer):
+    def hook(request):
+        if "If-None-Match" in request.headers and request.key == "b/a/zarr.json":
+            is_first = request.put(server.root / request.key, request.content + suffix) == 200
+            return is_first and answer
+        return None
+
+    server.hook = hook
+    with pytest.raises(OSError, match="another writer"):
+        da.to_zarr(A, "s3://b/a")
+
+
+@pytest.mark.parametrize(("url", "name"), [("s3://b/a/", None), ("s3://b", "a")])
+def test_an_overwrite_that_fails_in_its_copy_names_the_complete_array(server, url, name):
+    da.to_zarr(np.arange(1, 5), url, name, chunks=2)
+    server.hook = lambda request: (request.command, request.key) == ("PUT", "b/a/c/1") and (403,)
+    with pytest.raises(PermissionError) as caught:
+        da.to_zarr(np.arange(5, 9), url, name, chunks=2, overwrite=True)
+    server.hook = lambda request: None
+    (copy,) = re.findall(r"only complete copy .* '(s3://b/a/[.\w]+\.partial)'", str(caught.value))
+    da.from_zarr(copy).to_zarr(url, name)
+    equal(zarr.open(server.root / "b/a")[...], np.arange(5, 9))
 
 
 def test_the_number_of_attempts_has_the_precedence_of_aws(server, tmp_path, monkeypatch):
@@ -303,14 +333,15 @@ def test_each_step_of_a_multipart_upload_is_repeated_alone(parts):
     assert has_large(parts)
 
 
-def test_a_completion_whose_response_was_lost_succeeds(parts):
+@pytest.mark.parametrize("loss", [(500, b""), "silent"])
+def test_a_completion_whose_response_was_lost_succeeds(parts, loss):
     steps = []
 
     def hook(request):
         steps.append(step_of(request))
         if steps[-1] == "complete" and parts.uploads:
             request.upload(parts.root / request.key)
-            return 500, b""
+            return loss
         return None
 
     parts.hook = hook

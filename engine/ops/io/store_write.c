@@ -10,6 +10,7 @@
 #include "engine/graph/session.h"
 #include "engine/ops/io/source.h"
 #include "engine/ops/io/store.h"
+#include "engine/storage/backend/url.h"
 #include "engine/storage/zarr/storing.h"
 
 // Names a temporary array inside of the one that is written into.
@@ -203,7 +204,10 @@ tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
     tsi_store_watch(NULL);
     storing->is_committed = true;
     if (status != TESS_OK && storing->keeps_scratch) {
-        tsi_error_prefix(&error, "the new array was left in '%s'", storing->fresh);
+        tsi_error_prefix(&error,
+                         "the overwrite failed after it began to remove the old array; the only "
+                         "complete copy of the new one is '%.*s/%s'",
+                         (int)tsi_url_length(storing->root), storing->root, storing->fresh);
     }
     return tsi_store_report(session, "store", in_store(storing, status, &error), &error);
 }

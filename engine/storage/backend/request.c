@@ -145,6 +145,18 @@ take_body(char *data, size_t size, size_t count, void *user)
     return tsi_answer_take(&request->answer, body) ? body.bytes : 0;
 }
 
+// The signature is that of curl_prereq_callback.
+static int
+// NOLINTNEXTLINE(readability-non-const-parameter)
+note_sending(void *user, char *remote_ip, char *local_ip, int remote_port, int local_port)
+{
+    struct tsi_request *request = user;
+    (void)remote_ip, (void)local_ip, (void)remote_port, (void)local_port;
+    request->is_resent = request->is_resent || request->is_sent;
+    request->is_sent = true;
+    return CURL_PREREQFUNC_OK;
+}
+
 static bool
 set_text(CURL *easy, CURLoption option, const char *text)
 {
@@ -279,6 +291,9 @@ tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
                                           .plan = request->answer.plan};
     request->url = request->url != NULL ? request->url : first_url(request, route);
     request->region = route->server.region;
+    request->is_sent = false;
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_PREREQDATA, request);
+    tsi_curl.curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, note_sending);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_PRIVATE, request);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, request->trouble);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEDATA, request);

@@ -25,6 +25,8 @@ struct tsi_request {
     bool is_elsewhere;  // it was redirected away from the endpoint, and is not signed any more
     bool is_done;
     int redirects;
+    bool is_sent;   // in this attempt
+    bool is_resent; // libcurl has repeated an attempt, as it does when a kept connection closes
     struct tsi_retry retry;
     char md5[TSI_DIGEST_TEXT_MAX]; // of the content, or ""
     uint64_t since_ns;             // of its last progress; while it waits, the end of its pause

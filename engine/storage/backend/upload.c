@@ -62,7 +62,8 @@ publish(const struct upload *upload, struct tsi_request *request)
     const tess_status status = tsi_transfer_run(upload->objects, request, 1, upload->error);
     const bool is_refused =
         status == TESS_RUNNING || (status == TESS_EIO && request->answer.code == NOT_FOUND);
-    return is_refused && request->retry.failures > 0 && is_stored(upload) ? TESS_OK : status;
+    const bool is_repeated = request->retry.failures > 0 || request->is_resent;
+    return is_refused && is_repeated && is_stored(upload) ? TESS_OK : status;
 }
 
 static tess_status
