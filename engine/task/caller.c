@@ -133,10 +133,27 @@ take_state(tess_ticket *ticket, const struct tsi_note *note)
     }
 }
 
+// A call that is refused because its input was refused fails for the reason of that input.
+static struct tsi_note
+with_first_cause(const struct tsi_caller *caller, struct tsi_note note)
+{
+    const tess_ticket *input = note.kind == TSI_NOTE_REFUSED && note.number == TESS_ELOST
+                                   ? tsi_caller_find(caller, note.time_ns)
+                                   : NULL;
+    if (input != NULL && input->is_refused && input->text != NULL) {
+        note.number = input->status;
+        note.bytes = (const unsigned char *)input->text;
+        note.count = strlen(input->text);
+    }
+    return note;
+}
+
 static void
-hear(void *context, const struct tsi_note *note)
+hear(void *context, const struct tsi_note *heard)
 {
     struct tsi_caller *caller = context;
+    const struct tsi_note explained = with_first_cause(caller, *heard);
+    const struct tsi_note *note = &explained;
     tess_ticket *ticket = tsi_caller_find(caller, note->id);
     const bool is_refusal = note->kind == TSI_NOTE_REFUSED;
     caller->is_refused = caller->is_refused || is_refusal;

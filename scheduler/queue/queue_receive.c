@@ -3,6 +3,9 @@
 // Notes of callers and runners. Whoever comes back says again all that was not acknowledged, so
 // each note may come twice, and the second changes nothing.
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
 #include "scheduler/queue/queue_state.h"
@@ -13,12 +16,27 @@ enum { LOOKS_MAX = 100000 };
 #define UNKNOWN                                                                                    \
     "it was refused or forgotten, has expired, or was lost in a restart without a journal"
 
+// The refusal names an unknown input, since its caller may know why that is missing.
 static void
-refuse(struct tsi_queue *queue, struct tsi_queue_peer *caller, uint64_t id, tess_status status,
-       const char *text)
+refuse(struct tsi_queue *queue, struct tsi_queue_peer *caller, const struct tsi_note *submit,
+       tess_status status)
 {
-    struct tsi_note note = tsi_note_failure(id, status, text);
+    char full[TSI_ERROR_TEXT_MAX];
+    struct tsi_take take = tsi_take_of(submit->bytes, submit->count);
+    struct tsi_order order;
+    snprintf(full, sizeof full,
+             "the scheduler's queue is full (--queue-limit): its %" PRIu64
+             " bytes must hold the unfinished calls with all the results that they take",
+             queue->config.bytes_max);
+    struct tsi_note note = tsi_note_failure(
+        submit->id, status,
+        status == TESS_ELIMIT  ? full
+        : status == TESS_ELOST ? "the scheduler knows no task whose result it takes: " UNKNOWN
+                               : tess_status_text(status));
     note.kind = TSI_NOTE_REFUSED;
+    if (status == TESS_ELOST && tsi_order_take(&take, &order)) {
+        (void)tsi_queue_task_knows_inputs(queue, take, &note.time_ns);
+    }
     tsi_note_put(tsi_queue_peer_notes(queue, caller), &note);
 }
 
@@ -79,10 +97,7 @@ submit(struct tsi_queue *queue, struct tsi_queue_peer *caller, const struct tsi_
         }
         return watch(queue, caller, note->id);
     }
-    refuse(queue, caller, note->id, status,
-           status == TESS_ELIMIT  ? "the scheduler's queue is full (--queue-limit)"
-           : status == TESS_ELOST ? "the scheduler knows no task whose result it takes: " UNKNOWN
-                                  : tess_status_text(status));
+    refuse(queue, caller, note, status);
     return status != TESS_EPROTOCOL;
 }
 

@@ -166,6 +166,9 @@ void tsi_queue_value_put(const struct tsi_queue_task *task, struct tsi_put *put)
 
 // queue_task.c
 
+// Whether every ticket in a checked value can be an input. If not, `*id` is the first that cannot.
+bool tsi_queue_task_knows_inputs(const struct tsi_queue *queue, struct tsi_take value,
+                                 uint64_t *id);
 // Makes the task of a SUBMIT or STORED, which may end at once. Fails with TESS_EPROTOCOL, with
 // TESS_ENOMEM, and with TESS_ELOST if an input is not known.
 tess_status tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note *note);

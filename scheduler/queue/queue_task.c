@@ -261,12 +261,11 @@ add(struct tsi_queue *queue, uint64_t id, size_t input_count)
 
 // No input is what a restart might not know: one that waits for a message, or one that is
 // forgotten.
-static bool
-knows_inputs(const struct tsi_queue *queue, struct tsi_take value)
+bool
+tsi_queue_task_knows_inputs(const struct tsi_queue *queue, struct tsi_take value, uint64_t *id)
 {
-    uint64_t id;
-    while (tsi_value_next(&value, TESS_VALUE_TICKET, &id)) {
-        const struct tsi_queue_task *input = tsi_queue_find(&queue->tasks, id);
+    while (tsi_value_next(&value, TESS_VALUE_TICKET, id)) {
+        const struct tsi_queue_task *input = tsi_queue_find(&queue->tasks, *id);
         if (input == NULL || input->is_forgotten ||
             (tsi_verb_takes(input->verb) && input->state != TESS_TICKET_ENDED)) {
             return false;
@@ -316,7 +315,7 @@ tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note *note)
         !tsi_value_check(take.at, tsi_take_left(&take), &summary)) {
         return TESS_EPROTOCOL;
     }
-    if (summary.tickets > 0 && !knows_inputs(queue, take)) {
+    if (summary.tickets > 0 && !tsi_queue_task_knows_inputs(queue, take, &(uint64_t){0})) {
         return TESS_ELOST;
     }
     struct tsi_queue_name *name = tsi_queue_name(queue, order.verb, order.name);

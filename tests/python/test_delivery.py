@@ -96,6 +96,23 @@ def test_a_full_queue_is_reported(tmp_path):
         assert (done.returncode, done.stdout, done.stderr) == (0, "True\nTrue\n", "")
 
 
+def test_a_call_whose_inputs_exceed_the_limit_names_it(tmp_path):
+    with Daemons(tmp_path) as daemons:
+        daemons.scheduler("--queue-limit=1MiB")
+        daemons.worker("--allow-pickle", *MODULE)
+        with Client(daemons.file, timeout=PATIENCE, allow_pickle=True) as client:
+            pickled = client.map(bytes, [20_000] * 150)
+            client.gather(pickled)
+            named = []
+            for _ in range(30):
+                named.append(client.submit("offered_tasks.add", b"", bytes(100_000)))
+                named[-1].result(PATIENCE)
+            for inputs in (pickled, pickled, pickled[:100], named):
+                with pytest.raises(RuntimeError, match=r"--queue-limit.* 1048576 bytes"):
+                    client.submit(abs, client.submit(len, inputs)).result(PATIENCE)
+            assert client.submit(len, pickled[:10] + named[:3]).result(PATIENCE) == 13
+
+
 def test_held_futures_outlast_the_limit_and_the_scheduler(tmp_path):
     with Daemons(tmp_path) as daemons:
         scheduler = daemons.scheduler("--queue-limit=1MiB")
