@@ -10,10 +10,10 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
+#include "engine/net/silence.h"
 #include "tessera/version.h"
 
 #define LOOK_NS (100 * TSI_MILLISECOND)
-#define SILENCE_NS (15 * TSI_SECOND)
 
 static void
 hang_up(struct tsi_guest *guest, int linger_ms)
@@ -115,6 +115,21 @@ keep_up(struct tsi_guest *guest, uint64_t now)
 }
 
 bool
+tsi_guest_is_alone(const struct tsi_guest *guest, uint64_t now)
+{
+    return guest->peer == 0 || now > guest->heard_ns + TSI_SILENCE_NS;
+}
+
+static bool
+has_waited_enough(struct tsi_guest *guest, uint64_t now)
+{
+    const struct tsi_silence silence = {guest->place, guest->insecure, &guest->connection,
+                                        guest->heard_ns + TSI_SILENCE_NS};
+    return guest->socket != NULL && now > silence.since_ns &&
+           (guest->peer == 0 || tsi_silence_is_final(silence, now, &guest->next_look_ns));
+}
+
+bool
 tsi_guest_wait(struct tsi_guest *guest, int fd, uint64_t until_ns)
 {
     const uint64_t now = tsi_clock_ns();
@@ -128,7 +143,7 @@ tsi_guest_wait(struct tsi_guest *guest, int fd, uint64_t until_ns)
         guest->heard_ns = now;
     }
     if ((items[2].revents != 0 && tsi_net_broke(guest->monitor, &guest->refusals)) ||
-        (guest->socket != NULL && now > guest->heard_ns + SILENCE_NS)) {
+        has_waited_enough(guest, now)) {
         guest->is_broken = true;
     }
     if (guest->peer == 0 && guest->refusals >= TSI_NET_REFUSALS_SURE) {

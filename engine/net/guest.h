@@ -28,6 +28,7 @@ struct tsi_guest {
     uint64_t heartbeat_ns;
     uint64_t due_ns; // of the next sign of life, or the next look for a scheduler
     uint64_t heard_ns;
+    uint64_t next_look_ns; // for the successor of an unresponsive scheduler
     zmq_msg_t frames[TSI_NET_FRAMES_MAX];
     int frame_count;
     int frames_taken;
@@ -40,6 +41,9 @@ void tsi_guest_fini(struct tsi_guest *guest);
 // Keeps the connection up, and waits for a message or for `fd` (−1: none), until `until_ns` at
 // most. It may return sooner. True if `fd` can be read.
 bool tsi_guest_wait(struct tsi_guest *guest, int fd, uint64_t until_ns);
+
+// Whether it has no scheduler, or one that is unresponsive.
+bool tsi_guest_is_alone(const struct tsi_guest *guest, uint64_t now);
 
 // The next message that has come, valid until the next call; false if there is none. After a
 // WELCOME the scheduler knows nothing of what the guest said before.

@@ -9,6 +9,9 @@
 #include "engine/plan/peak.h"
 #include "engine/runtime/future.h"
 
+// The advice at the end of an error about a persisted array that is lost.
+#define TSI_PERSIST_AGAIN "persist the original array again (in C, after tess_release())"
+
 // The first member of each backend's own struct. The calls come from the session's thread; a
 // backend reports from threads of its own through future.h.
 struct tsi_backend {

@@ -34,9 +34,7 @@ check(struct tess_array *const *arrays, int count)
                               : NULL;
         if (why != NULL) {
             char text[TSI_ERROR_TEXT_MAX];
-            snprintf(text, sizeof text,
-                     "%s, and the chunks are lost; release the array with tess_release() first",
-                     why);
+            snprintf(text, sizeof text, "%s, and the chunks are lost; " TSI_PERSIST_AGAIN, why);
             return tsi_compute_fail(arrays[i]->session, TESS_ELOST, "persist", text);
         }
     }

@@ -106,7 +106,7 @@ struct tsi_remote {
     struct tsi_backend backend;
     char *place;                       // what the user named, where the scheduler is found again
     bool insecure;                     // it may be one without keys
-    int64_t return_timeout_ns;         // of a scheduler with a journal; negative: for ever
+    int64_t return_timeout_ns;         // of one that is silent or restarts; negative: for ever
     int64_t connect_timeout_ns;        // of any, when a compute comes after its end; likewise
     char where[TSI_WIRE_ENDPOINT_MAX]; // the scheduler's address
     int64_t worker_timeout_ns;         // negative: for ever
@@ -149,7 +149,7 @@ struct tsi_remote {
     bool may_return;      // the scheduler keeps a journal
     uint64_t parted_ns;   // since when it is gone and may come back; 0: it is not
     int64_t patience_ns;  // how long it may be away; negative: for ever
-    uint64_t next_try_ns; // to reach it
+    uint64_t next_try_ns; // to reach it, or to look for its successor
     uint64_t hello_ns;    // when it was greeted
     uint32_t epoch_obeyed;
     char parted_why[128];

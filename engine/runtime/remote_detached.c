@@ -14,9 +14,8 @@
     {                                                                                              \
         why,                                                                                       \
         {                                                                                          \
-            .status = TESS_ELOST, .text = "compute: " why                                          \
-                                          ", and the chunks are lost; release the array with "     \
-                                          "tess_release() to have it computed again"               \
+            .status = TESS_ELOST,                                                                  \
+            .text = "compute: " why ", and the chunks are lost; " TSI_PERSIST_AGAIN                \
         }                                                                                          \
     }
 

@@ -152,6 +152,9 @@ tsi_remote_part(struct tsi_remote *remote, enum tsi_remote_loss loss, const char
         tsi_remote_lose(remote, why, true);
         if (remote->jobs.count > 0) {
             tsi_remote_return(remote);
+        } else {
+            // A scheduler that still runs would otherwise wait for the snapshots of this client.
+            tsi_remote_close_sockets(remote, 0);
         }
         return;
     }

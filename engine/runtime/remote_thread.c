@@ -10,6 +10,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/net/poll.h"
+#include "engine/net/silence.h"
 #include "engine/runtime/remote.h"
 
 enum {
@@ -21,9 +22,6 @@ enum {
 
 // Between looks at a large copy that a worker waits for.
 #define MAKING_NS (1 * TSI_MILLISECOND)
-
-// A scheduler that is silent for so long is gone; it sends a sign of life every second.
-#define SILENCE_NS (15 * TSI_SECOND)
 
 // While a machine is suspended, the scheduler's TCP doubles its pause between retransmissions up to
 // this limit. After waking, the client may therefore hear nothing for as long as it slept.
@@ -246,6 +244,46 @@ part_broken(struct tsi_remote *remote)
     tsi_remote_part(remote, TSI_REMOTE_SUSPENDED, why);
 }
 
+static void
+abandon(struct tsi_remote *remote, struct tsi_remote_job *job, tess_status status, const char *text)
+{
+    struct tsi_message message = {.type = TSI_MESSAGE_CANCEL, .job = {.job = job->number}};
+    tsi_remote_send(remote, &message);
+    tsi_remote_end_job(remote, job, status, text);
+}
+
+// Computes wait for an unresponsive scheduler as long as for one that restarts. The connection and
+// the persisted arrays outlast them.
+static void
+watch_silence(struct tsi_remote *remote, uint64_t now)
+{
+    char text[TSI_ERROR_TEXT_MAX];
+    const uint64_t backoff_ns =
+        is_waking(remote) ? tsi_number_smaller_u64(remote->pause_ns, RETRANSMISSION_MAX_NS) : 0;
+    const struct tsi_silence silence = {remote->place, remote->insecure, &remote->connection,
+                                        remote->heard_ns + TSI_SILENCE_NS + backoff_ns};
+    if (remote->peer == 0 || remote->lost || now <= silence.since_ns) {
+        return;
+    }
+    if (tsi_silence_is_final(silence, now, &remote->next_try_ns)) {
+        tsi_remote_part(remote, TSI_REMOTE_SCHEDULER_GONE, "it is silent");
+        return;
+    }
+    if (remote->return_timeout_ns < 0 ||
+        now - silence.since_ns <= (uint64_t)remote->return_timeout_ns) {
+        return;
+    }
+    snprintf(text, sizeof text, "compute: the scheduler at %s has not responded for %.0f seconds",
+             remote->where, (double)(now - remote->heard_ns) / (double)TSI_SECOND);
+    for (size_t i = remote->jobs.count; i-- > 0;) {
+        struct tsi_remote_job *job = remote->jobs.items[i];
+        if (now > job->started_ns + (uint64_t)remote->return_timeout_ns) {
+            abandon(remote, job, TESS_ECONNECT, text);
+        }
+    }
+    tsi_remote_attach_fail(remote, TESS_ECONNECT, text);
+}
+
 // `now` is from before the last messages were taken in: nobody is blamed for a silence in which
 // this thread was busy, as with a large copy.
 static void
@@ -254,11 +292,7 @@ watch_time(struct tsi_remote *remote, uint64_t now)
     if (remote->later.due_ns != 0 && now >= remote->later.due_ns) {
         tsi_remote_flush(remote);
     }
-    const uint64_t backoff_ns =
-        is_waking(remote) ? tsi_number_smaller_u64(remote->pause_ns, RETRANSMISSION_MAX_NS) : 0;
-    if (remote->peer != 0 && now > remote->heard_ns + SILENCE_NS + backoff_ns) {
-        tsi_remote_part(remote, TSI_REMOTE_SCHEDULER_GONE, "it is silent");
-    }
+    watch_silence(remote, now);
     if (now >= remote->next_heartbeat_ns && remote->peer != 0 && !remote->lost) {
         struct tsi_message message = {.type = TSI_MESSAGE_HEARTBEAT};
         remote->next_heartbeat_ns = now + HEARTBEAT_NS;
@@ -276,14 +310,12 @@ watch_time(struct tsi_remote *remote, uint64_t now)
             continue;
         }
         char text[TSI_ERROR_TEXT_MAX];
-        struct tsi_message message = {.type = TSI_MESSAGE_CANCEL, .job = {.job = job->number}};
         snprintf(
             text, sizeof text,
             "compute: the scheduler at %s has had no workers for %.1f seconds; start some with "
             "tessera-worker",
             remote->where, (double)(now - job->workerless_since_ns) / (double)TSI_SECOND);
-        tsi_remote_send(remote, &message);
-        tsi_remote_end_job(remote, job, TESS_EWORKERS, text);
+        abandon(remote, job, TESS_EWORKERS, text);
     }
 }
 

@@ -104,7 +104,9 @@ carry(void *argument)
         }
         pthread_mutex_lock(&channel->lock);
         const uint64_t now = tsi_clock_ns();
-        if (channel->guest.peer == 0 && channel->alone_since_ns == 0) {
+        if (!tsi_guest_is_alone(&channel->guest, now)) {
+            channel->alone_since_ns = 0;
+        } else if (channel->alone_since_ns == 0) {
             channel->alone_since_ns = now;
         }
         while (tsi_guest_next(&channel->guest, &message)) {

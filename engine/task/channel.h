@@ -37,7 +37,7 @@ struct tsi_channel {
     bool is_stopping;
     bool has_joined;
     bool has_journal;        // the scheduler that it joined last
-    uint64_t alone_since_ns; // 0: it has a scheduler
+    uint64_t alone_since_ns; // 0: it has a scheduler that responds
 };
 
 // `calls`, `context` and the user's fields of `guest` are set, the rest is zero. False if there is

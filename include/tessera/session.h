@@ -79,11 +79,13 @@ typedef struct tess_session_options {
     // fails with TESS_EMEMLIMIT.
     int64_t spill_limit_bytes;
 
-    // How long computations wait for a lost scheduler that has a journal to restart and resume
-    // them. 0 means 60 seconds, and a negative value means no limit.
+    // How long computations wait for a scheduler that has stopped responding, or for a lost one
+    // that has a journal to restart and resume them. 0 means 60 seconds, and a negative value means
+    // no limit.
     //
-    // Without a journal, computations fail immediately and persisted arrays are lost. Using such an
-    // array fails with TESS_ELOST until you call tess_release(), after which it can be recomputed.
+    // If a scheduler without a journal is lost, computations fail immediately and persisted arrays
+    // are lost. Using such an array fails with TESS_ELOST until you call tess_release(), after
+    // which it can be recomputed.
     int64_t scheduler_timeout_ms;
 
     // If nonzero, allows a TCP address of a scheduler that was started with `--insecure`.

@@ -141,6 +141,28 @@ session_connects_again(bool had_journal)
     test_cluster_stop(&cluster);
 }
 
+static void
+persisted_array_outlasts_a_compute_that_gives_up(void)
+{
+    struct test_cluster cluster;
+    tess_session_options options = TESS_SESSION_OPTIONS_INIT;
+    double sum = 0;
+    options.scheduler_timeout_ms = 1000;
+    test_cluster_start(&cluster, 1, 1);
+    tess_session *session = tess_session_open_with(cluster.file, &options);
+    tess_array *x = tess_arange(session, 0, 1000, 1, TESS_CHUNKS(100), TESS_F64);
+    test_check(tess_persist(x) == TESS_OK, "%s", tess_session_error(session));
+    test_signal(cluster.scheduler, SIGSTOP);
+    const tess_status status = tess_compute(tess_sum(x, TESS_AXES_ALL), &sum, sizeof sum);
+    test_signal(cluster.scheduler, SIGCONT);
+    test_check(status == TESS_ECONNECT &&
+                   strstr(tess_session_error(session), "has not responded") != NULL,
+               "%s: %s", tess_status_name(status), tess_session_error(session));
+    sum_is(x, 499500);
+    tess_session_close(session);
+    test_cluster_stop(&cluster);
+}
+
 // What a scheduler was sent and never read is computed by the next one.
 static void
 unread_compute_is_sent_again(void)
@@ -172,6 +194,7 @@ main(void)
     test_place_open(200);
     held_task_open();
     scheduler_stops_and_goes_on();
+    persisted_array_outlasts_a_compute_that_gives_up();
     scheduler_is_killed();
     session_connects_again(false);
     session_connects_again(true);

@@ -13,6 +13,7 @@ import sys
 import threading
 import time
 
+import numpy as np
 import offered_tasks as offered
 import pytest
 import tessera.array as da
@@ -21,6 +22,7 @@ from tessera.distributed import Client
 
 MODULE = ("--python-module", offered.__file__)
 LIMIT, PAUSE = 4, 5  # seconds; a pause counts as one second against a limit
+UNRESPONSIVE = 17.5  # seconds of silence after which all members have noticed it
 
 WAITING = """
 import sys, tessera.array as da
@@ -125,6 +127,60 @@ def test_a_stopped_scheduler_is_not_taken_for_one_without_workers(tmp_path):
             with stopped(scheduler, seconds=2.5):
                 future = client.compute(da.ones(4).sum())
             assert future.result(PATIENCE) == 4
+
+
+def test_a_scheduler_that_was_stopped_for_long_loses_nothing_unless_it_is_replaced(tmp_path):
+    with contextlib.ExitStack() as stack:
+        lasting, replaced = rooms(stack, tmp_path, 2)
+        schedulers = lasting.scheduler(), replaced.scheduler("--host=127.0.0.1", "--port=0")
+        lasting.worker("--allow-pickle")
+        replaced.worker(*MODULE)
+        other = stack.enter_context(Client(replaced.file, timeout=PATIENCE))
+        assert other.submit("offered_tasks.add", 1, 2).result(PATIENCE) == 3
+        lost = da.arange(10, chunks=5).persist(scheduler=other)
+        client = stack.enter_context(Client(lasting.file, timeout=PATIENCE, allow_pickle=True))
+        kept, scattered = da.arange(10, chunks=5).persist(), client.scatter(np.ones(10**5))
+        runs, end = tmp_path / "runs", tmp_path / "end"
+
+        def long_call():
+            with runs.open("a") as file:
+                file.write("x")
+            while not end.exists():
+                time.sleep(0.05)
+
+        running = client.submit(long_call)
+        until(runs.exists)
+        with stopped(*schedulers, seconds=UNRESPONSIVE):
+            waiting = client.compute(kept.sum())
+            os.remove(replaced.file)
+            replaced.scheduler("--host=127.0.0.1", "--port=0")
+            until(lambda: replaced.status()["workers"])
+            assert other.compute(da.ones(3).sum()).result(PATIENCE) == 3
+            assert other.submit("offered_tasks.add", 2, 2).result(PATIENCE) == 4
+        end.touch()
+        running.result(PATIENCE)
+        assert waiting.result(PATIENCE) == 45
+        assert client.submit(np.sum, scattered).result(PATIENCE) == 10**5
+        assert runs.read_text() == "x"
+        with pytest.raises(RuntimeError, match="persist the original array again"):
+            lost.sum().compute(scheduler=other)
+
+
+def test_a_scattered_value_that_was_lost_with_the_scheduler_fails_its_calls(tmp_path):
+    with Daemons(tmp_path) as daemons:
+        scheduler = daemons.scheduler()
+        daemons.worker("--allow-pickle")
+        with Client(daemons.file, timeout=PATIENCE, allow_pickle=True) as client:
+            source = da.arange(10, chunks=5)
+            kept, scattered = source.persist(), client.scatter(np.ones(10**5))
+            scheduler.kill()
+            scheduler.wait()
+            daemons.scheduler()
+            with pytest.raises(RuntimeError, match="lost with a worker or the scheduler"):
+                client.submit(np.sum, scattered).result(PATIENCE)
+            with pytest.raises(RuntimeError, match="persist the original array again"):
+                kept.sum().compute()
+            assert source.persist().sum().compute() == 45
 
 
 def relay(listener, port, cut):

@@ -14,15 +14,15 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/number.h"
 #include "engine/net/address.h"
+#include "engine/net/silence.h"
 #include "tessera/version.h"
 #include "worker/loop/loop.h"
 
 #define HEARTBEAT_DEFAULT_NS (1 * TSI_SECOND)
 
-// The silence of the scheduler that means its end. Long: one that is only slow must not lose its
-// workers.
-#define SILENCE_NS (15 * TSI_SECOND)
+// A scheduler with a long heartbeat interval is unresponsive only after this many intervals.
 #define HEARTBEATS_MISSED_MAX 15
 
 // Between looks at the connection file while the scheduler does not answer.
@@ -273,11 +273,25 @@ tsi_link_send_held(struct tsi_worker_loop *loop, const struct tsi_worker_offer *
     tsi_link_send(loop, &message);
 }
 
-bool
-tsi_link_is_lost(const struct tsi_worker_loop *loop, uint64_t now)
+uint64_t
+tsi_link_unresponsive_ns(const struct tsi_worker_loop *loop)
 {
-    const uint64_t beats = HEARTBEATS_MISSED_MAX * loop->heartbeat_ns;
-    return loop->socket != NULL && now > loop->heard_ns + (beats > SILENCE_NS ? beats : SILENCE_NS);
+    return loop->heard_ns +
+           tsi_number_larger_u64(HEARTBEATS_MISSED_MAX * loop->heartbeat_ns, TSI_SILENCE_NS);
+}
+
+bool
+tsi_link_is_lost(struct tsi_worker_loop *loop, uint64_t now)
+{
+    const uint64_t patience_ns = loop->options->death_timeout_ns;
+    const struct tsi_silence silence = {loop->options->scheduler, loop->options->insecure,
+                                        &loop->connection, tsi_link_unresponsive_ns(loop)};
+    if (loop->socket == NULL || now <= silence.since_ns) {
+        return false;
+    }
+    return loop->peer == 0 || loop->draining ||
+           (patience_ns != 0 && now - silence.since_ns > patience_ns) ||
+           tsi_silence_is_final(silence, now, &loop->next_look_ns);
 }
 
 bool

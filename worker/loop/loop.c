@@ -311,7 +311,9 @@ serve_scheduler(struct tsi_worker_loop *loop, uint64_t now)
         // One that was never joined is tried again in silence.
         tsi_log(loop->peer != 0 ? TSI_LOG_WARNING : TSI_LOG_DEBUG, "scheduler lost", "scheduler=%s",
                 loop->connection.address);
-        loop->alone_since_ns = loop->peer != 0 ? now : loop->alone_since_ns;
+        if (loop->peer != 0) {
+            loop->alone_since_ns = loop->heard_ns == 0 ? now : tsi_link_unresponsive_ns(loop);
+        }
         tsi_link_part(loop);
         loop->stopping = loop->stopping || loop->draining;
     } else if (loop->peer == 0 && gave_up_waiting(loop, now)) {

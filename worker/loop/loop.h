@@ -61,7 +61,7 @@ struct tsi_worker_loop {
     uint64_t told_bytes; // what the scheduler knows that chunks may take
     uint64_t heartbeat_ns;
     uint64_t next_heartbeat_ns;
-    uint64_t next_look_ns; // at the connection file, until WELCOME
+    uint64_t next_look_ns; // at the connection file, while the scheduler does not respond
     uint64_t heard_ns;
 
     uint32_t epoch_obeyed;  // the highest one
@@ -122,8 +122,10 @@ void tsi_link_send_held(struct tsi_worker_loop *loop, const struct tsi_worker_of
 void tsi_link_send(struct tsi_worker_loop *loop, struct tsi_message *message);
 // Tells the scheduler what chunks may take by now, if it knows of another amount.
 void tsi_link_send_limit(struct tsi_worker_loop *loop);
-// Whether the scheduler has been silent for so long that it must be gone.
-bool tsi_link_is_lost(const struct tsi_worker_loop *loop, uint64_t now);
+// When the scheduler becomes unresponsive, unless it is heard before.
+uint64_t tsi_link_unresponsive_ns(const struct tsi_worker_loop *loop);
+// Whether the scheduler is unresponsive, and the worker waits for it no longer.
+bool tsi_link_is_lost(struct tsi_worker_loop *loop, uint64_t now);
 // Whether the scheduler has not answered the hello and the connection file tells of another one by
 // now: the file that a scheduler leaves when it is killed names an address at which nobody is.
 bool tsi_link_is_stale(struct tsi_worker_loop *loop, uint64_t now);

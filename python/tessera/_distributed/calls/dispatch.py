@@ -161,7 +161,7 @@ class Dispatcher(Registry):
         """Return the bytes of a pickle, or the array in which the workers have them."""
         if one.digest is None:
             return one.data
-        if (found := self._stored.get(one.digest)) is None:
+        if (found := self._stored.get(one.digest)) is None or found.token in self.lost:
             if len(self._sent) > 4096:
                 self._sent.clear()
             sent = self._sent[one.digest] = self._sent.get(one.digest, 0) + len(one.data)

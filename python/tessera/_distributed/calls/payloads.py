@@ -35,7 +35,7 @@ class Lost(RuntimeError):
     """Values were lost with a worker. The arguments are their tokens."""
 
     def __str__(self) -> str:
-        return "a value was lost with a worker, and cannot be computed again"
+        return "a value was lost with a worker or the scheduler, and cannot be computed again"
 
 
 def is_scalar(value: Any) -> bool:
@@ -133,7 +133,9 @@ def stored(home: _core.Session, *pieces: bytes | memoryview, recovers: bool) -> 
 def borrowed(home: _core.Session, array: PersistedArray) -> Any:
     try:
         return array.borrowed(home)
-    except (ValueError, RuntimeError) as error:
+    except (ConnectionError, TimeoutError):
+        raise
+    except (OSError, ValueError, RuntimeError) as error:
         raise Lost(array.token) from error
 
 
