@@ -73,6 +73,7 @@ extern PyMethodDef tsi_py_compute_methods[];
 extern PyMethodDef tsi_py_result_methods[];
 extern PyMethodDef tsi_py_optimize_methods[];
 extern PyMethodDef tsi_py_store_methods[];
+extern PyMethodDef tsi_py_netcdf3_methods[];
 extern PyMethodDef tsi_py_apply_methods[];
 extern PyMethodDef tsi_py_transport_methods[];
 int tsi_py_function_init(PyObject *module);

@@ -66,7 +66,7 @@ add_all(PyObject *module)
         tsi_py_store_methods,   tsi_py_value_methods,
         tsi_py_call_methods,    tsi_py_serve_methods,
         tsi_py_worker_methods,  tsi_py_profile_methods,
-        tsi_py_result_methods,
+        tsi_py_result_methods,  tsi_py_netcdf3_methods,
     };
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (PyModule_AddFunctions(module, methods[i]) < 0) {

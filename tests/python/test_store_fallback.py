@@ -212,6 +212,37 @@ def test_netcdf_3_in_a_file_object_is_read_in_parts(tmp_path, kind, dtypes):
             da.open_store(io.BytesIO(path.read_bytes()[:end]))
 
 
+@pytest.mark.parametrize(
+    ("kind", "width"),
+    [("NETCDF3_CLASSIC", 4), ("NETCDF3_64BIT_OFFSET", 4), ("NETCDF3_64BIT_DATA", 8)],
+)
+def test_a_streamed_netcdf_3_file_with_a_long_header_in_a_file_object(tmp_path, kind, width):
+    with netCDF4.Dataset(path := tmp_path / "a.nc", "w", format=kind) as file:
+        file.history = "é" * 50_000
+        file.createDimension("t", None)
+        file.createDimension("größe", 3)
+        file.createVariable("c", "S1", ("t",), fill_value=b"?")[:2] = [b"a", b"b"]
+        file.createVariable("v", "i2", ("t", "größe"))[:] = A[:, :3]
+        file["v"].valid_range = np.array([-1, 300], "i2")
+    data = path.read_bytes()
+    data = data[: data.index(A[-1, :3].astype(">i2").tobytes()) + 8]  # netCDF4 adds spare bytes
+    store = da.open_store(io.BytesIO(data[:4] + b"\xff" * width + data[4 + width :]))
+    assert store.attrs == {"history": "é" * 50_000} and store["c"].attrs == {"_FillValue": b"?"}
+    assert store["v"].dimensions == ("t", "größe") and store["v"].unlimited == (0,)
+    equal(store["v"].attrs["valid_range"], np.array([-1, 300], "i2"), strict=True)
+    equal(store["v"].array(), A[:, :3])
+    equal(store["c"].array(), [b"a", b"b", *[b"?"] * 8])
+
+    class Failing(io.BytesIO):
+        def read(self, size=-1):
+            if self.tell() > 0:
+                raise TimeoutError("no answer")
+            return super().read(size)
+
+    with pytest.raises(TimeoutError, match="no answer"):
+        da.open_store(Failing(data))
+
+
 def test_references_as_kerchunk_makes_them(tmp_path):
     with h5py.File(path := tmp_path / "a.h5", "w") as file:
         dataset = file.create_dataset("a", data=A, chunks=(5, 12), compression="gzip")

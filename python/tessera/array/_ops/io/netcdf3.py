@@ -8,11 +8,9 @@ from typing import Any
 
 import numpy as np
 
+from tessera import _core
 from tessera.array._ops.io.files import File
 
-TYPES = ("i1", "S1", ">i2", ">i4", ">f4", ">f8", "u1", ">u2", ">u4", ">i8", ">u8")
-DIMENSIONS, VARIABLES, ATTRIBUTES = 10, 11, 12
-HEADER_BYTES_MAX = 2**26
 GAP_BYTES_MAX = 2**16  # of unwanted bytes that one read may take in any case
 
 
@@ -48,91 +46,35 @@ class Variable:
         return self._read([range(size)[part] for size, part in zip(self.shape, key, strict=True)])
 
 
-class _Header:
-    """Reads the items of a header in order."""
-
-    def __init__(self, file: File) -> None:
-        self._file, self._data, self._at = file, b"", 0
-        version = self.take(4)[3]
-        self.require(version in (1, 2, 5))
-        self.count_width, self.offset_width = 8 if version == 5 else 4, 4 if version == 1 else 8
-
-    def require(self, holds: bool) -> None:
-        if not holds:
-            raise ValueError(f"the NetCDF header is damaged near byte {self._at}")
-
-    def take(self, count: int) -> bytes:
-        start, end = self._at, self._at + count + -count % 4
-        self.require(end <= HEADER_BYTES_MAX)
-        if end > len(self._data):
-            self._data += self._file.read(len(self._data), max(end, GAP_BYTES_MAX))
-        self.require(end <= len(self._data))
-        self._at = end
-        return self._data[start : start + count]
-
-    def number(self, width: int = 0) -> int:
-        return int.from_bytes(self.take(width or self.count_width))
-
-    def name(self) -> str:
-        return self.take(self.number()).decode(errors="replace")
-
-    def items(self, tag: int) -> range:
-        found, count = self.number(4), self.number()
-        self.require(found == tag or found == count == 0)
-        return range(count)
-
-    def dtype(self) -> np.dtype[Any]:
-        number = self.number(4)
-        self.require(1 <= number <= len(TYPES))
-        return np.dtype(TYPES[number - 1])
-
-    def attributes(self) -> dict[str, Any]:
-        found: dict[str, Any] = {}
-        for _ in self.items(ATTRIBUTES):
-            name, dtype = self.name(), self.dtype()
-            data = self.take(self.number() * dtype.itemsize)
-            if dtype.kind != "S":
-                values = np.frombuffer(data, dtype).astype(dtype.newbyteorder("="))
-                found[name] = values[0] if values.size == 1 else values
-            elif name == "_FillValue":
-                found[name] = np.bytes_(data)
-            else:
-                found[name] = data.decode(errors="replace").replace("\0", "")
-        return found
-
-
-def _place_records(file: File, header: _Header, records: list[Variable], count: int) -> None:
-    """Variables along the unlimited dimension take turns, one record of each."""
-    sizes = [one.strides[0] for one in records]
-    stride = sizes[0] if len(sizes) == 1 else sum(size + -size % 4 for size in sizes)
-    if records and count == 256**header.count_width - 1:  # it was written as a stream
-        count = max(0, file.size() - records[0].offset) // stride
-    for one in records:
-        one.shape, one.strides[0] = (count, *one.shape[1:]), stride
+def _attributes(listed: tuple[tuple[str, str, bytes], ...]) -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    for name, dtype, data in listed:
+        if dtype != "S1":
+            values = np.frombuffer(data, np.dtype(dtype).newbyteorder(">")).astype(dtype)
+            found[name] = values[0] if values.size == 1 else values
+        elif name == "_FillValue":
+            found[name] = np.bytes_(data)
+        else:
+            found[name] = data.decode(errors="replace").replace("\0", "")
+    return found
 
 
 def described(file: File) -> dict[str, dict[str, Any]]:
     """Return the descriptions of the root, whose name is empty, and of each variable."""
-    header = _Header(file)
-    record_count = header.number()
-    dimensions = [(header.name(), header.number()) for _ in header.items(DIMENSIONS)]
-    attrs = header.attributes()
+    attrs, variables, record_count, record_stride, header_bytes = _core.netcdf3_header(file)
     found: dict[str, dict[str, Any]] = {}
-    for _ in header.items(VARIABLES):
-        name, axes = header.name(), [header.number() for _ in range(header.number())]
-        header.require(all(axis < len(dimensions) for axis in axes))
-        shape = [dimensions[axis][1] for axis in axes]
-        header.require(all(shape[1:]))
-        own, dtype, _ = header.attributes(), header.dtype(), header.number()
+    for name, dtype, axes, own, offset in variables:
+        shape = [size or record_count for _, size in axes]
+        source = Variable(file, np.dtype(dtype).newbyteorder(">"), shape, offset)
+        if has_records := any(size == 0 for _, size in axes):
+            source.strides[0] = record_stride
+        spans = (max(size, 1) * step for size, step in zip(shape, source.strides, strict=True))
+        if offset + max(spans, default=0) >= 2**62:
+            raise ValueError(f"the NetCDF header is damaged near byte {header_bytes}")
         found[name] = {
-            "attrs": own,
-            "dimensions": tuple(dimensions[axis][0] for axis in axes),
-            "unlimited": int(0 in shape),
-            "source": Variable(file, dtype, shape, header.number(header.offset_width)),
+            "attrs": _attributes(own),
+            "dimensions": tuple(dimension for dimension, _ in axes),
+            "unlimited": int(has_records),
+            "source": source,
         }
-    records = [one["source"] for one in found.values() if one["unlimited"]]
-    _place_records(file, header, records, record_count)
-    for one in (told["source"] for told in found.values()):
-        spans = (max(size, 1) * step for size, step in zip(one.shape, one.strides, strict=True))
-        header.require(one.offset + max(spans, default=0) < 2**62)
-    return found | {"": {"attrs": attrs, "members": tuple(found)}}
+    return found | {"": {"attrs": _attributes(attrs), "members": tuple(found)}}
