@@ -63,6 +63,14 @@ tsi_map_axis_clip(const struct tsi_map_axis *rule, int64_t start, int64_t count,
 // many of the bytes are its own, and the dtype of its result. All results have the same shape.
 #define TSI_STAGE_WORDS 3
 
+// If the first stage is a source, three more integers for each axis of the loop may follow its own:
+// a start, this mark and a step. Index i of the result then stands for index start + step * i of
+// the source.
+//
+// In tess_from_slices(), a second integer after the token declares how many of the last axes of the
+// first result are never sliced, such as the characters of a string. The loop lacks those axes.
+#define TSI_STAGE_SELECTION (-1)
+
 // The function that the engine is itself: its one result has the bytes of its inputs' boxes, one
 // after the other. A chunk that is all of it is handed on without a copy. It joins and reshapes.
 #define TSI_FUNCTION_PASS "tessera.pass"

@@ -44,7 +44,7 @@ struct tsi_call {
     uint64_t cost_ns;         // of the largest task; 0: a guess by its elements
     bool uses_blas;           // so that room is kept for the library
     bool waits;               // mostly for a server, so that a task does not count as a busy thread
-    bool is_sliceable;        // the function makes any box of its result, whatever the chunks are
+    bool is_sliceable;        // the function makes any box on the axes of its loop
     bool keeps_halves;        // the function takes boxes of float16 and bfloat16
     struct tess_array *tied;  // as tess_apply has it
 };

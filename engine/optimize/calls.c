@@ -16,11 +16,8 @@ enum { STAGES_MAX = 32 };
 static const struct tsi_call_words *
 read_python(struct tsi_rewrite *rewrite, const struct tess_array *x)
 {
-    const char *function = x->kind == TSI_NODE_CALL ? tsi_call_words_function(x) : "";
-    const bool is_python = strcmp(function, TSI_FUNCTION_PYTHON) == 0 ||
-                           strcmp(function, TSI_FUNCTION_PYTHON_LOCAL) == 0 ||
-                           strcmp(function, TSI_FUNCTION_PICKLED) == 0;
-    return is_python ? tsi_rewrite_read_call(rewrite, x, function) : NULL;
+    return tsi_rewrite_is_python(x) ? tsi_rewrite_read_call(rewrite, x, tsi_call_words_function(x))
+                                    : NULL;
 }
 
 // Whether each task of the call makes a chunk of the same size from the chunk with its number.

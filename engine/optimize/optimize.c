@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/graph/session.h"
-#include "engine/optimize/rewrite.h"
+#include "engine/optimize/slices.h"
 
 #define TSI_HAS(kind) (UINT32_C(1) << TSI_NODE_##kind)
 
@@ -21,7 +21,12 @@ static const struct pass {
 #undef TSI_PASS
 };
 
-enum { PASS_COUNT = sizeof passes / sizeof *passes };
+enum {
+#define TSI_PASS(name, kinds) PASS_##name,
+#include "engine/optimize/passes.def"
+#undef TSI_PASS
+    PASS_COUNT
+};
 
 // Lists the expression again, and returns the kinds of its nodes.
 static uint32_t
@@ -44,10 +49,12 @@ tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint
     const uint32_t disabled = count > 0 ? roots[0]->session->disabled_passes : 0;
     uint32_t kinds = list(&rewrite);
     *applied = 0;
-    for (int i = 0; i < PASS_COUNT && !rewrite.failed; i++) {
+    // Step −1 is the part of `slices` that has to see the views before they are merged.
+    for (int step = -1; step < PASS_COUNT && !rewrite.failed; step++) {
+        const int i = step < 0 ? PASS_slices : step;
         rewrite.changed = false;
         if ((disabled >> i & 1) == 0 && (kinds & passes[i].kinds) != 0) {
-            passes[i].run(&rewrite);
+            (step < 0 ? tsi_slices_narrow_sources : passes[i].run)(&rewrite);
         }
         if (rewrite.changed && !rewrite.failed) {
             *applied |= UINT32_C(1) << i;

@@ -88,3 +88,15 @@ tsi_region_below_view(const struct tess_array *x, const struct tsi_region *regio
     }
     return below;
 }
+
+struct tsi_node_view
+tsi_region_view_within(const struct tsi_region *part, const struct tsi_region *shown,
+                       struct tsi_node_view view)
+{
+    for (int a = 0; a < shown->ndim; a++) {
+        const struct tsi_range *range = &part->axis[a];
+        view.offset[a] = (view.offset[a] - range->start) / range->step;
+        view.stride[a] = shown->axis[a].count > 1 ? view.stride[a] / range->step : 1;
+    }
+    return view;
+}

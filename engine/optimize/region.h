@@ -41,4 +41,9 @@ bool tsi_region_contains(const struct tsi_region *outer, const struct tsi_region
 struct tsi_region tsi_region_below_view(const struct tess_array *x,
                                         const struct tsi_region *region);
 
+// Converts `view`, which shows `shown` of an array, to a view of the array's region `part`.
+struct tsi_node_view tsi_region_view_within(const struct tsi_region *part,
+                                            const struct tsi_region *shown,
+                                            struct tsi_node_view view);
+
 #endif

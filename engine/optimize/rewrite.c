@@ -185,11 +185,19 @@ tsi_rewrite_map(struct tsi_rewrite *rewrite, const struct tess_array *origin, en
     return tsi_rewrite_node(rewrite, origin, &draft);
 }
 
-struct tsi_call_words *
-tsi_rewrite_read_call(struct tsi_rewrite *rewrite, const struct tess_array *x, const char *function)
+bool
+tsi_rewrite_is_python(const struct tess_array *x)
 {
-    if (rewrite->failed || x->kind != TSI_NODE_CALL || x->kept ||
-        strcmp(tsi_call_words_function(x), function) != 0) {
+    const char *function = x->kind == TSI_NODE_CALL ? tsi_call_words_function(x) : "";
+    return strcmp(function, TSI_FUNCTION_PYTHON) == 0 ||
+           strcmp(function, TSI_FUNCTION_PYTHON_LOCAL) == 0 ||
+           strcmp(function, TSI_FUNCTION_PICKLED) == 0;
+}
+
+struct tsi_call_words *
+tsi_rewrite_read_words(struct tsi_rewrite *rewrite, const struct tess_array *x)
+{
+    if (rewrite->failed || x->kind != TSI_NODE_CALL || x->kept) {
         return NULL;
     }
     if (rewrite->words == NULL) {
@@ -203,7 +211,18 @@ tsi_rewrite_read_call(struct tsi_rewrite *rewrite, const struct tess_array *x, c
     if (x->operand_count > x->call.input_count) {
         rewrite->words->call.tied = x->operand[x->call.input_count];
     }
-    return rewrite->words->call.result_count == 1 ? rewrite->words : NULL;
+    return rewrite->words;
+}
+
+struct tsi_call_words *
+tsi_rewrite_read_call(struct tsi_rewrite *rewrite, const struct tess_array *x, const char *function)
+{
+    if (rewrite->failed || x->kind != TSI_NODE_CALL ||
+        strcmp(tsi_call_words_function(x), function) != 0) {
+        return NULL;
+    }
+    struct tsi_call_words *words = tsi_rewrite_read_words(rewrite, x);
+    return words != NULL && words->call.result_count == 1 ? words : NULL;
 }
 
 struct tess_array *
@@ -213,7 +232,9 @@ tsi_rewrite_call(struct tsi_rewrite *rewrite, const struct tess_array *origin,
     if (rewrite->failed) {
         return NULL;
     }
-    const struct tsi_call_result stored = tsi_call_stored(call->results);
+    const struct tsi_call_result stored =
+        call->result_count == 1 ? tsi_call_stored(call->results)
+                                : (struct tsi_call_result){TESS_U8, tsi_call_units(&call->loop)};
     struct tess_array *operands[TSI_NODE_OPERANDS_MAX];
     struct tess_array draft = {
         .name = origin->name,

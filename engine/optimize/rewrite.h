@@ -21,6 +21,7 @@ struct tsi_rewrite {
     struct tsi_order *order;          // of the expression before the current pass
     struct tess_array **replacements; // by index in the order; NULL until the pass changes a node
     struct tsi_call_words *words;     // of the call that was read last
+    const void *context;              // what the current pass has found out for its rule
     struct tsi_arena arena;
     bool changed;
     bool failed;
@@ -77,13 +78,20 @@ struct tess_array *tsi_rewrite_cast(struct tsi_rewrite *rewrite, const struct te
 struct tess_array *tsi_rewrite_map(struct tsi_rewrite *rewrite, const struct tess_array *origin,
                                    enum tsi_op op, struct tess_array *x, struct tsi_scalar y);
 
-// Reads the call of `x` into `rewrite->words` and returns that. Returns NULL if `x` is not a call
-// of `function`, has several results, or is persisted.
+// Whether `x` is a call of a Python function.
+bool tsi_rewrite_is_python(const struct tess_array *x);
+
+// Reads the call of `x` into `rewrite->words` and returns that. Returns NULL if `x` is not a call,
+// or is persisted.
+struct tsi_call_words *tsi_rewrite_read_words(struct tsi_rewrite *rewrite,
+                                              const struct tess_array *x);
+
+// The same, but also returns NULL if the call is not of `function`, or has several results.
 struct tsi_call_words *tsi_rewrite_read_call(struct tsi_rewrite *rewrite,
                                              const struct tess_array *x, const char *function);
 
-// The node of a call with one result. `dtypes` are those of the boxes of its inputs, as
-// tsi_call_words has them; NULL means those of the arrays.
+// The node of a call; for several results, the node from which they are picked. `dtypes` are those
+// of the boxes of its inputs, as tsi_call_words has them; NULL means those of the arrays.
 struct tess_array *tsi_rewrite_call(struct tsi_rewrite *rewrite, const struct tess_array *origin,
                                     const struct tsi_call *call, const tess_dtype *dtypes);
 

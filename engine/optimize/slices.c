@@ -11,9 +11,6 @@
 
 #include "engine/graph/view.h"
 
-// A node of which more than this share is needed is computed whole.
-#define SHARE_MAX 0.9
-
 // In an expression of more nodes, the regions of a node are merged into one.
 enum { NODES_WITH_SEVERAL_REGIONS_MAX = 2048 };
 
@@ -70,7 +67,7 @@ static void
 add_demand(const struct pushdown *pushdown, const struct tess_array *x, struct tsi_region region)
 {
     struct demand *demand = demand_of(pushdown, x);
-    const double limit = SHARE_MAX * (double)tsi_node_count(x);
+    const double limit = TSI_SLICES_SHARE_MAX * (double)tsi_node_count(x);
     demand->is_whole = demand->is_whole || !may_be_crossed(pushdown->rewrite, x) ||
                        tsi_region_size(&region) == 0 || tsi_region_size(&region) > limit;
     if (demand->is_whole) {
@@ -100,8 +97,9 @@ add_demand(const struct pushdown *pushdown, const struct tess_array *x, struct t
     }
 }
 
-static struct tsi_grid
-grid_of(struct tsi_rewrite *rewrite, const struct tess_array *x, const struct tsi_region *region)
+struct tsi_grid
+tsi_slices_grid(struct tsi_rewrite *rewrite, const struct tess_array *x,
+                const struct tsi_region *region)
 {
     struct tsi_grid grid = {.ndim = region->ndim};
     for (int a = 0; a < region->ndim; a++) {
@@ -163,7 +161,7 @@ pass_on(const struct pushdown *pushdown, const struct tess_array *x)
     }
     const struct part *part = demand->is_whole ? NULL : demand->parts;
     for (; part != NULL; part = part->next) {
-        const struct tsi_grid grid = grid_of(pushdown->rewrite, x, &part->region);
+        const struct tsi_grid grid = tsi_slices_grid(pushdown->rewrite, x, &part->region);
         for (int i = 0; i < tsi_node_input_count(x) && !pushdown->rewrite->failed; i++) {
             const struct tsi_need need = need_of(pushdown->rewrite, x, i, &part->region, &grid);
             if (!need.is_unused) {
@@ -186,11 +184,7 @@ see(const struct pushdown *pushdown, const struct tess_array *origin, const stru
     while (!tsi_region_contains(&part->region, region)) {
         part = part->next;
     }
-    for (int a = 0; a < region->ndim; a++) {
-        const struct tsi_range *range = &part->region.axis[a];
-        view.offset[a] = (view.offset[a] - range->start) / range->step;
-        view.stride[a] = region->axis[a].count > 1 ? view.stride[a] / range->step : 1;
-    }
+    view = tsi_region_view_within(&part->region, region, view);
     return tsi_rewrite_view(pushdown->rewrite, origin, part->array, &view, grid);
 }
 
@@ -225,7 +219,7 @@ build_part(const struct pushdown *pushdown, const struct tess_array *x,
            const struct tsi_region *region)
 {
     struct tsi_rewrite *rewrite = pushdown->rewrite;
-    const struct tsi_grid grid = grid_of(rewrite, x, region);
+    const struct tsi_grid grid = tsi_slices_grid(rewrite, x, region);
     if (x->kind == TSI_NODE_VIEW) {
         return build_view(pushdown, x, region, &grid);
     }
@@ -285,7 +279,8 @@ has_slice(struct tsi_rewrite *rewrite)
             may_be_crossed(rewrite, x->operand[0])) {
             const struct tsi_region whole = tsi_region_whole(&x->grid);
             const struct tsi_region below = tsi_region_below_view(x, &whole);
-            if (tsi_region_size(&below) <= SHARE_MAX * (double)tsi_node_count(x->operand[0])) {
+            if (tsi_region_size(&below) <=
+                TSI_SLICES_SHARE_MAX * (double)tsi_node_count(x->operand[0])) {
                 return true;
             }
         }

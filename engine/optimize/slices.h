@@ -1,12 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a slice crosses a call. slices.c has the pass, and the rules for all other nodes.
+// The parts of the pass `slices`. slices.c has its sweeps, slices_call.c has the rules for calls,
+// and slices_source.c has the step that precedes all other passes.
 
 #ifndef TSI_OPTIMIZE_SLICES_H
 #define TSI_OPTIMIZE_SLICES_H
 
 #include "engine/optimize/region.h"
 #include "engine/optimize/rewrite.h"
+
+// A node of which more than this share is needed is computed whole.
+#define TSI_SLICES_SHARE_MAX 0.9
+
+// Replaces small slices of Python sources with smaller sources.
+void tsi_slices_narrow_sources(struct tsi_rewrite *rewrite);
+
+// The chunking of `region`, which covers the first axes of `x`.
+struct tsi_grid tsi_slices_grid(struct tsi_rewrite *rewrite, const struct tess_array *x,
+                                const struct tsi_region *region);
 
 // What a region of a node needs of one of its inputs.
 struct tsi_need {

@@ -125,6 +125,7 @@ tsi_slices_is_source(struct tsi_rewrite *rewrite, const struct tess_array *x)
 {
     const struct tsi_call_words *words = x->kind == TSI_NODE_CALL ? read_call(rewrite, x) : NULL;
     return words != NULL && words->call.is_sliceable &&
+           words->call.loop.ndim == words->results[0].grid.ndim &&
            tsi_grid_chunk_count(&x->grid) <= SOURCE_CHUNKS_MAX;
 }
 

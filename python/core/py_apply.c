@@ -11,6 +11,7 @@ struct declaration {
     tess_halo halos[TESS_NDIM_MAX];
     bool has_halos;
     int is_sliceable;
+    int hidden_axes;
     int input_count;
     struct tsi_py_array *handles[1 + TESS_INPUTS_MAX]; // what is tied, then the inputs
 };
@@ -134,17 +135,17 @@ apply(PyObject *module, PyObject *args)
     Py_ssize_t byte_count = 0;
     Py_ssize_t workspace_bytes = 0;
     (void)module;
-    if (!PyArg_ParseTuple(args, "zLy#O&O&O&nO&|p:apply", &name, &token,
+    if (!PyArg_ParseTuple(args, "zLy#O&O&O&nO&|pi:apply", &name, &token,
                           &declared.apply.arguments.bytes, &byte_count, tsi_py_handle,
                           &declared.handles[0], convert_inputs, &declared, convert_results,
                           &declared, &workspace_bytes, convert_halos, &declared,
-                          &declared.is_sliceable)) {
+                          &declared.is_sliceable, &declared.hidden_axes)) {
         return NULL;
     }
-    const int64_t integer = token;
+    const int64_t integers[] = {token, declared.hidden_axes};
     declared.apply.function = name != NULL ? name : TSI_FUNCTION_PASS;
-    declared.apply.arguments.integers = &integer;
-    declared.apply.arguments.integer_count = token != 0;
+    declared.apply.arguments.integers = integers;
+    declared.apply.arguments.integer_count = declared.hidden_axes > 0 ? 2 : token != 0;
     declared.apply.arguments.byte_count = (size_t)byte_count;
     declared.apply.workspace_bytes = (size_t)workspace_bytes;
     return make(&declared);
@@ -251,7 +252,7 @@ PyMethodDef tsi_py_apply_methods[] = {
      "For each operand: its array, its order as bytes of int, and its number of core dimensions."},
     {"apply", apply, METH_VARARGS,
      "apply(function, token, text, tied, inputs, results, workspace_bytes, halos, "
-     "is_sliceable=False, /)\n--\n\n"
+     "is_sliceable=False, hidden_axes=0, /)\n--\n\n"
      "The arrays that a function makes of chunks; the function None hands their bytes on."},
     {NULL, NULL, 0, NULL},
 };

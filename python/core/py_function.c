@@ -101,6 +101,9 @@ describe_stages(const tess_arguments *arguments)
     size_t used = 0;
     for (size_t i = 0; i < arguments->integer_count && stages != NULL; i += TSI_STAGE_WORDS) {
         const int64_t *words = &arguments->integers[i];
+        if (words[1] == TSI_STAGE_SELECTION) {
+            continue;
+        }
         const bool fits = (uint64_t)words[1] <= arguments->byte_count - used && words[2] >= 0 &&
                           words[2] <= UINT8_MAX;
         PyObject *stage =
@@ -114,6 +117,26 @@ describe_stages(const tess_arguments *arguments)
         used += (size_t)words[1];
     }
     return stages;
+}
+
+// The start and the step for each axis, if the first stage makes a selection of a source.
+static PyObject *
+describe_selection(const tess_arguments *arguments)
+{
+    PyObject *axes = PyList_New(0);
+    for (size_t i = 0; i + TSI_STAGE_WORDS <= arguments->integer_count && axes != NULL;
+         i += TSI_STAGE_WORDS) {
+        const int64_t *words = &arguments->integers[i];
+        if (words[1] != TSI_STAGE_SELECTION) {
+            continue;
+        }
+        PyObject *axis = Py_BuildValue("LL", (long long)words[0], (long long)words[2]);
+        if (axis == NULL || PyList_Append(axes, axis) < 0) {
+            Py_CLEAR(axes);
+        }
+        Py_XDECREF(axis);
+    }
+    return axes;
 }
 
 // Takes the exception that is set. It comes from outside the user's function, as when a worker
@@ -145,11 +168,12 @@ run_task(tess_task *task)
     calls_back++;
     PyObject *failure = tsi_py_call_back(
         "tessera.array._functions.execution", "run_stages",
-        Py_BuildValue("sNLNN", task->user, describe_stages(&task->arguments),
+        Py_BuildValue("sNLNNN", task->user, describe_stages(&task->arguments),
                       (long long)task->chunk,
                       describe_boxes(task->inputs, task->input_count,
                                      ((struct tsi_function_task *)task)->input_strides, PyBUF_READ),
-                      describe_boxes(task->results, task->result_count, NULL, PyBUF_WRITE)));
+                      describe_boxes(task->results, task->result_count, NULL, PyBUF_WRITE),
+                      describe_selection(&task->arguments)));
     calls_back--;
     tsi_py_interrupt_leave(&interruptible);
     tess_status status = TESS_OK;

@@ -152,6 +152,7 @@ def apply(
     workspace_bytes: int,
     halos: tuple[tuple[int, int, int, float], ...],
     is_sliceable: bool = False,
+    hidden_axes: int = 0,
     /,
 ) -> list[Any]: ...
 def alias(x: Array, counts_anew: bool = False, /) -> Any: ...

@@ -18,6 +18,8 @@ import xarray as xr
 import zarr
 from daemons import PATIENCE
 from numpy.testing import assert_array_equal as equal
+from tessera import _core
+from tessera._runtime import sessions
 from tessera._serialize import secrets
 from tessera.array._functions import shipping
 from tessera.distributed import Client, LocalCluster
@@ -326,7 +328,7 @@ def test_keys_are_left_out_of_pickles_for_a_cluster(server):  # noqa: F811
         ("s3://bucket/b", {"key": "KEY", "secret": "made-up"}),
     ):
         x = da.from_zarr(url, storage_options=options)
-        source = x._origin.reader[0]
+        source = _core.lenders(sessions.current(), (x,))[0].kernel.args[0]
         assert b"made-up" not in shipping._Pickler(set()).dumps(source)
         assert b"made-up" in pickle.dumps(source)
         with secrets.for_cluster():

@@ -209,6 +209,20 @@ tess_array *(tess_map_blocks)(const tess_apply *apply, tess_array *const *inputs
     return tsi_apply_make("map_blocks", apply, inputs, count, form_blocks, NULL);
 }
 
+// Takes the second integer of a Python source, as engine/base/reads.h describes it.
+static void
+take_hidden_axes(struct tsi_call *call)
+{
+    tess_arguments *arguments = &call->arguments;
+    const bool is_python =
+        call->function != NULL && (strcmp(call->function, TSI_FUNCTION_PYTHON) == 0 ||
+                                   strcmp(call->function, TSI_FUNCTION_PYTHON_LOCAL) == 0);
+    if (is_python && arguments->integer_count == 2 && arguments->integers != NULL &&
+        arguments->integers[1] >= 0 && arguments->integers[1] <= call->loop.ndim) {
+        call->loop.ndim -= (int)arguments->integers[--arguments->integer_count];
+    }
+}
+
 static tess_array *
 form_source(struct tsi_apply *apply, const void *context)
 {
@@ -216,6 +230,7 @@ form_source(struct tsi_apply *apply, const void *context)
     if (bad == NULL) {
         apply->call.loop = tsi_call_units(&apply->results[0].grid);
         apply->call.is_sliceable = *(const bool *)context;
+        take_hidden_axes(&apply->call);
     }
     return bad;
 }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Calls that the extension hands back, because an array is encoded (`array/_base/encoded.py`) or has an
-origin (`array/_functions/unsized.py`, `array/_functions/sliced.py`).
+origin (`array/_functions/unsized.py`).
 
 A rule builds its result from operations on the stored integers. An operation that has no rule, or
 whose rule returns NotImplemented, raises TypeError.

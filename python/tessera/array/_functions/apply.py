@@ -45,10 +45,12 @@ def apply(
     results: Sequence[Result],
     *,
     is_sliceable: bool = False,
+    hidden_axes: int = 0,
 ) -> list[Array]:
     """One task for each chunk of the results. Chunks of the inputs are matched as they broadcast.
 
-    A kernel without inputs is sliceable if it can make any `region`, and needs no `number`.
+    A kernel without inputs is sliceable if it can make any `region`, with steps too, and needs no
+    `number`. The last `hidden_axes` axes of its first result are never sliced.
     """
     from tessera.array._functions.describe import describe
     from tessera.array._functions.execution import FunctionHandle
@@ -68,6 +70,7 @@ def apply(
         sum(np.dtype(dtype).itemsize * math.prod(map(max, chunks)) for dtype, chunks in copies),
         (),
         is_sliceable,
+        hidden_axes,
     )
 
 

@@ -34,6 +34,7 @@ from tessera.array._functions.apply import Kernel, Task
 from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
 
 Box = tuple[memoryview, str, bytes, bytes, bytes]  # elements, dtype, and start, size, strides
+Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
 
 _handles: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
 with_delayed_calls: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
@@ -167,16 +168,25 @@ def _run_directly(call: Call, inputs: Sequence[Box | _Relay], result: Box | _Rel
         call_ufunc(call, blocks, _view(result))
 
 
-def _run(kernel: Kernel, number: int, inputs: Sequence[Box], results: Sequence[Box]) -> None:
+def _region(box: Box, selection: Selection) -> tuple[slice, ...]:
+    """Return the indices that the kernel has to make for a box."""
+    starts, sizes = map(_numbers, box[2:4])
+    region = [slice(start, start + size) for start, size in zip(starts, sizes, strict=True)]
+    for axis, (first, step) in enumerate(selection):
+        region[axis] = slice(first + step * starts[axis], first + step * region[axis].stop, step)
+    return tuple(region)
+
+
+def _run(
+    kernel: Kernel, number: int, inputs: Sequence[Box], results: Sequence[Box], selection: Selection
+) -> None:
     if (call := _direct_call(kernel, inputs, results)) is not None:
         try:
             return _run_directly(call, inputs, results[0])
         except BaseException as error:
             traceback.clear_frames(error.__traceback__)  # they have views of the library's memory
             raise
-    starts, sizes = map(_numbers, results[0][2:4])
-    region = tuple(slice(start, start + size) for start, size in zip(starts, sizes, strict=True))
-    made = kernel(Task(number, region, list(map(_own_copy, inputs))))
+    made = kernel(Task(number, _region(results[0], selection), list(map(_own_copy, inputs))))
     if len(made) != len(results):
         raise ValueError(f"a function made {len(made)} results where {len(results)} were declared")
     for box, value in zip(results, made, strict=True):
@@ -190,9 +200,10 @@ def _attempt(
     number: int,
     inputs: Sequence[Box],
     results: Sequence[Box],
+    selection: Selection = (),
 ) -> str | None:
     try:
-        _run(find(), number, inputs, results)
+        _run(find(), number, inputs, results, selection)
     except BaseException as error:
         return report(error)
     return None
@@ -220,7 +231,7 @@ def run_described(token: int, description: bytes, *task: Any) -> str | None:
 
 
 def run_pickled(
-    token: int, argument: bytes, number: int, inputs: Sequence[Box], results: Sequence[Box]
+    token: int, argument: bytes, number: int, inputs: Sequence[Box], *rest: Any
 ) -> str | None:
     """The same in a worker that allows pickle."""
     from tessera.array._functions.shipping import part_count, unpack
@@ -228,7 +239,7 @@ def run_pickled(
     count = len(inputs) - part_count(argument)
     parts = [box[0] for box in inputs[count:]]
     report = functools.partial(errors.report, with_module=True)
-    return _attempt(lambda: unpack(argument, parts), report, number, inputs[:count], results)
+    return _attempt(lambda: unpack(argument, parts), report, number, inputs[:count], *rest)
 
 
 def run_stages(
@@ -237,6 +248,7 @@ def run_stages(
     number: int,
     inputs: Sequence[Box],
     results: Sequence[Box],
+    selection: Selection = (),
 ) -> str | None:
     """Run a task: one function, or a chain that the optimizer has fused.
 
@@ -247,10 +259,10 @@ def run_stages(
     try:
         for token, argument, dtype in stages[:-1]:
             made = [_Relay(dtype, results[0])]
-            if (failure := run(token, argument, number, read, made)) is not None:
+            if (failure := run(token, argument, number, read, made, selection)) is not None:
                 return failure
-            read = made
-        return run(*stages[-1][:2], number, read, results)
+            read, selection = made, ()
+        return run(*stages[-1][:2], number, read, results, selection)
     finally:
         for box in (*inputs, *results):  # a traceback may keep them
             box[0].release()

@@ -142,8 +142,10 @@ def apply(
         has_extra_axis,
         len(results[0][1]),
     )
-    is_sliceable = is_sliceable and len(declared[0][1]) == len(results[0][1])  # no hidden axis
-    made = iter(_apply.apply(wrapped, arrays, declared, is_sliceable=is_sliceable))
+    hidden = len(declared[0][1]) - len(results[0][1]) if is_sliceable else 0
+    made = iter(
+        _apply.apply(wrapped, arrays, declared, is_sliceable=is_sliceable, hidden_axes=hidden)
+    )
     return [_result(made, kind, inputs) for kind, _ in results]
 
 

@@ -11,7 +11,6 @@ import numpy as np
 from tessera import _core
 from tessera._util import hooks, mode
 from tessera.array._base.calls import make
-from tessera.array._functions.sliced import sliced
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.manipulation.shape import INDEX_MAX
 
@@ -112,12 +111,7 @@ def _advanced(x: Array, entries: list[Any], taken: list[int], order: int, lists:
 def _read(x: Array, key: Any, order: int) -> Array:
     entries, taken = _parse(key, x.ndim)
     if not any(map(_is_array, entries)):
-        return (make.slice if x._origin is None else sliced)(x, _basic(entries, taken))
-    if x._origin is not None:  # a source of Python's reads only what the slices and integers name
-        pairs = zip(entries, taken, strict=True)
-        ranges = [(one, None) if type(one) is int else _basic([one], [n]) for one, n in pairs if n]
-        x = sliced(x, sum(ranges, ()))
-        entries = [{int: 0, slice: WHOLE}.get(type(one), one) for one in entries]
+        return make.slice(x, _basic(entries, taken))
     masks = [one for one in entries if isinstance(one, np.ndarray)]
     lists = all(mask.ndim == 1 and mask.size <= MASK_LISTED_MAX for mask in masks)
     return make.getitem(x, *_advanced(x, entries, taken, order, lists))
