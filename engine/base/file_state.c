@@ -8,12 +8,19 @@
 // That time also moves when a file gets other permissions, another owner or one more name. So a
 // mark has three fields, and a new time is accepted together with such a change if all else is as
 // it was.
+//
+// On the host that observed a state, another inode means another file. Programs and recipes have no
+// field for that host, so a hash of it replaces the bits of `seen_ns` that are finer than a tick.
+// The states of earlier releases therefore count as those of another host.
 
 #include "engine/base/file_state.h"
 
 #include <limits.h>
+#include <linux/magic.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/vfs.h>
 #include <time.h>
 
 #include "engine/base/checksum.h"
@@ -22,6 +29,41 @@
 #define CONTENT_BITS UINT64_C(0xFFFFFFFC00000000)
 #define STATUS_BITS UINT64_C(0x3FF)
 #define STATUS_PRIME 1021
+#define HOST_BITS INT64_C(0xFFFFF)
+// Older kernel headers do not have these.
+#define MAGIC_OF_FUSE 0x65735546
+#define MAGIC_OF_CIFS 0xFF534D42
+#define MAGIC_OF_SMB2 0xFE534D42
+
+static int64_t host; // within HOST_BITS; 0 if it is not known
+
+// A container has the kernel of its host, but may have other files at the same paths.
+static void
+identify_host(void)
+{
+    char text[128] = "";
+    struct stat mounts;
+    struct stat root;
+    FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
+    if (file == NULL) {
+        return;
+    }
+    const size_t length = fread(text, 1, sizeof text / 2, file);
+    fclose(file);
+    if (length > 0 && stat("/proc/self/ns/mnt", &mounts) == 0 && stat("/", &root) == 0) {
+        snprintf(text + length, sizeof text - length, "%lu.%lu", (unsigned long)mounts.st_ino,
+                 (unsigned long)root.st_ino);
+        host = 1 + (int64_t)(tsi_checksum(text, strlen(text)) % HOST_BITS);
+    }
+}
+
+static int64_t
+this_host(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, identify_host);
+    return host;
+}
 
 static int64_t
 ns_of(struct timespec time)
@@ -54,7 +96,8 @@ tsi_file_state_of(const struct stat *info)
 {
     struct timespec now = {0};
     (void)clock_gettime(CLOCK_REALTIME_COARSE, &now);
-    return (struct tsi_file_state){.mark = mark_of(info), .seen_ns = ns_of(now)};
+    const int64_t earlier_ns = ns_of(now) - ((ns_of(now) - this_host()) & HOST_BITS);
+    return (struct tsi_file_state){.mark = mark_of(info), .seen_ns = earlier_ns};
 }
 
 bool
@@ -89,11 +132,36 @@ was_moved(const char *path, int64_t since_ns)
     return false;
 }
 
+// Some file systems number a file anew whenever the kernel has forgotten it.
+static bool
+keeps_inodes(const char *path)
+{
+    static const uint32_t forgetful[] = {MAGIC_OF_FUSE, MAGIC_OF_CIFS, MAGIC_OF_SMB2, V9FS_MAGIC,
+                                         MSDOS_SUPER_MAGIC};
+    struct statfs info;
+    const bool is_known = statfs(path, &info) == 0;
+    for (size_t i = 0; is_known && i < sizeof forgetful / sizeof forgetful[0]; i++) {
+        if ((uint32_t)info.f_type == forgetful[i]) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool
+tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now)
+{
+    return ns_of(now->st_ctim) < then->seen_ns;
+}
+
 bool
 tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now, const char *path)
 {
     if (tsi_file_state_is_same(then, now)) {
         return true;
     }
-    return ns_of(now->st_ctim) < then->seen_ns && (path == NULL || !was_moved(path, then->seen_ns));
+    if (this_host() != 0 && (then->seen_ns & HOST_BITS) == this_host() && keeps_inodes(path)) {
+        return false;
+    }
+    return tsi_file_state_predates(then, now) && !was_moved(path, then->seen_ns);
 }

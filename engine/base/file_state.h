@@ -13,8 +13,10 @@
 
 // All zero: nothing is known, and any file will do.
 struct tsi_file_state {
-    uint64_t mark;   // equal for a file that nobody has touched; 0 for none
-    int64_t seen_ns; // since 1970, when it was looked at
+    uint64_t mark; // equal for a file that nobody has touched; 0 for none
+    // When it was looked at, since 1970. For a local file, the lowest bits identify the host.
+    int64_t seen_ns;
+    uint64_t fingerprint; // a checksum that its copies have too; 0 for none
 };
 
 struct tsi_file_state tsi_file_state_of(const struct stat *info);
@@ -23,9 +25,13 @@ struct tsi_file_state tsi_file_state_of(const struct stat *info);
 // looked at on this host.
 bool tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now);
 
-// The same where `then` comes from another host: that may have read a copy of its own, with another
-// inode and other times. It is taken for the same file unless it was changed since then, or a
-// directory on its `path` has been renamed into place. `path` may be NULL if that is checked apart.
+// Whether the file of which `now` tells was last changed before `then` was observed.
+bool tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now);
+
+// Like tsi_file_state_is_same(), but `then` may come from another host, which may have read a copy
+// of its own, with another inode and other times. The file at `path` is taken for such a copy
+// unless it was changed since then, or a directory on `path` has been renamed into place. The
+// caller compares the fingerprint.
 bool tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now,
                             const char *path);
 

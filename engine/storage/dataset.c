@@ -137,13 +137,23 @@ describe_zarr(const struct tess_dataset *dataset, const struct tsi_objects *obje
                : status;
 }
 
+// The name that the user gave may be a link that has been pointed elsewhere since.
+static const char *
+name_of_hdf5(const struct tess_dataset *dataset, const struct tsi_disk_file *file)
+{
+    struct stat info;
+    const bool is_same = stat(dataset->given, &info) == 0 && info.st_dev == file->info.st_dev &&
+                         info.st_ino == file->info.st_ino;
+    return is_same ? dataset->given : dataset->path;
+}
+
 // `*entry` is replaced if the description has to wait for a server, and begins again.
 static tess_status
 describe_hdf5(const struct tess_dataset *dataset, struct tsi_ranges *ranges, const char *name,
               struct tsi_entry **entry, struct tsi_error *error)
 {
     ranges->ahead_count = 1;
-    ranges->file.name = ranges->is_remote ? dataset->path : dataset->given;
+    ranges->file.name = ranges->is_remote ? dataset->path : name_of_hdf5(dataset, &ranges->file);
     tess_status status = tsi_hdf5_catalog_describe(dataset->hdf5, ranges, name, *entry, error);
     while (status == TESS_RUNNING && (status = tsi_ranges_fetch(ranges, error)) == TESS_OK) {
         struct tsi_entry *fresh = tsi_entry_new();

@@ -80,7 +80,7 @@ tsi_entry_set_flat(struct tsi_entry *entry, const struct tsi_disk_file *file, in
     int order[TESS_NDIM_MAX];
     entry->is_flat = true;
     entry->file = (struct tsi_flat_file){.path = file->name,
-                                         .state = tsi_disk_state(file),
+                                         .state = tsi_disk_state_with_fingerprint(file),
                                          .offset = offset,
                                          .is_big_endian = is_big_endian};
     tsi_flat_order(shape->ndim, is_fortran, order);

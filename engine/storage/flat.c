@@ -85,6 +85,16 @@ tsi_flat_pass_file(struct tsi_recipe *recipe, int ndim, struct tsi_flat_file *fi
 }
 
 void
+tsi_flat_pass_end(struct tsi_recipe *recipe, const struct tsi_flat *flat,
+                  struct tsi_flat_file *file)
+{
+    uint64_t *const tail[] = {&file->state.fingerprint};
+    if (flat->file_count == 1) {
+        tsi_recipe_tail(recipe, tail, 1);
+    }
+}
+
+void
 tsi_flat_order(int ndim, bool is_fortran, int order[TESS_NDIM_MAX])
 {
     for (int i = 0; i < ndim; i++) {
@@ -257,6 +267,7 @@ find_file(const struct tsi_flat *flat, struct tsi_recipe recipe, int64_t index,
             shape.size[flat->axis] = file->count;
         }
         if (flat->axis < 0 || (index >= file->first && index < file->first + file->count)) {
+            tsi_flat_pass_end(&recipe, flat, file);
             return !recipe.has_failed &&
                    tsi_flat_end(file, shape.ndim, shape.size, 0) <= TSI_RECIPE_SIZE_MAX;
         }

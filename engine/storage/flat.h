@@ -36,6 +36,10 @@ struct tsi_flat {
 void tsi_flat_pass(struct tsi_recipe *recipe, struct tsi_flat *flat);
 void tsi_flat_pass_file(struct tsi_recipe *recipe, int ndim, struct tsi_flat_file *file);
 
+// What follows the files: the fingerprint of `file`, if it is the only one.
+void tsi_flat_pass_end(struct tsi_recipe *recipe, const struct tsi_flat *flat,
+                       struct tsi_flat_file *file);
+
 // The order of axes, the slowest first, of C or of Fortran.
 void tsi_flat_order(int ndim, bool is_fortran, int order[TESS_NDIM_MAX]);
 

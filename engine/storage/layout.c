@@ -108,9 +108,10 @@ tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
     pass_codecs(recipe, &layout->index_codecs);
     if (layout->keys == TSI_KEYS_HDF5) {
         tsi_ranges_pass(recipe, &layout->location);
-    } else if (recipe->source != NULL ? recipe->at < recipe->source->integer_count
-                                      : layout->packing != 0) {
-        tsi_recipe_word(recipe, &layout->packing); // which is optional, and ends the recipe
+    } else {
+        uint64_t *const tail[] = {&layout->packing, &layout->meaning,
+                                  &layout->location.state.fingerprint};
+        tsi_recipe_tail(recipe, tail, sizeof tail / sizeof tail[0]);
     }
     if (recipe->source != NULL && !recipe->has_failed) {
         recipe->has_failed = strchr(layout->witness, '/') != NULL ||

@@ -89,6 +89,22 @@ tsi_recipe_state(struct tsi_recipe *recipe, struct tsi_file_state *state)
 }
 
 void
+tsi_recipe_tail(struct tsi_recipe *recipe, uint64_t *const *words, int count)
+{
+    const tess_arguments *source = recipe->source;
+    while (source == NULL && count > 0 && *words[count - 1] == 0) {
+        count--;
+    }
+    for (int i = 0; i < count; i++) {
+        if (source == NULL || recipe->at < source->integer_count) {
+            tsi_recipe_word(recipe, words[i]);
+        } else {
+            *words[i] = 0;
+        }
+    }
+}
+
+void
 tsi_recipe_array(struct tsi_recipe *recipe, tess_dtype *dtype, tess_shape *shape)
 {
     tsi_recipe_int(recipe, TSI_RECIPE_VERSION, TSI_RECIPE_VERSION, TSI_RECIPE_VERSION);

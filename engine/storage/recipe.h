@@ -43,6 +43,10 @@ const char *tsi_recipe_text(struct tsi_recipe *recipe, const char *value);
 void tsi_recipe_word(struct tsi_recipe *recipe, void *word);
 void tsi_recipe_state(struct tsi_recipe *recipe, struct tsi_file_state *state);
 
+// Words at the end of a recipe, which older ones lack. Zeros at the end are not written, and a word
+// that is missing is read as zero.
+void tsi_recipe_tail(struct tsi_recipe *recipe, uint64_t *const *words, int count);
+
 // The version, dtype and shape with which the recipe of every stored array begins.
 void tsi_recipe_array(struct tsi_recipe *recipe, tess_dtype *dtype, tess_shape *shape);
 

@@ -474,6 +474,15 @@ def test_a_stack_has_each_slab_in_c_order(tmp_path, axis, dtype):
         assert loaded.flags.c_contiguous
 
 
+def test_a_stack_replaces_a_longer_one(tmp_path):
+    import dask.array
+
+    da.to_npy_stack(tmp_path, da.ones(6, chunks=1))
+    da.to_npy_stack(tmp_path, da.arange(6, chunks=3))
+    same(da.from_npy_stack(tmp_path), np.arange(6))
+    np.testing.assert_array_equal(dask.array.from_npy_stack(tmp_path), np.arange(6))
+
+
 def test_a_stack_is_computed_once_and_a_failure_leaves_nothing(tmp_path):
     calls = []
     x = da.arange(60.0, chunks=2).map_blocks(lambda b: calls.append(1) or b, meta=np.empty(0))

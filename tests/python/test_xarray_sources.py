@@ -6,16 +6,20 @@ import copy
 import os
 import pickle
 import shutil
+import subprocess
+import sys
 import time
 
 import fsspec
 import h5py
+import icechunk
 import netCDF4
 import numpy as np
 import pytest
 import tessera.array as da
 import xarray as xr
 import zarr
+from daemons import PATIENCE
 from fsspec.implementations.asyn_wrapper import AsyncFileSystemWrapper
 from fsspec.implementations.dirfs import DirFileSystem
 from zarr.storage import FsspecStore, LocalStore, LoggingStore, MemoryStore, StorePath, WrapperStore
@@ -24,6 +28,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:Consolidated metadata")
 
 LARGE = 2**21 + 5  # elements of int16, which Tessera reads itself
 VALUES = np.arange(1.0, 9.0)
+IN_FOURS = {"v": {"chunks": 4}}
 OURS = {"chunked_array_type": "tessera"}
 
 
@@ -285,7 +290,7 @@ def test_a_target_may_have_the_name_of_a_variable(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("name", ["a.zarr", "a.nc"])
-@pytest.mark.parametrize("moved", ["itself", "folder"])
+@pytest.mark.parametrize("moved", ["itself", "folder", "marked"])
 @pytest.mark.parametrize("engine", [None, "tessera"])
 def test_an_older_file_that_is_moved_into_place_is_noticed(anywhere, tmp_path, name, moved, engine):
     for folder, value, scale in ("new", 20, 0.25), ("data", 10, 0.5):
@@ -296,5 +301,212 @@ def test_an_older_file_that_is_moved_into_place_is_noticed(anywhere, tmp_path, n
         part = name if moved == "itself" else ""
         (tmp_path / "data" / part).rename(tmp_path / "old")
         (tmp_path / "new" / part).rename(tmp_path / "data" / part)
+        if moved == "marked":  # which hides the rename from the times of the directory
+            (tmp_path / "data/DONE").touch()
         with pytest.raises(ValueError, match="has changed"):
             ds.v.mean().compute()
+
+
+CLIENT_ELSEWHERE = """
+import sys
+import tessera.array as da
+from tessera.distributed import Client
+
+with Client(sys.argv[1]):
+    for path in sys.argv[2:]:
+        try:
+            print(da.open_store(path, "v", decode_cf=True).array().mean().compute())
+        except ValueError as error:
+            print("refused" if "has changed" in str(error) else error)
+"""
+
+
+def test_another_host_accepts_only_a_copy_of_the_file(cluster, tmp_path):
+    """The client has a mount namespace, in which the path of the workers' files leads to others."""
+    theirs, own = tmp_path / "workers", tmp_path / "client"
+    for folder, value, scale in (theirs / "other", 20, 0.25), (own / "other", 10, 0.5):
+        folder.mkdir(parents=True)
+        save_packed(folder / "a.zarr", value, scale, size=8)
+        save_packed(folder / "a.nc", value, scale, size=8)
+        ds = xr.load_dataset(folder / "a.nc")
+        ds.to_netcdf(folder / "classic.nc", engine="scipy")
+        ds.v.encoding |= {"zlib": True, "complevel": 1, "contiguous": False}
+        ds.to_netcdf(folder / "chunked.nc")
+    for folder in theirs, own:
+        shutil.copytree(own / "other", folder / "copy")
+    time.sleep(0.02)  # the clock of file times ticks slowly
+    script = 'mount --bind "$1" "$2"; shift 2; exec "$@"'
+    private = ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, "sh", own, theirs]
+    client = [sys.executable, "-c", CLIENT_ELSEWHERE, cluster.scheduler_file]
+    command = [*private, *client, *sorted(theirs.glob("*/*"))]
+    printed = subprocess.check_output(command, text=True, timeout=PATIENCE)
+    assert printed.splitlines() == ["10.0"] * 4 + ["refused"] * 4
+
+
+@pytest.mark.parametrize("name", ["a.zarr", "a.nc"])
+def test_a_link_that_is_pointed_elsewhere_leaves_the_opened_file(tmp_path, name):
+    for folder, value, scale in ("new", 20, 0.25), ("old", 10, 0.5):
+        (tmp_path / folder).mkdir()
+        save_packed(tmp_path / folder / name, value, scale, size=8)
+    (link := tmp_path / "link").symlink_to("old")
+    with xr.open_dataset(link / name, engine="tessera") as ds:
+        link.unlink()
+        link.symlink_to("new")
+        assert mean_of(ds) == 10
+
+
+@pytest.mark.parametrize("name", ["a.zarr", "a.nc"])
+def test_a_pickle_does_not_decode_a_new_store_like_the_old(tmp_path, name):
+    save_packed(path := tmp_path / name, 10, 0.5, size=8)
+    with xr.open_dataset(path, engine="tessera") as ds:
+        pickled = pickle.dumps(ds)
+    assert mean_of(pickle.loads(pickled)) == 10
+    save_packed(path, 20, 0.25, size=8)
+    for mean in mean_of, lambda ds: ds.v.values.mean():
+        with pytest.raises(ValueError, match="has changed"):
+            mean(pickle.loads(pickled))
+
+
+def test_attributes_that_are_edited_in_place_are_noticed(tmp_path):
+    xr.Dataset({"v": ("x", VALUES)}).to_zarr(tmp_path, zarr_format=2)
+    ds = xr.open_dataset(tmp_path, engine="tessera")
+    (tmp_path / "v/.zattrs").write_text('{"_ARRAY_DIMENSIONS": ["x"], "add_offset": 1}')
+    with pytest.raises(ValueError, match="has changed"):
+        mean_of(ds)
+
+
+DATES = np.array([["2000-01-02", "2000-01-03"], ["2000-01-04", "2000-01-05"]], "M8[ns]")
+SQUARE = xr.Dataset(
+    {
+        "v": (("y", "x"), [[1.0, 2.0], [3.0, 4.0]]),
+        "t": (("y", "x"), DATES),
+        "s": (("y", "x"), [["a", "b"], ["c", "d"]]),
+    }
+)
+
+
+def save_square(path, zarr_format, ds=SQUARE, **encoding):
+    days = {"t": {"units": "days since 2000-01-01", "dtype": "i8"}} | encoding
+    chunks = {name: {"chunks": (1, 1)} | days.get(name, {}) for name in ds}
+    ds.to_zarr(path, mode="w", zarr_format=zarr_format, encoding=chunks)
+
+
+HOURS = {"units": "hours since 1999-01-01", "dtype": "i8"}
+REWRITES = {
+    "units": ("t", lambda path, version: save_square(path, version, t=HOURS)),
+    "packed": ("v", lambda path, version: save_square(path, version, v={"scale_factor": 0.5})),
+    "masked": ("v", lambda path, _: zarr.open_array(path / "v").attrs.update(missing_value=1)),
+    "transposed": ("vts", lambda path, version: save_square(path, version, SQUARE.transpose())),
+    "shrunk": ("vts", lambda path, version: save_square(path, version, SQUARE.isel(x=[0]))),
+    "deleted": ("v", lambda path, _: shutil.rmtree(path / "v")),
+    "moved": ("vts", lambda path, _: path.rename(path.with_name("moved"))),
+}
+
+
+@pytest.mark.filterwarnings("ignore::zarr.errors.UnstableSpecificationWarning")
+@pytest.mark.parametrize("how", REWRITES)
+@pytest.mark.parametrize(("engine", "zarr_format"), [("zarr", 2), ("zarr", 3), ("tessera", 3)])
+def test_a_zarr_variable_that_means_something_else_is_refused(tmp_path, how, engine, zarr_format):
+    save_square(path := tmp_path / "a", zarr_format)
+    opened = xr.open_dataset(path, engine=engine, cache=False)
+    chunked = opened.chunk(**OURS)
+    xr.testing.assert_equal(chunked.compute(), SQUARE)
+    names, rewrite = REWRITES[how]
+    rewrite(path, zarr_format)
+    for name in names:
+        for x in opened[name], chunked[name]:
+            with pytest.raises((ValueError, OSError), match=r"has changed|is gone|No such file"):
+                x.chunk(**OURS).compute()
+
+
+def test_other_variables_are_read_if_consolidated_metadata_lists_a_deleted_one(tmp_path):
+    save_square(tmp_path, 2)
+    shutil.rmtree(tmp_path / "s")
+    np.testing.assert_array_equal(xr.open_zarr(tmp_path, **OURS).v, SQUARE.v)
+
+
+@pytest.mark.parametrize("engine", ["scipy", "netcdf4", "h5netcdf"])
+@pytest.mark.parametrize("how", ["overwritten", "closed", "replaced"])
+def test_an_engine_does_not_decode_a_new_file_like_the_old(anywhere, tmp_path, engine, how):
+    for name, value, scale in ("b.nc", 20, 0.25), ("a.nc", 10, 0.5):
+        encoding = {"v": {"dtype": "i2", "scale_factor": scale, "_FillValue": -1}}
+        ds = xr.Dataset({"v": ("x", np.full(8, float(value)))})
+        ds.to_netcdf(tmp_path / name, encoding=encoding, engine=engine)
+    time.sleep(0.02)  # the clock of file times ticks slowly
+    with xr.open_dataset(tmp_path / "a.nc", engine=engine, cache=False) as ds:
+        chunked = ds.chunk(**OURS)
+        assert chunked.v.mean() == 10
+        if how != "overwritten":
+            ds.close()
+        (os.replace if how == "replaced" else shutil.copyfile)(tmp_path / "b.nc", tmp_path / "a.nc")
+        for x in chunked, ds:
+            # A worker that still has the replaced file open reads the right one.
+            with (
+                contextlib.suppress(ValueError)
+                if how == "replaced"
+                else pytest.raises(ValueError, match="has changed")
+            ):
+                assert mean_of(x) == 10
+
+
+@pytest.mark.parametrize("engine", ["scipy", "netcdf4", "h5netcdf"])
+def test_a_result_is_added_to_the_file_that_an_engine_reads(tmp_path, engine):
+    xr.Dataset({"v": ("x", VALUES)}).to_netcdf(path := tmp_path / "a.nc", engine=engine)
+    with xr.open_dataset(path, engine=engine) as ds:
+        ds.close()
+        chunked = ds.chunk(2, **OURS)
+        (2 * chunked.v).rename("w").to_netcdf(path, mode="a", engine=engine)
+        np.testing.assert_array_equal(chunked.v, VALUES)
+    np.testing.assert_array_equal(xr.load_dataset(path, engine=engine).w, 2 * VALUES)
+
+
+@pytest.mark.parametrize("chunks", [None, 4])
+def test_a_session_of_icechunk_is_recognized(chunks):
+    first, second = (
+        icechunk.Repository.create(icechunk.in_memory_storage()).writable_session("main")
+        for _ in range(2)
+    )
+    plain = {"consolidated": False}
+    xr.Dataset({"v": ("x", VALUES)}).to_zarr(first.store, group="a", encoding=IN_FOURS, **plain)
+    ds = xr.open_zarr(first.store, group="a", chunks=chunks, **plain, **(OURS if chunks else {}))
+    for group in None, "a":
+        with pytest.raises(PermissionError, match="not yet been read"):
+            ds.to_zarr(first.store, group=group, mode="w", **plain)
+    for session, group in (second, "a"), (first, "b"):
+        ds.to_zarr(session.store, group=group, mode="w", **plain)
+        np.testing.assert_array_equal(zarr.open_array(session.store, path=f"{group}/v"), VALUES)
+
+
+@pytest.mark.parametrize("in_memory", [False, True])
+@pytest.mark.parametrize("chunks", [None, 4])
+def test_a_target_inside_an_array_is_refused(tmp_path, in_memory, chunks):
+    store = MemoryStore() if in_memory else tmp_path
+    xr.Dataset({"v": ("x", VALUES)}).to_zarr(store, encoding=IN_FOURS)
+    ds = xr.open_zarr(store, chunks=chunks, **(OURS if chunks else {}))
+    with pytest.raises(PermissionError, match="not yet been read"):
+        ds.to_zarr(store, group="v/c", mode="w")
+    np.testing.assert_array_equal(ds.v, VALUES)
+
+
+@pytest.mark.parametrize("name", ["a.zarr", "a.nc"])
+@pytest.mark.parametrize("inline", [False, True])
+def test_arrays_of_dask_are_guarded_only_while_they_read_the_target(tmp_path, name, inline):
+    def save(ds, path):
+        if name == "a.zarr":
+            ds.to_zarr(path, mode="w", encoding=IN_FOURS)
+        else:
+            ds.to_netcdf(path, engine="scipy")
+
+    paths = tmp_path / name, tmp_path / f"other-{name}"
+    options = {"chunks": 4, "chunked_array_type": "dask", "inline_array": inline}
+    for path in paths:
+        save(xr.Dataset({"v": ("x", VALUES)}), path)
+    with xr.open_dataset(paths[0], **options) as ds, xr.open_dataset(paths[1], **options) as other:
+        with pytest.raises(PermissionError, match="'v' has not yet been read"):
+            save(ds + 1, paths[0])
+        np.testing.assert_array_equal(ds.v, VALUES)
+        persisted = (-ds).persist()
+        ds.close()
+        save(xr.concat([ds, other], "x").isel(x=slice(8, None)), paths[0])
+        save(persisted, paths[0])
+    np.testing.assert_array_equal(xr.load_dataset(paths[0]).v, -VALUES)

@@ -399,8 +399,8 @@ Test(exec_file, a_file_that_changes_is_an_error)
     remove_folder(&folder);
 }
 
-// Hosts may have copies of a file, made before the array was loaded. A process that loaded the
-// array itself has seen the very file.
+// Hosts may have copies of a file, made before the array was loaded. The host that loaded the
+// array has seen the very file.
 Test(exec_file, an_older_copy_is_the_file_elsewhere)
 {
     const struct folder folder = make_folder();
@@ -413,6 +413,8 @@ Test(exec_file, an_older_copy_is_the_file_elsewhere)
     (void)usleep(20000);
     c.program->ops[0].file.state = look_at(path);
     c.program->ops[0].file.path = copy;
+    expect(&c, TESS_EFORMAT, "c.npy has changed");
+    c.program->ops[0].file.state.seen_ns--; // as if another host had looked
     expect(&c, TESS_OK, "");
     tsi_files_are_own(serial_files(c.serial));
     expect(&c, TESS_EFORMAT, "c.npy has changed");

@@ -148,6 +148,7 @@ tsi_store_read_flat(tess_session *session, struct tsi_flat *flat, struct tsi_fla
     for (int64_t i = 0; i < flat->file_count; i++) {
         tsi_flat_pass_file(&reading.recipe, ndim, &files[i]);
     }
+    tsi_flat_pass_end(&reading.recipe, flat, files);
     chunks = spell_out(chunks, ndim);
     return make_call(session, &reading, &chunks);
 }

@@ -81,7 +81,9 @@ write_chunks(tess_array *x, tess_storing *storing)
         return x;
     }
     struct tsi_layout *layout = &storing->entry->layout;
-    layout->packing = 0; // a write stores the numbers as they are, and may change the attributes
+    // A write stores the numbers as they are, and may change the attributes.
+    layout->packing = 0;
+    layout->meaning = 0;
 
     const struct tsi_grid grid = grid_of_objects(x, storing);
     const struct tsi_call_input input =

@@ -114,13 +114,15 @@ prefetch(const struct tsi_objects *objects, const char *key, size_t bytes_max)
     tsi_disk_close(&file);
 }
 
+// In a copy of the directory, an old document may still differ from the one that was opened.
 static bool
 is_unchanged(const struct tsi_objects *objects, const char *key)
 {
     const struct tsi_file_state *state = &objects->location->state;
     struct stat info;
     return state->mark == 0 || (fstatat(objects->root.descriptor, key, &info, 0) == 0 &&
-                                tsi_file_state_is_copy(state, &info, NULL));
+                                tsi_file_state_predates(state, &info) &&
+                                tsi_disk_state(&objects->root).mark == state->mark);
 }
 
 static tess_status

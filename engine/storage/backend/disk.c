@@ -15,6 +15,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "engine/base/checksum.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/spill/uncached.h"
 
@@ -22,6 +23,8 @@
 #define READING (O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)
 // Of one hint the system heeds no more than the disk's largest request.
 #define HINT_BYTES ((off_t)512 << 10)
+#define FINGERPRINT_BYTES ((off_t)64 << 10)
+#define FINGERPRINT_STEP_BYTES ((off_t)8 << 10)
 
 static tess_status
 admit(struct tsi_access access, struct tsi_disk_file *file, struct tsi_error *error)
@@ -130,6 +133,33 @@ tsi_disk_state(const struct tsi_disk_file *file)
     return tsi_file_state_of(&info);
 }
 
+// Returns 0 if the file cannot be read.
+static uint64_t
+fingerprint_of(const struct tsi_disk_file *file)
+{
+    const off_t size = file->info.st_size;
+    uint64_t words[] = {(uint64_t)size, 0};
+    for (off_t at = 0; at < size && at < FINGERPRINT_BYTES; at += FINGERPRINT_STEP_BYTES) {
+        unsigned char piece[FINGERPRINT_STEP_BYTES];
+        const size_t bytes =
+            size - at < FINGERPRINT_STEP_BYTES ? (size_t)(size - at) : sizeof piece;
+        if (tsi_disk_read(file, at, bytes, piece, NULL) != TESS_OK) {
+            return 0;
+        }
+        words[1] = tsi_checksum(piece, bytes);
+        words[0] = tsi_checksum(words, sizeof words);
+    }
+    return words[0] | 1;
+}
+
+struct tsi_file_state
+tsi_disk_state_with_fingerprint(const struct tsi_disk_file *file)
+{
+    struct tsi_file_state state = tsi_disk_state(file);
+    state.fingerprint = file->is_open ? fingerprint_of(file) : 0;
+    return state;
+}
+
 tess_status
 tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *state,
                struct tsi_error *error)
@@ -139,7 +169,9 @@ tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *st
         return tsi_npy_file_failed(error, "read", file->name);
     }
     const struct stat identity = S_ISDIR(now.st_mode) ? identity_of(file) : now;
-    if (now.st_nlink > 0 && tsi_file_state_is_copy(state, &identity, file->name)) {
+    if (now.st_nlink > 0 && tsi_file_state_is_copy(state, &identity, file->name) &&
+        (state->fingerprint == 0 || tsi_file_state_is_same(state, &identity) ||
+         state->fingerprint == fingerprint_of(file))) {
         return TESS_OK;
     }
     return tsi_error_set(error, TESS_EFORMAT, "%s has changed since it was opened", file->name);

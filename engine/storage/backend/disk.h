@@ -39,7 +39,11 @@ void tsi_disk_close(struct tsi_disk_file *file);
 // What tells a file from its other versions, and a directory from another one of its name.
 struct tsi_file_state tsi_disk_state(const struct tsi_disk_file *file);
 
-// Fails with TESS_EFORMAT if by now the file is neither the one of `state` nor an older copy.
+// The same with a fingerprint of its size and its first bytes, where formats keep their metadata.
+struct tsi_file_state tsi_disk_state_with_fingerprint(const struct tsi_disk_file *file);
+
+// Fails with TESS_EFORMAT if by now the file is neither the one of `state` nor, on another host, an
+// older copy.
 tess_status tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *state,
                            struct tsi_error *error);
 

@@ -5,6 +5,9 @@
 
 #include "engine/storage/hdf5/hdf5_catalog.h"
 
+#include <string.h>
+
+#include "engine/base/checksum.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_entry.h"
 
@@ -18,6 +21,7 @@ static struct {
     const struct tsi_hdf5_catalog *catalog;
     hid_t file;
     unsigned generation;
+    uint64_t name_checksum; // HDF5 reports the name by which it opened the file
 } last;
 
 static void
@@ -53,13 +57,16 @@ tsi_hdf5_catalog_free(struct tsi_hdf5_catalog *catalog)
 static tess_status
 make_last(struct tsi_hdf5_catalog *catalog, const char *name, struct tsi_error *error)
 {
-    if (last.catalog == catalog && last.generation == tsi_hdf5_driver_generation()) {
+    const uint64_t name_checksum = tsi_checksum(name, strlen(name));
+    if (last.catalog == catalog && last.generation == tsi_hdf5_driver_generation() &&
+        last.name_checksum == name_checksum) {
         return TESS_OK;
     }
     close_last();
     const tess_status status = tsi_hdf5_driver_open(name, &last.file, error);
     last.catalog = status == TESS_OK ? catalog : NULL;
     last.generation = tsi_hdf5_driver_generation();
+    last.name_checksum = name_checksum;
     catalog->was_opened = true;
     return status;
 }

@@ -211,8 +211,9 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
     }
     const bool is_remote = tsi_hdf5_input->ranges->is_remote;
     if (!is_remote) {
-        layout->location = (struct tsi_location){
-            .backend = TSI_BACKEND_FILE, .path = file->name, .state = tsi_disk_state(file)};
+        layout->location = (struct tsi_location){.backend = TSI_BACKEND_FILE,
+                                                 .path = file->name,
+                                                 .state = tsi_disk_state_with_fingerprint(file)};
     }
     layout->shape = entry->told.shape;
     layout->keys = is_remote ? TSI_KEYS_HDF5 : TSI_KEYS_PLAIN;

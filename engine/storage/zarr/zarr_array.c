@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/base/checksum.h"
 #include "engine/storage/zarr/zarr.h"
+#include "engine/storage/zarr/zarr_meaning.h"
 
 #define FIELDS_3                                                                                   \
     "zarr_format node_type shape data_type chunk_grid chunk_key_encoding fill_value codecs "       \
@@ -203,20 +203,6 @@ read_grid_3(struct tsi_entry *entry, const json_t *document)
                              : status;
 }
 
-static uint64_t
-packing_of(const json_t *attributes)
-{
-    static const char *const names[] = {"scale_factor", "add_offset"};
-    double numbers[] = {1, 0};
-    bool is_packed = false;
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const json_t *value = json_object_get(attributes, names[i]);
-        value = json_is_array(value) ? json_array_get(value, 0) : value;
-        is_packed |= value != NULL && tsi_json_real(value, &numbers[i]);
-    }
-    return is_packed ? tsi_checksum(numbers, sizeof numbers) | 1 : 0;
-}
-
 static void
 read_array(struct tsi_entry *entry, const struct tsi_zarr_node *node)
 {
@@ -228,7 +214,8 @@ read_array(struct tsi_entry *entry, const struct tsi_zarr_node *node)
     layout->dtype = entry->told.dtype;
     layout->shape = entry->told.shape;
     layout->witness = tsi_zarr_document_key(node);
-    layout->packing = packing_of(entry->attributes);
+    layout->packing = tsi_zarr_meaning_of_packing(entry);
+    layout->meaning = tsi_zarr_meaning_of(entry);
     if (read_fill(entry, node) != TESS_OK ||
         (node->format == 3 ? read_grid_3 : read_grid_2)(entry, node->document) != TESS_OK) {
         return;

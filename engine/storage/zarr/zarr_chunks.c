@@ -272,6 +272,7 @@ has_same_encoding(const struct tsi_layout *then, struct tsi_layout *now)
     now->keeps_fill = then->keeps_fill;
     now->may_merge = then->may_merge;
     now->packing = then->packing != 0 ? now->packing : 0;
+    now->meaning = then->meaning != 0 ? now->meaning : 0;
     tsi_layout_pass(&recipes[0], &copy);
     tsi_layout_pass(&recipes[1], now);
     const size_t count = recipes[0].integers.count;
@@ -319,7 +320,7 @@ is_unchanged(const struct tsi_objects *objects, const struct tsi_get *gets, int 
     return is;
 }
 
-// A reader may apply the scale and offset that the array had when it was opened, so it compares
+// A reader may decode by the attributes that the array had when it was opened, so it compares
 // them too. Format 2 keeps them in a second document.
 tess_status
 tsi_zarr_check_document(const struct tsi_objects *objects, const struct tsi_layout *layout,
@@ -328,7 +329,7 @@ tsi_zarr_check_document(const struct tsi_objects *objects, const struct tsi_layo
     struct tsi_get gets[] = {{.key = layout->witness, .bytes = TSI_JSON_BYTES_MAX},
                              {.key = ".zattrs", .bytes = TSI_JSON_BYTES_MAX}};
     struct tsi_zarr_node node = {.format = layout->witness[0] == '.' ? 2 : 3, .is_array = true};
-    const int count = node.format == 2 && layout->packing != 0 ? 2 : 1;
+    const int count = node.format == 2 && (layout->packing | layout->meaning) != 0 ? 2 : 1;
     if (layout->witness[0] == '\0' || is_unchanged(objects, gets, count)) {
         return TESS_OK;
     }

@@ -11,10 +11,12 @@ from __future__ import annotations
 import contextlib
 import inspect
 import itertools
+import json
 import mmap
 import os
 import types
-from collections.abc import Iterable, Iterator
+import weakref
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 import numpy as np
@@ -82,6 +84,20 @@ def containers(locations: Iterable[str]) -> set[object]:
     return set(map(identity, {parent for name in names for parent in _with_parents(name)}))
 
 
+def _is_array_directory(path: str) -> bool:
+    try:
+        with open(f"{path}/zarr.json", "rb") as file:
+            return bool(json.load(file)["node_type"] == "array")
+    except (OSError, ValueError, LookupError, TypeError):
+        return os.path.exists(f"{path}/.zarray")
+
+
+def arrays_around(location: str, known: Collection[str]) -> list[str]:
+    """Return the Zarr arrays that `location` is a part of. Only local ones need not be `known`."""
+    parents = [x for name in _names(location) for x in _with_parents(name.rpartition("/")[0])]
+    return [x for x in parents if (_is_array_directory(x) if os.path.isabs(x) else x in known)]
+
+
 def _fields(value: Any) -> dict[str, Any]:
     """The attributes of an object, without calling a `__getattr__` that may read a file."""
     found = {}
@@ -125,6 +141,36 @@ def _is_zarr_in_memory(value: Any) -> bool:
     return isinstance(value, dict) and any(str(key).endswith(ZARR_DOCUMENTS) for key in value)
 
 
+# The stores without files that have been located, by their ids: a reference, and the last name.
+_named: dict[int, tuple[weakref.ref[Any], str]] = {}
+_numbers = itertools.count()
+
+
+def _are_equal(one: Any, other: Any) -> bool:
+    """Whether two stores are equal, apart from the right to write, which zarr-python may drop."""
+    if type(one) is not type(other):
+        return False
+    try:
+        return bool(one == other or one.with_read_only(other.read_only) == other)
+    except Exception:  # a store may be closed, or have no such method
+        return False
+
+
+def _name_of(store: Any) -> str:
+    """Return a location for a store without files, which the stores that equal it have too."""
+    key = id(store)
+    if _has(store, "keys", "__getitem__") or not hasattr(store, "__weakref__"):
+        return f"object://{key}"  # a comparison of mappings would read them
+    others = [(reference(), name) for at, (reference, name) in list(_named.items()) if at != key]
+    name = next((name for other, name in others if _are_equal(store, other)), None)
+    if name is None:
+        name = _named[key][1] if key in _named else None
+        if name is None or any(name == taken for _, taken in others):
+            name = f"object://{type(store).__name__}-{next(_numbers)}"
+    _named[key] = weakref.ref(store, lambda _: _named.pop(key, None)), name
+    return name
+
+
 def store_locations(store: Any, path: str = "", depth: int = 0) -> list[str]:
     """Return the locations of `path` in a directory, at a URL, or in any kind of Zarr store."""
     if isinstance(store, (str, bytes, os.PathLike)):
@@ -137,14 +183,15 @@ def store_locations(store: Any, path: str = "", depth: int = 0) -> list[str]:
         return [_joined(_in_file_system(fields["fs"], prefix), path)]
     inner = [x for x in fields.values() if _is_store(x) or _is_zarr_in_memory(x)]
     found = [x for one in inner for x in store_locations(one, _joined(prefix, path), depth + 1)]
+    # A handle of an extension module shows nothing, and may be created anew for each use.
+    if any(not isinstance(x, Collection) and not _fields(x) for x in inner):
+        found.append(_joined(_name_of(store), path))
     for name, field in fields.items():
         is_absolute = isinstance(field, str) and os.path.isabs(field)
         is_named = isinstance(field, str) and name in FILE_FIELDS
         if isinstance(field, os.PathLike) or (not inner and field and (is_named or is_absolute)):
             found.append(_joined(location_of(field), path))
-    return found or [
-        _joined(one, path) for one in _files_behind(store) or [f"object://{id(store)}"]
-    ]
+    return found or [_joined(one, path) for one in _files_behind(store) or [_name_of(store)]]
 
 
 def is_zarr_array(value: Any) -> bool:

@@ -21,6 +21,7 @@ from xarray.core import indexing
 import tessera.array as da
 from tessera._compat.xarray.guard import watch
 from tessera._compat.xarray.native import decoded, stored_array
+from tessera._compat.xarray.unchanged import check_entry
 from tessera._runtime.sessions import current, is_embedded
 from tessera._serialize import pickling
 from tessera._util.warnings import warn
@@ -53,9 +54,13 @@ def _version_of(path: str) -> tuple[int, int] | None:
 
 
 class _Stored(BackendArray):  # type: ignore[misc]
-    """A variable that the library reads. `dtype` may have the byte order of the file."""
+    """A variable that the library reads. `dtype` may have the byte order of the file.
 
-    def __init__(self, entry: Entry, path: str, dtype: Any) -> None:
+    Unless it `is_first`, its store is opened anew, and may not be the one that `entry` describes.
+    """
+
+    def __init__(self, entry: Entry, path: str, dtype: Any, is_first: bool = False) -> None:
+        self.is_first = is_first
         self.entry, self.path, self.version = entry, path, _version_of(path)
         self.shape, self.dtype = entry.shape, np.dtype(dtype)
         self._lazy: Any = None
@@ -71,6 +76,8 @@ class _Stored(BackendArray):  # type: ignore[misc]
         """The array as it was at the first call. Computing it fails if the store has changed."""
         if self._lazy is None:
             x = self.entry.array()
+            if not self.is_first:
+                check_entry(self.entry, self.path)
             if x.ndim == len(self.shape) and x.shape != self.shape:  # it may have been appended to
                 x = x[tuple(map(slice, self.shape))]
             if not self._fits(x):
@@ -81,6 +88,8 @@ class _Stored(BackendArray):  # type: ignore[misc]
     def chunked(self, chunks: Any) -> Any:
         """Opening it again reads best in `chunks`, but only if it is still the same array."""
         if _version_of(self.path) == self.version and self._fits(x := self.entry.array(chunks)):
+            if self.entry.format.startswith("zarr") or not self.is_first:
+                check_entry(self.entry, self.path)
             return x
         return self.pinned()
 

@@ -9,16 +9,18 @@ from __future__ import annotations
 
 import os
 import weakref
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from tessera import _core
 from tessera._graph.collections import Objects
 from tessera._graph.sources import Sources
 from tessera._util.locations import (
+    arrays_around,
     containers,
     file_locations,
     identity,
+    is_zarr_array,
     location_of,
     store_locations,
 )
@@ -62,42 +64,100 @@ def note_manager(manager: Any, is_copy: bool) -> None:
         manager._tessera_opened = _opened.get(key)
 
 
-def _locations(variable: Any, is_emptied: bool) -> list[str]:
-    """The files from which a variable that holds no array of Tessera has yet to be read."""
-    if variable._in_memory:
-        return []
-    if variable.chunks is not None:  # what a chunked array of another library reads is not known
-        return [path for path, readers in list(_readers.items()) if readers]
-    data = variable._data
+def backend_of(data: Any) -> Any:
+    """Return the array of an engine that xarray's lazy `data` wraps, or else `data`."""
     while hasattr(data, "get_duck_array") and hasattr(data, "array"):
         data = data.array
-    found = file_locations(data)
-    return found if is_emptied or any(data in _readers.get(path, ()) for path in found) else []
+    return data
 
 
-def _source_among(targets: list[str], variables: list[Any], is_emptied: bool) -> str | None:
-    """Return a target that one of the variables reads, or that contains what it reads.
+def _in_dask_graph(graph: Any) -> list[Any]:
+    """Return the lazy variables of xarray and the Zarr arrays among the arguments of some tasks."""
+    found: dict[int, Any] = {}
+    pending: list[Any] = []
+    for layer in getattr(graph, "layers", {"": graph}).values():
+        # A blockwise layer names its arguments once, so its tasks need not be created.
+        pending += layer.indices if hasattr(layer, "output_indices") else layer.values()
+    seen: dict[int, Any] = {}
+    while pending:
+        if isinstance(x := pending.pop(), (str, int, slice)) or id(x) in seen:
+            continue
+        seen[id(x)] = x
+        if type(x) in (tuple, list, dict):
+            pending += x.values() if type(x) is dict else x
+        elif hasattr(type(x), "get_duck_array") or is_zarr_array(x):
+            found[id(x)] = x
+        elif hasattr(type(x), "dependencies"):  # a task, or data in a graph
+            pending += (getattr(x, "args", ()), getattr(x, "value", ()))
+    return list(found.values())
+
+
+def _data_of(variable: Any) -> Any:
+    """Return the array of a variable, without the units of Pint."""
+    data = variable._data
+    return data.magnitude if hasattr(type(data), "magnitude") else data
+
+
+def _sources_of_dask(data: Any, is_exact: bool) -> list[Any]:
+    """Unless `is_exact`, which is slower, they include what a slice has left out."""
+    graph = data.__dask_graph__()
+    if is_exact and hasattr(graph, "cull"):
+        keys = data.__dask_keys__()
+        while keys and isinstance(keys[0], list):
+            keys = [key for some in keys for key in some]
+        graph = graph.cull(set(keys))
+    return _in_dask_graph(graph or {})
+
+
+def _locations(variable: Any, is_emptied: bool, is_exact: bool) -> Iterator[str]:
+    """The files from which a variable that holds no array of Tessera has yet to be read."""
+    array = _data_of(variable)
+    if hasattr(array, "__dask_graph__"):
+        sources = _sources_of_dask(array, is_exact)
+    elif variable.chunks is not None:  # what a chunked array of another library reads is not known
+        yield from (path for path, readers in list(_readers.items()) if readers)
+        return
+    else:
+        sources = [] if variable._in_memory else [array]
+    for data in map(backend_of, sources):
+        found = file_locations(data)
+        if is_emptied or any(data in _readers.get(path, ()) for path in found):
+            yield from found
+
+
+def _sources_among(
+    targets: list[str], variables: list[Any], is_emptied: bool, is_exact: bool
+) -> list[str]:
+    """Return the targets that the variables read, that contain what they read, or are part of it.
 
     If a file is only extended, xarray's own engines can go on reading it, but Tessera cannot.
     """
-    read = Sources([x._data for x in variables if isinstance(x._data, LAZY)])
-    others = (x for x in variables if not isinstance(x._data, LAZY))
-    locations = [location for x in others for location in _locations(x, is_emptied)]
-    affected = containers(locations + (read.locations if is_emptied else []))
-    return next((x for x in targets if identity(x) in affected or read.opened(x)), None)
+    read = Sources([x for x in map(_data_of, variables) if isinstance(x, LAZY)])
+    others = (x for x in variables if not isinstance(_data_of(x), LAZY))
+    locations = [location for x in others for location in _locations(x, is_emptied, is_exact)]
+    locations += read.locations if is_emptied else []
+    affected = containers(locations)
+    return [
+        target
+        for target in targets
+        if any(
+            identity(x) in affected or read.opened(x)
+            for x in (target, *arrays_around(target, locations))
+        )
+    ]
 
 
 def _check(name: str, datasets: Iterable[Any], targets: list[str], is_emptied: bool) -> None:
     targets = [x for x in targets if not os.path.isabs(x) or os.path.exists(x)]
     variables = [item for one in datasets for item in one.variables.items()]
-    target = _source_among(targets, [x for _, x in variables], is_emptied) if targets else None
-    if target is not None:
-        key = next(key for key, x in variables if _source_among([target], [x], is_emptied))
-        place = os.path.realpath(target) if os.path.isabs(target) else target
-        raise PermissionError(
-            f"{name}: the variable {key!r} has not yet been read from {place}. Call load() first, "
-            "or write to another path"
-        )
+    suspects = targets and _sources_among(targets, [x for _, x in variables], is_emptied, False)
+    for key, variable in variables if suspects else ():
+        for target in _sources_among(suspects, [variable], is_emptied, True):
+            place = os.path.realpath(target) if os.path.isabs(target) else target
+            raise PermissionError(
+                f"{name}: the variable {key!r} has not yet been read from {place}. Call load() "
+                "first, or write to another path"
+            )
 
 
 def check_target(name: str, arguments: dict[str, Any]) -> None:

@@ -17,6 +17,7 @@ import tessera.array as da
 from tessera._compat.xarray.backend import array_behind, loaded, runs_python, unchunked
 from tessera._compat.xarray.native import with_true_dtype
 from tessera._compat.xarray.times import date_field
+from tessera._compat.xarray.unchanged import checked_getitem
 from tessera._graph.collections import Objects
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import mode
@@ -195,9 +196,12 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         if is_extension_array_dtype(data.dtype) or _stays_in_memory(data.dtype):
             return unchunked(data)
         if not isinstance(data.dtype, np.dtype):  # a backend may give a class or a name
+            getitem = checked_getitem(data, None)
             if not can_be_stored(data.dtype):
-                return array_of(sliced(data, chunks, kwargs.get("lock"), operator.getitem))
-            return read_lazily(data, chunks, kwargs.get("lock"))
+                return array_of(
+                    sliced(data, chunks, kwargs.get("lock"), getitem or operator.getitem)
+                )
+            return read_lazily(data, chunks, kwargs.get("lock"), getitem)
         if isinstance(data, np.ndarray):  # which Dask copies too
             return (
                 da.asarray(data, chunks=chunks, copy=True)
@@ -207,6 +211,7 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         stored = array_behind(data, chunks)
         if stored is not None:
             return stored.rechunk(chunks)
+        kwargs["getitem"] = checked_getitem(data, kwargs.get("getitem"))
         return da.from_array(with_true_dtype(data), chunks, **kwargs)
 
     def map_blocks(self, func: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:

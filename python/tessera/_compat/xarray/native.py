@@ -2,8 +2,8 @@
 """Variables that xarray's own engines have opened, read and decoded without Python.
 
 This is done for plain numbers in local Zarr stores and NetCDF files. Any other variable is read by
-calling its engine. xarray decodes by the attributes that it read on opening, so Tessera must not
-read a file that has changed since then.
+calling its engine, with the checks of unchanged.py. xarray decodes by the attributes that it read on
+opening, so Tessera must not read a file that has changed since then.
 """
 
 from __future__ import annotations
@@ -17,21 +17,12 @@ import numpy as np
 
 import tessera.array as da
 from tessera._compat.xarray.guard import state_of
-from tessera._runtime.sessions import is_embedded
+from tessera._compat.xarray.unchanged import ZarrCheck, changed, inspected, opened_file
 from tessera._util.locations import plain_directory
 from tessera.array._ops.io.entry import Entry, NativeDataset
 
 NETCDF_ARRAYS = ("NetCDF4ArrayWrapper", "H5NetCDFArrayWrapper")
 NETCDF_BYTES_MIN = 2**22  # for less, opening the file a second time does not pay
-# The attributes that decide what the stored numbers mean.
-CODING = (
-    *("scale_factor", "add_offset", "_FillValue", "missing_value", "_Unsigned"),
-    *("units", "calendar", "dtype"),
-)
-
-
-def _changed(path: str, more: str = "") -> ValueError:
-    return ValueError(f"chunk: {path} has changed since it was opened{more}; open it again")
 
 
 def _entry(path: str, name: str) -> Entry | None:
@@ -54,43 +45,23 @@ def _array(entry: Entry | None, data: Any, chunks: Any) -> Any:
 
 
 def _of_netcdf(data: Any, chunks: Any) -> Any:
-    store, manager = data.datastore, data.datastore._manager
-    opened = getattr(manager, "_tessera_opened", None)  # a file object has none
-    if opened is None or opened.state is None or getattr(store, "_mode", "r") != "r":
-        return None
+    store, opened = data.datastore, opened_file(data)
     is_large = math.prod(data.shape) * data.dtype.itemsize >= NETCDF_BYTES_MIN
-    x = None
-    if is_large and type(data).__name__ in NETCDF_ARRAYS and not manager._kwargs.get("memory"):
-        x = _array(_entry(opened.path, f"{store._group or ''}/{data.variable_name}"), data, chunks)
+    if opened is None or not is_large or store._manager._kwargs.get("memory"):
+        return None
+    x = _array(_entry(opened.path, f"{store._group or ''}/{data.variable_name}"), data, chunks)
     # The state is compared after Tessera has opened the file, which leaves no time for a change.
-    state = state_of(opened.path)
-    if state in (opened.state, None):
-        return x
-    # The engine reads the right file as long as it has that open. A worker would open the new one.
-    is_replaced = state[0] != opened.state[0]
-    is_open = manager._key in manager._cache and is_embedded()
-    if x is not None or (is_replaced and not is_open):
-        raise _changed(opened.path)
-    return None
-
-
-def _is_encoded_alike(array: Any, entry: Entry) -> bool:
-    """Whether a stored array is still what zarr-python, which keeps its metadata, takes it for."""
-    then, now = ([repr(attrs.get(name)) for name in CODING] for attrs in (array.attrs, entry.attrs))
-    if entry.refusal or entry.time_type or array.dtype.kind not in "biufc":
-        return then == now
-    layouts = [(np.dtype(x.dtype).newbyteorder("="), tuple(x.chunks or ())) for x in (array, entry)]
-    first, second = (x.fill_value or 0 for x in (array, entry))
-    return then == now and layouts[0] == layouts[1] and np.array_equal(first, second, True)
+    if x is not None and state_of(opened.path) != opened.state:
+        raise changed(opened.path)
+    return x
 
 
 def _of_zarr(data: Any, chunks: Any) -> Any:
-    array = data._array
-    if (path := plain_directory(array)) is None or (entry := _entry(path, "")) is None:
+    if (path := plain_directory(data._array)) is None or (entry := _entry(path, "")) is None:
         return None
-    if not _is_encoded_alike(array, entry):
-        raise _changed(path, ", or its consolidated metadata is out of date")
-    return _array(entry, data, chunks)
+    x = _array(entry, data, chunks)
+    ZarrCheck(data._array, path)()  # from here on, the tasks of `x` notice a change
+    return x
 
 
 def stored_array(data: Any, chunks: Any) -> Any:
@@ -102,9 +73,7 @@ def stored_array(data: Any, chunks: Any) -> Any:
         return None
     if type(data).__name__ == "ZarrArrayWrapper":
         return _of_zarr(data, chunks)
-    return (
-        _of_netcdf(data, chunks) if hasattr(getattr(data, "datastore", None), "_manager") else None
-    )
+    return _of_netcdf(data, chunks) if type(data).__name__ in NETCDF_ARRAYS else None
 
 
 def _masked(x: Any, encoded_fill_values: Any, decoded_fill_value: Any, dtype: Any) -> Any:
@@ -157,6 +126,5 @@ def with_true_dtype(data: Any) -> Any:
         inner = getattr(inner, "array", getattr(inner, "source", None))
     if type(inner).__name__ != "NetCDF4ArrayWrapper" or inner.dtype.kind not in "iuf":
         return data
-    with inner.datastore.lock:
-        kind = type(inner.get_array(needs_lock=False).datatype).__name__
+    kind = inspected(inner, lambda variable: type(variable.datatype).__name__)
     return _Ragged(data) if kind == "VLType" else data

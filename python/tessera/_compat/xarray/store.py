@@ -143,7 +143,8 @@ class _Group(AbstractDataStore):  # type: ignore[misc]
     def _stored(self, entry: Entry, dtype: Any) -> Any:
         path = self.opening.path
         is_folder = os.path.isdir(path) or (is_url(path) and entry.format.startswith("zarr"))
-        stored = _Stored(entry, f"{path.rstrip('/')}/{entry.name}" if is_folder else path, dtype)
+        path = f"{path.rstrip('/')}/{entry.name}" if is_folder else path
+        stored = _Stored(entry, path, dtype, is_first=True)
         if entry.format.startswith("zarr"):
             stored.pinned()  # a change of a file is noticed without this
         return indexing.LazilyIndexedArray(stored)

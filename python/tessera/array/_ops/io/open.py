@@ -312,15 +312,11 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     axis : int, default 0
         The axis along which the array is split into files.
 
-    Raises
-    ------
-    FileExistsError
-        If the directory holds a stack with more files.
-
     Notes
     -----
     The files get their final names only when all have been written, so `x` may be computed from the
     files that it replaces. The array is computed once, into a temporary file that is then split.
+    As in Dask, the surplus files of an earlier, longer stack remain, and `info` excludes them.
 
     Examples
     --------
@@ -334,8 +330,6 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     x, folder = asarray(x, copy=None), os.path.expanduser(dirname)
     sizes, axis = x.chunks[axis], axis % x.ndim
     os.makedirs(folder, exist_ok=True)
-    if os.path.exists(f"{folder}/{len(sizes)}.npy"):
-        raise FileExistsError(f"to_npy_stack: {folder} already holds a stack with more files")
     chunks = tuple(sizes if a == axis else (size,) for a, size in enumerate(x.shape))
     names = [*(f"{number}.npy" for number in range(len(sizes))), "info"]
     prefix = f"{folder}/.{os.urandom(8).hex()}"

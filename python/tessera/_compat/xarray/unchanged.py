@@ -1,0 +1,190 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks that a local variable is still the one that xarray took its metadata from.
+
+xarray decodes by the attributes that it read on opening, but its engines read whatever is at the
+path later. A check costs a `stat` while the file is as it was, and compares metadata otherwise.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Mapping
+from importlib import import_module
+from typing import Any
+
+import numpy as np
+
+from tessera._compat.xarray.guard import backend_of, state_of
+from tessera._util.locations import plain_directory, store_locations
+from tessera.array._ops.io.entry import Entry
+
+# The attributes that decide what the stored numbers mean, besides units of time.
+CODING = (
+    *("scale_factor", "add_offset", "_FillValue", "missing_value", "_Unsigned", "_Encoding"),
+    *("calendar", "dtype", "_ARRAY_DIMENSIONS"),
+)
+DURATIONS = ("days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds")
+FILE_ARRAYS = ("NetCDF4ArrayWrapper", "H5NetCDFArrayWrapper", "ScipyArrayWrapper")
+ARRAY_DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
+
+# The shape of a variable, which may grow, and a text for everything else.
+Description = tuple[tuple[int, ...], str]
+
+
+def changed(path: str, more: str = "") -> ValueError:
+    return ValueError(f"{path} has changed since it was opened{more}; open it again")
+
+
+def _described(shape: Any, layout: Any, attrs: Mapping[str, Any]) -> Description:
+    units = str(attrs.get("units"))
+    coding = [np.asarray(attrs.get(name), object).tolist() for name in CODING]
+    coding.append(units if "since" in units or units in DURATIONS else None)
+    return tuple(shape), json.dumps([layout, coding], sort_keys=True, default=str)
+
+
+def _still_holds(then: Description, now: Description) -> bool:
+    return then[1] == now[1] and all(a <= b for a, b in zip(then[0], now[0], strict=True))
+
+
+def check_entry(entry: Entry, path: str) -> None:
+    """Raise if the store describes an array differently from when `entry` was made."""
+    then, now = (
+        _described(x.shape, [x.dimensions, x.dtype, x.time_type, x.fill_value], x.attrs)
+        for x in (entry, Entry(entry._dataset, entry.name))
+    )
+    if not _still_holds(then, now):
+        raise changed(path)
+
+
+def _of_zarr(array: Any) -> Description:
+    fields = array.metadata.to_dict() if hasattr(array, "metadata") else array._meta
+    layout = {name: x for name, x in fields.items() if name not in ("shape", "attributes")}
+    return _described(array.shape, layout, dict(array.attrs))
+
+
+class ZarrCheck:
+    """Compares an array of zarr-python, which keeps its metadata, with its directory."""
+
+    def __init__(self, array: Any, path: str) -> None:
+        self.path, self.then = path, _of_zarr(array)
+        self.format = getattr(getattr(array, "metadata", None), "zarr_format", 2)
+        # zarr-python 2 can keep the metadata in another store than the chunks.
+        self.has_documents = path in store_locations(array.store, array.path)
+        self.accepted: object = None
+
+    def _is_unchanged(self, states: list[Any]) -> bool:
+        if not self.has_documents or not any(states):  # it may have only consolidated metadata
+            return os.path.isdir(self.path) or not self.has_documents
+        zarr = import_module("zarr")
+        options = {} if zarr.__version__.startswith("2.") else {"zarr_format": self.format}
+        try:
+            now = _of_zarr(zarr.open_array(self.path, mode="r", **options))
+        except (FileNotFoundError, KeyError, ValueError):  # it is no array of that format
+            return False
+        return _still_holds(self.then, now)
+
+    def __call__(self) -> None:
+        states = [state_of(f"{self.path}/{name}") for name in ARRAY_DOCUMENTS]
+        if states != self.accepted and not self._is_unchanged(states):
+            raise changed(self.path, ", or its consolidated metadata is out of date")
+        self.accepted = states if any(states) else None
+
+
+def _is_open(data: Any) -> bool:
+    """Whether the engine has the file of a backend array open. Without a cache it always does."""
+    manager = data.datastore._manager
+    return not hasattr(manager, "_cache") or manager._key in manager._cache
+
+
+def inspected(data: Any, look: Callable[[Any], Any], reopens: bool = False) -> Any:
+    """Return `look` of the engine's variable behind a backend array of NetCDF.
+
+    A file that was closed stays so, because the program may be about to write it.
+    """
+    store, get = data.datastore, getattr(data, "get_array", None) or data.get_variable
+    with store.lock:
+        was_open = _is_open(data)
+        if reopens:
+            store._manager.close(needs_lock=False)
+        try:
+            return look(get(needs_lock=False))
+        finally:
+            if not was_open:
+                store._manager.close(needs_lock=False)
+
+
+def _of_netcdf(variable: Any) -> Description:
+    """Describe a variable of netCDF4, h5netcdf or SciPy."""
+    attrs = variable.attrs if hasattr(type(variable), "attrs") else variable.__dict__
+    dtype = variable.typecode() if hasattr(type(variable), "typecode") else variable.dtype
+    return _described(variable.shape, [variable.dimensions, dtype], attrs)
+
+
+def _host() -> tuple[str, int]:
+    return os.uname().nodename, os.stat("/").st_dev
+
+
+class _FileCheck:
+    """Compares a variable of NetCDF with its file, to which other variables may be added."""
+
+    def __init__(self, data: Any, opened: Any) -> None:
+        self.data, self.path, self.host = data, opened.path, _host()
+        self.first = self.accepted = opened.state
+        # If the file was written before this, what xarray saw can no longer be found out.
+        state = state_of(self.path)
+        if state != self.first and not (_is_open(self.data) and not self._is_same_file(state)):
+            raise changed(self.path)
+        self.then = inspected(data, _of_netcdf)
+
+    def _is_same_file(self, state: Any) -> bool:
+        return state is not None and state[0] == self.first[0]
+
+    def __call__(self) -> None:
+        state = state_of(self.path)
+        if state == self.accepted:
+            return
+        # An engine that has a replaced file open still reads the right one. Another host may have
+        # a copy. After a write in place, an open engine would use the old header for the new data.
+        is_written = self._is_same_file(state)
+        is_copy = state is not None and (state[1:] == self.first[1:] or self.host != _host())
+        if not (is_written or is_copy or _is_open(self.data)):
+            raise changed(self.path)
+        try:
+            now = inspected(self.data, _of_netcdf, reopens=is_written)
+        except KeyError:  # the variable is gone
+            raise changed(self.path) from None
+        if not _still_holds(self.then, now):
+            raise changed(self.path)
+        if is_written or is_copy:
+            self.accepted = state
+
+
+def opened_file(data: Any) -> Any:
+    """Return the record of the local file that a backend array only reads, or None."""
+    manager = data.datastore._manager
+    opened = getattr(manager, "_tessera_opened", None)  # a file object has none
+    return opened if opened and opened.state and manager._mode == "r" else None
+
+
+class _CheckedRead:
+    """A `getitem` for `from_array` that fails if the source changes before or during a read."""
+
+    def __init__(self, check: Any, getitem: Any) -> None:
+        self.check, self.getitem = check, getitem
+
+    def __call__(self, source: Any, key: Any) -> Any:
+        self.check()
+        values = np.asanyarray(source[key] if self.getitem is None else self.getitem(source, key))
+        self.check()
+        return values
+
+
+def checked_getitem(data: Any, getitem: Any) -> Any:
+    """Return `getitem` with a check, if xarray's lazy `data` is in a local file or directory."""
+    inner = backend_of(data)
+    if type(inner).__name__ == "ZarrArrayWrapper" and (path := plain_directory(inner._array)):
+        return _CheckedRead(ZarrCheck(inner._array, path), getitem)
+    if type(inner).__name__ in FILE_ARRAYS and (opened := opened_file(inner)):
+        return _CheckedRead(_FileCheck(inner, opened), getitem)
+    return getitem
