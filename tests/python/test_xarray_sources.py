@@ -337,6 +337,8 @@ def test_another_host_accepts_only_a_copy_of_the_file(cluster, tmp_path):
     time.sleep(0.02)  # the clock of file times ticks slowly
     script = 'mount --bind "$1" "$2"; shift 2; exec "$@"'
     private = ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, "sh", own, theirs]
+    if subprocess.run([*private, "true"], check=False).returncode:
+        pytest.skip("this system has no private mount namespaces")
     client = [sys.executable, "-c", CLIENT_ELSEWHERE, cluster.scheduler_file]
     command = [*private, *client, *sorted(theirs.glob("*/*"))]
     printed = subprocess.check_output(command, text=True, timeout=PATIENCE)
@@ -419,6 +421,16 @@ def test_a_zarr_variable_that_means_something_else_is_refused(tmp_path, how, eng
                 x.chunk(**OURS).compute()
 
 
+@pytest.mark.filterwarnings("ignore::zarr.errors.UnstableSpecificationWarning")
+@pytest.mark.parametrize(("engine", "zarr_format"), [("zarr", 2), ("zarr", 3), ("tessera", 3)])
+def test_a_chunked_store_may_grow_and_be_labelled(anywhere, tmp_path, engine, zarr_format):
+    save_square(tmp_path, zarr_format)
+    chunked = xr.open_dataset(tmp_path, engine=engine, chunks={}, **OURS)
+    SQUARE.to_zarr(tmp_path, append_dim="y")
+    zarr.open_array(tmp_path / "v").attrs.update(units="K", history="appended")
+    xr.testing.assert_equal(chunked.compute(), SQUARE)
+
+
 def test_other_variables_are_read_if_consolidated_metadata_lists_a_deleted_one(tmp_path):
     save_square(tmp_path, 2)
     shutil.rmtree(tmp_path / "s")
@@ -483,8 +495,9 @@ def test_a_target_inside_an_array_is_refused(tmp_path, in_memory, chunks):
     store = MemoryStore() if in_memory else tmp_path
     xr.Dataset({"v": ("x", VALUES)}).to_zarr(store, encoding=IN_FOURS)
     ds = xr.open_zarr(store, chunks=chunks, **(OURS if chunks else {}))
-    with pytest.raises(PermissionError, match="not yet been read"):
-        ds.to_zarr(store, group="v/c", mode="w")
+    for group in "v/c", "v/new":
+        with pytest.raises(PermissionError, match="not yet been read"):
+            ds.to_zarr(store, group=group, mode="w")
     np.testing.assert_array_equal(ds.v, VALUES)
 
 

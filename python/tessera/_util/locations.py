@@ -46,8 +46,8 @@ def location_of(path: Any) -> str:
     scheme, separator, rest = text.partition("://")
     if separator and scheme not in ("file", "local"):
         return f"{SCHEME_ALIASES.get(scheme, scheme)}://{rest.strip('/')}"
-    text = os.path.expanduser(rest if separator else text)
-    return text if os.path.isabs(text) else os.path.join(os.getcwd(), text)
+    local = os.path.expanduser(rest if separator else text)
+    return local if os.path.isabs(local) else os.path.join(os.getcwd(), local)
 
 
 def _joined(location: str, path: str) -> str:

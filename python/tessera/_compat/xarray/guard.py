@@ -148,7 +148,9 @@ def _sources_among(
 
 
 def _check(name: str, datasets: Iterable[Any], targets: list[str], is_emptied: bool) -> None:
-    targets = [x for x in targets if not os.path.isabs(x) or os.path.exists(x)]
+    targets = [
+        x for x in targets if not os.path.isabs(x) or os.path.exists(x) or arrays_around(x, ())
+    ]
     variables = [item for one in datasets for item in one.variables.items()]
     suspects = targets and _sources_among(targets, [x for _, x in variables], is_emptied, False)
     for key, variable in variables if suspects else ():

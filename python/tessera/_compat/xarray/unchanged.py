@@ -60,6 +60,8 @@ def check_entry(entry: Entry, path: str) -> None:
 def _of_zarr(array: Any) -> Description:
     fields = array.metadata.to_dict() if hasattr(array, "metadata") else array._meta
     layout = {name: x for name, x in fields.items() if name not in ("shape", "attributes")}
+    for name, default in ("dimension_separator", "."), ("filters", None):  # writers may omit them
+        layout[name] = layout.get(name) or default
     return _described(array.shape, layout, dict(array.attrs))
 
 
