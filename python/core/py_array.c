@@ -285,6 +285,32 @@ replace(PyObject *module, PyObject *args)
     Py_RETURN_NONE;
 }
 
+// Moves the expression of `x`, which is new and given up for it, into an instance of a subclass.
+static PyObject *
+with_class(PyObject *module, PyObject *args)
+{
+    struct tsi_py_array *x = NULL;
+    PyTypeObject *kind = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O!:with_class", tsi_py_bare_handle, &x, &PyType_Type, &kind)) {
+        return NULL;
+    }
+    if (!PyType_IsSubtype(kind, tsi_py_array_type)) {
+        return PyErr_Format(PyExc_TypeError, "with_class: %R is not a class of arrays", kind);
+    }
+    struct tsi_py_array *made = (struct tsi_py_array *)PyType_GenericAlloc(kind, 0);
+    if (made == NULL) {
+        return NULL;
+    }
+    made->origin = Py_XNewRef(x->origin);
+    made->is_pending = x->is_pending;
+    tess_array *array = x->array;
+    struct tsi_py_session *home = tsi_py_detach(x);
+    tsi_py_attach(made, home, array);
+    Py_DECREF((PyObject *)home);
+    return tsi_py_encode_like((PyObject *)made, x);
+}
+
 static PyObject *
 alias(PyObject *module, PyObject *args)
 {
@@ -362,6 +388,8 @@ selection_operands(PyObject *module, PyObject *handle)
 PyMethodDef tsi_py_array_methods[] = {
     {"selection_operands", selection_operands, METH_O,
      "selection_operands(x, /)\n--\n\nElements, mask and axis of an uncounted selection, or None."},
+    {"with_class", with_class, METH_VARARGS,
+     "with_class(x, kind, /)\n--\n\nAn instance of `kind` that takes over the expression of `x`."},
     {"alias", alias, METH_VARARGS,
      "alias(x, counts_anew=False, /)\n--\n\nA new handle of the expression of `x`. With "
      "`counts_anew`, counting the handle of a selection leaves `x` uncounted."},

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """`python -m tessera` runs programs that import Dask. Each test is a process of its own."""
 
+import pathlib
 import subprocess
 import sys
 import textwrap
 
+import cloudpickle
+import numpy as np
 import pytest
+import tessera
 
 TIMEOUT = 240
 
@@ -123,9 +127,38 @@ def test_servers_as_objects_and_the_backend_of_joblib():
     assert found == "True False\nraised\n"
 
 
-def test_what_is_not_served_says_so():
+def test_dasks_own_modules_work_with_ours(tmp_path):
+    program = pathlib.Path(__file__).with_name("dask_program.py"), tmp_path / "log"
+    expected = output(*program).splitlines()
+    assert output("-m", "tessera", *program).splitlines() == expected
+    assert output("-m", "tessera", *program, "client").splitlines() == expected[3:]
+
+
+def test_data_frames_are_shuffled_without_dasks_workers():
+    code = "import dask.utils; print(dask.utils.get_default_shuffle_method())"
+    assert served(code) == "tasks\n"
+
+
+def test_dasks_own_cluster_is_never_loaded():
     found = served("""
-        import importlib.util, dask.highlevelgraph
+        import importlib.util, distributed
+        print(importlib.util.find_spec("distributed.scheduler"))
+        try:
+            import distributed.scheduler
+        except ModuleNotFoundError as error:
+            print("own scheduler" in str(error))
+    """)
+    assert found == "None\nTrue\n"
+
+
+def test_without_dask_what_is_not_served_says_so(tmp_path, monkeypatch):
+    for library in (np, cloudpickle, tessera):
+        folder = pathlib.Path(library.__file__).parent
+        for one in folder.parent.glob(f"{folder.name}*"):
+            (tmp_path / one.name).symlink_to(one)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    code = """
+        import importlib.util, dask.array as da, dask.base, dask.highlevelgraph, dask.utils
         print(importlib.util.find_spec("dask.dataframe"))
         for attempt in ("import dask.dataframe", "import dask.bag; dask.bag.from_sequence",
                         "dask.highlevelgraph.HighLevelGraph.from_collections('x', {})"):
@@ -133,10 +166,17 @@ def test_what_is_not_served_says_so():
                 exec(attempt)
             except Exception as error:
                 print(type(error).__name__, "essera" in str(error))
-    """)
-    assert (
-        found == "None\nModuleNotFoundError True\nAttributeError True\nNotImplementedError True\n"
-    )
+        x = da.arange(4, chunks=2)
+        graph = {**x.dask, ("y", 0): (abs, (x.name, 1))}
+        print(da.Array(graph, "y", ((2,),), int).compute(), len(dask.base.tokenize(x)))
+    """
+    assert output("-S", "-m", "tessera", "-c", textwrap.dedent(code)).splitlines() == [
+        "None",
+        "ModuleNotFoundError True",
+        "AttributeError True",
+        "NotImplementedError True",
+        "[2 3] 32",
+    ]
 
 
 def test_a_module_is_run_and_a_failure_is_the_exit_status(tmp_path):

@@ -10,7 +10,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
-from tessera._util import mode
+from tessera._util import hooks, mode
 
 
 class Masked:
@@ -29,7 +29,7 @@ class Objects:
 ARRAYS = (_core.Array, Masked, Objects)
 
 
-def _variables(value: Any) -> Iterable[Any]:
+def variables_of(value: Any) -> Iterable[Any]:
     """The variables of an object of xarray."""
 
     def is_a(name: str) -> bool:
@@ -40,14 +40,14 @@ def _variables(value: Any) -> Iterable[Any]:
     if is_a("DataArray"):
         return (value.variable, *value.coords.variables.values())
     if is_a("DataTree"):
-        return [x for node in value.subtree for x in _variables(node.to_dataset(inherit=False))]
+        return [x for node in value.subtree for x in variables_of(node.to_dataset(inherit=False))]
     return value.variables.values() if is_a("Dataset") else [value] if is_a("Variable") else ()
 
 
 def lazy_variables(value: Any) -> list[Any]:
     """Return those variables of an object of xarray that hold arrays of Tessera."""
     # `data` would load a variable that xarray reads lazily by itself.
-    return [one for one in _variables(value) if isinstance(one._data, ARRAYS)]
+    return [one for one in variables_of(value) if isinstance(one._data, ARRAYS)]
 
 
 def _with_data(value: Any, data: Sequence[Any]) -> Any:
@@ -87,7 +87,9 @@ def is_of_dask(value: Any) -> bool:
 
 
 def as_argument(value: Any) -> Any:
-    """Like `as_deferred`, but a delayed value of Dask is converted too."""
+    """Like `as_deferred`, but a delayed value of Dask is converted too, or in Dask mode any graph."""
+    if mode.is_dask and hasattr(type(value), "__dask_graph__"):
+        return as_deferred(hooks.dask_collections.as_delayed(value))
     is_theirs = isinstance(value, getattr(sys.modules.get("dask.delayed"), "Delayed", ()))
     if not is_theirs or isinstance(value, Deferred):
         return as_deferred(value)

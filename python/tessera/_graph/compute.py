@@ -30,7 +30,7 @@ from tessera._graph.task_graph import (
 from tessera._graph.writes import Write, perform
 from tessera._runtime import sessions
 from tessera._serialize.values import Promise
-from tessera._util import hooks
+from tessera._util import hooks, mode
 from tessera._util.nested import leaves, mapped, parts_of
 from tessera._util.warnings import warn
 
@@ -101,7 +101,7 @@ def evaluate(
 
     With `keeps_results`, a result that is on the workers stays there, and its future is returned.
     """
-    task_graph, results = TaskGraph(), Results()
+    task_graph, results = TaskGraph(), Results(how.observer)
     if not (is_local := sessions.is_local(how.session)):
         task_graph = hooks.cluster_graphs.graph_builder_for(how.session)
     wanted, calls = task_graph.add(values), task_graph.calls
@@ -195,7 +195,10 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     """
     if _are_plain(args):
         return tuple(elements(args, scheduling_of(options)))
-    values = mapped(lambda x: as_deferred(in_order_of(x)), _prepared(args, traverse))
+    values = _prepared(args, traverse)
+    if mode.is_dask:
+        values = hooks.dask_collections.as_delayed(values, options.get("optimize_graph", True))
+    values = mapped(lambda x: as_deferred(in_order_of(x)), values)
     how = scheduling_of(options, may_have_calls=True)
     return _finished(evaluate(values, (), how)[0], "compute", options)
 
@@ -237,6 +240,9 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     if _are_plain(args):
         return tuple(persisted(args, scheduling_of(options)))
     values = _prepared(args, traverse)
+    if mode.is_dask:
+        how = scheduling_of(options, may_have_calls=True)
+        values = hooks.dask_collections.persisted(values, how, options)
     found: dict[int, Any] = {}
     for leaf in leaves(values, object):
         with_arrays_changed(lambda x: found.setdefault(id(x), x), leaf)

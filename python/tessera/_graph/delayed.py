@@ -19,7 +19,7 @@ from tessera._graph.annotations import annotated
 from tessera._graph.snapshots import ARRAY_BYTES_MAX, Captured
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
-from tessera._util import hooks
+from tessera._util import hooks, mode
 from tessera._util.nested import SCALARS, leaves, parts_of
 from tessera._util.warnings import warn_unknown
 
@@ -68,8 +68,14 @@ class _DaskAttribute:
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = name
 
+    def __call__(self, value: Any) -> Any:
+        """Dask also calls a method through the class, with an object that is no delayed value."""
+        return self.__get__(value)()
+
     def __get__(self, value: Any, owner: type | None = None) -> Any:
-        return self if value is None else getattr(hooks.dask_protocol.Collection(value), self._name)
+        return (
+            self if value is None else hooks.dask_protocol.attribute_of_delayed(value, self._name)
+        )
 
 
 class Delayed(Deferred):
@@ -89,7 +95,7 @@ class Delayed(Deferred):
 
     Notes
     -----
-    Dask's constructor takes a key and a task graph instead.
+    As in Dask, `Delayed(key, graph, length=None)` stands for a task of a graph.
 
     Examples
     --------
@@ -109,11 +115,21 @@ class Delayed(Deferred):
     __dask_scheduler__ = _DaskAttribute()
 
     def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
-        super().__init__(function, *args, **keywords)
         self._length: int | None = None
         self._is_pure: bool | None = None  # of the calls of this value
         self._name: Any = None
         self._queued = annotated() or None
+        if isinstance(function, (str, bytes, int, float, tuple)) and not callable(function):
+            self._take_task(function, *args, **keywords)
+        else:
+            super().__init__(function, *args, **keywords)
+
+    def _take_task(self, key: Any, dsk: Any, length: int | None = None, layer: Any = None) -> None:
+        """Stand for a task of a graph. Dask's `layer` only names the part that has the key."""
+        from tessera._graph.explicit import delayed_of
+
+        super().__init__(_itself, delayed_of(dsk, key, what="Delayed"))
+        self._name, self._length = key, length
 
     def _shared(self) -> Delayed:
         """Give this call the key of all equal calls."""
@@ -220,6 +236,7 @@ class Delayed(Deferred):
 
     def __getattr__(self, name: str) -> Delayed:
         is_dasks = name in ("dask", "expr", "optimize") and hooks.dask_protocol.is_asked_by_dask()
+        is_dasks = is_dasks or (name == "dask" and mode.is_dask)
         if is_dasks and name == "dask":
             return self.__dask_graph__()  # type: ignore[no-any-return]
         if is_dasks or name.startswith("_"):

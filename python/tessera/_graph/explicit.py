@@ -1,19 +1,56 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Dask's own task graphs as delayed calls, for data frames, bags and graphs written by hand."""
+"""Task graphs in Dask's format as delayed calls, for data frames, bags and graphs written by hand.
+
+A task that several converted graphs share gets one key, so that it runs once in a compute. A key of
+Dask that ends in a hash identifies its task everywhere. Others, such as "x", do so only together
+with the task object and its inputs.
+"""
 
 from __future__ import annotations
 
 import contextlib
+import functools
 import graphlib
+import os
+import re
 from collections.abc import Hashable, Mapping
 from typing import Any
 
-from tessera._graph.delayed import Delayed, _itself
+from tessera._graph.delayed import Delayed, _itself, delayed
 from tessera._graph.scheduling import OPTIONS
 from tessera._graph.snapshots import Captured
+from tessera._graph.task_graph import GRAPH_PREFIX
 from tessera._serialize.values import Promise
 from tessera._util import hooks
 from tessera._util.nested import leaves
+
+HASHED = re.compile(r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$")  # a token or a UUID
+PROCESS = os.urandom(8).hex()  # since addresses are unique only here
+
+
+class Lazy:
+    """The function of a task that stands for a delayed value, or for the chunk `index` of an array.
+
+    Tessera computes it together with the rest of the graph. Other schedulers call it.
+    """
+
+    def __init__(self, value: Any, index: tuple[int, ...] = ()) -> None:
+        self.value, self.index = value, index
+
+    @staticmethod
+    def of(task: Any) -> Lazy | None:
+        """Return the function of `task` if it is of this class."""
+        function = task[0] if _is_task(task) else _is_node(task) and getattr(task, "func", None)
+        return function if type(function) is Lazy else None
+
+    def part(self) -> Any:
+        return self.value.blocks[self.index] if self.index else self.value
+
+    def __call__(self) -> Any:
+        return self.part().compute()
+
+    def __dask_tokenize__(self) -> Any:
+        return self.value.__dask_tokenize__(), self.index
 
 
 class Node:
@@ -26,8 +63,17 @@ class Node:
         return self.node(dict(zip(self.keys, values, strict=True)))
 
 
+@functools.cache
+def _base_names(kind: type) -> frozenset[str]:
+    return frozenset(base.__name__ for base in kind.__mro__)
+
+
 def _is_node(value: Any) -> bool:
-    return any(base.__name__ == "GraphNode" for base in type(value).__mro__)
+    return "GraphNode" in _base_names(type(value))  # type: ignore[arg-type]
+
+
+def _is_reference(value: Any) -> bool:
+    return "TaskRef" in _base_names(type(value)) and not hasattr(value, "result")  # type: ignore[arg-type]
 
 
 def _is_task(value: Any) -> bool:
@@ -43,6 +89,8 @@ def _is_key(value: Any, graph: Mapping[Hashable, Any]) -> bool:
 def _dependencies(value: Any, graph: Mapping[Hashable, Any]) -> list[Hashable]:
     if _is_node(value):
         return sorted(value.dependencies, key=str)
+    if _is_reference(value):
+        return [value.key]
     if not _is_task(value) and _is_key(value, graph):
         return [value]
     parts = value if type(value) in (list, tuple) else ()
@@ -51,6 +99,10 @@ def _dependencies(value: Any, graph: Mapping[Hashable, Any]) -> list[Hashable]:
 
 def _converted(value: Any, made: Mapping[Hashable, Delayed]) -> Any:
     """Return the argument of a delayed call that a part of a graph stands for."""
+    if lazy := Lazy.of(value):
+        return delayed(lazy.part())
+    if _is_reference(value):
+        return made[value.key]
     if _is_node(value):
         keys = _dependencies(value, made)
         return _call(Node(value, keys), getattr(value, "func", None), [made[k] for k in keys])
@@ -74,14 +126,33 @@ def _flattened(keys: Any) -> list[Hashable]:
     return [key for part in keys for key in _flattened(part)] if type(keys) is list else [keys]
 
 
-def delayed_of(graph: Any, keys: Any) -> Any:
+def tasks_of(graph: Any) -> dict[Hashable, Any]:
+    """Return the tasks of a mapping, of a HighLevelGraph or of an expression of Dask."""
+    if type(graph) is dict:
+        return graph
+    graph = graph if isinstance(graph, Mapping) else graph.__dask_graph__()
+    layers = getattr(graph, "layers", {"": graph})
+    return {key: task for layer in layers.values() for key, task in layer.items()}
+
+
+def _identify(made: Delayed, key: Hashable, task: Any, inputs: list[Delayed]) -> None:
+    name = key[0] if type(key) is tuple and key else key
+    if isinstance(name, str) and HASHED.search(name):
+        made._key = f"{GRAPH_PREFIX}{key!r}"
+    else:
+        scope = hash((id(task), *(one._key for one in inputs)))
+        made._key = f"{GRAPH_PREFIX}{key!r} {PROCESS} {scope:x}"
+        made._held = Captured([task], by_reference=True)  # so that no other task gets its address
+
+
+def delayed_of(graph: Any, keys: Any, *, what: str = "get") -> Any:
     """Return delayed values for a key of a graph, or for nested lists of keys."""
-    graph = dict(graph if isinstance(graph, Mapping) else graph.__dask_graph__())
+    graph = tasks_of(graph)
     needs: dict[Hashable, list[Hashable]] = {}
     stack = _flattened(keys)
     while stack:
         if (key := stack.pop()) not in graph:
-            raise KeyError(f"get: {key!r} is not a key of the graph")
+            raise KeyError(f"{what}: {key!r} is not a key of the graph")
         if key not in needs:
             is_own_name = type(graph[key]) is type(key) and graph[key] == key
             needs[key] = [] if is_own_name else _dependencies(graph[key], graph)
@@ -90,10 +161,14 @@ def delayed_of(graph: Any, keys: Any) -> Any:
     try:
         order = list(graphlib.TopologicalSorter(needs).static_order())
     except graphlib.CycleError as error:
-        raise RuntimeError(f"get: the graph has the cycle {error.args[1]}") from None
+        raise RuntimeError(f"{what}: the graph has the cycle {error.args[1]}") from None
     for key in order:
-        value = _converted(graph[key], made)
+        task = graph[key]
+        value = _converted(task, made)
         made[key] = value if isinstance(value, Delayed) else Delayed(_itself, value)
+        is_new = (_is_task(task) or _is_node(task)) and not Lazy.of(task)
+        if is_new and type(made[key]._key) is str:
+            _identify(made[key], key, task, [made[one] for one in needs[key]])
 
     def nested(part: Any) -> Any:
         return [nested(one) for one in part] if type(part) is list else made[part]

@@ -111,10 +111,11 @@ def _run(
     how: Scheduling,
     results: Results | None,
 ) -> Any:
-    if how.through is not None:
-        job = functools.partial(_run, start, arrays, how._replace(through=None), results)
+    if (get := how.through or how.observer) is not None:
+        inner = how._replace(through=None, observer=None)
+        job = functools.partial(_run, start, arrays, inner, results)
         key = f"tessera-{os.urandom(16).hex()}"
-        return how.through({key: (job,)}, [key])[0]
+        return get({key: (job,)}, [key])[0]
     if how.disabled:
         start = functools.partial(without_passes, how.disabled, how.session, start)
     handles = function_handles(arrays, how)

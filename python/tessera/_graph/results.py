@@ -11,7 +11,8 @@ import contextvars
 import math
 import threading
 from collections import defaultdict
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable
+from functools import partial
 from heapq import heappop, heappush
 from typing import Any
 
@@ -22,7 +23,8 @@ from tessera._runtime import progress
 class Results:
     """Results by the keys of their calls. Any thread may use them."""
 
-    def __init__(self) -> None:
+    def __init__(self, observer: Callable[..., Any] | None = None) -> None:
+        self._observer = observer  # as in Scheduling
         self.values: dict[Hashable, Any] = {}
         self._readers: dict[Hashable, float] = defaultdict(float)
         self._running: dict[Hashable, threading.Lock] = {}
@@ -31,9 +33,7 @@ class Results:
         self._lock = threading.Lock()
         self.is_on_workers = False  # the compute's own calls are
         self.runs: dict[Hashable, Any] = {}  # of calls that were sent to the workers beforehand
-        self.shared_calls: dict[
-            int, list[int]
-        ] = {}  # the shared calls of each function on a cluster
+        self.shared_calls: dict[int, list[int]] = {}  # of each function on a cluster
         self.dependencies: dict[Hashable, Any] = {}  # their results or runs
 
     def expect(self, calls: Calls, wanted: Iterable[int], times: float = math.inf) -> None:
@@ -91,9 +91,23 @@ class Results:
         if not self._run_once(calls, number, blocks):
             raise RuntimeError("compute: the input of a delayed call was dropped too early")
 
+    def _run_observed(self, get: Any, calls: Calls, todo: list[int], blocks: Any) -> None:
+        """Let a scheduler of Dask's kind start the calls. Their results stay here."""
+        context = contextvars.copy_context()
+
+        def task(number: int, *inputs: None) -> None:
+            context.copy().run(self._require, calls, number, blocks)
+
+        names = {n: f"{getattr(calls[n][0], '__name__', 'call')}-{n}" for n in todo}
+        reads = {n: [names[read] for read in calls.reads[n] if read in names] for n in todo}
+        get({names[n]: (partial(task, n), *reads[n]) for n in todo}, list(names.values()))
+
     def run(self, calls: Calls, numbers: Iterable[int], blocks: Any, threads: int) -> None:
         """Run some of the calls, side by side unless `threads` is 1."""
         todo = sorted(number for number in numbers if calls.keys[number] not in self._done)
+        if self._observer is not None and todo:
+            self._run_observed(self._observer, calls, todo, blocks)
+            return
         if threads == 1 or not todo:
             for number in todo:
                 progress.go_on()

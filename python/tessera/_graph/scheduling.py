@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import os
+import sys
 import threading
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
@@ -15,6 +16,7 @@ from tessera._graph.annotations import QUEUE_OPTIONS
 from tessera._runtime import progress as _progress
 from tessera._runtime import sessions
 from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
+from tessera._util import hooks, mode
 from tessera._util.warnings import warn, warn_unknown
 
 OPTIONS = ("num_workers", "optimize_graph", "pool", "scheduler", "sync")
@@ -34,6 +36,9 @@ class Scheduling(NamedTuple):
     through: Callable[..., Any] | None = None  # a scheduler of Dask's kind, which runs each plan
     queued: dict[str, Any] | None = None  # the QUEUE_OPTIONS that were given
     disabled: tuple[str, ...] = ()  # passes of the optimizer; "*" stands for all
+    observer: Callable[..., Any] | None = (
+        None  # a scheduler that tells Dask's callbacks of each task
+    )
 
     @property
     def threads(self) -> int:
@@ -57,6 +62,17 @@ def _session_of(scheduler: Any) -> _core.Session:
 
 def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -> Scheduling:
     """Interpret the keyword arguments of a compute, and the settings that apply to it."""
+    if not mode.is_dask:
+        return _scheduling_of(options, may_have_calls)
+    known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}
+    warn_unknown("compute", options.keys() - known.keys())  # Dask ignores them
+    how = _scheduling_of(known, may_have_calls)
+    if "dask.callbacks" in sys.modules and how.through is None and sessions.is_local(how.session):
+        return how._replace(observer=hooks.dask_graphs.observing_scheduler(how.threads))
+    return how
+
+
+def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduling:
     if not options and not config.has_scheduling():
         return Scheduling(sessions.current())
     for name in options:

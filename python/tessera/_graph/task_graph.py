@@ -17,6 +17,8 @@ from tessera._graph.snapshots import Captured
 from tessera._serialize.values import Promise
 from tessera._util.nested import SCALARS, leaves, mapped, parts_of, rebuilt
 
+GRAPH_PREFIX = "graph:"  # of the keys of calls that come from a graph in Dask's format
+
 
 class Reference:
     """A numbered placeholder in the arguments of a call."""
@@ -140,7 +142,9 @@ class Calls(list[Call]):
         self.origins: Any = {}  # the deferred calls, by their numbers
 
     def __dask_tokenize__(self) -> Any:
-        return list(self), self.keys
+        """The key of a task of a graph identifies it, and its function may be hard to hash."""
+        pairs = zip(self, self.keys, strict=True)
+        return [call for call, key in pairs if not str(key).startswith(GRAPH_PREFIX)], self.keys
 
     def __getstate__(self) -> dict[str, Any]:
         return vars(self) | {"shared": None, "constants": {}, "origins": dict(self.origins)}

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._graph.collections import as_deferred
 from tessera._graph.task_graph import ArrayReference, TaskGraph
-from tessera._util import hooks
+from tessera._util import hooks, mode
 from tessera._util.nested import leaves, mapped, parts_of
 from tessera._util.warnings import warn, warn_unknown
 from tessera.utils import funcname
@@ -178,11 +178,14 @@ class Graph(Plan):
             )
 
 
-def graph_of(x: Any) -> Graph:
+def graph_of(x: Any) -> Any:
     """The plan of the array. `len` gives its number of tasks, and `visualize` draws it.
 
-    Unlike Dask's graph, it is not a mapping of tasks.
+    Under `python -m tessera` it is also a task graph, with the key `(name, i, j, ...)` for each
+    chunk.
     """
+    if mode.is_dask:
+        return hooks.dask_graphs.graph_of(x)
     if hooks.dask_protocol.is_asked_by_dask():  # which would take it for a graph of its own
         raise AttributeError("dask")
     return Graph(x)

@@ -365,9 +365,12 @@ RULES: dict[Any, Callable[[Any], Any]] = {
     types.ModuleType: lambda module: ("module", module.__name__),
     # Locks do not change what is read.
     (type(threading.Lock()), type(threading.RLock())): lambda lock: "lock",
-    ("xarray.SerializableLock", "xarray.CombinedLock", "tessera.SerializableLock"): lambda lock: (
-        "lock"
-    ),
+    (
+        "dask.SerializableLock",
+        "xarray.SerializableLock",
+        "xarray.CombinedLock",
+        "tessera.SerializableLock",
+    ): lambda lock: "lock",
     "xarray.CachingFileManager": lambda x: (
         file_version(x._args[0]),
         _each((x._opener, x._kwargs)),

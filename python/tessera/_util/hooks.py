@@ -17,12 +17,14 @@ __all__ = [
     "array_api",
     "bind",
     "cluster_graphs",
+    "dask_collections",
     "dask_distributed",
     "dask_graphs",
     "dask_modules",
     "dask_protocol",
     "distributed",
     "encodings",
+    "from_graph",
     "loaded",
     "masked",
     "object_functions",
@@ -39,6 +41,7 @@ _modules: dict[str, str] = {}
 if TYPE_CHECKING:
     from tessera import array_api, distributed
     from tessera._compat import patches
+    from tessera._compat.dask import collections as dask_collections
     from tessera._compat.dask import distributed as dask_distributed
     from tessera._compat.dask import graphs as dask_graphs
     from tessera._compat.dask import modules as dask_modules
@@ -49,6 +52,7 @@ if TYPE_CHECKING:
     from tessera.array._encodings import dispatch as encodings
     from tessera.array._encodings import strings
     from tessera.array._functions import unsized
+    from tessera.array._objects import from_graph
     from tessera.array._objects import functions as object_functions
     from tessera.array._objects import moves as object_moves
     from tessera.array._objects import rules as object_rules

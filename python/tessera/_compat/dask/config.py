@@ -5,12 +5,14 @@ from __future__ import annotations
 
 from typing import Any
 
+from tessera._compat.dask import installed
 from tessera._runtime import settings, settings_known
-from tessera._runtime.settings_sources import collect, merge, search_path
+from tessera._runtime.settings_sources import collect, merge, search_path, spelling
 
 __all__ = ["collect", "get", "merge", "no_default", "paths"]
 
 no_default = "__no_default__"
+_ABSENT = object()
 paths = search_path()
 
 DEFAULTS: dict[str, Any] = settings_known.DEFAULTS | {
@@ -18,17 +20,37 @@ DEFAULTS: dict[str, Any] = settings_known.DEFAULTS | {
     "array.query-planning": None,
     "array.rechunk.method": None,
     "array.slicing.split-large-chunks": None,
+    "dataframe.shuffle.method": "tasks",  # the default with a client needs Dask's own workers
     "temporary-directory": None,
 }
 
 
-def get(key: str, default: Any = no_default, override_with: Any = None) -> Any:
-    """Return a setting."""
+def get(key: str, default: Any = no_default, config: Any = None, override_with: Any = None) -> Any:
+    """Return a setting, or an entry of the nested dicts `config`."""
     if override_with is not None:
         return override_with
-    value = settings.get(key, DEFAULTS.get(key.replace("_", "-"), default))
+    if config is not None:
+        value = config
+        for name in key.split("."):
+            is_tree = isinstance(value, dict)
+            value = value.get(spelling(name, value), no_default) if is_tree else no_default
+    else:
+        value = _setting(key)
+    value = default if value is no_default else value
     if value is no_default:
         raise KeyError(key)
+    return value
+
+
+def _setting(key: str) -> Any:
+    value: Any = settings.get(key, DEFAULTS.get(key.replace("_", "-"), no_default))
+    if (value is no_default or isinstance(value, dict)) and installed.is_installed():
+        defaults = merge(*installed.own("dask.config", "defaults"))  # libraries add their own
+        theirs = get(key, _ABSENT, defaults)
+        if value is no_default:
+            return no_default if theirs is _ABSENT else theirs
+        if isinstance(theirs, dict) and isinstance(value, dict):
+            return merge(theirs, value)
     return value
 
 

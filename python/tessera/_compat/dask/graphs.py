@@ -1,144 +1,158 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The names of Dask that concern graphs and schedulers."""
+"""Dask's schedulers and its protocol for collections, as they are in Dask mode."""
 
 from __future__ import annotations
 
-import abc
-import os
-from collections.abc import Callable, Hashable, Mapping
-from typing import Any, NoReturn
+import functools
+import sys
+from collections.abc import Callable, Mapping
+from typing import Any
 
-import tessera._compat.dask.config
-from tessera import base
-from tessera._graph import visualize as _visualize
-from tessera._serialize.tokens import TokenizationError
-from tessera._util.nested import leaves, mapped
+import numpy as np
+
+import tessera._compat.dask.config  # noqa: F401 - it applies Dask's rules to the settings
+from tessera import base, config
+from tessera._compat.dask import collections, installed
+from tessera._graph import explicit
+from tessera._graph.collections import ARRAYS, lazy_variables
+from tessera._graph.delayed import Delayed
+from tessera._graph.task_graph import Deferred
+from tessera._runtime import sessions
+from tessera._runtime.settings_known import SYNCHRONOUS, THREADED
+from tessera.array import Array
+from tessera.base import annotate, compute, optimize, persist
 
 __all__ = [
-    "CPU_COUNT",
-    "DaskCollection",
-    "Graph",
-    "HighLevelGraph",
-    "Key",
-    "TokenizationError",
+    "annotate",
     "compute",
     "get",
     "get_scheduler",
     "get_sync",
     "is_dask_collection",
+    "optimize",
     "persist",
     "visualize",
 ]
 
-CPU_COUNT = len(os.sched_getaffinity(0))
-DaskCollection, Graph, Key = Any, Mapping[Hashable, Any], Hashable
+
+def graph_of(collection: Any) -> Any:
+    """Return the task graph of an array or a delayed value."""
+    from tessera._compat.dask.chunk_graphs import ChunkGraph
+
+    return ChunkGraph(collection)
 
 
-class HighLevelGraph(metaclass=abc.ABCMeta):  # noqa: B024
-    """Libraries import this name even where they do not build graphs."""
-
-    @staticmethod
-    def _refuse(*args: Any, **keywords: Any) -> NoReturn:
-        raise NotImplementedError(
-            "HighLevelGraph: Tessera cannot make collections from hand-built graphs; use "
-            "map_blocks, blockwise or delayed"
-        )
-
-    __new__ = from_collections = _refuse
-
-    @staticmethod
-    def merge(*graphs: Any) -> _visualize.Graph:
-        """Return the plan of all that the graphs of some collections compute."""
-        if not all(isinstance(graph, _visualize.Graph) for graph in graphs):
-            HighLevelGraph._refuse()
-        return _visualize.Graph([graph.values for graph in graphs])
+def _unchanged(graph: Any, keys: Any, **options: Any) -> Any:
+    return graph
 
 
-HighLevelGraph.register(_visualize.Graph)
+def _joined(results: Any) -> Any:
+    """Join nested lists of chunks, with one level for each axis."""
+    if isinstance(results, collections.Whole):
+        return results.value
+
+    def joined(parts: Any, axis: int) -> Any:
+        if type(parts) is not list:
+            return parts
+        blocks = [joined(part, axis + 1) for part in parts]
+        join: Any = np.ma.concatenate if any(map(np.ma.isMA, blocks)) else np.concatenate
+        return join(blocks, axis) if len(blocks) > 1 else blocks[0]
+
+    return joined(results, 0)
 
 
-class Protocol:
-    """Dask's protocol for an array, which wrappers such as pint's quantities pass on."""
+def _rebuilt_array(
+    graph: Any, name: str, chunks: Any, meta: Any, *, rename: Mapping[str, str] | None = None
+) -> Any:
+    own: Any = getattr(graph, "collections", ())
+    if len(own) == 1 and not isinstance(own[0], Deferred) and own[0].chunks == chunks:
+        return own[0]
+    return Array(graph, (rename or {}).get(name, name), chunks, meta=meta)
 
-    def __init__(self, array: Any) -> None:
-        self._array = array
 
-    def __dask_graph__(self) -> _visualize.Graph:
-        return _visualize.Graph(self._array)
+def _first(results: list[Any]) -> Any:
+    return results[0]
 
-    def __dask_keys__(self) -> list[str]:
-        return [self._array.name]
+
+def _rebuilt_delayed(
+    graph: Any, key: Any, length: int | None, *, rename: Mapping[str, str] | None = None
+) -> Delayed:
+    name, *index = key if type(key) is tuple else (key,)
+    name = (rename or {}).get(name, name)
+    return Delayed((name, *index) if type(key) is tuple else name, graph, length)
+
+
+class _Protocol:
+    """The attributes of Dask's protocol that arrays and delayed values have in common."""
+
+    def __init__(self, collection: Any) -> None:
+        self._collection = collection
+
+    def __dask_graph__(self) -> Any:
+        return graph_of(self._collection)
+
+    __dask_optimize__ = staticmethod(_unchanged)
+
+    @property
+    def __dask_scheduler__(self) -> Callable[..., Any]:
+        return get
+
+
+class ArrayProtocol(_Protocol):
+    """Dask's protocol for an array, which wrappers such as Pint's quantities pass on."""
+
+    def __dask_keys__(self) -> list[Any]:
+        def keys(prefix: tuple[Any, ...], counts: tuple[int, ...]) -> Any:
+            return [keys((*prefix, i), counts[1:]) for i in range(counts[0])] if counts else prefix
+
+        found = keys((self._collection.name,), self._collection.numblocks)
+        return found if type(found) is list else [found]
 
     def __dask_layers__(self) -> tuple[str]:
-        return (self._array.name,)
+        return (self._collection.name,)
 
-    def __dask_postcompute__(self) -> tuple[Callable[..., Any], tuple[()]]:
-        return (lambda results: results[0]), ()
+    def __dask_postcompute__(self) -> tuple[Any, ...]:
+        return _joined, ()
 
-    def __dask_postpersist__(self) -> tuple[Callable[..., Any], tuple[()]]:
-        return (lambda graph, **unused: graph.values), ()
+    def __dask_postpersist__(self) -> tuple[Any, ...]:
+        x = self._collection
+        return _rebuilt_array, (x.name, x.chunks, x._meta)
 
 
-def _graph_of_other(x: Any) -> Any:
-    """Return the graph of a collection that is neither ours nor xarray's, else None."""
-    is_known = base.is_dask_collection(x) or type(x).__module__.startswith("xarray.")
-    return None if is_known or not hasattr(type(x), "__dask_graph__") else x.__dask_graph__()
+class DelayedProtocol(_Protocol):
+    """Dask's protocol for a delayed value."""
+
+    def __dask_keys__(self) -> list[Any]:
+        return [self._collection.key]
+
+    def __dask_layers__(self) -> tuple[str]:
+        return (str(self._collection.key),)
+
+    def __dask_postcompute__(self) -> tuple[Any, ...]:
+        return _first, ()
+
+    def __dask_postpersist__(self) -> tuple[Any, ...]:
+        return _rebuilt_delayed, (self._collection.key, self._collection._length)
 
 
 def is_dask_collection(x: Any) -> bool:
     """Whether `x` is lazy, or follows Dask's protocol and has a graph."""
-    return base.is_dask_collection(x) or _graph_of_other(x) is not None
+    return (
+        isinstance(x, (*ARRAYS, Deferred)) or bool(lazy_variables(x)) or collections.is_foreign(x)
+    )
 
 
-def _lazy(x: Any) -> Any:
-    """Return a delayed value for a collection of another library, else `x`."""
-    graph = _graph_of_other(x)
-    if graph is None:
-        return x
-    finalize, arguments = x.__dask_postcompute__()
-    if isinstance(graph, _visualize.Graph):
-        results = [graph.values]
-    else:
-        from tessera._graph.explicit import delayed_of
-
-        results = delayed_of(graph, x.__dask_keys__())
-    return tessera.delayed(finalize)(results, *arguments)
-
-
-def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...]:
-    """Compute lazy objects, as tessera.compute() does, and collections of other libraries."""
-    values = mapped(_lazy, args) if traverse else tuple(map(_lazy, args))
-    return base.compute(*values, traverse=traverse, **options)
-
-
-def persist(*args: Any, **options: Any) -> tuple[Any, ...]:
-    """Persist lazy objects, as tessera.persist() does, and wrappers around arrays."""
-    graphs = {id(x): (x, _graph_of_other(x)) for x in leaves(args, object)}
-    inner = {key: pair for key, pair in graphs.items() if pair[1] is not None}
-    if not all(isinstance(graph, _visualize.Graph) for _, graph in inner.values()):
-        HighLevelGraph._refuse()
-    done = base.persist(*args, *(graph.values for _, graph in inner.values()), **options)
-    kept = dict(zip(inner, done[len(args) :], strict=True))
-
-    def rewrapped(x: Any) -> Any:
-        if id(x) not in kept:
-            return x
-        rebuild, arguments = x.__dask_postpersist__()
-        return rebuild(_visualize.Graph(kept[id(x)]), *arguments)
-
-    return tuple(mapped(rewrapped, done[: len(args)]))
-
-
-def visualize(*args: Any, **options: Any) -> _visualize.Plan:
+def visualize(*args: Any, **options: Any) -> Any:
     """Draw a plan, as tessera.visualize() does, also of the collections of other libraries."""
-    return base.visualize(*mapped(_lazy, args), **options)
+    return base.visualize(*collections.as_delayed(args), **options)
 
 
 def get(dsk: Any, keys: Any, **options: Any) -> Any:
-    """Run a graph that is a dict of tasks in this process, and return the values of `keys`."""
-    from tessera._graph import explicit
-
+    """Run a task graph on the threads of this process, and return the values of `keys`."""
     return explicit.get(dsk, keys, **{"scheduler": "threads", **options})
+
+
+_threaded_get = get  # for functions with a parameter of that name
 
 
 def get_sync(dsk: Any, keys: Any, **options: Any) -> Any:
@@ -149,8 +163,33 @@ def get_sync(dsk: Any, keys: Any, **options: Any) -> Any:
 def get_scheduler(
     get: Any = None, scheduler: Any = None, collections: Any = None, cls: Any = None
 ) -> Any:
-    """Return None, which tells libraries that writes happen on threads of this process.
+    """Return the function that runs graphs, or None if nothing selects one.
 
-    That holds under a client too: `store` fetches the chunks.
+    Libraries choose the locks of their writes by it. It is never a method of a client, because
+    `store` writes on threads of this process even if the workers compute the chunks.
     """
-    return scheduler if callable(scheduler) else None
+    if get:
+        raise TypeError("get_scheduler: pass scheduler= instead of get=")
+    scheduler = scheduler or config.scheduler()
+    if callable(scheduler) and not hasattr(getattr(scheduler, "__self__", None), "session"):
+        return scheduler
+    if scheduler is None and not sessions.is_embedded():
+        return explicit.get
+    if scheduler is None and not collections and cls is None:
+        return None
+    name = scheduler.lower() if isinstance(scheduler, str) else scheduler
+    if name in SYNCHRONOUS:
+        return get_sync
+    if name is None or name in THREADED:
+        return _threaded_get
+    return functools.partial(explicit.get, scheduler=scheduler)
+
+
+def observing_scheduler(threads: int) -> Callable[..., Any] | None:
+    """Return Dask's own scheduler if callbacks are active, since only it can call them."""
+    callback = getattr(sys.modules.get("dask.callbacks"), "Callback", None)
+    if callback is None or not callback.active:
+        return None
+    if threads == 1:
+        return installed.own("dask.local", "get_sync")  # type: ignore[no-any-return]
+    return functools.partial(installed.own("dask.threaded", "get"), num_workers=threads)

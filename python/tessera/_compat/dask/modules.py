@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Serving the module names of Dask from Tessera. Only `python -m tessera` and `%load_ext` ask for it.
+"""Dask mode: Tessera takes Dask's module names. `python -m tessera` and `%load_ext` turn it on.
 
-A served module is a new module with copies of the attributes of ours, because libraries such as
-array-api-compat list them. Where Dask's meaning differs from ours, a later source overrides it.
+Such a module has copies of the attributes of ours, because libraries such as array-api-compat list
+them. Where Dask's meaning differs from ours, a later source overrides it. All other modules and
+names come from the installed Dask, if there is one (installed.py).
 """
 
 from __future__ import annotations
 
+import contextlib
+import copy
 import importlib
-import os
 import sys
 from functools import partial
 from importlib.machinery import ModuleSpec
@@ -16,16 +18,17 @@ from types import ModuleType
 from typing import Any
 
 from tessera._compat import patches, releases
+from tessera._compat.dask import installed
 from tessera._util import imports, mode
 
 DASK_VERSION = "2026.11.0"  # whose interface is followed
 VERSIONS = {"dask": DASK_VERSION, "distributed": DASK_VERSION, "dask_jobqueue": "0.9.0"}
 PACKAGES = tuple(VERSIONS)
-SHIMS = os.path.join(os.path.dirname(__file__), "shims")
 
-ARRAY = ("array", "_compat.dask.array")
+ARRAY = ("array", "_compat.dask.array", "_compat.dask.testing")
 CLIENT = ("distributed", "_compat.dask.distributed")
-BASE = ("base", "_compat.dask.graphs")
+BASE = ("_compat.dask.graphs",)
+STAND_INS = ("_compat.dask.stand_ins",)
 ARRAY_PARTS = (
     "fft",
     "image",
@@ -37,49 +40,77 @@ ARRAY_PARTS = (
     "random",
     "stats",
 )
-ARRAY_FILES = (
-    "blockwise chunk core creation einsumfuncs gufunc percentile rechunk reductions reshape"
-)
-ARRAY_FILES += " routines slicing ufunc utils wrap"
+ARRAY_FILES = """blockwise core creation einsumfuncs gufunc percentile rechunk reductions reshape
+    routines ufunc wrap"""
 JOBQUEUE_PARTS = ",.core,.htcondor,.local,.lsf,.moab,.oar,.pbs,.sge,.slurm"
 
-# The modules of Tessera whose names each served module has.
+# The modules of Tessera whose names each module of Dask has.
 SOURCES: dict[str, tuple[str, ...]] = {
     "dask": (*BASE, "delayed"),
     "dask.array": ARRAY,
     **{f"dask.array.{name}": (f"array.{name}",) for name in ARRAY_PARTS},
     **{f"dask.array.{name}": ("array.core", *ARRAY) for name in ARRAY_FILES.split()},
-    **{f"dask.{name}": BASE for name in ("base", "core", "highlevelgraph", "tokenize", "typing")},
-    **{f"dask.{name}": BASE for name in ("local", "multiprocessing", "system", "threaded")},
-    "dask.bag": (),  # libraries import it even where they do not use it
+    "dask.array.utils": ("_compat.dask.testing",),
+    **{f"dask.{name}": BASE for name in ("base", "local", "threaded")},
+    "dask.multiprocessing": ("_compat.dask.multiprocessing",),
     "dask.config": ("config", "_compat.dask.config"),
-    "dask.delayed": ("delayed", *BASE),
+    "dask.delayed": ("delayed",),
     "dask.diagnostics": ("diagnostics",),
     "dask.diagnostics.progress": ("diagnostics",),
     "dask.distributed": CLIENT,
-    "dask.utils": ("utils",),
     **{f"dask_jobqueue{name}": ("jobqueue",) for name in JOBQUEUE_PARTS.split(",")},
     "distributed": CLIENT,
     **{f"distributed.{name}": CLIENT for name in imports.DISTRIBUTED_PARTS},
+    "distributed.utils": ("_compat.dask.distributed_utils",),
+}
+
+# These take the place of the installed Dask if there is none.
+WITHOUT_DASK: dict[str, tuple[str, ...]] = {
+    **{
+        f"dask.array.{name}": ("array.core", *ARRAY, *STAND_INS)
+        for name in ("chunk", "core", "slicing", "utils")
+    },
+    **{
+        f"dask.{name}": (*BASE, *STAND_INS)
+        for name in ("base", "core", "highlevelgraph", "system", "tokenize", "typing")
+    },
+    "dask": (*BASE, *STAND_INS, "delayed"),
+    "dask.array": (*ARRAY, *STAND_INS),
+    "dask.bag": (),  # libraries import it even where they do not use it
+    "dask.delayed": ("delayed", *BASE, *STAND_INS),
+    "dask.utils": ("utils",),
 }
 
 
+def _version(package: str) -> str:
+    """Libraries choose by it which of Dask's modules they import, so it is the installed one."""
+    return (installed.version() if package != "dask_jobqueue" else None) or VERSIONS[package]
+
+
 def _missing(name: str) -> str:
-    return (
-        f"{name} is not available under python -m tessera, which serves Dask's arrays, delayed and "
-        "futures, but not its data frames, bags or internals"
-    )
+    if name.partition(".")[0] == "dask" and not installed.is_installed():
+        return f"{name} is not available: Tessera takes it from Dask, which is not installed"
+    if name.startswith(("distributed", "dask.distributed", "dask_jobqueue")):
+        return f"{name} is not available: Tessera has its own scheduler and workers"
+    return f"neither Tessera nor the installed Dask has {name}"
 
 
 class _Module(ModuleType):
     def __getattr__(self, name: str) -> Any:
-        """Look for a submodule, or a name that one of the sources loads on demand."""
-        if f"{self.__name__}.{name}" in SOURCES:
-            return importlib.import_module(f"{self.__name__}.{name}")
+        """Look for a submodule, a name that a source loads on demand, or one of Dask's own."""
+        full = f"{self.__name__}.{name}"
+        if full in SOURCES:
+            return importlib.import_module(full)
         for source in () if name.startswith("_") else SOURCES[self.__name__]:
             if hasattr(module := sys.modules[f"tessera.{source}"], name):
                 return getattr(module, name)
-        raise AttributeError(_missing(f"{self.__name__}.{name}"))
+        if not name.startswith("__") and self.__name__ != "dask.distributed":
+            if installed.spec_of(full):
+                with contextlib.suppress(ImportError):  # `import` then says what it lacks
+                    return importlib.import_module(full)
+            elif installed.has(self.__name__, name):
+                return getattr(installed.original(self.__name__), name)
+        raise AttributeError(_missing(full))
 
     def __reduce__(self) -> tuple[Any, ...]:
         """A function that uses the module is pickled with a reference to it."""
@@ -87,16 +118,21 @@ class _Module(ModuleType):
 
     def __setattr__(self, name: str, value: Any) -> None:
         # As in Dask, importing dask.delayed or dask.array.rechunk does not hide the function.
-        if not (isinstance(value, _Module) and callable(vars(self).get(name))):
+        if not (isinstance(value, ModuleType) and callable(vars(self).get(name))):
             super().__setattr__(name, value)
 
 
 class _Finder:
-    """Finds and loads the served modules, and hides those of an installed Dask."""
+    """Finds and loads the modules that have Dask's names."""
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         if name in SOURCES:
             return ModuleSpec(name, self, is_package=True)  # type: ignore[arg-type]
+        if (spec := installed.spec_of(name)) is not None:
+            spec = copy.copy(spec)
+            if name.startswith("dask.array."):
+                spec.loader = installed.ArrayModuleLoader(name, str(spec.origin))
+            return spec
         is_import = sys._getframe(2).f_code.co_name == "_find_and_load_unlocked"
         if is_import and name.partition(".")[0] in PACKAGES:  # find_spec() has to return None
             raise ModuleNotFoundError(_missing(name), name=name)
@@ -115,8 +151,10 @@ class _Finder:
             ]
             vars(module).update({name: getattr(found, name) for name in names})
             module.__doc__ = module.__doc__ or found.__doc__
+        if (spec := installed.spec_of(module.__name__)) is not None:
+            module.__path__ = list(spec.submodule_search_locations or ())
         if module.__name__ in PACKAGES:
-            vars(module)["__version__"] = VERSIONS[module.__name__]
+            vars(module)["__version__"] = _version(module.__name__)
         if module.__name__ == "dask.array":
             for name in ("fft", "lib", "linalg", "ma", "overlap", "random"):
                 importlib.import_module(f"dask.array.{name}")
@@ -127,7 +165,7 @@ class _Finder:
             return []
         from tessera._compat.dask.metadata import DaskDistribution
 
-        return [DaskDistribution(context.name, VERSIONS[name])]
+        return [DaskDistribution(context.name, _version(name))]
 
 
 def install() -> None:
@@ -140,8 +178,11 @@ def install() -> None:
             "run %load_ext tessera before any import"
         )
     mode.is_dask = True
+    SOURCES.update({} if installed.is_installed() else WITHOUT_DASK)
     sys.meta_path.insert(0, _Finder())
-    sys.path.insert(1, SHIMS)  # children of multiprocessing inherit the path, but not the finder
+    sys.path.insert(
+        1, installed.SHIMS
+    )  # children of multiprocessing inherit the path, but not the finder
     for name in ("joblib", "xarray"):
         imports.when_imported(name, partial(releases.adapt, name, f"{__package__}.{name}"))
     patches.watch()  # now, because a library may import dask.array while it is half loaded

@@ -16,7 +16,6 @@ from types import FrameType
 from typing import Any
 
 from tessera._graph.delayed import delayed
-from tessera._graph.visualize import Graph
 from tessera._util import hooks, mode
 
 CALLERS_MAX = 20  # how far up the stack a call from Dask is looked for
@@ -100,8 +99,6 @@ class Collection:
         return (self.__dask_tokenize__(),)
 
     def __dask_graph__(self) -> Any:
-        if mode.is_dask:
-            return Graph(self._value)
         key = self.__dask_tokenize__()
         graphs = importlib.import_module("dask.highlevelgraph")
         return graphs.HighLevelGraph({key: {key: (_Single(self._value),)}}, {key: set()})
@@ -148,7 +145,7 @@ def attribute_of_array(array: Any, name: str) -> Any:
     collection that has a shape for an array of Dask; xarray would find two chunk managers for it.
     """
     if mode.is_dask:
-        return getattr(hooks.dask_graphs.Protocol(array), name)
+        return getattr(hooks.dask_graphs.ArrayProtocol(array), name)
     callers = [one for one in _callers() if one != ("dask.base", "is_dask_collection")]
     module = callers[0][0] if callers else ""
     is_computed = module in ("dask.base", "dask._expr")
@@ -160,3 +157,8 @@ def attribute_of_array(array: Any, name: str) -> Any:
             "use tessera.compute and tessera.persist, or the methods of the object"
         )
     raise AttributeError(name)
+
+
+def attribute_of_delayed(value: Any, name: str) -> Any:
+    """Return an attribute of the protocol for a delayed value."""
+    return getattr((hooks.dask_graphs.DelayedProtocol if mode.is_dask else Collection)(value), name)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 
@@ -64,15 +64,30 @@ class Array(_core.Array, metaclass=_ArrayType):
     computed by `compute`, `persist` or a write to a store, or when you convert the array with
     `numpy.asarray`, `float` or `bool`.
 
-    Create arrays with functions such as `from_array`, `from_zarr` and `ones`. You cannot call the
-    class itself.
+    Create arrays with functions such as `from_array`, `from_zarr` and `ones`. Calling the class
+    makes an array from a task graph in Dask's format.
+
+    Parameters
+    ----------
+    dask : mapping
+        The task graph.
+    name : str
+        The chunk with the index `(i, j, ...)` is the result of the task `(name, i, j, ...)`.
+    chunks : tuple
+        For each axis, the lengths of its chunks. NaN stands for an unknown length.
+    dtype : dtype, optional
+        The dtype of the chunks. The default is that of `meta`.
+    meta : ndarray, optional
+        An example of a chunk. If it is a masked array, so is the result.
+    shape : tuple of int, optional
+        The shape, if `chunks` does not list all lengths.
 
     Notes
     -----
     There are no views. An assignment such as `x[0] = 1` is lazy and changes only `x`, not arrays
     that were derived from it earlier.
 
-    Unlike in Dask, an array is not built from a graph of tasks; `explain` and `visualize` show its
+    Unlike in Dask, operations do not build a graph of tasks; `explain` and `visualize` show their
     plan. `shape` never contains NaN, because an unknown length is computed when you ask for it.
     Indexing follows NumPy, also with several lists. An array has at most 16 axes.
 
@@ -88,9 +103,21 @@ class Array(_core.Array, metaclass=_ArrayType):
            [17, 21]])
     """
 
-    __slots__ = ("__weakref__", "_assigned_meta", "_given_name")
+    __slots__ = ("__weakref__", "_assigned_meta", "_declaration", "_given_name")
     __array_priority__ = 11  # above NumPy's, so that its operators leave the work to these
     __hash__ = None  # type: ignore[assignment]
+
+    def __new__(
+        cls,
+        dask: Any,
+        name: str,
+        chunks: Any,
+        dtype: Any = None,
+        meta: Any = None,
+        shape: Any = None,
+    ) -> Self:
+        made: Self = hooks.from_graph.array_from_graph(cls, dask, name, chunks, dtype, meta, shape)
+        return made
 
     @property
     def dtype(self) -> np.dtype[Any]:
@@ -110,6 +137,15 @@ class Array(_core.Array, metaclass=_ArrayType):
         if meta.dtype != self.dtype:  # Dask takes the dtype of an array from here
             _core.replace(self, self.astype(meta.dtype))
         self._assigned_meta = meta
+
+    @property
+    def _chunks(self) -> Any:
+        """The chunks. Libraries assign this when they know the sizes better than a graph did."""
+        return hooks.from_graph.declared_chunks(self)
+
+    @_chunks.setter
+    def _chunks(self, chunks: Any) -> None:
+        hooks.from_graph.declare_chunks(self, chunks)
 
     @property
     def size(self) -> int:

@@ -12,6 +12,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.delayed import Delayed
+from tessera._graph.visualize import graph_of
 from tessera._serialize.registry import registered
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves
@@ -293,6 +294,8 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
             return hooks.dask_protocol.attribute_of_array(self, name)
         if name in ("map_blocks", "map_overlap"):
             return partial(getattr(da.Array, name), self)
+        if name == "dask":
+            return graph_of(self)
         if name == "name":
             return f"masked-{self.data.name}-{self.mask.name}"
         if name == "_meta":

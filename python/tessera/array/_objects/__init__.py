@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arrays of Python objects, whose chunks are delayed calls."""
+"""Arrays whose chunks are delayed calls: those of Python objects, and those made from graphs."""

@@ -57,7 +57,9 @@ def _parts(source: Any, target: Any) -> list[Array]:
     if not isinstance(source, Masked):
         return [source]
     masked: Any = source
-    return [masked.data, masked.mask] if hasattr(target, "mask") else [_plain(masked)]
+    # An object that is no array, such as a proxy for a file, decides itself what a mask means.
+    is_writer = not masked._was_clear and not hasattr(type(target), "__getitem__")
+    return [masked.data, masked.mask] if hasattr(target, "mask") or is_writer else [_plain(masked)]
 
 
 def _plain(masked: Any) -> Any:

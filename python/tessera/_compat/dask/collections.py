@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Computes and persists the collections of other libraries, such as data frames, in Dask mode.
+
+Dask optimizes their graphs, and Tessera runs the tasks as delayed calls.
+"""
+
+from __future__ import annotations
+
+import importlib
+from collections.abc import Sequence
+from typing import Any
+
+from tessera._compat.dask import installed
+from tessera._graph.collections import ARRAYS, variables_of
+from tessera._graph.compute import evaluate
+from tessera._graph.delayed import Delayed, delayed
+from tessera._graph.explicit import Lazy, delayed_of
+from tessera._graph.scheduling import Scheduling
+from tessera._graph.snapshots import Captured
+from tessera._graph.task_graph import Constant, Deferred
+from tessera._serialize.values import Promise
+from tessera._util import hooks
+from tessera._util.nested import leaves, mapped
+
+
+class Whole:
+    """The result of an array, where a wrapper expects those of its chunks."""
+
+    def __init__(self, value: Any) -> None:
+        self.value = value
+
+
+def is_foreign(x: Any) -> bool:
+    """Whether `x` is a lazy collection that Tessera knows only by Dask's protocol."""
+    if not hasattr(type(x), "__dask_graph__") or isinstance(x, (*ARRAYS, Deferred)):
+        return False
+    if type(x).__module__.startswith("xarray."):
+        return any(is_foreign(variable._data) for variable in variables_of(x))
+    if installed.is_installed():  # it avoids building the graph of a data frame
+        return bool(installed.own("dask.base", "is_dask_collection")(x))
+    return x.__dask_graph__() is not None
+
+
+def _wrapped_array(x: Any) -> Any:
+    """Return the array of a collection that only wraps one, such as a quantity of Pint, or None."""
+    found: Any = () if hasattr(type(x), "expr") else getattr(x.__dask_graph__(), "collections", ())
+    is_one = len(found) == 1 and not isinstance(found[0], Deferred)
+    return found[0] if is_one and x.__dask_keys__() == found[0].__dask_keys__() else None
+
+
+def _finalized(x: Any, results: Any) -> Delayed:
+    finalize, arguments = x.__dask_postcompute__()
+    return Delayed(finalize, results, *(Captured(one, by_reference=True) for one in arguments))
+
+
+def _optimized_together(collections: Sequence[Any], optimize_graph: bool) -> Sequence[Any]:
+    if not installed.is_installed():
+        graphs = [x.__dask_graph__() for x in collections]
+    elif installed.spec_of("dask._expr") and hasattr(
+        importlib.import_module("dask._expr"), "FinalizeCompute"
+    ):
+        compute = installed.own("dask.base", "compute")
+        return list(compute(*collections, scheduler=delayed_of, optimize_graph=optimize_graph))
+    else:
+        graph = installed.own("dask.base", "collections_to_dsk")(collections, optimize_graph)
+        graphs = [graph] * len(collections)
+    pairs = zip(collections, graphs, strict=True)
+    return [_finalized(x, delayed_of(graph, x.__dask_keys__())) for x, graph in pairs]
+
+
+def _sorted(values: Any) -> tuple[dict[int, Any], list[Any]]:
+    """Return the arrays of the wrappers among `values` by their ids, and the other collections."""
+    found = {id(x): x for x in leaves(values, object) if is_foreign(x)}
+    arrays = {key: array for key, x in found.items() if (array := _wrapped_array(x)) is not None}
+    return arrays, [x for key, x in found.items() if key not in arrays]
+
+
+def as_delayed(values: Any, optimize_graph: bool = True) -> Any:
+    """Return `values` with a delayed value in the place of each foreign collection."""
+    arrays, others = _sorted(values)
+    if not arrays and not others:
+        return values
+    lazy = _optimized_together(others, optimize_graph) if others else ()
+    made = dict(zip(map(id, others), lazy, strict=True))
+
+    def converted(x: Any) -> Any:
+        return (
+            _finalized(x, Delayed(Whole, arrays[id(x)])) if id(x) in arrays else made.get(id(x), x)
+        )
+
+    return mapped(converted, values)
+
+
+def _persisted_tasks(graph: Any, keys: list[Any], how: Scheduling) -> list[Any]:
+    """Compute keys of a graph, and return tasks that give their results."""
+    results = evaluate(delayed_of(graph, keys), (), how, keeps_results=True)[0]
+    if futures := [one for one in results if isinstance(one, Promise)]:
+        hooks.distributed.wait(futures)
+    return [(Lazy(delayed(x)) if isinstance(x, Promise) else Constant(x),) for x in results]
+
+
+def persisted(values: Any, how: Scheduling, options: dict[str, Any]) -> Any:
+    """Return `values` with each foreign collection persisted."""
+    arrays, others = _sorted(values)
+    held = (
+        dict(zip(arrays, hooks.array.persist(*arrays.values(), **options), strict=True))
+        if arrays
+        else {}
+    )
+    made = {}
+    if others:
+        if not installed.is_installed():
+            raise NotImplementedError(
+                f"persist: Tessera needs Dask to persist a {type(others[0]).__name__}"
+            )
+        done = installed.own("dask.base", "persist")(
+            *others,
+            scheduler=lambda graph, keys: _persisted_tasks(graph, keys, how),
+            optimize_graph=options.get("optimize_graph", True),
+        )
+        made = dict(zip(map(id, others), done, strict=True))
+
+    def rebuilt(x: Any) -> Any:
+        if id(x) not in held:
+            return made.get(id(x), x)
+        rebuild, arguments = x.__dask_postpersist__()
+        return rebuild(held[id(x)].__dask_graph__(), *arguments)
+
+    return mapped(rebuilt, values)

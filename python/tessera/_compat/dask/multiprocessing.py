@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`dask.multiprocessing.get`. Libraries compare schedulers with it, so it is its own function."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tessera._compat.dask import graphs
+
+__all__ = ["get"]
+
+
+def get(dsk: Any, keys: Any, **options: Any) -> Any:
+    """Run a task graph on the threads of this process. Open a `Client` to use several processes."""
+    return graphs.get(dsk, keys, **options)
