@@ -76,7 +76,7 @@ def graphs():
     print(runs(), (y + 1).compute(), runs(), isinstance(x.dask, HighLevelGraph))
     print(dask.get(dict(x.dask), (x.name, 1, 1)).tolist(), runs())
     print(da.Array(x.dask, x.name, x.chunks, x.dtype).sum().compute(), runs())
-    print(wait_on(x).sum().compute(), runs(), checkpoint(x).compute(), runs())
+    print(checkpoint(x).compute(), runs(), wait_on(x).sum().compute())
     print(dask.compute(Wrapper(x[0])), dask.compute(*dask.persist(Wrapper(x[0]))))
     runs()
 

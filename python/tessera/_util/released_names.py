@@ -227,7 +227,6 @@ MODULES = {
 
 # Names that are not in the successor of their module, or have another name there.
 NAMES = {
-    "array._adapt:object_rules": "_util.released_names:object_rules",
     "_calls.graphs:recipe_for": "_distributed.client.graphs:graph_builder_for",
     "_calls.runs:Book": "_distributed.calls.task_state:Registry",
     "_calls.runs:Run": "_distributed.calls.task_state:TaskState",
@@ -244,8 +243,14 @@ NAMES = {
     "_recipe:Recipe": "_graph.task_graph:TaskGraph",
     "_recipe:Step": "_graph.task_graph:ResultReference",
     "_runner:Offer": "_worker.runner:Registration",
+    "_served.array:PerformanceWarning": "_compat.dask.stand_ins:PerformanceWarning",
+    "_served.array:assert_eq": "_compat.dask.testing:assert_eq",
+    "_served.array:concatenate3": "_compat.dask.stand_ins:concatenate3",
+    "_served.array:meta_from_array": "_compat.dask.stand_ins:meta_from_array",
+    "_served.graphs:HighLevelGraph": "_compat.dask.stand_ins:HighLevelGraph",
     "_served.metadata:Served": "_compat.dask.metadata:DaskDistribution",
     "_values:Kept": "_serialize.values:PersistedArray",
+    "array._adapt:object_rules": "_util.released_names:object_rules",
     "array._apply:place_of": "array._functions.apply:chunk_index",
     "array._blockwise:finest_cuts": "array._ops.apply.blockwise:finest_chunking",
     "array._blockwise:with_gaps": "array._ops.apply.blockwise:with_references",

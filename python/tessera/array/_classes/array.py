@@ -109,13 +109,15 @@ class Array(_core.Array, metaclass=_ArrayType):
 
     def __new__(
         cls,
-        dask: Any,
-        name: str,
-        chunks: Any,
+        dask: Any = None,
+        name: str | None = None,
+        chunks: Any = None,
         dtype: Any = None,
         meta: Any = None,
         shape: Any = None,
     ) -> Self:
+        if dask is None or name is None or chunks is None:
+            raise TypeError("Array: a graph, a name and chunks are required; see also from_array")
         made: Self = hooks.from_graph.array_from_graph(cls, dask, name, chunks, dtype, meta, shape)
         return made
 
