@@ -6,8 +6,10 @@ dask_program.py LOG [client]
 
 import contextlib
 import operator
+import os
 import pathlib
 import sys
+import time
 
 import dask
 import dask.array as da
@@ -16,7 +18,7 @@ import dask.bag as db
 import numpy as np
 from dask.callbacks import Callback
 from dask.delayed import Delayed, unpack_collections
-from dask.graph_manipulation import checkpoint, wait_on
+from dask.graph_manipulation import bind, checkpoint, wait_on
 from dask.highlevelgraph import HighLevelGraph
 
 LOG = pathlib.Path(sys.argv[1])
@@ -26,6 +28,10 @@ def logged(value, path=str(LOG)):
     with open(path, "a") as file:
         file.write("x")
     return value
+
+
+def length_of_log(block, path=str(LOG)):
+    return block + (os.path.getsize(path) if os.path.exists(path) else 0)
 
 
 def runs():
@@ -79,6 +85,9 @@ def graphs():
     print(checkpoint(x).compute(), runs(), wait_on(x).sum().compute())
     print(dask.compute(Wrapper(x[0])), dask.compute(*dask.persist(Wrapper(x[0]))))
     runs()
+
+    late = da.zeros(2, chunks=1).map_blocks(length_of_log, dtype=float, meta=np.empty(0))
+    print(bind(late, dask.delayed(logged)(dask.delayed(time.sleep)(0.2))).compute(), runs())
 
     shared = dask.delayed(logged)(5)
     layer = {"z": (operator.add, shared.key, 1)}

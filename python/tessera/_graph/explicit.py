@@ -56,11 +56,44 @@ class Lazy:
 class Node:
     """Calls a task object of Dask with the results that it depends on."""
 
+    computes = False  # it contains a Lazy, which then starts a compute of its own
+
     def __init__(self, node: Any, keys: list[Hashable]) -> None:
         self.node, self.keys = node, keys
 
     def __call__(self, *values: Any) -> Any:
         return self.node(dict(zip(self.keys, values, strict=True)))
+
+
+class Nested(Node):
+    """Runs a tuple task with the tasks inside it, which must not start before its inputs exist."""
+
+    def __call__(self, *values: Any) -> Any:
+        return _evaluated(self.node, dict(zip(self.keys, values, strict=True)))
+
+
+def _evaluated(value: Any, inputs: Mapping[Hashable, Any]) -> Any:
+    if _is_node(value):
+        return value(inputs)
+    if _is_task(value):
+        return value[0](*(_evaluated(part, inputs) for part in value[1:]))
+    if _is_reference(value) or _is_key(value, inputs):
+        return inputs[value.key if _is_reference(value) else value]
+    if type(value) in (list, tuple):
+        return type(value)(_evaluated(part, inputs) for part in value)
+    return value
+
+
+def _functions(value: Any) -> list[Any]:
+    """Return the function of a task, and those of the tasks inside it."""
+    if _is_node(value):  # a fused task has the others in a dict among its arguments
+        args = getattr(value, "args", ())
+        parts = [x for arg in args for x in (arg.values() if type(arg) is dict else [arg])]
+        inner = [function for part in parts if _is_node(part) for function in _functions(part)]
+        return [getattr(value, "func", None), *inner]
+    parts = value if type(value) in (list, tuple) else []
+    inner = [function for part in parts for function in _functions(part)]
+    return [value[0], *inner] if _is_task(value) else inner
 
 
 @functools.cache
@@ -105,9 +138,12 @@ def _converted(value: Any, made: Mapping[Hashable, Delayed]) -> Any:
         return made[value.key]
     if _is_node(value):
         keys = _dependencies(value, made)
-        return _call(Node(value, keys), getattr(value, "func", None), [made[k] for k in keys])
+        return _call(Node(value, keys), _functions(value), [made[k] for k in keys])
     if _is_task(value):
-        return _call(value[0], value[0], [_converted(part, made) for part in value[1:]])
+        functions, keys = _functions(value), list(dict.fromkeys(_dependencies(value, made)))
+        if len(functions) > 1 and keys and not leaves(value, Promise):
+            return _call(Nested(value, keys), functions, [made[k] for k in keys])
+        return _call(value[0], functions, [_converted(part, made) for part in value[1:]])
     if _is_key(value, made):
         return made[value]
     if type(value) in (list, tuple):
@@ -115,9 +151,11 @@ def _converted(value: Any, made: Mapping[Hashable, Delayed]) -> Any:
     return value if leaves(value, Promise) else Captured(value, by_reference=True)
 
 
-def _call(function: Any, inner: Any, args: list[Any]) -> Delayed:
+def _call(function: Any, inner: list[Any], args: list[Any]) -> Delayed:
+    if isinstance(function, Node):
+        function.computes = any(type(one) is Lazy for one in inner)
     made = Delayed(function, *args)
-    if hasattr(type(inner), "_needs_this_process"):
+    if any(hasattr(type(one), "_needs_this_process") for one in inner):
         made._key = ("dask", made._key)
     return made
 

@@ -52,7 +52,7 @@ def _module_of(function: Any) -> str:
 
 def _assembles(function: Any) -> bool:
     """Whether a function of this package only puts results together."""
-    is_ours = _module_of(function).startswith("tessera.") and type(function) is not Node
+    is_ours = _module_of(function).startswith("tessera.") and not isinstance(function, Node)
     return is_ours or function is np.transpose  # which gives a result its layout
 
 

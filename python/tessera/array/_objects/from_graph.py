@@ -11,13 +11,20 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.delayed import Delayed, delayed
-from tessera._graph.explicit import Lazy, delayed_of, tasks_of
+from tessera._graph.explicit import Lazy, Node, delayed_of, tasks_of
+from tessera._graph.task_graph import TaskGraph
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import hooks
+from tessera._util.warnings import warn
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._classes.array import Array
 from tessera.array._objects.grid import Grid, array_of, bounded
 from tessera.array._ops.io.store import from_delayed
+
+NOT_STREAMED = (
+    "Array: a task of the graph contains a chunk of another array instead of its key, so all chunks "
+    "of the result will be held in memory at once"
+)
 
 
 def _same_array(graph: Any, keys: list[Any], chunks: Any, dtype: Any) -> Any:
@@ -62,6 +69,10 @@ class _Declaration(NamedTuple):
 
 def _of_blocks(blocks: list[Delayed], chunks: Any, dtype: Any, meta: Any) -> Any:
     counts = tuple(map(len, chunks))
+    (graph := TaskGraph()).add(blocks)
+    if any(isinstance(call[0], Node) and call[0].computes for call in graph.calls):
+        warn(NOT_STREAMED)
+        blocks = [bounded(block, calls_max=0) for block in blocks]  # a task cannot start a compute
     if _is_unsized(chunks) or np.ma.isMA(meta) or meta is np.ma.MaskedArray:
         pairs = zip(blocks, itertools.product(*chunks), strict=True)
         return _joined([from_delayed(bounded(x), size, dtype, meta) for x, size in pairs], counts)
