@@ -114,7 +114,7 @@ def scheduler() -> Any:
         return value
     # A file or variable may be meant for a real Dask. It then neither overrides Tessera's own
     # variable nor demands a client.
-    is_overruled = "TESSERA_SCHEDULER" in os.environ or value in _settings_known.DISTRIBUTED
+    is_overruled = os.environ.get("TESSERA_SCHEDULER") or value in _settings_known.DISTRIBUTED
     is_used = _settings.is_scheduler(value) and (_settings.is_for_dask or not is_overruled)
     return value if is_used else None
 
