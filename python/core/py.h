@@ -49,6 +49,10 @@ struct tsi_py_array {
     int hidden_axes;   // 1 if its last axis holds the parts of one element, as for strings
     PyObject *origin;  // how it was made, if the package may have to make it again; or NULL
     bool is_pending;   // it is only a placeholder for what `origin` makes
+
+    // A handle without an expression has no home either. This object, such as a grid of Python
+    // tasks, then answers all questions about its shape, chunks and dtype. Otherwise it is NULL.
+    PyObject *backing;
 };
 
 extern PyTypeObject *tsi_py_session_type;

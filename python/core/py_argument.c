@@ -117,6 +117,11 @@ tsi_py_bare_handle(PyObject *object, void *array)
         PyErr_Format(PyExc_TypeError, "%R is not a Tessera array", object);
         return 0;
     }
+    if (((struct tsi_py_array *)object)->backing != NULL) {
+        PyErr_Format(PyExc_TypeError, "this function needs chunks that are plain NumPy arrays: %R",
+                     object);
+        return 0;
+    }
     if (((struct tsi_py_array *)object)->home == NULL) {
         PyErr_SetString(PyExc_ValueError, "the array is not initialized, or has been freed");
         return 0;

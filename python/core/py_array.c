@@ -39,19 +39,45 @@ tsi_py_made(struct tsi_py_session *home, tess_array *array)
     return handle;
 }
 
+// Gives up all that a handle stands for.
 static void
-array_dealloc(PyObject *self)
+clear(struct tsi_py_array *handle)
 {
-    struct tsi_py_array *handle = (struct tsi_py_array *)self;
-    PyTypeObject *type = Py_TYPE(self);
     tess_array *array = handle->array;
     struct tsi_py_session *home = handle->home != NULL ? tsi_py_detach(handle) : NULL;
     if (home != NULL) {
         tsi_py_free_array(home, array);
         Py_DECREF((PyObject *)home);
     }
-    Py_XDECREF(handle->encoded);
-    Py_XDECREF(handle->origin);
+    Py_CLEAR(handle->encoded);
+    Py_CLEAR(handle->origin);
+    Py_CLEAR(handle->backing);
+}
+
+// Moves all that `from` stands for to the empty handle `to`.
+static void
+move(struct tsi_py_array *to, struct tsi_py_array *from)
+{
+    to->encoded = from->encoded;
+    to->hidden_axes = from->hidden_axes;
+    to->origin = from->origin;
+    to->is_pending = from->is_pending;
+    to->backing = from->backing;
+    from->encoded = from->origin = from->backing = NULL;
+    from->is_pending = false;
+    if (from->home != NULL) {
+        tess_array *array = from->array;
+        struct tsi_py_session *home = tsi_py_detach(from);
+        tsi_py_attach(to, home, array);
+        Py_DECREF((PyObject *)home);
+    }
+}
+
+static void
+array_dealloc(PyObject *self)
+{
+    PyTypeObject *type = Py_TYPE(self);
+    clear((struct tsi_py_array *)self);
     freefunc release = (freefunc)PyType_GetSlot(type, Py_tp_free);
     release(self);
     Py_DECREF((PyObject *)type);
@@ -220,7 +246,30 @@ array_set_fortran(PyObject *self, PyObject *value, void *unused)
     return 0;
 }
 
+// A property that the backing of a handle answers, if there is one.
+struct question {
+    const char *name;
+    getter of_expression;
+};
+
+static PyObject *
+answer(PyObject *self, void *closure)
+{
+    const struct question *question = closure;
+    PyObject *backing = Py_XNewRef(((struct tsi_py_array *)self)->backing);
+    if (backing == NULL) {
+        return question->of_expression(self, NULL);
+    }
+    PyObject *found = PyObject_GetAttrString(backing, question->name);
+    Py_DECREF(backing);
+    return found;
+}
+
+#define QUESTION(name, get, doc) name, answer, NULL, doc, (&(struct question){name, get})
+
 static PyMemberDef members[] = {
+    {"_backing", T_OBJECT, offsetof(struct tsi_py_array, backing), READONLY,
+     "What it has in place of an expression, or None."},
     {"_encoded", T_OBJECT, offsetof(struct tsi_py_array, encoded), READONLY,
      "The dtype that its integers stand for, or None."},
     {"_origin", T_OBJECT, offsetof(struct tsi_py_array, origin), READONLY,
@@ -232,14 +281,14 @@ static PyMemberDef members[] = {
 
 static PyGetSetDef properties[] = {
     {"_is_fortran", array_is_fortran, array_set_fortran, "Whether its order is F.", NULL},
-    {"_node", array_node, NULL, "A key that living handles of one expression share.", NULL},
-    {"_is_counted", array_is_counted, NULL, "False for a selection of unknown size.", NULL},
-    {"ndim", array_ndim, NULL, "The number of axes.", NULL},
-    {"shape", array_shape, NULL, "The sizes of the axes.", NULL},
-    {"chunks", array_chunks, NULL, "The sizes of the chunks on each axis.", NULL},
-    {"numblocks", array_numblocks, NULL, "The number of chunks on each axis.", NULL},
-    {"dtype_name", array_dtype_name, NULL,
-     "NumPy's name of the element type, or the dtype itself if it is encoded.", NULL},
+    {QUESTION("_node", array_node, "A key that living handles of one expression share.")},
+    {QUESTION("_is_counted", array_is_counted, "False for a selection of unknown size.")},
+    {QUESTION("ndim", array_ndim, "The number of axes.")},
+    {QUESTION("shape", array_shape, "The sizes of the axes.")},
+    {QUESTION("chunks", array_chunks, "The sizes of the chunks on each axis.")},
+    {QUESTION("numblocks", array_numblocks, "The number of chunks on each axis.")},
+    {QUESTION("dtype_name", array_dtype_name,
+              "NumPy's name of the element type, or the dtype itself if it is encoded.")},
     {"session", array_session, NULL, "The session that the array lives in.", NULL},
     {NULL, NULL, NULL, NULL, NULL},
 };
@@ -259,56 +308,43 @@ static PyType_Spec spec = {
     .slots = slots,
 };
 
-// Makes the handle `x` stand for the expression of `y`, which is new and given up for it.
+// Makes the handle `x` stand for the expression or backing of `y`, which is given up for it.
 static PyObject *
 replace(PyObject *module, PyObject *args)
 {
     struct tsi_py_array *x = NULL;
     struct tsi_py_array *y = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&O&:replace", tsi_py_bare_handle, &x, tsi_py_bare_handle, &y)) {
+    if (!PyArg_ParseTuple(args, "O!O!:replace", tsi_py_array_type, &x, tsi_py_array_type, &y)) {
         return NULL;
     }
-    const struct tsi_py_array before = *x;
-    tsi_py_encode_like((PyObject *)x, y);
-    x->origin = Py_XNewRef(y->origin);
-    x->is_pending = y->is_pending;
-    tess_array *array = y->array;
-    struct tsi_py_session *left = tsi_py_detach(x);
-    struct tsi_py_session *home = tsi_py_detach(y);
-    tsi_py_attach(x, home, array);
-    tsi_py_free_array(left, before.array);
-    Py_XDECREF(before.encoded);
-    Py_XDECREF(before.origin);
-    Py_DECREF((PyObject *)left);
-    Py_DECREF((PyObject *)home);
+    // Freeing may run Python code, so it waits until `x` is complete again.
+    struct tsi_py_array before = {0};
+    if (x != y) {
+        move(&before, x);
+        move(x, y);
+        clear(&before);
+    }
     Py_RETURN_NONE;
 }
 
-// Moves the expression of `x`, which is new and given up for it, into an instance of a subclass.
 static PyObject *
-with_class(PyObject *module, PyObject *args)
+backed(PyObject *module, PyObject *args)
 {
-    struct tsi_py_array *x = NULL;
     PyTypeObject *kind = NULL;
+    PyObject *backing = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&O!:with_class", tsi_py_bare_handle, &x, &PyType_Type, &kind)) {
+    if (!PyArg_ParseTuple(args, "O!O:backed", &PyType_Type, &kind, &backing)) {
         return NULL;
     }
     if (!PyType_IsSubtype(kind, tsi_py_array_type)) {
-        return PyErr_Format(PyExc_TypeError, "with_class: %R is not a class of arrays", kind);
+        return PyErr_Format(PyExc_TypeError, "backed: %R is not a class of arrays", kind);
     }
     struct tsi_py_array *made = (struct tsi_py_array *)PyType_GenericAlloc(kind, 0);
-    if (made == NULL) {
-        return NULL;
+    if (made != NULL) {
+        made->backing = Py_NewRef(backing);
     }
-    made->origin = Py_XNewRef(x->origin);
-    made->is_pending = x->is_pending;
-    tess_array *array = x->array;
-    struct tsi_py_session *home = tsi_py_detach(x);
-    tsi_py_attach(made, home, array);
-    Py_DECREF((PyObject *)home);
-    return tsi_py_encode_like((PyObject *)made, x);
+    return (PyObject *)made;
 }
 
 static PyObject *
@@ -388,8 +424,8 @@ selection_operands(PyObject *module, PyObject *handle)
 PyMethodDef tsi_py_array_methods[] = {
     {"selection_operands", selection_operands, METH_O,
      "selection_operands(x, /)\n--\n\nElements, mask and axis of an uncounted selection, or None."},
-    {"with_class", with_class, METH_VARARGS,
-     "with_class(x, kind, /)\n--\n\nAn instance of `kind` that takes over the expression of `x`."},
+    {"backed", backed, METH_VARARGS,
+     "backed(kind, backing, /)\n--\n\nAn instance of `kind` that has no expression."},
     {"alias", alias, METH_VARARGS,
      "alias(x, counts_anew=False, /)\n--\n\nA new handle of the expression of `x`. With "
      "`counts_anew`, counting the handle of a selection leaves `x` uncounted."},

@@ -29,6 +29,16 @@ class Objects:
 ARRAYS = (_core.Array, Masked, Objects)
 
 
+def is_expression(x: Any) -> bool:
+    """Whether `x` is an array that one expression of the engine stands for."""
+    return isinstance(x, _core.Array) and x._backing is None
+
+
+def has_grid(x: Any) -> bool:
+    """Whether `x` is an array whose chunks only Python tasks can hold."""
+    return isinstance(x, Objects)
+
+
 def variables_of(value: Any) -> Iterable[Any]:
     """The variables of an object of xarray."""
 

@@ -9,9 +9,14 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from tessera import _core
 from tessera._graph.batches import Batch, batches_of
-from tessera._graph.collections import Objects, as_deferred, is_of_dask, with_arrays_changed
+from tessera._graph.collections import (
+    as_deferred,
+    has_grid,
+    is_expression,
+    is_of_dask,
+    with_arrays_changed,
+)
 from tessera._graph.delayed import delayed
 from tessera._graph.order import in_order_of, is_fortran, ordered
 from tessera._graph.plan import announce, elements, persisted, run_plan
@@ -130,7 +135,7 @@ def evaluate(
 
 def _are_plain(args: Sequence[Any]) -> bool:
     """Whether all arguments are distinct arrays that need no traversal, which is the usual case."""
-    nodes = {x._node for x in args if isinstance(x, _core.Array) and not is_fortran(x)}
+    nodes = {x._node for x in args if is_expression(x) and not is_fortran(x)}
     return len(nodes) == len(args) > 0
 
 
@@ -246,8 +251,8 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     found: dict[int, Any] = {}
     for leaf in leaves(values, object):
         with_arrays_changed(lambda x: found.setdefault(id(x), x), leaf)
-    arrays = {key: x for key, x in found.items() if not isinstance(x, Objects)}
-    blocks = {key: x._grid.blocks() for key, x in found.items() if key not in arrays}
+    arrays = {key: x for key, x in found.items() if not has_grid(x)}
+    blocks = {key: list(x.to_delayed().flat) for key, x in found.items() if key not in arrays}
     calls = leaves([values, list(blocks.values())], Deferred)
     results, held = evaluate(
         calls,

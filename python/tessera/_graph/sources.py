@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Objects
+from tessera._graph.collections import has_grid
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import TaskGraph
 from tessera._runtime.sessions import current
@@ -51,9 +51,9 @@ class Sources:
     """The files, stores and objects that a compute of some arrays reads."""
 
     def __init__(self, arrays: Sequence[Any]) -> None:
-        self._arrays = tuple(x for x in arrays if not isinstance(x, Objects))
+        self._arrays = tuple(x for x in arrays if not has_grid(x))
         self._task_graph = TaskGraph()  # of the arrays of Python objects
-        self._task_graph.add([x._grid.blocks() for x in arrays if isinstance(x, Objects)])
+        self._task_graph.add([list(x.to_delayed().flat) for x in arrays if has_grid(x)])
         self._arrays += tuple(self._task_graph.arrays)
 
     @functools.cached_property

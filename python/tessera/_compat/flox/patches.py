@@ -7,14 +7,13 @@ from typing import Any
 
 import numpy as np
 
-from tessera import _core
 from tessera._compat.patches import Function, wraps
-from tessera._graph.collections import Objects
+from tessera._graph.collections import ARRAYS
 
 
 @wraps("flox:groupby_reduce", "flox:groupby_scan", everywhere=True)
 def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
-    if not any(isinstance(one, (_core.Array, Objects)) for one in (array, *by)):
+    if not any(isinstance(one, ARRAYS) for one in (array, *by)):
         return usual(array, *by, **keywords)
     from tessera._compat.flox import functions
 
@@ -25,5 +24,5 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
 
 @wraps("flox:is_supported_aggregation", everywhere=True, optional=True)
 def _is_supported(usual: Function, /, array: Any, *args: Any, **keywords: Any) -> Any:
-    like = np.empty(0) if isinstance(array, (_core.Array, Objects)) else array
+    like = np.empty(0) if isinstance(array, ARRAYS) else array
     return usual(like, *args, **keywords)

@@ -10,12 +10,12 @@ from typing import Any
 
 import numpy as np
 
-from tessera import _core
 from tessera._compat.patches import Function, wraps
+from tessera._graph.collections import is_expression
 
 
 def _is_of_times(array: Any) -> bool:
-    is_ours = isinstance(array, _core.Array)
+    is_ours = is_expression(array)
     return is_ours and array.dtype.kind in "mM"
 
 

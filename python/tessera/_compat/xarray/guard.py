@@ -12,8 +12,7 @@ import weakref
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
-from tessera import _core
-from tessera._graph.collections import Objects
+from tessera._graph.collections import ARRAYS
 from tessera._graph.sources import Sources
 from tessera._util.locations import (
     arrays_around,
@@ -25,7 +24,7 @@ from tessera._util.locations import (
     store_locations,
 )
 
-LAZY = (_core.Array, Objects)
+LAZY = ARRAYS
 
 # The objects through which the engine "tessera" reads each file, or each directory of a Zarr array.
 _readers: dict[str, weakref.WeakSet[Any]] = {}

@@ -18,7 +18,7 @@ from tessera._compat.xarray.backend import array_behind, loaded, runs_python, un
 from tessera._compat.xarray.native import with_true_dtype
 from tessera._compat.xarray.times import date_field
 from tessera._compat.xarray.unchanged import checked_getitem
-from tessera._graph.collections import Objects
+from tessera._graph.collections import has_grid
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import mode
 from tessera.array._base.chunks import auto_bytes, normalize_chunks
@@ -82,9 +82,7 @@ def _apply_gufunc(func: Callable[..., Any], signature: str, *args: Any, **kwargs
 def _compute(*args: Any, **options: Any) -> tuple[Any, ...]:
     """An object without axes is returned in an array, so that xarray keeps its dtype."""
     made = _late(da.compute, "dask.array")(*args, **options)
-    are_bare = [
-        isinstance(x, Objects) and x._grid.dtype.hasobject and not x._grid.shape for x in args
-    ]
+    are_bare = [has_grid(x) and x._grid.dtype.hasobject and not x._grid.shape for x in args]
     return tuple(boxed(y) if is_bare else y for is_bare, y in zip(are_bare, made, strict=False))
 
 

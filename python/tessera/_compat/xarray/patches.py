@@ -16,7 +16,12 @@ from tessera import _core
 from tessera._compat.patches import Function, with_globals, with_module, wraps
 from tessera._compat.releases import has, internal
 from tessera._compat.xarray.guard import check_target, check_targets, note_manager
-from tessera._graph.collections import Masked, Objects, lazy_variables
+from tessera._graph.collections import (
+    ARRAYS,
+    Masked,
+    is_expression,
+    lazy_variables,
+)
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 
@@ -40,7 +45,7 @@ SOMETIMES_ASKING = ("backends.common", "computation.fit", "conventions")
 
 
 def _is_ours(x: Any) -> bool:
-    return isinstance(x, (_core.Array, Objects))
+    return isinstance(x, ARRAYS)
 
 
 def _runs_python() -> bool:
@@ -161,7 +166,7 @@ def _interpolate_linearly(
     usual: Function, /, var: Any, indexes_coords: Any, method: str, **keywords: Any
 ) -> Any:
     """SciPy would transpose each chunk, and run in Python."""
-    if isinstance(var._data, _core.Array) and method == "linear" and not keywords:
+    if is_expression(var._data) and method == "linear" and not keywords:
         from tessera._compat.xarray.fitting import interpolated
 
         if (made := interpolated(var, indexes_coords)) is not None:
@@ -275,7 +280,7 @@ def _pick_points(usual: Function, /, adapter: Any, indexer: Any) -> Any:
     if not _is_ours(x):
         return usual(adapter, indexer)
     axes = [axis for axis, one in enumerate(key) if not isinstance(one, slice)]
-    if not isinstance(x, _core.Array) or not axes or axes[-1] - axes[0] >= len(axes):
+    if not is_expression(x) or not axes or axes[-1] - axes[0] >= len(axes):
         return x.vindex[key]
     # Points of adjacent axes are picked where they lie, so that only the result is transposed.
     picked = adapter.array[key]

@@ -19,7 +19,7 @@ from xarray.core import duck_array_ops
 from tessera._compat.patches import Function, wraps
 from tessera._compat.releases import internal
 from tessera._compat.xarray.patches import WRITERS, _is_ours, _loaded
-from tessera._graph.collections import Objects, lazy_variables
+from tessera._graph.collections import has_grid, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._util import mode as _mode
@@ -39,7 +39,7 @@ WRITTEN_AT_ONCE_BYTES = 2**20  # of a variable of times or of fixed-width string
 
 
 def _is_objects(x: Any) -> bool:
-    return isinstance(x, Objects) and x._grid.dtype == object
+    return has_grid(x) and x._grid.dtype == object
 
 
 def _is_non_numeric(variable: Any) -> bool:
@@ -63,7 +63,7 @@ def _find_manager(usual: Function, /, *args: Any) -> Any:
 
 
 def _has_no_width(x: Any) -> bool:
-    return isinstance(x, Objects) and x._grid.dtype.itemsize == 0
+    return has_grid(x) and x._grid.dtype.itemsize == 0
 
 
 @wraps("xarray.core.dtypes:result_type", everywhere=True)
@@ -209,7 +209,7 @@ def _load_before_writing(usual: Function, /, ds: Any, store: Any, *args: Any, **
     """xarray chooses units, dtypes and widths for a file only from elements that are in memory."""
     ds = ds.copy() if any(map(_is_non_numeric, ds.variables.values())) else ds
     for x in filter(_is_non_numeric, ds.variables.values()):
-        if isinstance(x._data, Objects) or x.nbytes <= WRITTEN_AT_ONCE_BYTES:
+        if has_grid(x._data) or x.nbytes <= WRITTEN_AT_ONCE_BYTES:
             if type(store).__name__ == "ZarrStore" and x.ndim and x.size:
                 x.encoding = {"chunks": x.data.chunksize} | x.encoding
             x._data = _loaded(x._data)[0]

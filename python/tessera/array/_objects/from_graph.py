@@ -106,7 +106,8 @@ def array_from_graph(
     if kind is not Array:
         if not isinstance(made, _core.Array):
             raise NotImplementedError(f"{kind.__name__}: a subclass cannot have masks or objects")
-        made = _core.with_class(made, kind)
+        _core.replace(own := _core.backed(kind, None), made)
+        made = own
     if blocks is not None and isinstance(made, _core.Array):
         made._declaration = _Declaration(made._node, blocks, chunks)  # type: ignore[attr-defined]
     return with_name(made, name)

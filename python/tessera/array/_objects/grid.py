@@ -24,12 +24,11 @@ from tessera._graph.early import Early
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import TaskGraph
 from tessera._serialize.tokens import tokenize
-from tessera.array._base.calls import make
 from tessera.array._base.chunks import Sizes, normalize_chunks
 from tessera.array._base.encoded import has_fixed_size
+from tessera.array._functions.from_tasks import from_tasks
 from tessera.array._functions.sliced import lock_of
 from tessera.array._ops.convert import is_sliced_lazily
-from tessera.array._ops.io.store import from_delayed
 
 DEPTH_MAX = 24  # of grids that wait for each other, which takes recursion
 ARRAYS_MAX = 32  # that a block may bring to a task of the engine
@@ -194,12 +193,4 @@ def array_of(grid: Grid) -> Any:
         from tessera.array._objects.array import ObjectArray
 
         return ObjectArray(grid)
-    parts = [
-        from_delayed(
-            bounded(grid.block(index)),
-            [one.stop - one.start for one in grid.box(index)],
-            grid.dtype,
-        )
-        for index in grid.places()
-    ]
-    return make.block(parts, grid.numblocks).rechunk(grid.chunks) if grid.shape else parts[0]
+    return from_tasks(grid.name, grid.block, grid.chunks, grid.dtype)
