@@ -27,8 +27,9 @@ from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.registry import registered
 from tessera.array._base.dtypes import fitted
 from tessera.array._base.encoded import with_origin
+from tessera.array._functions import marshal
 from tessera.array._functions.apply import Kernel, Task, chunk_index
-from tessera.array._functions.marshal import MaskedType, apply, parts_of, plain_type
+from tessera.array._functions.marshal import MaskedType, parts_of, plain_type
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -131,7 +132,11 @@ class _Function:
             kind = MaskedType(plain_type(kind))
         fits = told[..., :-1].prod(-1).max() <= data.shape[-1]
         unpad = partial(_run_unpadded, isinstance(kind, MaskedType))
-        make = partial(apply, unpad, [data, mask]) if fits else partial(self.build, self.kernel)
+        make = (
+            partial(marshal.apply, unpad, [data, mask])
+            if fits
+            else partial(self.build, self.kernel)
+        )
         self.made = make(results=[(kind, chunks)])[0]
         return bool(fits)
 
@@ -297,3 +302,8 @@ def applied(build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks
     if any(unknown):
         made = made[tuple(slice(1 if lacks else None) for lacks in unknown)]
     return made if isinstance(made, Masked) else with_origin(made, origin, any(unknown))
+
+
+def apply(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
+    """Call the public function `name`, one of whose arguments has an unknown size."""
+    return function(*args, **options)
