@@ -53,6 +53,7 @@ struct tsi_py_array {
     // A handle without an expression has no home either. This object, such as a grid of Python
     // tasks, then answers all questions about its shape, chunks and dtype. Otherwise it is NULL.
     PyObject *backing;
+    PyObject *alternative; // another way to get the same chunks, without the engine; or NULL
 };
 
 extern PyTypeObject *tsi_py_session_type;

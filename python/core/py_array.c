@@ -52,6 +52,7 @@ clear(struct tsi_py_array *handle)
     Py_CLEAR(handle->encoded);
     Py_CLEAR(handle->origin);
     Py_CLEAR(handle->backing);
+    Py_CLEAR(handle->alternative);
 }
 
 // Moves all that `from` stands for to the empty handle `to`.
@@ -63,7 +64,8 @@ move(struct tsi_py_array *to, struct tsi_py_array *from)
     to->origin = from->origin;
     to->is_pending = from->is_pending;
     to->backing = from->backing;
-    from->encoded = from->origin = from->backing = NULL;
+    to->alternative = from->alternative;
+    from->encoded = from->origin = from->backing = from->alternative = NULL;
     from->is_pending = false;
     if (from->home != NULL) {
         tess_array *array = from->array;
@@ -268,6 +270,8 @@ answer(PyObject *self, void *closure)
 #define QUESTION(name, get, doc) name, answer, NULL, doc, (&(struct question){name, get})
 
 static PyMemberDef members[] = {
+    {"_alternative", T_OBJECT, offsetof(struct tsi_py_array, alternative), 0,
+     "Another way to get its chunks, or None."},
     {"_backing", T_OBJECT, offsetof(struct tsi_py_array, backing), READONLY,
      "What it has in place of an expression, or None."},
     {"_encoded", T_OBJECT, offsetof(struct tsi_py_array, encoded), READONLY,
@@ -367,6 +371,7 @@ alias(PyObject *module, PyObject *args)
     if (made != NULL) {
         ((struct tsi_py_array *)made)->origin = Py_XNewRef(x->origin);
         ((struct tsi_py_array *)made)->is_pending = x->is_pending;
+        ((struct tsi_py_array *)made)->alternative = Py_XNewRef(x->alternative);
     }
     return tsi_py_encode_like(made, x);
 }

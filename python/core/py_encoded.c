@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Handles that mean more than their expression: times and strings, which the library holds as
-// integers, and placeholders for arrays whose size is not known yet. Operations, reductions and
-// routines hand such calls to the package. All other functions refuse an encoded handle unless they
-// ask for one, so nothing can drop its dtype unnoticed.
+// integers; placeholders for arrays whose size is not known yet; and masked arrays and grids, which
+// have a backing instead. Operations, reductions and routines hand such calls to the package. All
+// other functions refuse an encoded handle unless they ask for one, so nothing can drop its dtype
+// unnoticed.
 
 #include "python/core/py.h"
 
@@ -36,15 +37,23 @@ tsi_py_handle(PyObject *object, void *array)
 }
 
 static bool
+is_backed(PyObject *object)
+{
+    return PyObject_TypeCheck(object, tsi_py_array_type) &&
+           ((struct tsi_py_array *)object)->backing != NULL;
+}
+
+static bool
 is_special(PyObject *object)
 {
     const struct tsi_py_array *handle = (struct tsi_py_array *)object;
     return PyObject_TypeCheck(object, tsi_py_array_type) &&
-           (handle->encoded != NULL || handle->origin != NULL);
+           (handle->encoded != NULL || handle->origin != NULL || handle->backing != NULL);
 }
 
-bool
-tsi_py_needs_dispatch(PyObject *const *args, Py_ssize_t count)
+// Whether `test` holds for an argument, or for an item of a list or tuple among them.
+static bool
+holds_for_any(bool (*test)(PyObject *), PyObject *const *args, Py_ssize_t count)
 {
     for (Py_ssize_t i = 0; i < count; i++) {
         const bool is_list = PyList_CheckExact(args[i]);
@@ -52,15 +61,21 @@ tsi_py_needs_dispatch(PyObject *const *args, Py_ssize_t count)
                                  : PyTuple_CheckExact(args[i]) ? PyTuple_Size(args[i])
                                                                : 0;
         for (Py_ssize_t k = 0; k < items; k++) {
-            if (is_special((is_list ? PyList_GetItem : PyTuple_GetItem)(args[i], k))) {
+            if (test((is_list ? PyList_GetItem : PyTuple_GetItem)(args[i], k))) {
                 return true;
             }
         }
-        if (is_special(args[i])) {
+        if (test(args[i])) {
             return true;
         }
     }
     return false;
+}
+
+bool
+tsi_py_needs_dispatch(PyObject *const *args, Py_ssize_t count)
+{
+    return holds_for_any(is_special, args, count);
 }
 
 PyObject *
@@ -73,7 +88,10 @@ tsi_py_dispatch(const char *function, const char *name, PyObject *const *args, P
             Py_CLEAR(all);
         }
     }
-    return tsi_py_call_back("tessera.array._encodings.dispatch", function, all);
+    const char *module = holds_for_any(is_backed, args, count)
+                             ? "tessera.array._grid.primitives"
+                             : "tessera.array._encodings.dispatch";
+    return tsi_py_call_back(module, function, all);
 }
 
 PyObject *

@@ -36,6 +36,7 @@ class Session:
     def close(self) -> None: ...
 
 class Array:
+    _alternative: Any
     @property
     def _backing(self) -> Any: ...
     _is_fortran: bool
