@@ -16,6 +16,7 @@ listeners: list[Progress] = []
 
 class _OfThread(threading.local):
     check: Callable[[], object] | None = None
+    observer: Progress | None = None
 
 
 _of_thread = _OfThread()
@@ -31,6 +32,16 @@ def stopped_by(check: Callable[[], object]) -> Iterator[None]:
         _of_thread.check = before
 
 
+@contextlib.contextmanager
+def observed_by(observer: Progress) -> Iterator[None]:
+    """Tell `observer` of the progress of this thread's computes, besides the last listener."""
+    before, _of_thread.observer = _of_thread.observer, observer
+    try:
+        yield
+    finally:
+        _of_thread.observer = before
+
+
 def go_on() -> None:
     """Raise an exception if the computes of this thread were cancelled."""
     if _of_thread.check is not None:
@@ -40,14 +51,16 @@ def go_on() -> None:
 def current() -> Progress | None:
     """The function to call about ten times a second and at the end, or None."""
     listener = listeners[-1] if listeners and not _core.is_called_back() else None
-    if (check := _of_thread.check) is None:
+    check, observer = _of_thread.check, _of_thread.observer
+    if check is None and observer is None:
         return listener
-    check()
+    go_on()
 
     def checked(done: int, total: int, seconds: float) -> None:
-        check()
-        if listener is not None:
-            listener(done, total, seconds)
+        if check is not None:
+            check()
+        for one in filter(None, (listener, observer)):
+            one(done, total, seconds)
 
     return checked
 

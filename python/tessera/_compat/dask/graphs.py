@@ -13,6 +13,7 @@ import numpy as np
 import tessera._compat.dask.config  # noqa: F401 - it applies Dask's rules to the settings
 from tessera import base, config
 from tessera._compat.dask import collections, installed
+from tessera._compat.dask.callbacks import observer_for as observer_for
 from tessera._graph import explicit
 from tessera._graph.collections import ARRAYS, lazy_variables
 from tessera._graph.delayed import Delayed
