@@ -80,11 +80,23 @@ def test_a_long_chunk_holds_up_neither_its_own_job_nor_readers_of_its_worker(tmp
         np.testing.assert_array_equal(long.result(PATIENCE), np.arange(200.0))
 
 
-@pytest.mark.parametrize(("how", "deaths"), [("fault", 1), (0, 1), (1, 1), ("kill", 3)])
-def test_a_crash_fails_its_job_after_few_deaths(shared, path, how, deaths):
+@pytest.mark.parametrize("how", ["fault", 0, 1])
+def test_a_crash_fails_its_job_after_one_death(shared, path, how):
     with pytest.raises(RuntimeError, match=r"crash\b.*chunk"):
         shared.compute(mapped(unruly.crash, how, path, source=da.ones(9, chunks=1))).result()
-    assert len(set(noted(path))) == deaths
+    assert len(set(noted(path))) == 1
+    assert shared.compute(da.ones(4).sum()).result(PATIENCE) == 4
+
+
+@pytest.mark.parametrize("deadly", [[4], list(range(9))], ids=["one", "all"])
+def test_a_job_fails_when_one_chunk_has_lost_three_workers(shared, tmp_path, deadly):
+    """Losses count per chunk, and timing decides which chunks the two threads start first."""
+    x = mapped(unruly.kill_at, deadly, tmp_path, source=da.arange(9.0, chunks=1))
+    with pytest.raises(RuntimeError, match=r"kill_at\b.*chunk.*: 3 workers were lost"):
+        shared.compute(x).result(PATIENCE)
+    attempts = [noted(file) for file in tmp_path.iterdir()]
+    assert max(map(len, attempts)) <= 3
+    assert 3 <= len(set().union(*attempts)) <= 2 * len(deadly) + 1
     assert shared.compute(da.ones(4).sum()).result(PATIENCE) == 4
 
 

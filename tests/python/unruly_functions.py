@@ -60,6 +60,11 @@ def crash(block, how, path):
     os._exit(how)
 
 
+def kill_at(block, values, folder):
+    """Kill the worker at some chunks, each of which notes its attempts in a file of its own."""
+    return crash(block, "kill", f"{folder}/{block[0]}") if block[0] in values else block
+
+
 def hoard(block, megabytes, path):
     held = np.ones(megabytes * 125_000)
     return stall(block, path) * held[0]
