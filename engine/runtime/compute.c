@@ -161,11 +161,31 @@ plan_shipped(const struct tsi_plan_target *targets, int count, struct tess_futur
     return status;
 }
 
+static _Thread_local enum { DRY_RUN_OFF, DRY_RUN_ON, DRY_RUN_REFUSED } dry_run;
+
+void
+tess_dry_run_begin(void)
+{
+    dry_run = DRY_RUN_ON;
+}
+
+bool
+tess_dry_run_end(void)
+{
+    const bool has_refused = dry_run == DRY_RUN_REFUSED;
+    dry_run = DRY_RUN_OFF;
+    return has_refused;
+}
+
 tess_status
 tsi_compute_plan(const char *call, const struct tsi_plan_target *targets, int count,
                  struct tess_future **future)
 {
     struct tess_session *session = targets[0].array->session;
+    if (dry_run != DRY_RUN_OFF) {
+        dry_run = DRY_RUN_REFUSED;
+        return tsi_compute_fail(session, TESS_ECANCELLED, call, "a dry run cannot compute");
+    }
     struct tess_future *fresh = tsi_future_new(session, count);
     struct tsi_error error = {.status = TESS_OK};
     if (fresh == NULL) {

@@ -71,6 +71,14 @@ TESS_API int tess_selection_operands(tess_array *x, tess_array *operands[2]);
 // Returns false if `x` is a selection whose size is not known yet.
 TESS_API bool tess_array_is_settled(const tess_array *x);
 
+// Begins a dry run on this thread. Until it ends, every call that would start a computation, for
+// example to settle a selection, fails with TESS_ECANCELLED instead. Its operands remain valid. A
+// language binding can use this to find the calls that it must defer. Dry runs cannot be nested.
+TESS_API void tess_dry_run_begin(void);
+
+// Ends the dry run of this thread, and returns true if it has refused a computation.
+TESS_API bool tess_dry_run_end(void);
+
 TESS_END
 
 #define tess_compress(...) TESS_SITED_ARRAY((tess_compress)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))

@@ -243,7 +243,28 @@ persist(PyObject *module, PyObject *args)
     return result;
 }
 
+static PyObject *
+begin_dry_run(PyObject *module, PyObject *unused)
+{
+    (void)module;
+    (void)unused;
+    tess_dry_run_begin();
+    Py_RETURN_NONE;
+}
+
+static PyObject *
+end_dry_run(PyObject *module, PyObject *unused)
+{
+    (void)module;
+    (void)unused;
+    return PyBool_FromLong(tess_dry_run_end());
+}
+
 PyMethodDef tsi_py_compute_methods[] = {
+    {"begin_dry_run", begin_dry_run, METH_NOARGS,
+     "begin_dry_run()\n--\n\nMakes the computes of this thread fail."},
+    {"end_dry_run", end_dry_run, METH_NOARGS,
+     "end_dry_run()\n--\n\nAllows computes again, and returns whether one was refused."},
     {"compute", compute, METH_VARARGS,
      "compute(session, arrays, outs, progress, /)\n--\n\n"
      "Computes the arrays at once, each into the memory of its output."},

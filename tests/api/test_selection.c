@@ -122,3 +122,19 @@ Test(selection, indices_are_found_and_what_cannot_be_is_refused)
     cr_assert_eq(tess_array_count(broken), 0);
     tess_session_close(s);
 }
+
+Test(selection, a_dry_run_refuses_to_count_and_leaves_the_selection_valid)
+{
+    tess_session *s = open_embedded(1);
+    tess_array *found = tess_flatnonzero(tess_eye(s, 2, 2, 0, TESS_CHUNKS(1, 2), TESS_F64));
+    tess_dry_run_begin();
+    tess_array *total = tess_sum(found, TESS_AXES_ALL);
+    cr_assert_not(tess_dry_run_end());
+    tess_dry_run_begin();
+    EXPECT_ERROR(tess_ravel(found), TESS_ECANCELLED, "dry run");
+    cr_assert(tess_dry_run_end());
+    cr_assert_not(tess_array_is_settled(found));
+    EXPECT_NUMBERS(total, 3);
+    EXPECT_NUMBERS(tess_ravel(found), 0, 3);
+    tess_session_close(s);
+}
