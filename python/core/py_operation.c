@@ -245,7 +245,7 @@ reduce(PyObject *module, PyObject *args)
     int keepdims = 0;
     double ddof = 0.0;
     (void)module;
-    if (!PyArg_ParseTuple(args, "iO&O&p|d:reduce", &index, tsi_py_bare_handle, &x, convert_axes,
+    if (!PyArg_ParseTuple(args, "iO!O&p|d:reduce", &index, tsi_py_array_type, &x, convert_axes,
                           &axes, &keepdims, &ddof)) {
         return NULL;
     }
@@ -253,8 +253,11 @@ reduce(PyObject *module, PyObject *args)
         PyErr_SetString(PyExc_TypeError, "reduce: no such reduction");
         return NULL;
     }
-    if (x->encoded != NULL || x->origin != NULL) {
+    if (x->encoded != NULL || x->origin != NULL || x->backing != NULL) {
         return tsi_py_dispatch("reduction", reductions[index].name, &args, 1);
+    }
+    if (!tsi_py_bare_handle((PyObject *)x, &x)) {
+        return NULL;
     }
     struct tsi_py_session *home = tsi_py_join_unsettled(&x, 1);
     if (home == NULL) {
