@@ -15,6 +15,7 @@ from tessera import _core, config
 from tessera._graph.annotations import QUEUE_OPTIONS
 from tessera._runtime import progress as _progress
 from tessera._runtime import sessions
+from tessera._runtime.dry_run import check_may_compute
 from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
 from tessera._util import hooks, mode
 from tessera._util.warnings import warn, warn_unknown
@@ -62,6 +63,7 @@ def _session_of(scheduler: Any) -> _core.Session:
 
 def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -> Scheduling:
     """Interpret the keyword arguments of a compute, and the settings that apply to it."""
+    check_may_compute()
     if not mode.is_dask:
         return _scheduling_of(options, may_have_calls)
     known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}

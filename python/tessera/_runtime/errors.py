@@ -44,6 +44,10 @@ class UndeclaredMaskError(UndeclaredError, TypeError):
     """The chunk has masked elements."""
 
 
+class UndeclaredTypeError(UndeclaredError, TypeError):
+    """The chunk is no dense array, such as a sparse matrix, a quantity with units or a dict."""
+
+
 class JobCancelledError(CancelledError, RuntimeError):
     """A compute was ended from outside, as by `tessera cancel`."""
 

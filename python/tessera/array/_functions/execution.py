@@ -116,10 +116,51 @@ def _own_copy(box: Box | _Relay) -> Any:
     return box.take() if isinstance(box, _Relay) else _view(box).copy()
 
 
-def _write(box: Box | _Relay, value: Any) -> None:
+def _undeclared_type(value: Any) -> Exception:
+    return errors.UndeclaredTypeError(
+        f"a function on chunks or a source of from_array returned a {type(value).__name__} where a "
+        "NumPy array was declared; pass meta= with an example of its chunks, or convert them"
+    )
+
+
+def check_dense(value: Any) -> None:
+    """Raise UndeclaredTypeError if converting a chunk to NumPy would densify it or drop units."""
+    if isinstance(value, (np.ndarray, _core.Array)):
+        return
+    sparse, xarray = sys.modules.get("scipy.sparse"), sys.modules.get("xarray")
+    if isinstance(value, (getattr(xarray, "DataArray", ()), getattr(xarray, "Variable", ()))):
+        value = getattr(value, "variable", value)._data
+    is_duck = hasattr(type(value), "__array_function__") and not isinstance(value, np.ndarray)
+    if is_duck and hasattr(type(value), "_meta"):  # a lazy array, which converts like its chunks
+        check_dense(value._meta)
+    elif is_duck or (sparse is not None and sparse.issparse(value)):
+        raise _undeclared_type(value)
+
+
+def dense(value: Any, dtype: Any) -> Any:
+    """Convert a chunk to a NumPy array of `dtype`, or raise an UndeclaredError."""
+    if type(value) is np.ndarray and not value.dtype.hasobject:
+        return fitted(value, dtype)
+    check_dense(value)
+    try:
+        chunk = np.asarray(value)
+    except ValueError as error:
+        if isinstance(value, (list, tuple)):  # of parts with different shapes
+            raise _undeclared_type(value) from error
+        raise
+    try:
+        return fitted(chunk, dtype)
+    except (TypeError, ValueError) as error:
+        if chunk.dtype.kind in "OSU" and not hasattr(value, "__array__"):
+            raise _undeclared_type(value) from error
+        raise
+
+
+def checked(value: Any, shape: tuple[int, ...], dtype: Any) -> Any:
+    """Return what a function made as a NumPy array of the declared shape and dtype."""
     if value is None and mode.is_dask:  # it is called for its effects
         warn("a function on chunks returned None, so its chunks are filled with zeros")
-        value = np.zeros(_numbers(box[3]), box[1])
+        value = np.zeros(shape, dtype)
     if value is None:
         raise TypeError("a function on chunks or a source of from_array returned None")
     if np.ma.is_masked(value):
@@ -127,14 +168,17 @@ def _write(box: Box | _Relay, value: Any) -> None:
             "a function on chunks or a source of from_array returned masked elements that were not "
             "declared; pass meta=numpy.ma.array([]), or fill them with numpy.ma.filled"
         )
-    chunk, shape = np.asarray(value), _numbers(box[3])
+    chunk = dense(value, dtype)
     if [size for size in chunk.shape if size != 1] != [size for size in shape if size != 1]:
         raise errors.UndeclaredValueError(
             f"a function made a chunk of shape {chunk.shape} where {shape} was declared; "
             "chunks=, drop_axis= and new_axis= describe its result, with NaN for an unknown size"
         )
-    chunk = fitted(chunk, box[1])
-    chunk = chunk if chunk.shape == shape else chunk.reshape(shape)
+    return chunk if chunk.shape == shape else chunk.reshape(shape)
+
+
+def _write(box: Box | _Relay, value: Any) -> None:
+    chunk = checked(value, _numbers(box[3]), box[1])
     if isinstance(box, _Relay):
         box.value = chunk
     else:
