@@ -34,6 +34,47 @@ TESS_NODISCARD TESS_API tess_status tess_visit_steps(
     tess_array *x, const char *opaque,
     void (*visit)(void *context, const uint64_t *words, size_t count, void *user), void *context);
 
+// Calls `visit` for each result that computing `arrays` would read of a function that is tied to
+// memory from tess_from_memory_with(). Inputs come before their readers. `number` tells the results
+// of one function apart, and `user` is that memory's pointer. The caller owns `result`, which has
+// the stored form: pairs of floats for complex numbers, and uint16 for floats of two bytes. `visit`
+// must not use the session.
+//
+// Fails with TESS_EINVAL for a NULL argument or no arrays, with TESS_ESESSION, with TESS_ENOMEM, or
+// with the status of a failed array.
+TESS_NODISCARD TESS_API tess_status tess_visit_results(
+    tess_array *const *arrays, int count,
+    void (*visit)(void *context, tess_array *result, int number, void *user), void *context);
+
+// Stores in `results` the expressions of `arrays` with `pairs[2 * i + 1]` in place of
+// `pairs[2 * i]`. A substitute must be the result of a function, with the same dtype and chunks.
+// `results` may be `arrays`.
+//
+// Fails like tess_visit_results(), and with TESS_EINVAL if a substitute does not fit.
+TESS_NODISCARD TESS_API tess_status tess_substitute(tess_array *const *arrays, int count,
+                                                    tess_array *const *pairs, int pair_count,
+                                                    tess_array **results);
+
+// A task of a plan, as tess_visit_tasks() reports it.
+typedef struct tess_planned_task {
+    int64_t target;      // the chunk that needs it, counted through all arrays in C order
+    int64_t tag;         // the first integer argument of a user's function, or else 0
+    int64_t chunk;       // its number among the tasks of its operation
+    int64_t chunk_count; // the number of those tasks
+    int64_t cost_ns;     // an estimate of its time
+    int64_t is_repeated; // 1 if it was reported for an earlier target, or else 0
+} tess_planned_task;
+
+// Calls `visit` for the tasks that computing `arrays` would run. If `limit` is 0, each is visited
+// once. Otherwise it is visited for each chunk of the arrays that needs it. Selections are settled
+// first. `visit` must not use the session.
+//
+// Fails like tess_visit_results(), and with TESS_ELIMIT if the plan is too large or a chunk needs
+// more than `limit` tasks.
+TESS_NODISCARD TESS_API tess_status
+tess_visit_tasks(tess_array *const *arrays, int count, int64_t limit,
+                 void (*visit)(void *context, const tess_planned_task *task), void *context);
+
 // Serializes the expression of `x` as 64-bit words, and passes them to `put` in pieces.
 //
 // In-memory and persisted arrays are the sources of the expression, and the words only refer to

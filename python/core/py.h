@@ -81,6 +81,7 @@ extern PyMethodDef tsi_py_store_methods[];
 extern PyMethodDef tsi_py_netcdf3_methods[];
 extern PyMethodDef tsi_py_apply_methods[];
 extern PyMethodDef tsi_py_transport_methods[];
+extern PyMethodDef tsi_py_stage_methods[];
 int tsi_py_function_init(PyObject *module);
 int tsi_py_operation_init(PyObject *module);
 int tsi_py_routine_init(PyObject *module);

@@ -63,10 +63,11 @@ add_all(PyObject *module)
         tsi_py_create_methods,  tsi_py_operation_methods,
         tsi_py_compute_methods, tsi_py_optimize_methods,
         tsi_py_apply_methods,   tsi_py_transport_methods,
-        tsi_py_store_methods,   tsi_py_value_methods,
-        tsi_py_call_methods,    tsi_py_serve_methods,
-        tsi_py_worker_methods,  tsi_py_profile_methods,
-        tsi_py_result_methods,  tsi_py_netcdf3_methods,
+        tsi_py_stage_methods,   tsi_py_store_methods,
+        tsi_py_value_methods,   tsi_py_call_methods,
+        tsi_py_serve_methods,   tsi_py_worker_methods,
+        tsi_py_profile_methods, tsi_py_result_methods,
+        tsi_py_netcdf3_methods,
     };
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (PyModule_AddFunctions(module, methods[i]) < 0) {

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What tessera/_graph/expressions.py asks about expressions, to divide a compute into programs and
+// Python tasks. No object of Python may be made while a session is locked, so answers are first
+// collected in plain memory.
+
+#include "engine/base/vec.h"
+#include "python/core/py.h"
+
+struct result {
+    tess_array *array;
+    PyObject *lender;
+    int number;
+};
+
+struct results {
+    TSI_VEC(struct result) list;
+    bool has_failed;
+};
+
+// Without memory for the list, an array stays until its session is closed.
+static void
+add_result(void *context, tess_array *array, int number, void *user)
+{
+    struct results *found = context;
+    const struct result result = {array, tsi_py_lender(user), number};
+    found->has_failed = found->has_failed || !tsi_vec_push(&found->list, result);
+}
+
+// Takes over `item`. Returns NULL, and frees the list, if either is NULL.
+static PyObject *
+append(PyObject *list, PyObject *item)
+{
+    if (list != NULL && (item == NULL || PyList_Append(list, item) < 0)) {
+        Py_CLEAR(list);
+    }
+    Py_XDECREF(item);
+    return list;
+}
+
+static PyObject *
+function_results(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    struct results found = {0};
+    PyObject *tuple = NULL;
+    tess_array **arrays = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O!", tsi_py_home, &home, &PyTuple_Type, &tuple) ||
+        (arrays = tsi_py_join_tuple(home, tuple)) == NULL) {
+        return NULL;
+    }
+    tess_status status = tess_visit_results(arrays, (int)PyTuple_Size(tuple), add_result, &found);
+    tsi_py_leave(home);
+    PyMem_Free(arrays);
+    PyObject *list = PyList_New(0);
+    for (size_t i = 0; i < found.list.count; i++) {
+        const struct result *one = &found.list.items[i];
+        list = append(
+            list, Py_BuildValue("OiN", one->lender, one->number, tsi_py_wrap(home, one->array)));
+    }
+    tsi_vec_fini(&found.list);
+    status = found.has_failed ? TESS_ENOMEM : status;
+    if (status != TESS_OK) {
+        Py_XDECREF(list);
+        return tsi_py_raise(status, "the functions of the arrays cannot be listed");
+    }
+    return list;
+}
+
+static PyObject *
+substituted(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    PyObject *tuple = NULL;
+    int count = 0;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O!i", tsi_py_home, &home, &PyTuple_Type, &tuple, &count)) {
+        return NULL;
+    }
+    if (count <= 0 || count > PyTuple_Size(tuple)) {
+        return tsi_py_raise(TESS_EINVAL, "substituted: the count is out of range");
+    }
+    tess_array **arrays = tsi_py_join_tuple(home, tuple);
+    if (arrays == NULL) {
+        return NULL;
+    }
+    const int pair_count = ((int)PyTuple_Size(tuple) - count) / 2;
+    const tess_status status = tess_substitute(arrays, count, arrays + count, pair_count, arrays);
+    tsi_py_leave(home);
+    PyObject *list =
+        status == TESS_OK ? PyList_New(0) : tsi_py_raise(status, "an array cannot be substituted");
+    for (int i = 0; status == TESS_OK && i < count; i++) {
+        const struct tsi_py_array *model = (struct tsi_py_array *)PyTuple_GetItem(tuple, i);
+        list = append(list, tsi_py_encode_like(tsi_py_wrap(home, arrays[i]), model));
+    }
+    PyMem_Free(arrays);
+    return list;
+}
+
+struct tasks {
+    TSI_VEC(tess_planned_task) tagged;
+    double costs_ns[2]; // of first runs, and of repeated runs without a tag
+    long long target_count;
+    bool has_failed;
+};
+
+static void
+add_task(void *context, const tess_planned_task *task)
+{
+    struct tasks *found = context;
+    found->target_count = task->target + 1;
+    if (task->tag != 0) {
+        found->has_failed = found->has_failed || !tsi_vec_push(&found->tagged, *task);
+    }
+    if (task->tag == 0 || task->is_repeated == 0) {
+        found->costs_ns[task->is_repeated] += (double)task->cost_ns;
+    }
+}
+
+static PyObject *
+planned_tasks(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    struct tasks found = {0};
+    PyObject *tuple = NULL;
+    tess_array **arrays = NULL;
+    int limit = 0;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O!i", tsi_py_home, &home, &PyTuple_Type, &tuple, &limit) ||
+        (arrays = tsi_py_join_tuple(home, tuple)) == NULL) {
+        return NULL;
+    }
+    const int count = (int)PyTuple_Size(tuple);
+    PyThreadState *thread = PyEval_SaveThread();
+    tess_status status = tess_visit_tasks(arrays, count, limit, add_task, &found);
+    PyEval_RestoreThread(thread);
+    tsi_py_leave(home);
+    PyMem_Free(arrays);
+    status = found.has_failed ? TESS_ENOMEM : status;
+    const Py_ssize_t bytes = (Py_ssize_t)(found.tagged.count * sizeof(tess_planned_task));
+    PyObject *answer =
+        status == TESS_ELIMIT ? Py_NewRef(Py_None)
+        : status != TESS_OK
+            ? tsi_py_raise(status, "the arrays cannot be planned")
+            : Py_BuildValue("y#Ldd", bytes > 0 ? (const char *)found.tagged.items : "", bytes,
+                            found.target_count, found.costs_ns[0], found.costs_ns[1]);
+    tsi_vec_fini(&found.tagged);
+    return answer;
+}
+
+PyMethodDef tsi_py_stage_methods[] = {
+    {"function_results", function_results, METH_VARARGS,
+     "function_results(session, arrays, /)\n--\n\n"
+     "The lender, the number and the array of each result of a function, inputs first."},
+    {"substituted", substituted, METH_VARARGS,
+     "substituted(session, arrays, count, /)\n--\n\n"
+     "The first `count` arrays, made anew. The others are pairs of a part and its substitute."},
+    {"planned_tasks", planned_tasks, METH_VARARGS,
+     "planned_tasks(session, arrays, limit, /)\n--\n\n"
+     "The tasks with tags as bytes, the number of target chunks, and the costs of first and of "
+     "repeated runs; None if a limit is exceeded."},
+    {NULL, NULL, 0, NULL},
+};
