@@ -18,12 +18,17 @@ from tessera.array import compute as compute
 THREAD_SAFE_ENGINES = ("h5netcdf", "scipy", "zarr")
 
 
+def _in_this_process(opener: Callable[[], Any]) -> Any:
+    """Delay a call that keeps all others of its compute in the client, where the file is open."""
+    vars(opener)["_needs_this_process"] = True
+    return _delayed.delayed(functools.wraps(xarray.open_dataset)(opener), pure=False)()
+
+
 def _open_later(path: Any, engine: Any = None, **options: Any) -> Any:
     if (engine or guess_engine(path)) in THREAD_SAFE_ENGINES:
-        return _delayed.delayed(xarray.open_dataset)(path, engine=engine, **options)
+        return _in_this_process(lambda: xarray.open_dataset(path, engine=engine, **options))
     opened = xarray.open_dataset(path, engine=engine, **options)
-    # Under this name the call keeps all others in the client, where the file is open.
-    return _delayed.delayed(functools.wraps(xarray.open_dataset)(lambda: opened))()
+    return _in_this_process(lambda: opened)
 
 
 def delayed(function: Callable[..., Any]) -> Any:
