@@ -19,7 +19,7 @@ from tessera._graph.collections import ARRAYS, lazy_variables
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import sessions
-from tessera._runtime.settings_known import SYNCHRONOUS, THREADED
+from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
 from tessera.array import Array
 from tessera.base import annotate, compute, optimize, persist
 
@@ -176,13 +176,18 @@ def get_scheduler(
         return scheduler
     if scheduler is None and not sessions.is_embedded():
         return explicit.get
-    if scheduler is None and not collections and cls is None:
+    if scheduler is None and cls is None and all(x is None for x in collections or ()):
         return None
     name = scheduler.lower() if isinstance(scheduler, str) else scheduler
     if name in SYNCHRONOUS:
         return get_sync
     if name is None or name in THREADED:
         return _threaded_get
+    if name in DISTRIBUTED and sessions.is_embedded():
+        raise RuntimeError(f"get_scheduler: the scheduler is {name!r}, but no Client is open")
+    is_object = callable(name) or hasattr(name, "submit")  # a client, its method or an executor
+    if not is_object and name not in (*DISTRIBUTED, "multiprocessing", "processes"):
+        raise ValueError(f"get_scheduler: unknown scheduler {scheduler!r}")
     return functools.partial(explicit.get, scheduler=scheduler)
 
 

@@ -25,10 +25,10 @@ DASK_VERSION = "2026.11.0"  # whose interface is followed
 VERSIONS = {"dask": DASK_VERSION, "distributed": DASK_VERSION, "dask_jobqueue": "0.9.0"}
 PACKAGES = tuple(VERSIONS)
 
-ARRAY = ("array", "_compat.dask.array", "_compat.dask.testing")
+ARRAY = ("array", "_compat.dask.array")
 CLIENT = ("distributed", "_compat.dask.distributed")
 BASE = ("_compat.dask.graphs",)
-STAND_INS = ("_compat.dask.stand_ins",)
+STAND_INS = ("_compat.dask.stand_ins", "_compat.dask.testing")
 ARRAY_PARTS = (
     "fft",
     "image",
@@ -50,13 +50,11 @@ SOURCES: dict[str, tuple[str, ...]] = {
     "dask.array": ARRAY,
     **{f"dask.array.{name}": (f"array.{name}",) for name in ARRAY_PARTS},
     **{f"dask.array.{name}": ("array.core", *ARRAY) for name in ARRAY_FILES.split()},
-    "dask.array.utils": ("_compat.dask.testing",),
+    "dask.array.utils": ("_compat.dask.chunk_checks",),
     **{f"dask.{name}": BASE for name in ("base", "local", "threaded")},
     "dask.multiprocessing": ("_compat.dask.multiprocessing",),
     "dask.config": ("config", "_compat.dask.config"),
     "dask.delayed": ("delayed",),
-    "dask.diagnostics": ("diagnostics",),
-    "dask.diagnostics.progress": ("diagnostics",),
     "dask.distributed": CLIENT,
     **{f"dask_jobqueue{name}": ("jobqueue",) for name in JOBQUEUE_PARTS.split(",")},
     "distributed": CLIENT,
@@ -78,6 +76,8 @@ WITHOUT_DASK: dict[str, tuple[str, ...]] = {
     "dask.array": (*ARRAY, *STAND_INS),
     "dask.bag": (),  # libraries import it even where they do not use it
     "dask.delayed": ("delayed", *BASE, *STAND_INS),
+    "dask.diagnostics": ("diagnostics",),
+    "dask.diagnostics.progress": ("diagnostics",),
     "dask.utils": ("utils",),
 }
 

@@ -15,6 +15,7 @@ import pandas as pd  # type: ignore[import-untyped]
 
 import tessera.array as da
 from tessera._compat.flox.groups import reduce_groups, scan_groups
+from tessera._graph.collections import has_grid
 from tessera.array._base.chunks import axes_of
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._ops.reduction.table import STATISTICS
@@ -40,7 +41,23 @@ def _index(expected: Any, is_binned: bool, sort: bool) -> Any:
     return index.sort_values() if sort else index
 
 
+def _bin_numbers(bins: Any, labels: Any) -> Any:
+    """Search ascending bins of numbers. pandas takes far longer, with a tree of intervals."""
+    found = np.searchsorted(bins.right.to_numpy(), labels, "left" if bins.closed_right else "right")
+    starts = bins.left.to_numpy().take(found, mode="clip")
+    is_inside = labels >= starts if bins.closed_left else labels > starts
+    return np.where(is_inside & (found < len(bins)), found, -1)
+
+
 def _look_up(index: Any, labels: Any) -> Any:
+    if (
+        isinstance(index, pd.IntervalIndex)
+        and len(index) > 0
+        and {labels.dtype.kind, index.left.dtype.kind} <= set("iuf")
+        and index.is_non_overlapping_monotonic
+        and index.is_monotonic_increasing
+    ):
+        return _bin_numbers(index, labels)
     return index.get_indexer(labels.ravel()).reshape(labels.shape).astype(np.int64)
 
 
@@ -162,6 +179,8 @@ def _statistic(
     if name == "quantile" and "q" not in more:
         raise ValueError("groupby: a quantile needs `q`")
     source = x.astype(dtype) if dtype is not None and name in ("sum", "prod") else x
+    if dtype is not None and name in AVERAGING and x.dtype.kind in "fc":
+        source = x.astype(np.promote_types(x.dtype, dtype), copy=False)
     made = reduce_groups(source, codes, size, "nancount" if name == "count" else func, axes, **more)
     made = made.astype(_dtype(name, x.dtype) if dtype is None else dtype, copy=False)
     if fill is None and least > 0 and name in ("sum", "prod"):
@@ -184,6 +203,14 @@ def _statistic(
     return _filled(made, sizes >= max(least, 1), fill)
 
 
+def _labels(index: Any, by: Any, are_found: bool) -> Any:
+    """pandas holds strings as objects, but flox returns those that it finds as they were given."""
+    if isinstance(index, pd.RangeIndex):
+        return index
+    is_text = are_found and hasattr(by, "dtype") and by.dtype.kind in "SU"
+    return index.to_numpy(by.dtype if is_text else None)
+
+
 def groupby_reduce(
     array: Any,
     *by: Any,
@@ -203,8 +230,6 @@ def groupby_reduce(
     """Return the lazy result of `flox.groupby_reduce`, and the labels of its groups."""
     if method not in (None, "map-reduce", "blockwise", "cohorts"):
         raise ValueError(f"groupby_reduce: unknown method {method!r}")
-    if "SPARSE" in str(getattr(reindex, "array_type", "")):
-        raise NotImplementedError("groupby_reduce: Tessera does not support sparse results")
     x = da.asarray(array)
     codes, indexes = _codes(x, by, expected_groups, isbin, sort)
     axes = axes_of(tuple(range(-codes.ndim, 0)) if axis is None else axis, x.ndim, "groupby") or ()
@@ -222,7 +247,7 @@ def groupby_reduce(
         made = _by_lines(
             x, codes, size, axes, func=func, engine=engine, finalize_kwargs=more, **options
         )
-    labels = (one if isinstance(one, pd.RangeIndex) else one.to_numpy() for one in indexes)
+    labels = map(_labels, indexes, by, [expected_groups is None] * len(by))
     return made.reshape(made.shape[:-1] + shape), *labels
 
 
@@ -238,14 +263,6 @@ def groupby_scan(
 ) -> Any:
     """Return the lazy result of `flox.groupby_scan`."""
     x, name = da.asarray(array), getattr(func, "name", func)
-    if name not in SCANS or expected_groups is not None:
-        raise NotImplementedError(
-            f"groupby_scan: only {', '.join(SCANS)} without `expected_groups`"
-        )
-    if any(isinstance(one, da.Array) for one in by):
-        raise NotImplementedError("groupby_scan: `by` has to be in memory; compute it first")
-    if np.ravel(axis).tolist() not in ([-1], [x.ndim - 1]):
-        raise NotImplementedError("groupby_scan: a scan runs along the last axis only")
     if name.endswith("fill") and x.dtype.kind != "f":
         return x
     codes, indexes = _codes(x, by, None, False, False)
@@ -256,3 +273,21 @@ def groupby_scan(
     step = -1 if name == "bfill" else 1
     made = scan_groups(line[..., ::step], codes[::step], SCANS[name])[..., ::step]
     return made.reshape(x.shape).rechunk(x.chunks)
+
+
+def refusal(name: str, array: Any, by: Any, options: dict[str, Any]) -> str | None:
+    """Return why the function `name` of this module cannot take these arguments, or None."""
+    for meta in (one._meta for one in (array, *by) if has_grid(one)):
+        if not isinstance(meta, np.ndarray):
+            return f"Tessera does not group chunks of type {type(meta).__name__}"
+    if name == "groupby_reduce":
+        is_sparse = "SPARSE" in str(getattr(options.get("reindex"), "array_type", ""))
+        return "Tessera does not support sparse results" if is_sparse else None
+    func: Any = options.get("func")
+    if getattr(func, "name", func) not in SCANS or options.get("expected_groups") is not None:
+        return f"only {', '.join(SCANS)} without `expected_groups`"
+    if any(isinstance(one, da.Array) for one in by):
+        return "`by` has to be in memory; compute it first"
+    if np.ravel(options.get("axis", -1)).tolist() not in ([-1], [np.ndim(array) - 1]):
+        return "a scan runs along the last axis only"
+    return None

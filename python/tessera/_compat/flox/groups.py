@@ -207,6 +207,8 @@ def _reduced(x: Any, codes: Any, size: int, func: str, axes: Any, options: dict[
     made = _of_any_dtype(x, codes, size * math.prod(lines), func, options)
     if not own:
         return made
+    if func.endswith(("argmin", "argmax")):  # an index counts from the start of its line
+        made = da.where(made < 0, made, made % max(math.prod(shape[len(own) :]), 1))
     made = made.reshape(*made.shape[:-1], *lines, size)
     lead = made.ndim - 1 - len(plain + own)
     return made.transpose([*range(lead), *(lead + np.argsort(plain + own)).tolist(), -1])

@@ -8,7 +8,8 @@ from typing import Any
 import numpy as np
 
 from tessera._compat.patches import Function, wraps
-from tessera._graph.collections import ARRAYS
+from tessera._graph.collections import ARRAYS, has_grid
+from tessera._util import mode
 
 
 @wraps("flox:groupby_reduce", "flox:groupby_scan", everywhere=True)
@@ -17,12 +18,18 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
         return usual(array, *by, **keywords)
     from tessera._compat.flox import functions
 
+    if (reason := functions.refusal(usual.__name__, array, by, keywords)) is not None:
+        if not mode.is_dask:
+            raise NotImplementedError(f"{usual.__name__}: {reason}")
+        return usual(array, *by, **keywords)  # whose graph Tessera runs
     if keywords.get("func") == "max" and getattr(array, "dtype", np.dtype(float)).kind in "mM":
         keywords["func"] = "nanmax"  # flox compares the integers, of which NaT is the smallest
     return getattr(functions, usual.__name__)(array, *by, **keywords)
 
 
-@wraps("flox:is_supported_aggregation", everywhere=True, optional=True)
+@wraps("flox:is_supported_aggregation", everywhere=True, optional=True, in_dask_mode=False)
 def _is_supported(usual: Function, /, array: Any, *args: Any, **keywords: Any) -> Any:
+    if has_grid(array) and not isinstance(array._meta, np.ndarray):
+        return False  # xarray then reduces each group on its own
     like = np.empty(0) if isinstance(array, ARRAYS) else array
     return usual(like, *args, **keywords)

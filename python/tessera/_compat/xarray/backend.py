@@ -142,7 +142,7 @@ def array_behind(data: Any, chunks: Any = None) -> Any:
     """The array that xarray's lazy `data` stands for; None if only xarray can read it."""
     if isinstance(data, _Stored):
         return data.chunked(chunks)
-    if not hasattr(data, "array") or not hasattr(data, "get_duck_array"):
+    if not hasattr(data, "get_duck_array") or not hasattr(data, "array"):
         return stored_array(data, chunks)
     x = array_behind(data.array, chunks if data.shape == data.array.shape else None)
     if x is None or type(data).__name__ in WRAPPERS:

@@ -54,15 +54,19 @@ def _runs_python() -> bool:
     return runs_python()
 
 
-@wraps(*(f"xarray.{module}:is_duck_dask_array" for module in ASKING_FOR_DASK))
-@wraps(*(f"xarray.{module}:is_duck_dask_array" for module in SOMETIMES_ASKING), optional=True)
+@wraps(*(f"xarray.{module}:is_duck_dask_array" for module in ASKING_FOR_DASK), in_dask_mode=False)
+@wraps(
+    *(f"xarray.{module}:is_duck_dask_array" for module in SOMETIMES_ASKING),
+    optional=True,
+    in_dask_mode=False,
+)
 def _is_lazy(usual: Function, /, x: Any) -> Any:
     return (_is_ours(x) and _runs_python()) or usual(x)
 
 
 if not has("xarray.computation.fit:is_duck_dask_array"):
 
-    @wraps("xarray:Dataset.polyfit")
+    @wraps("xarray:Dataset.polyfit", in_dask_mode=False)
     def _fit_lazily(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
         """Here the fit asks for Dask in a module whose other functions must get the true answer."""
         if lazy_variables(ds):
@@ -71,13 +75,13 @@ if not has("xarray.computation.fit:is_duck_dask_array"):
         return usual(ds, *args, **keywords)
 
 
-@wraps("xarray.core.variable:is_0d_dask_array", optional=True)
+@wraps("xarray.core.variable:is_0d_dask_array", optional=True, in_dask_mode=False)
 def _is_lazy_scalar(usual: Function, /, x: Any) -> Any:
     """An index without dimensions drops its dimension."""
     return x.ndim == 0 if _is_ours(x) else usual(x)
 
 
-@wraps("xarray.core.duck_array_ops:lazy_array_equiv", everywhere=True)
+@wraps("xarray.core.duck_array_ops:lazy_array_equiv", everywhere=True, in_dask_mode=False)
 def _are_known_equal(usual: Function, /, arr1: Any, arr2: Any) -> Any:
     """xarray compares the tokens of Dask's arrays, and computes all others."""
     if not _is_ours(arr1) or not _is_ours(arr2) or arr1.shape != arr2.shape:
@@ -96,6 +100,7 @@ def _loaded(*values: Any) -> tuple[Any, ...]:
     "xarray.coding.times:encode_cf_timedelta",
     everywhere=True,
     reads=("units", "dtype"),
+    in_dask_mode=False,
 )
 def _encode_times(usual: Function, /, times: Any, *args: Any, **keywords: Any) -> Any:
     """xarray refuses lazy times if only one of `units` and `dtype` is given, to infer the other."""
@@ -230,7 +235,7 @@ def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
     return count(windows, keep_attrs)
 
 
-@wraps("xarray:Variable.quantile")
+@wraps("xarray:Variable.quantile", in_dask_mode=False)
 def _quantile(usual: Function, /, x: Any, q: Any, dim: Any = None, *args: Any, **more: Any) -> Any:
     """Unless Dask is installed, xarray wants the dimensions in one chunk."""
     if _is_ours(x._data) and not module_available("dask", "2024.11.0"):
@@ -361,7 +366,12 @@ def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) 
     return usual(datasets, *args, **keywords)
 
 
-@wraps("xarray:Variable.chunk", "xarray:Dataset.chunk", reads=("chunked_array_type",))
+@wraps(
+    "xarray:Variable.chunk",
+    "xarray:Dataset.chunk",
+    reads=("chunked_array_type",),
+    in_dask_mode=False,
+)
 def _rechunk(usual: Function, /, obj: Any, *args: Any, **keywords: Any) -> Any:
     """Without a named chunk manager, xarray would wrap our arrays in those of Dask."""
     if not lazy_variables(obj):
