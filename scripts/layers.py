@@ -24,7 +24,7 @@ LAYERS = [
     array._ops.elementwise array._ops.creation array._ops.manipulation array._ops.apply
     array._ops.indexing array._ops.scan array._ops.reduction array._ops.sort array._ops.statistics
     array._ops.signal array.overlap array._ops.random array.random array._ops.linalg array._ops.fft
-    array._ops.io array._encodings array._classes array._objects array array_api
+    array._ops.io array._encodings array._classes array._grid array array_api
     base diagnostics tasks
     _distributed _distributed.calls _distributed.client _distributed.cluster _distributed.slurm
     jobqueue distributed messages worker celery mpi _worker

@@ -176,11 +176,11 @@ def test_blocks_are_chunks():
         x.blocks[0, 2]
 
 
-def test_masks_are_refused():
-    x = make()
+def test_an_assigned_mask_is_kept():
     for value in (np.ma.masked, np.ma.masked_all(5)):
-        with pytest.raises(NotImplementedError, match="does not support masked arrays"):
-            x[0, 0] = value
+        x, expected = make(), np.ma.array(DATA, copy=True)
+        x[0, 0] = expected[0, 0] = value
+        assert x.compute().tolist() == expected.tolist()
 
 
 def test_functions_of_numpys_modules_are_found():

@@ -167,7 +167,7 @@ def test_a_wrong_docstring_is_noticed(docstring, count):
 def test_methods_of_arrays_do_not_mention_the_parameter_that_is_the_array():
     for name, member in vars(tessera.array.Array).items():
         if name[0] != "_" and inspect.isfunction(member):
-            first = member.__code__.co_varnames[0]
+            first = inspect.unwrap(member).__code__.co_varnames[0]
             assert not re.search(rf"`{first}[`.]|^ *{first} :", member.__doc__, re.M), name
 
 

@@ -63,12 +63,12 @@ def test_methods_write_to_out():
         same(out, method(DATA))
 
 
-def test_out_takes_only_masked_arrays_without_masked_elements():
+def test_out_gets_a_mask_only_if_elements_are_masked():
     out = da.zeros(DATA.shape)
     special.erf(da.from_array(np.ma.masked_less(DATA, 0), CHUNKS), out=out)
     same(out, special.erf(DATA))
-    with pytest.raises(TypeError, match=r"erf.*out= cannot be used with masked arrays"):
-        special.erf(da.from_array(np.ma.masked_less(DATA, 5), CHUNKS), out=out)
+    special.erf(da.from_array(np.ma.masked_less(DATA, 5), CHUNKS), out=out)
+    assert out.compute().tolist() == special.erf(np.ma.masked_less(DATA, 5)).tolist()
 
 
 def test_what_cannot_be_done_is_refused():
@@ -84,7 +84,7 @@ def test_what_cannot_be_done_is_refused():
         special.agm.reduceat(x, [0, 2])
     with pytest.raises(TypeError, match="erf: out= must be a Tessera array"):
         special.erf(x, out=np.empty(DATA.shape))
-    with pytest.raises(TypeError, match="NotImplemented"):
+    with pytest.raises(NotImplementedError, match=r"agm\.reduce: .* masked"):
         special.agm.reduce(da.ma.masked_less(x, 5))
 
 

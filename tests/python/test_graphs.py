@@ -100,8 +100,9 @@ def test_a_subclass_has_its_own_attributes(dtype):
     x = Labelled("mine", graph_of(values, CHUNKS), "x", CHUNKS, dtype)
     assert (type(x), x.label, type(x[1:])) == (Labelled, "mine", da.Array)
     assert_array_equal(pickle.loads(pickle.dumps(x[1:])).compute(), values[1:], strict=True)
-    with pytest.raises(NotImplementedError, match=r"Labelled: .* objects"):
-        Labelled("mine", graph_of(values, CHUNKS), "x", CHUNKS, object)
+    x = Labelled("mine", graph_of(values.astype(object), CHUNKS), "x", CHUNKS, object)
+    assert type(x) is Labelled
+    assert_array_equal(x[1:].compute(), values[1:].astype(object), strict=True)
 
 
 def test_a_delayed_value_stands_for_a_task():
@@ -115,8 +116,6 @@ def test_a_delayed_value_stands_for_a_task():
     [
         ({}, {"dtype": int}, KeyError, r"Array: \('x', 0\) is not a key"),
         ({("x", 0): (abs, "a"), "a": (abs, ("x", 0))}, {"dtype": int}, RuntimeError, "cycle"),
-        ({("x", 0): 1}, {}, ValueError, "dtype= or meta="),
-        ({("x", 0): 1}, {"dtype": int, "meta": {}}, NotImplementedError, "not dict"),
     ],
 )
 def test_a_wrong_graph_is_refused(graph, options, error, text):

@@ -84,9 +84,7 @@ def test_no_mask_is_lost_in_silence():
     for function in (
         da.sort,
         da.fft.fft,
-        da.unique,
         lambda x: da.take(x.data, x),
-        lambda x: da.apply_gufunc(np.add, "(),()->()", x.data, x),
     ):
         with pytest.raises(NotImplementedError, match="does not support masked arrays"):
             function(x)
@@ -96,5 +94,6 @@ def test_no_mask_is_lost_in_silence():
         da.ma.masked_where([1, 0], x)
     with pytest.raises(TypeError, match="not a valid fill value"):
         da.ma.set_fill_value(x, 1e30)
-    with pytest.raises(TypeError, match="out= cannot be used"):
-        da.add(x, 1, out=x.data)
+    da.add(x, x.data, out=(out := da.zeros(4, int)))
+    for total in (out, da.apply_gufunc(np.add, "(),()->()", x.data, x)):
+        assert total.compute().tolist() == [None, 2, 4, 6]

@@ -73,6 +73,11 @@ WORK = {
     "any": lambda x: x.all(1) ^ x.any(),
     "map_blocks": lambda x: on_blocks(x, np.frompyfunc(str, 1, 1), dtype=object),
     "inferred": lambda x: on_blocks(like(x, NUMBERS), np.frompyfunc(hex, 1, 1)),
+    "cumsum": lambda x: x.cumsum(0),
+    "dot": lambda x: np.dot(x, x.T),
+    "count_nonzero": lambda x: np.count_nonzero(x, axis=0),
+    "add.reduce": np.add.reduce,
+    "block": lambda x: np.block([[x, x], [np.delete(np.append(x, x, 1), 1, 0)]]),
     "long chain": lambda x: chained(x[:2, :2]),
 }
 
@@ -188,10 +193,8 @@ def test_pickle_and_assignment_leave_other_handles_alone():
 
 IN_MEMORY = {
     "sort": np.sort,
-    "cumsum": lambda x: x.cumsum(0),
+    "pad": lambda x: np.pad(x, 1, "maximum"),
     "argsort": lambda x: x.argsort(1),
-    "dot": lambda x: np.dot(x, x.T),
-    "count_nonzero": np.count_nonzero,
     "sum": lambda x: x.sum(0, initial=1),
 }
 
@@ -204,12 +207,9 @@ def test_functions_of_numpy_without_a_lazy_form_compute_with_a_warning(name):
 
 
 REFUSED = {
-    "sort": da.sort,
     "view": lambda x: x.view("i8"),
-    "add.reduce": np.add.reduce,
-    "sum with initial": lambda x: da.sum(x, initial=1),
-    "pad: the mode": lambda x: da.pad(x, 1, "mean"),
-    "declare all sizes": lambda x: x.map_blocks(abs, chunks=(np.nan, 2), dtype=object),
+    "fft": da.fft.fft,
+    "moving_sum": lambda x: da.moving_sum(x, 2),
 }
 
 

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import abc
 import sys
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
@@ -19,14 +20,15 @@ class Masked:
     __slots__ = ()
 
 
-class Objects:
-    """The same for an array of Python objects."""
+class Tasks(abc.ABC):
+    """The chunks of an array as Python tasks (array/_grid/arrays.py)."""
 
-    __slots__ = ()
-    _grid: Any
+    @abc.abstractmethod
+    def whole(self, *, as_array: bool = False) -> Deferred:
+        """Return a call that joins the chunks. Without axes it gives an element, unless `as_array`."""
 
 
-ARRAYS = (_core.Array, Masked, Objects)
+ARRAYS = (_core.Array,)
 
 
 def is_expression(x: Any) -> bool:
@@ -36,7 +38,15 @@ def is_expression(x: Any) -> bool:
 
 def has_grid(x: Any) -> bool:
     """Whether `x` is an array whose chunks only Python tasks can hold."""
-    return isinstance(x, Objects)
+    return isinstance(x, _core.Array) and isinstance(x._backing, Tasks)
+
+
+def tasks_of(x: Any) -> Tasks | None:
+    """Return the tasks that make the chunks of an array, or None if the engine makes them."""
+    if not isinstance(x, _core.Array):
+        return None
+    found = x._backing if x._alternative is None else x._alternative
+    return found if found is not None and isinstance(found, Tasks) else None
 
 
 def variables_of(value: Any) -> Iterable[Any]:
@@ -69,11 +79,11 @@ def _with_data(value: Any, data: Sequence[Any]) -> Any:
 
 def with_arrays_changed(change: Callable[[Any], Any], value: Any) -> Any:
     """Apply `change` to an array, or to the arrays in a masked array or an object of xarray."""
-    if isinstance(value, (_core.Array, Objects)):
-        return change(value)
     if isinstance(value, Masked):
         masked: Any = value
         return masked.like(change(masked.data), change(masked.mask))
+    if isinstance(value, _core.Array):
+        return change(value)
     data = [with_arrays_changed(change, one._data) for one in lazy_variables(value)]
     return _with_data(value, data) if data else value
 
@@ -81,11 +91,7 @@ def with_arrays_changed(change: Callable[[Any], Any], value: Any) -> Any:
 def _loaded(value: Any, *data: Any) -> Any:
     import numpy as np
 
-    return _with_data(value, [np.asanyarray(one) for one in data])
-
-
-def _element(array: Any) -> Any:
-    return array[()]
+    return _with_data(value, [np.asanyarray(x) if np.isscalar(x) else x for x in data])
 
 
 def is_of_dask(value: Any) -> bool:
@@ -110,15 +116,16 @@ def as_argument(value: Any) -> Any:
 
 def as_deferred(value: Any) -> Any:
     """Return a deferred call that computes one of the lazy objects above, or else `value`."""
-    if isinstance(value, Objects):
-        lazy: Any = value
-        return lazy.delayed() if lazy.ndim else Deferred(_element, lazy.delayed())
+    if (tasks := tasks_of(value)) is not None:
+        return tasks.whole()
     if isinstance(value, Masked):
         masked: Any = value
-        return masked.delayed()
+        return masked._whole()
     variables = lazy_variables(value)
     if not variables:
         return value
     frame = Captured(value.copy(deep=False), by_reference=True)
     data = (one._data for one in variables)
-    return Deferred(_loaded, frame, *(x.delayed() if isinstance(x, Objects) else x for x in data))  # type: ignore[attr-defined]
+    return Deferred(
+        _loaded, frame, *(own.whole(as_array=True) if (own := tasks_of(x)) else x for x in data)
+    )

@@ -264,7 +264,7 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
 
     def kept(x: Any) -> Any:
         if id(x) in blocks:
-            return x.with_blocks(list(map(replace, blocks[id(x)])))
+            return hooks.grid.with_blocks(x, list(map(replace, blocks[id(x)])))
         return ordered("persist", made[id(x)], "K", x)
 
     def replace(leaf: Any) -> Any:

@@ -35,7 +35,7 @@ def ordered(function: str, made: Array, order: Any, like: Any = None) -> Array:
     letter = _checked(function, order)
     by_columns = letter == "F" or (letter != "C" and is_fortran(like))
     if by_columns != made._is_fortran:
-        made = _core.alias(made)
+        made = _core.alias(made) if made._backing is None else made.copy()
         made._is_fortran = by_columns
     return made
 

@@ -153,7 +153,8 @@ def explained(x: Any, optimize_graph: bool) -> str:
 
 def run_routine(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:
     """Call a routine that computes `arrays` by itself, as a compute without options would run."""
-    own = arrays[0].session
+    if (own := arrays[0].session) is None:  # it is masked or a grid, and stays lazy
+        return routine()
     how = scheduling_of({})._replace(session=sessions.current() if own.closed else own)
     return _run(lambda _: routine(), arrays, how, None)
 

@@ -337,7 +337,7 @@ def array_token(x: Any) -> str:
 
 def array_name(x: Any) -> str:
     """A string that is equal for equal expressions, and differs for different ones."""
-    return f"array-{array_token(x)}"
+    return f"array-{array_token(x)}" if x._backing is None else str(x._backing.name)
 
 
 def with_name(x: Any, name: Any) -> Any:

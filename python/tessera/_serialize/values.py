@@ -96,8 +96,12 @@ def can_travel(value: Any) -> bool:
     from tessera._util.tagged import tagged
 
     kinds = (int, float, str, bytes, bytearray, memoryview, PersistedArray, Promise, tickets.Ticket)
-    is_array = _has_elements(value) or issubclass(type(value), _core.Array)
+    is_array = _has_elements(value) or _is_expression(value)
     return value is None or isinstance(value, kinds) or is_array or tagged(value) is not None
+
+
+def _is_expression(value: Any) -> bool:
+    return issubclass(type(value), _core.Array) and value._backing is None
 
 
 def parts_of(value: Any, home: _core.Session | None) -> Parts:
@@ -116,7 +120,7 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
         return BIG_INT, None, 0, b"", hex(value).encode()
     if _has_elements(value):
         return _elements(value)
-    if issubclass(type(value), _core.Array):
+    if _is_expression(value):
         return PERSISTED, value.dtype.name, _core.keep(tickets.for_arrays(home), value), b"", b""
     from tessera._util.tagged import tagged
 

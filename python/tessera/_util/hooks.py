@@ -17,6 +17,7 @@ __all__ = [
     "array_api",
     "bind",
     "cluster_graphs",
+    "dask_array",
     "dask_collections",
     "dask_distributed",
     "dask_graphs",
@@ -24,12 +25,9 @@ __all__ = [
     "dask_protocol",
     "distributed",
     "encodings",
-    "from_graph",
+    "grid",
     "loaded",
     "masked",
-    "object_functions",
-    "object_moves",
-    "object_rules",
     "patches",
     "shared_dependencies",
     "strings",
@@ -41,6 +39,7 @@ _modules: dict[str, str] = {}
 if TYPE_CHECKING:
     from tessera import array_api, distributed
     from tessera._compat import patches
+    from tessera._compat.dask import array as dask_array
     from tessera._compat.dask import collections as dask_collections
     from tessera._compat.dask import distributed as dask_distributed
     from tessera._compat.dask import graphs as dask_graphs
@@ -48,14 +47,11 @@ if TYPE_CHECKING:
     from tessera._compat.dask import protocol as dask_protocol
     from tessera._distributed.client import dependencies as shared_dependencies
     from tessera._distributed.client import graphs as cluster_graphs
+    from tessera.array import _grid as grid
     from tessera.array._classes import masked
     from tessera.array._encodings import dispatch as encodings
     from tessera.array._encodings import strings
     from tessera.array._functions import unsized
-    from tessera.array._objects import from_graph
-    from tessera.array._objects import functions as object_functions
-    from tessera.array._objects import moves as object_moves
-    from tessera.array._objects import rules as object_rules
 
     array: Any  # the public functions, which also take masked arrays and arrays of objects
 else:

@@ -167,11 +167,10 @@ MODULES = {
     "array._nan_reductions": "array._ops.reduction.nan_skipping",
     "array._netcdf3": "array._ops.io.netcdf3",
     "array._npy": "array._ops.io.npy",
-    "array._object_array": "array._objects.array",
-    "array._object_calls": "array._objects.functions",
-    "array._object_grid": "array._objects.grid",
-    "array._object_moves": "array._objects.moves",
-    "array._object_rules": "array._objects.rules",
+    "array._object_calls": "array._grid.functions",
+    "array._object_grid": "array._grid.arrays",
+    "array._object_moves": "array._grid.gather",
+    "array._object_rules": "array._grid.rules",
     "array._open": "array._ops.io.open",
     "array._operators": "array._classes.operators",
     "array._pad": "array._ops.manipulation.pad",
@@ -234,6 +233,7 @@ NAMES = {
     "_calls.supplies:_Supply": "_distributed.client.dependencies:_Dependency",
     "_calls.supplies:_supplied": "_distributed.client.dependencies:_with_dependency",
     "_calls.supplies:run_supplied": "_distributed.client.dependencies:run_with_dependencies",
+    "_collections:Objects": "_graph.collections:Tasks",
     "_daemons:Room": "_distributed.cluster.daemons:WorkDirectory",
     "_kernels:Keeper": "array._functions.execution:FunctionHandle",
     "_modules:offered": "_serialize.registry:registered",
@@ -250,6 +250,8 @@ NAMES = {
     "_served.graphs:HighLevelGraph": "_compat.dask.stand_ins:HighLevelGraph",
     "_served.metadata:Served": "_compat.dask.metadata:DaskDistribution",
     "_values:Kept": "_serialize.values:PersistedArray",
+    "array._adapt:ObjectsError": "array._base.adapt:ChunkTypeError",
+    "array._adapt:_is_masked": "_util.released_names:is_masked",
     "array._adapt:object_rules": "_util.released_names:object_rules",
     "array._apply:place_of": "array._functions.apply:chunk_index",
     "array._blockwise:finest_cuts": "array._ops.apply.blockwise:finest_chunking",
@@ -262,7 +264,7 @@ NAMES = {
     "array._laws_gamma:GammaLaws": "array._ops.random.gamma:GammaDistributions",
     "array._laws_integers:IntegerLaws": "array._ops.random.integers:IntegerDistributions",
     "array._map_blocks:result_cuts": "array._ops.apply.map_blocks:result_chunking",
-    "array._object_rules:_extreme_place": "array._objects.rules:_extreme_index",
+    "array._object_grid:boxed": "array._base.chunk_types:boxed",
     "array._reduce:axes_of": "array._base.chunks:axes_of",
     "array._take:index_array": "array._ops.convert:index_array",
     "celery._offers:ErrbackOffer": "celery._execution:ErrbackRegistration",
@@ -274,4 +276,9 @@ NAMES = {
 
 def object_rules() -> ModuleType:
     """Release 0.2.0 pickled functions such as `stack` with their code, which calls this."""
-    return hooks.object_rules
+    return hooks.grid
+
+
+def is_masked(argument: object) -> bool:
+    """Those pickles call this too."""
+    return hooks.masked.has_only_masks([argument])

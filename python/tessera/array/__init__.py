@@ -20,7 +20,8 @@ These differences from Dask apply to many functions:
 - A NumPy array that you pass as an operand is copied at the call. `from_array` and `asarray` share
   its memory instead.
 - Hints about Dask's task graph, such as `split_every` and `name`, are mostly ignored.
-- Chunks are dense NumPy arrays in main memory, with at most 16 axes.
+- Dense arrays have at most 16 axes. Other chunks, such as sparse arrays and Python objects, are
+  processed by Python tasks, whose memory is not planned.
 
 Examples
 --------
@@ -57,6 +58,7 @@ from tessera.array._aliases import *
 from tessera.array._base import adapt as _adapt
 from tessera.array._base import dtypes as _dtypes
 from tessera.array._base import missing as _missing
+from tessera.array._base.chunk_types import register_chunk_type as register_chunk_type
 from tessera.array._classes.array import *
 from tessera.array._classes.protocol import API_VERSION as __array_api_version__
 from tessera.array._ops.apply.blockwise import *
@@ -120,7 +122,8 @@ complex128 = np.dtype(np.complex128)
 # A new row of the C library's tables works at once, although it lacks types and documentation.
 for _name, _function in (_table.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE | _DERIVED).items():
     globals().setdefault(_name, _function)
-_adapt.adapt(globals(), (*_table.FUNCTIONS, *_reduce.FUNCTIONS_OF_TABLE))
+for _namespace in (globals(), vars(fft), vars(linalg), vars(overlap)):
+    _adapt.adapt(_namespace)
 lib.stride_tricks.sliding_window_view = sliding_window_view
 _hooks.patches.watch()
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera.array._base import adapt as _adapt
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.missing import attribute_error
 from tessera.array._classes.masked import MaskedArray as MaskedArray
@@ -558,6 +559,7 @@ def zeros_like(a: Any, **options: Any) -> MaskedArray:
 
 
 empty_like = zeros_like
+_adapt.adapt(globals())
 
 
 if not TYPE_CHECKING:  # so that type checkers report misspelt names

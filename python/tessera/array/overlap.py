@@ -15,17 +15,20 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._graph.collections import has_grid
 from tessera._serialize.registry import registered
+from tessera._util import hooks
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.chunks import axes_in
 from tessera.array._base.dtypes import constant
 from tessera.array._base.encoded import time_scalar
 from tessera.array._functions.apply import Halo, Task, chunk_index
 from tessera.array._functions.marshal import apply, pass_on, type_of
-from tessera.array._ops.apply.blockwise import aligned, is_array, with_mask
+from tessera.array._ops.apply.blockwise import aligned, as_input, is_array
 from tessera.array._ops.apply.map_blocks import from_the_last, map_blocks, result_chunking
 from tessera.array._ops.creation.basic import zeros
 from tessera.array._ops.elementwise.table import where
+from tessera.array._ops.manipulation.pad import pad
 from tessera.array._ops.scan.scans import push as push
 from tessera.array._ops.signal.windows import sliding_window_view as sliding_window_view
 
@@ -35,6 +38,7 @@ if TYPE_CHECKING:
 __all__ = ["map_overlap"]
 
 BOUNDARIES = ("none", "reflect", "periodic", "nearest")  # as tess_boundary counts them
+PAD_MODES = ("", "symmetric", "wrap", "edge", "constant")  # the same as modes of pad
 NONE, CONSTANT = 0, len(BOUNDARIES)
 
 Margins = list[tuple[int, int]]  # of each chunk of an axis: elements before and after it
@@ -103,7 +107,29 @@ def _is_float(value: Any) -> bool:
     return isinstance(number, float) or (isinstance(number, int) and abs(number) <= 2**53)
 
 
+def _widened_grid(x: Any, halos: Sequence[Halo]) -> Any:
+    """Pad each axis at its ends, and cut it into overlapping parts."""
+    for axis, halo in enumerate(halos):
+        if not any(halo[:2]):
+            continue
+        sizes = x.chunks[axis]
+        margins, spans = _margins(sizes, halo), pairwise([0, *accumulate(sizes)])
+        shift = margins[0][0]
+        if halo[2] != NONE:
+            more = {"constant_values": halo[3]} if halo[2] == CONSTANT else {}
+            x = pad(x, {axis: (shift, margins[-1][1])}, PAD_MODES[halo[2]], **more)
+        pairs = zip(spans, margins, strict=True)
+        parts = [
+            slice(shift + start - before, shift + end + after)
+            for (start, end), (before, after) in pairs
+        ]
+        x = hooks.grid.widened(x, {axis: parts})
+    return x
+
+
 def _widened(x: Any, halos: Sequence[Halo]) -> Any:
+    if has_grid(x):
+        return _widened_grid(x, halos)
     if has_mask(x):
         mask = _widened(x.mask, [_with_constant(halo, 0) for halo in halos])
         return x.like(_widened(x.data, halos), mask)
@@ -180,7 +206,7 @@ def overlap(x: Any, depth: Any, boundary: Any, *, allow_rechunk: bool = True) ->
     >>> da.overlap.trim_overlap(x, depth=1, boundary="periodic").compute()
     array([0, 1, 2, 3, 4, 5])
     """
-    a = with_mask(x)
+    a = as_input(x)
     halos = _halos(a.ndim, depth, boundary)
     chunks = tuple(map(_at_least, (max(1, *halo[:2]) for halo in halos), a.chunks))
     if chunks != a.chunks and not allow_rechunk:

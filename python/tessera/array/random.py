@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.missing import attribute_error
 from tessera.array._ops.convert import asarray
@@ -272,7 +273,7 @@ class Generator(
             raise TypeError(
                 f"shuffle: {type(x).__name__} is not a Tessera array; use permutation() instead"
             )
-        _core.replace(x, self.permutation(x, axis))
+        become(x, self.permutation(x, axis))
 
     if not TYPE_CHECKING:
 

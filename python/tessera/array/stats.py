@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from tessera._graph.delayed import delayed
+from tessera.array._base import adapt as _adapt
 from tessera.array._base.calls import number_of
 from tessera.array._base.missing import attribute_error
 from tessera.array._ops.convert import asarray
@@ -387,3 +388,6 @@ if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> Any:
         raise attribute_error("tessera.array.stats", name, __all__)
+
+
+_adapt.adapt(globals())

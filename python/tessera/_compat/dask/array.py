@@ -3,11 +3,15 @@
 
 from __future__ import annotations
 
+import contextlib
+import inspect
 from typing import Any
 
 import numpy as np
 
 import tessera.array as da
+from tessera._compat.dask import installed
+from tessera._compat.dask.modules import ARRAY_FILES
 from tessera._serialize.tokens import with_name
 
 __all__ = ["asanyarray", "asarray", "eye", "from_array"]
@@ -32,3 +36,19 @@ asanyarray = asarray
 def eye(N: int, chunks: Any = "auto", M: int | None = None, k: int = 0, dtype: Any = float) -> Any:
     """Like tessera.array.eye, with Dask's order of parameters."""
     return da.eye(N, M, k, dtype, chunks)
+
+
+def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
+    """Return the function `name` of the installed Dask if it takes these arguments, or else None.
+
+    It builds a task graph, so it works for chunks that Tessera's function of that name cannot take.
+    """
+    package, _, name = name.rpartition(".")
+    for file in [package] if package else ARRAY_FILES.split():
+        if installed.has(module := f"dask.array.{file}", name):
+            found = installed.own(module, name)
+            if str(getattr(found, "__module__", "")).startswith("dask."):
+                with contextlib.suppress(TypeError):
+                    inspect.signature(found).bind(*args, **options)
+                    return found
+    return None

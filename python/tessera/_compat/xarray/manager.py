@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import functools
 import importlib
-import operator
 from collections.abc import Callable
 from typing import Any
 
@@ -21,10 +20,9 @@ from tessera._compat.xarray.unchanged import checked_getitem
 from tessera._graph.collections import has_grid
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import mode
+from tessera.array._base.chunk_types import boxed
 from tessera.array._base.chunks import auto_bytes, normalize_chunks
-from tessera.array._base.encoded import can_be_stored
 from tessera.array._functions.sliced import read_lazily
-from tessera.array._objects.grid import array_of, boxed, sliced
 from tessera.array._ops.convert import asarray, is_of_numbers
 
 OF_CHUNKS = ("dtype", "chunks", "drop_axis", "new_axis", "meta", "name")  # of map_blocks
@@ -82,7 +80,7 @@ def _apply_gufunc(func: Callable[..., Any], signature: str, *args: Any, **kwargs
 def _compute(*args: Any, **options: Any) -> tuple[Any, ...]:
     """An object without axes is returned in an array, so that xarray keeps its dtype."""
     made = _late(da.compute, "dask.array")(*args, **options)
-    are_bare = [has_grid(x) and x._grid.dtype.hasobject and not x._grid.shape for x in args]
+    are_bare = [has_grid(x) and x.dtype.hasobject and not x.ndim for x in args]
     return tuple(boxed(y) if is_bare else y for is_bare, y in zip(are_bare, made, strict=False))
 
 
@@ -195,10 +193,6 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
             return unchunked(data)
         if not isinstance(data.dtype, np.dtype):  # a backend may give a class or a name
             getitem = checked_getitem(data, None)
-            if not can_be_stored(data.dtype):
-                return array_of(
-                    sliced(data, chunks, kwargs.get("lock"), getitem or operator.getitem)
-                )
             return read_lazily(data, chunks, kwargs.get("lock"), getitem)
         if isinstance(data, np.ndarray):  # which Dask copies too
             return (

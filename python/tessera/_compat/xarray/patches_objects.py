@@ -23,8 +23,8 @@ from tessera._graph.collections import has_grid, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._util import mode as _mode
-from tessera.array._base.adapt import ObjectsError
-from tessera.array._objects.grid import starts_with_date
+from tessera.array._base.adapt import ChunkTypeError
+from tessera.array._grid.arrays import starts_with_date
 from tessera.array._ops.convert import is_of_numbers
 
 nan_minmax_object = internal("xarray.computation.nanops:_nan_minmax_object")
@@ -39,7 +39,7 @@ WRITTEN_AT_ONCE_BYTES = 2**20  # of a variable of times or of fixed-width string
 
 
 def _is_objects(x: Any) -> bool:
-    return has_grid(x) and x._grid.dtype == object
+    return has_grid(x) and x.dtype == object
 
 
 def _is_non_numeric(variable: Any) -> bool:
@@ -63,7 +63,7 @@ def _find_manager(usual: Function, /, *args: Any) -> Any:
 
 
 def _has_no_width(x: Any) -> bool:
-    return has_grid(x) and x._grid.dtype.itemsize == 0
+    return has_grid(x) and x.dtype.itemsize == 0
 
 
 @wraps("xarray.core.dtypes:result_type", everywhere=True)
@@ -117,7 +117,7 @@ def _has_dates(operand: Any) -> bool | None:
     if not _is_ours(data):
         return starts_with_date(np.asarray(data))
     is_decoded = " since " in str(getattr(operand, "encoding", {}).get("units"))
-    return _is_objects(data) and (is_decoded or data._grid.has_dates)
+    return _is_objects(data) and (is_decoded or data._backing.grid.has_dates)
 
 
 @wraps("xarray:Variable.reduce")
@@ -127,10 +127,10 @@ def _reduce(usual: Function, /, x: Any, func: Any, *args: Any, **keywords: Any) 
         return usual(x, func, *args, **keywords)
     try:
         made = usual(x, func, *args, **keywords)
-    except ObjectsError:
+    except ChunkTypeError:
         return usual(_in_memory(x), func, *args, **keywords)
     if _is_objects(made._data) and func in LAZY_REDUCTIONS:
-        made._data._grid.has_dates = _has_dates(x)
+        made._data._backing.grid.has_dates = _has_dates(x)
     elif _is_objects(made._data) and not made.ndim:
         made.data = made.data.compute()
     return made
@@ -151,7 +151,9 @@ def _cast(usual: Function, /, data: Any, dtype: Any, **keywords: Any) -> Any:
     """NumPy takes a missing width or time unit from the elements, and xarray relies on it."""
     if _is_objects(data) and _is_non_numeric(data) and np.dtype(dtype) in INCOMPLETE_DTYPES:
         find = functools.partial(_dtype_after_cast, dtype)
-        dtype = np.result_type(*set(compute(*(Delayed(find, b) for b in data._grid.blocks()))))
+        dtype = np.result_type(
+            *set(compute(*(Delayed(find, b) for b in data._backing.grid.blocks())))
+        )
     return usual(data, dtype, **keywords)
 
 
@@ -174,7 +176,7 @@ def _apply(usual: Function, /, func: Any, *args: Any, **keywords: Any) -> Any:
         return usual(func, *args, **keywords)
     mode = keywords.get("dask", "forbidden")
     if mode == "allowed":
-        with contextlib.suppress(ObjectsError):
+        with contextlib.suppress(ChunkTypeError):
             return usual(func, *args, **keywords)
     if mode == "parallelized":
         joined = [

@@ -1,24 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What public functions take beyond their own parameters: Dask's names for these, and masked arrays.
+"""The point at which a call of a public function or method goes to the engine, or elsewhere.
 
-Functions know nothing of masks, and asarray() refuses one. A public function that has a rule in
-array/_classes/masked.py turns to that if one of its arguments is masked. Likewise, it turns to
-array/_objects/rules.py after it has met Python objects.
+The choice depends only on the arguments. If one is masked or needs a grid of Python tasks, the call
+goes to array/_grid/rules.py. If one has an unknown size, it goes to array/_functions/unsized.py.
 """
 
 from __future__ import annotations
 
 import functools
-import sys
 from collections.abc import Callable, Iterable, Iterator
-from types import FrameType
+from types import FunctionType
 from typing import Any
 
 import numpy as np
 
+from tessera import _core
 from tessera._graph.collections import Masked as Masked
 from tessera._util import hooks
-from tessera._util.warnings import PACKAGE
+from tessera._util.nested import SCALARS
+from tessera.array._base.chunk_types import is_foreign
 
 # Where Dask calls the first parameters otherwise than NumPy, or takes them by name.
 DASK_NAMES = {
@@ -33,53 +33,46 @@ DASK_NAMES = {
     "tensordot": ("lhs", "rhs"),
 }
 
-# Functions that take masked arrays, beside the element-wise ones and the reductions.
-MOVING = (
-    *("array", "asanyarray", "asarray", "from_array", "broadcast_to", "expand_dims", "squeeze"),
-    *("diagonal", "flip", "fliplr", "flipud", "moveaxis", "rot90", "swapaxes", "transpose"),
-    *("ravel", "rechunk", "repeat", "reshape", "roll", "take", "tile"),
-)
 JOINING = ("column_stack", "concat", "concatenate", "dstack", "hstack", "stack", "vstack")
-PRODUCTS = ("dot", "matmul", "outer", "tensordot")
-OTHERS = ("around", "cumprod", "cumsum", "diff", "median", "ndim", "shape", "size")
 
-# Functions that take Python objects, beside the element-wise ones, the reductions and most above.
-FILLING = tuple(name + end for name in ("empty", "full", "ones", "zeros") for end in ("", "_like"))
-MOVING_OBJECTS = ("permute_dims", "shuffle", "sliding_window_view")
-OF_OBJECTS = (
-    *FILLING,
-    *MOVING_OBJECTS,
-    "isin",
-    "isnull",
-    "nancumprod",
-    "nancumsum",
-    "notnull",
-    "pad",
+# The sizes of their results depend on the elements.
+SELECTING = ("argwhere", "bincount", "union1d", "unique")
+# These build no array, and take all kinds.
+NOT_DISPATCHED = (
+    *("compute", "compute_chunk_sizes", "copy", "explain", "item", "persist", "store"),
+    *("to_delayed", "to_device", "to_svg", "visualize"),
 )
 
+# What arguments need, from the least to the most general.
+ENGINE, UNSIZED, MASKS, GRID = range(4)
+PLAIN = frozenset({*SCALARS, slice, type, type(...)})
+NESTING_MAX = 32  # since a list may hold itself
 
-class ObjectsError(TypeError):
-    """Python objects came to a function that needs elements of a fixed size."""
+_adapted: dict[Callable[..., Any], Callable[..., Any]] = {}
 
 
-def refusal(name: str | None = None) -> ObjectsError:
-    """Return the error for an operation, by default the outermost one that is running."""
-    frame: FrameType | None = sys._getframe(1)
-    names = []
-    while name is None and frame is not None and frame.f_code.co_filename.startswith(PACKAGE):
-        # Functions that are made by another one have their name in a closure.
-        is_made = "name" in frame.f_code.co_freevars
-        names.append(frame.f_locals["name"] if is_made else frame.f_code.co_name)
-        frame = frame.f_back
-    public = (one for one in names[::-1] if one in vars(hooks.array))
-    return ObjectsError(
-        f"{name or next(public, 'array')}: this operation is not supported for Python objects, "
-        "which have no fixed size; use map_blocks, or astype with a dtype such as 'U20'"
-    )
+class ChunkTypeError(TypeError):
+    """An operation is not available for this type of chunks."""
+
+    is_of_objects = False
 
 
 class MaskError(NotImplementedError):
-    """A masked array came to a function that has no rule for it."""
+    """An operation is not available for masked arrays."""
+
+
+def refusal(name: str, x: Any = None) -> ChunkTypeError:
+    """Return the error of an operation that cannot take the grid `x`, or else Python objects."""
+    is_of_objects = x is None or x.dtype.kind in "OTSU" or x.dtype.hasobject
+    if is_of_objects:
+        what = "Python objects, which have no fixed size; use map_blocks, or astype, as with 'U20'"
+    elif is_foreign(x._meta) or x._is_counted:
+        what = f"chunks of type {type(x._meta).__name__}; use map_blocks"
+    else:
+        what = "chunks of unknown size; call x.compute_chunk_sizes() first"
+    error = ChunkTypeError(f"{name}: this operation is not supported for {what}")
+    error.is_of_objects = is_of_objects
+    return error
 
 
 def has_mask(x: Any) -> bool:
@@ -88,43 +81,74 @@ def has_mask(x: Any) -> bool:
     return issubclass(kind, Masked) or (issubclass(kind, np.ndarray) and hasattr(kind, "mask"))
 
 
-def _is_masked(argument: Any) -> bool:
-    if type(argument) in (list, tuple):
-        return any(map(_is_masked, argument))
-    return has_mask(argument)
+def need_of(values: Iterable[Any], depth: int = 0) -> int:
+    """Return the greatest need of some arguments, including those in lists and tuples."""
+    found = ENGINE
+    for x in values:
+        kind: type = type(x)
+        if kind in PLAIN:
+            continue
+        if issubclass(kind, _core.Array):
+            if x._backing is not None:
+                found = max(found, MASKS if issubclass(kind, Masked) else GRID)
+            elif not x._is_counted:
+                found = max(found, UNSIZED)
+        elif kind is tuple or kind is list:
+            if depth < NESTING_MAX and not PLAIN.issuperset(map(type, x)):
+                found = max(found, need_of(x, depth + 1))
+        elif is_foreign(x) or (issubclass(kind, np.ndarray) and x.dtype.hasobject):
+            return GRID
+        elif has_mask(x):
+            found = max(found, MASKS)
+    return found
 
 
-def _adapted(name: str, function: Callable[..., Any], takes_masks: bool) -> Callable[..., Any]:
-    names = DASK_NAMES.get(name, ())
+def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
+    """Call the public function `name`, whose implementation for expressions is `function`."""
+    need = need_of((*args, *options.values()) if options else args)
+    if need >= MASKS:
+        return hooks.grid.apply(name, function, args, options)
+    if need == UNSIZED or name in SELECTING:
+        return hooks.unsized.apply(name, function, args, options)
+    return function(*args, **options)
+
+
+def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a function that passes its calls to `dispatch`, and knows Dask's parameter names."""
+    names, joins = DASK_NAMES.get(name, ()), name in JOINING
 
     @functools.wraps(function)
     def call(*args: Any, **options: Any) -> Any:
         while len(args) < len(names) and names[len(args)] in options:
             args = (*args, options.pop(names[len(args)]))
-        if name in JOINING and args and isinstance(args[0], Iterator):
+        if joins and args and isinstance(args[0], Iterator):
             args = (list(args[0]), *args[1:])
-        if not takes_masks or not args or not any(map(_is_masked, (*args, *options.values()))):
-            try:
-                return function(*args, **options)
-            except ObjectsError:
-                pass
-            return hooks.object_rules.apply(name, function, args, options)
-        return hooks.masked.apply(name, function, args, options)
+        return dispatch(name, function, args, options)
 
-    call.__module__ = "tessera.array"  # so that a pickle holds its name and not its code
-    return call
+    return function if function.__name__ in NOT_DISPATCHED else call
 
 
-def operated(function: Callable[..., Any], x: Any, y: Any) -> Any:
-    """An operator's function where an operand is masked."""
-    return hooks.masked.operate(function.__name__, x, y)
+def adapt(namespace: dict[str, Any]) -> None:
+    """Replace the public functions of a module. Two names of one function stay so."""
+    module = namespace["__name__"]
+    prefix = f"{module}.".removeprefix("tessera.array.")
+    for name, function in list(namespace.items()):
+        if type(function) is FunctionType and name == function.__name__ and name[0] != "_":
+            is_listed = not prefix or name in namespace.get("__all__", ())
+            is_operation = is_listed or function.__module__ == module
+            if is_operation and function not in _adapted and name not in NOT_DISPATCHED:
+                _adapted[function] = dispatching(prefix + name, function)
+                _adapted[function].__module__ = module  # so that a pickle holds its name
+    for name, function in list(namespace.items()):
+        if type(function) is FunctionType and function in _adapted:
+            namespace[name] = _adapted[function]
 
 
-def adapt(functions: dict[str, Any], of_tables: Iterable[str]) -> None:
-    """Replaces functions of the module. Two names of one function stay so."""
-    masking = dict.fromkeys((*of_tables, *MOVING, *JOINING, *PRODUCTS, *OTHERS))
-    made: dict[int, Callable[..., Any]] = {}
-    for name in (*masking, *DASK_NAMES, *OF_OBJECTS):
-        if id(functions[name]) not in made:
-            made[id(functions[name])] = _adapted(name, functions[name], name in masking)
-    functions.update({name: made[id(old)] for name, old in functions.items() if id(old) in made})
+def become(x: Any, made: Any) -> None:
+    """Let the handle `x` stand for the array `made`, which must not be used afterwards."""
+    if has_mask(x) != has_mask(made):
+        if has_mask(x) or type(x) is hooks.array.Array:
+            x.__class__ = type(made)
+        else:  # a subclass keeps its class
+            made = hooks.grid.as_declared(made)
+    _core.replace(x, made)

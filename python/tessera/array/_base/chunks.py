@@ -9,7 +9,7 @@ import math
 import operator
 import re
 from array import array
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, SupportsIndex
 
 import numpy as np
@@ -67,6 +67,11 @@ def axes_in(axes: Any, ndim: int, what: str) -> tuple[int, ...]:
     if len(set(found)) < len(found):
         raise ValueError(f"{what}: an axis is named twice in {given}")
     return found
+
+
+def is_unknown(sizes: Iterable[Any]) -> bool:
+    """Whether one of some sizes is NaN, which stands for a size that is not known."""
+    return any(size != size for size in sizes)
 
 
 def packed(chunks: Sequence[Sequence[int]]) -> AxisChunks:
@@ -173,6 +178,23 @@ def _sizes(part: Any, size: int) -> tuple[int, ...]:
     return part
 
 
+def _with_unknown_sizes(chunks: Any, shape: Sequence[Any]) -> Sizes:
+    def axis(part: Any, size: Any) -> Any:
+        if isinstance(part, str) or (
+            size != size and not np.iterable(part) and part not in (WHOLE, None)
+        ):
+            raise ValueError(
+                f"chunks: cannot choose {chunks!r} for the shape {tuple(shape)} with unknown sizes"
+            )
+        if size == size:
+            return normalize_chunks((part,), (size,))[0]
+        return tuple(part) if np.iterable(part) else (np.nan,)
+
+    return tuple(
+        map(axis, chunks if isinstance(chunks, (tuple, list)) else [chunks] * len(shape), shape)
+    )
+
+
 def normalize_chunks(
     chunks: Any,
     shape: Any = None,
@@ -208,7 +230,10 @@ def normalize_chunks(
     >>> da.core.normalize_chunks((2, -1), shape=(5, 3))
     ((2, 2, 1), (3,))
     """
-    shape = sizes_of([sum(sizes) for sizes in chunks] if shape is None else shape)
+    shape = [sum(sizes) for sizes in chunks] if shape is None else shape
+    if isinstance(shape, (tuple, list)) and is_unknown(shape):
+        return _with_unknown_sizes(chunks, shape)
+    shape = sizes_of(shape)
     parts = _by_axes(chunks, shape)
     if any(isinstance(part, str) for part in parts):
         if dtype is None:

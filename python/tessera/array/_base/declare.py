@@ -13,6 +13,8 @@ from collections.abc import Callable, Mapping
 from types import FunctionType
 from typing import Any, TypeVar, cast
 
+from tessera.array._base.adapt import dispatching
+
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 # For each declared name, the function or the protocol that type checkers see.
@@ -44,10 +46,7 @@ def _for_method(docstring: str, first: str) -> str:
 
 
 def method(function: Function, name: str | None = None) -> Function:
-    """Return a function that takes an array first as a method of Array, with its own docstring.
-
-    The method shares the code of the function, so a call has no extra cost.
-    """
+    """Return a function that takes an array first as a method of Array, with its own docstring."""
     code = function.__code__
     made = FunctionType(
         code, function.__globals__, name, function.__defaults__, function.__closure__
@@ -56,4 +55,5 @@ def method(function: Function, name: str | None = None) -> Function:
     made.__name__ = name or function.__name__
     made.__module__, made.__qualname__ = "tessera.array", f"Array.{made.__name__}"
     made.__doc__ = _for_method(function.__doc__ or "", code.co_varnames[0])
-    return cast(Function, made)
+    is_public = function.__name__[0] != "_" and not function.__module__.endswith(".methods")
+    return cast(Function, dispatching(function.__name__ if is_public else made.__qualname__, made))

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import has_grid
 from tessera._util import hooks
 from tessera.array._base.adapt import refusal
 from tessera.array._base.calls import make
@@ -29,7 +30,7 @@ def storage_of(dtype: Any) -> tuple[np.dtype[Any], tuple[int, ...]]:
     """Return the dtype in which the engine holds `dtype`, and the shape of one element."""
     kind = dtype_of(dtype)
     if not can_be_stored(kind):
-        raise refusal()
+        raise refusal(f"an array of {kind}")
     if not is_encoded(kind):
         return kind, ()
     if not kind.isnative:
@@ -109,6 +110,10 @@ def time_scalar(value: Any) -> Any:
 def cast(x: Any, dtype: Any) -> Array:
     """Convert the elements of `x` as NumPy's `astype` does."""
     kind = dtype_of(dtype)
+    if has_grid(x) or not can_be_stored(kind):
+        return hooks.grid.cast(x, kind)  # type: ignore[no-any-return]
+    if x._backing is not None:  # it is masked
+        return x.like(cast(x.data, kind), x.mask)  # type: ignore[no-any-return]
     if x._encoded is None and x._origin is None and not is_encoded(kind):
         return make.cast(x, dtype_name(kind))
     made: Array = hooks.encodings.converted(x, kind)

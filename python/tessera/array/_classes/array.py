@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
+import sys
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, Self
 
@@ -11,14 +13,17 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph import visualize as _visualize
-from tessera._graph.collections import ARRAYS
+from tessera._graph.collections import tasks_of
 from tessera._runtime.sessions import current
 from tessera._serialize import tokens
 from tessera._util import hooks
 from tessera._util.warnings import PACKAGE
 from tessera.array import overlap
+from tessera.array._base.adapt import become, dispatch
+from tessera.array._base.chunk_types import is_foreign, is_scipy
 from tessera.array._base.declare import method
 from tessera.array._base.dtypes import dtype_of
+from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.missing import attribute_error
 from tessera.array._classes import display, methods
 from tessera.array._classes import protocol as _protocol
@@ -45,18 +50,13 @@ if TYPE_CHECKING:
 
     from numpy.typing import DTypeLike, NDArray
 
+    from tessera._graph.delayed import Delayed
+
 
 __all__ = ["Array"]
 
 
-class _ArrayType(type):
-    """As in Dask, arrays with masks or objects are instances too. _core.Array has neither."""
-
-    def __instancecheck__(cls, value: Any) -> bool:
-        return super().__instancecheck__(value) or (cls is Array and isinstance(value, ARRAYS))
-
-
-class Array(_core.Array, metaclass=_ArrayType):
+class Array(_core.Array):
     """A lazy n-dimensional array that is divided into chunks.
 
     An array has a shape, a dtype and chunk sizes, and describes how to compute its elements.
@@ -78,7 +78,7 @@ class Array(_core.Array, metaclass=_ArrayType):
     dtype : dtype, optional
         The dtype of the chunks. The default is that of `meta`.
     meta : ndarray, optional
-        An example of a chunk. If it is a masked array, so is the result.
+        An example of a chunk. It may be a masked array, a sparse array or another array type.
     shape : tuple of int, optional
         The shape, if `chunks` does not list all lengths.
 
@@ -88,8 +88,8 @@ class Array(_core.Array, metaclass=_ArrayType):
     that were derived from it earlier.
 
     Unlike in Dask, operations do not build a graph of tasks; `explain` and `visualize` show their
-    plan. `shape` never contains NaN, because an unknown length is computed when you ask for it.
-    Indexing follows NumPy, also with several lists. An array has at most 16 axes.
+    plan. An unknown length is computed when you ask for `shape`, unless a task graph declared it as
+    NaN. Indexing follows NumPy, also with several lists. An array has at most 16 axes.
 
     Examples
     --------
@@ -103,7 +103,7 @@ class Array(_core.Array, metaclass=_ArrayType):
            [17, 21]])
     """
 
-    __slots__ = ("__weakref__", "_assigned_meta", "_declaration", "_given_name")
+    __slots__ = ("__weakref__", "_assigned_meta", "_given_name")
     __array_priority__ = 11  # above NumPy's, so that its operators leave the work to these
     __hash__ = None  # type: ignore[assignment]
 
@@ -118,7 +118,7 @@ class Array(_core.Array, metaclass=_ArrayType):
     ) -> Self:
         if dask is None or name is None or chunks is None:
             raise TypeError("Array: a graph, a name and chunks are required; see also from_array")
-        made: Self = hooks.from_graph.array_from_graph(cls, dask, name, chunks, dtype, meta, shape)
+        made: Self = hooks.grid.array_from_graph(cls, dask, name, chunks, dtype, meta, shape)
         return made
 
     @property
@@ -129,25 +129,52 @@ class Array(_core.Array, metaclass=_ArrayType):
     @property
     def _meta(self) -> Any:
         """An empty array of the type, dtype and number of axes that the chunks have."""
-        meta = getattr(self, "_assigned_meta", None)
-        return np.zeros((0,) * self.ndim, self.dtype) if meta is None else meta
+        if self._backing is not None:
+            return self._backing.meta
+        meta = np.zeros((0,) * self.ndim, self.dtype)
+        with contextlib.suppress(AttributeError):  # getattr would search for similar names
+            meta = object.__getattribute__(self, "_assigned_meta")
+        return meta
 
     @_meta.setter
     def _meta(self, meta: Any) -> None:
-        if not isinstance(meta, (np.ndarray, np.generic)):
-            raise TypeError(f"_meta: chunks must be NumPy arrays, not {type(meta).__name__}")
-        if meta.dtype != self.dtype:  # Dask takes the dtype of an array from here
-            _core.replace(self, self.astype(meta.dtype))
-        self._assigned_meta = meta
+        if not isinstance(meta, (np.ndarray, np.generic)) and not is_foreign(meta):
+            raise TypeError(
+                f"_meta: chunks must be NumPy arrays or arrays like them, not {type(meta).__name__}"
+            )
+        if type(meta) is not type(self._meta) and not isinstance(meta, np.generic):
+            self._become(hooks.grid.redeclared(self, self._chunks, meta))
+        elif meta.dtype != self.dtype:  # Dask takes the dtype of an array from here
+            self._become(self.astype(meta.dtype))
+        if type(meta) is np.ndarray:
+            self._assigned_meta = meta
 
     @property
     def _chunks(self) -> Any:
         """The chunks. Libraries assign this when they know the sizes better than a graph did."""
-        return hooks.from_graph.declared_chunks(self)
+        return hooks.grid.declared_chunks(self)
 
     @_chunks.setter
     def _chunks(self, chunks: Any) -> None:
-        hooks.from_graph.declare_chunks(self, chunks)
+        if tuple(map(tuple, chunks)) != self._chunks:
+            self._become(hooks.grid.redeclared(self, chunks, self._meta))
+
+    def _become(self, made: Array) -> None:
+        name = tokens.given_name(self)
+        become(self, made)
+        tokens.with_name(self, name)
+
+    @property
+    def _name(self) -> str:
+        return self.name
+
+    @property
+    def _key_array(self) -> Any:
+        return np.array(hooks.dask_graphs.ArrayProtocol(self).__dask_keys__(), object)
+
+    def _chunk_task(self, index: tuple[int, ...]) -> Delayed:
+        """Return a task for one chunk. The array must not be assigned to afterwards."""
+        return hooks.grid.block_of(self, index)
 
     @property
     def size(self) -> int:
@@ -222,6 +249,8 @@ class Array(_core.Array, metaclass=_ArrayType):
         return tokens.given_name(self) or tokens.array_name(self)
 
     dask = property(_visualize.graph_of)
+    __dask_optimize__ = _protocol.OfClass()
+    __dask_scheduler__ = _protocol.OfClass()
 
     @property
     def device(self) -> str:
@@ -271,20 +300,36 @@ class Array(_core.Array, metaclass=_ArrayType):
             raise ValueError(
                 "copy=False is not possible, because computing an array always allocates new memory"
             )
-        return np.asarray(self.compute(), dtype)
+        if (tasks := tasks_of(self)) is None:
+            return (
+                np.asanyarray(self.compute(), dtype)
+                if self._backing
+                else np.asarray(self.compute(), dtype)
+            )
+        if is_scipy(whole := hooks.array.compute(tasks.whole(as_array=True))[0]):
+            raise TypeError(
+                "a sparse array is not converted implicitly; call x.compute().toarray()"
+            )
+        return np.asanyarray(whole, dtype)
 
     def __getitem__(self, key: Any) -> Array:
-        return keys.getitem(self, key)
+        return dispatch("__getitem__", keys.getitem, (self, key), {})  # type: ignore[no-any-return]
 
     def __setitem__(self, key: Any, value: Any) -> None:
-        keys.setitem(self, key, value)
+        dispatch("__setitem__", keys.setitem, (self, key, value), {})
 
     def __len__(self) -> int:
         if not self.shape:
             raise TypeError("len() of an array without axes")
+        if math.isnan(self.shape[0]):
+            raise ValueError(
+                "Cannot call len() on an array with unknown chunk sizes; call x.compute_chunk_sizes() first"
+            )
         return self.shape[0]
 
     def __iter__(self) -> Iterator[Array]:
+        if self.ndim == 1 and not has_fixed_size(self.dtype):  # the objects, a chunk at a time
+            return (item for block in self.to_delayed() for item in block.compute())
         return (self[i] for i in range(len(self)))
 
     def __contains__(self, value: Any) -> bool:
@@ -312,6 +357,12 @@ class Array(_core.Array, metaclass=_ArrayType):
         def __getattr__(self, name):
             if name.startswith("__dask_"):
                 return hooks.dask_protocol.attribute_of_array(self, name)
+            if self._backing is not None and name[0] != "_" and not has_fixed_size(self.dtype):
+                if name == "tolist":
+                    return lambda: np.asarray(self).tolist()
+                kinds = str, getattr(sys.modules.get("cftime"), "datetime", str)
+                if not self.ndim and any(hasattr(kind, name) for kind in kinds):  # as in x[0].year
+                    return getattr(self.compute(), name)
             raise attribute_error("an array", name, dir(type(self)))
 
     def __repr__(self) -> str:
@@ -381,7 +432,7 @@ class Array(_core.Array, metaclass=_ArrayType):
     clip = method(routines.clip)
     compress = method(methods.compress)
     compute = method(methods.compute)
-    compute_chunk_sizes = method(select.compute_chunk_sizes)
+    compute_chunk_sizes = method(methods.compute_chunk_sizes)
     conj = method(methods.conj)
     conjugate = method(methods.conj, "conjugate")
     copy = method(methods.copy)
@@ -466,14 +517,6 @@ class Array(_core.Array, metaclass=_ArrayType):
         def __pos__(self) -> Array: ...
         def __abs__(self) -> Array: ...
         def __invert__(self) -> Array: ...
-
-
-# The methods that masked arrays and arrays of objects pass on to the function of the same name.
-METHODS = (
-    *(name for name in _core.REDUCTIONS if hasattr(np.ndarray, name)),
-    *("clip", "conj", "conjugate", "dot", "repeat", "round", "squeeze", "swapaxes"),
-    *("rechunk", "ravel", "flatten", "reshape", "cumsum", "cumprod"),
-)
 
 
 add_operators(Array, FUNCTIONS | {"matmul": products.matmul})

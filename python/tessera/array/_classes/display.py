@@ -6,8 +6,11 @@ from __future__ import annotations
 from itertools import accumulate
 from typing import TYPE_CHECKING
 
+import numpy as np
+
+from tessera._graph.collections import has_grid
 from tessera._serialize.tokens import given_name
-from tessera._util import mode
+from tessera._util import hooks, mode
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -21,6 +24,12 @@ def text(x: Array) -> str:
     start = "tessera.Array<"
     if mode.is_dask:  # the class is dask.array.Array to the program
         start = f"dask.array<{(given_name(x) or 'array').partition('-')[0]}, "
+    if has_grid(x):
+        x, kind = hooks.grid.as_declared(x), type(x._meta)
+        more = f", chunktype={kind.__module__.partition('.')[0]}.{kind.__name__}" * (
+            kind is not np.ndarray
+        )
+        return f"{start}shape={x.shape}, dtype={x.dtype}, chunksize={x.chunksize}{more}>"
     if x._is_pending:
         return f"{start}ndim={x.ndim}, dtype={x.dtype}, size not known yet>"
     return f"{start}shape={x.shape}, dtype={x.dtype}, chunksize={x.chunksize}>"
@@ -66,7 +75,7 @@ def html(x: Array) -> str:
     """A table of sizes beside a drawing of the chunks."""
     from html import escape
 
-    if x._is_pending:
+    if x._is_pending or (has_grid(x) and not (x._is_counted and type(x._meta) is np.ndarray)):
         return f"<code>{escape(text(x))}</code>"
     size = x.itemsize
     for chunk in x.chunksize:

@@ -4,28 +4,32 @@ workers without Python, as all others do."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from functools import partial
-from typing import TYPE_CHECKING, Any
+import operator
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 
 from tessera import _core
 from tessera._graph.delayed import Delayed
-from tessera._graph.visualize import graph_of
+from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
+from tessera._serialize.tokens import tokenize
 from tessera._util import hooks, mode
-from tessera._util.nested import leaves
-from tessera.array._base.adapt import JOINING, MOVING, PRODUCTS, Masked, MaskError, has_mask
+from tessera._util.nested import leaves, mapped
+from tessera.array._base.adapt import MASKS, Masked, MaskError, become, dispatch, has_mask, need_of
+from tessera.array._base.calls import make
 from tessera.array._base.dtypes import cast_exactly, constant
-from tessera.array._base.missing import attribute_error
-from tessera.array._classes import protocol
-from tessera.array._classes.array import METHODS, Array
-from tessera.array._classes.operators import COMPARISONS, OPERATORS, SIGNS
+from tessera.array._classes.array import Array
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
-from tessera.array._ops.apply.foreign_ufuncs import apply_foreign, is_foreign
-from tessera.array._ops.convert import WEAK, asarray, is_operand, unusual_operand
+from tessera.array._ops.convert import (
+    WEAK,
+    asarray,
+    expression_of,
+    without_mask,
+)
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
 
 da = hooks.array
 
@@ -35,13 +39,8 @@ PARTIAL = (*DIVIDING, "acos", "acosh", "asin", "atanh", "log", "log10", "log2", 
 
 # The operators of numpy.ma that leave the first operand's elements under the mask.
 PRESERVING = ("add", "subtract", "multiply", "divide", "floor_divide", "power")
-CONVERTING = ("array", "asanyarray", "asarray", "from_array")
-
-OF_DATA = (
-    *("shape", "ndim", "size", "dtype", "itemsize", "nbytes"),
-    *("chunks", "chunksize", "numblocks", "npartitions"),
-)
-
+PRODUCTS = ("dot", "matmul", "outer", "tensordot")
+OF_ELEMENTS = {*FUNCTIONS, "around", "isclose", "nan_to_num", "ufunc"}
 
 # Values of `_was_clear`, with which functions that know no masks take a masked array. It is CLEAR
 # if it is made only of NumPy's masked arrays in which nothing was masked. It is PRESUMED clear if
@@ -64,18 +63,44 @@ def _computed(data: Any, mask: Any, fill_value: Any) -> Any:
     return made if made.ndim > 0 else made[()]
 
 
-# Type checkers accept a class with an unknown base wherever an Array is expected, as isinstance()
-# does.
-_UNTYPED: Any = object
+class _Parts:
+    """The backing of a masked array."""
+
+    def __init__(self, data: Array, mask: Array, fill: Any = None, was_clear: int = 0) -> None:
+        self.data, self.mask, self.fill, self.was_clear = data, mask, fill, was_clear
+
+    chunks, dtype_name, ndim, numblocks, shape, _is_counted = (
+        property(operator.attrgetter(f"data.{name}"))
+        for name in ("chunks", "dtype_name", "ndim", "numblocks", "shape", "_is_counted")
+    )
+    name = property(lambda self: f"array-{tokenize(self.data, self.mask, self.fill)}")
+    _node = property(lambda self: (self.data._node, self.mask._node, repr(self.fill)))
+    meta = property(lambda self: np.ma.masked_array(self.data._meta, False, fill_value=self.fill))
+
+    def copy(self) -> _Parts:
+        return _Parts(self.data.copy(), self.mask.copy(), self.fill, self.was_clear)
 
 
-class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
+def _part(name: str, doc: str) -> Any:
+    def assign(x: Array, value: Any) -> None:
+        setattr(x._backing, name, value)
+        x._alternative = x._alternative if name == "was_clear" else None
+
+    return property(operator.attrgetter(f"_backing.{name}"), assign, doc=doc)
+
+
+# All methods of Array keep the mask, which their annotations cannot express. Type checkers accept a
+# class with an unknown base wherever an Array is expected.
+_ARRAY: Any = Array
+
+
+class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
     """A lazy array in which some elements are marked as missing.
 
     It consists of two ordinary arrays, `data` and `mask`, and computes to a `numpy.ma.MaskedArray`.
-    It supports operators, element-wise functions, reductions, matrix products, indexing, joining
-    and changes of shape. For other functions, call `filled` or `compressed` first. `masked_array`
-    is the usual way to create one.
+    It has the operators and methods of `Array`. For functions that cannot keep a mask, such as
+    Fourier transforms, call `filled` or `compressed` first. `masked_array` is the usual way to
+    create one.
 
     Parameters
     ----------
@@ -101,15 +126,25 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
     3.0
     """
 
-    __slots__ = ("_fill", "_was_clear", "data", "mask")
+    __slots__ = ()
     __array_priority__ = 16  # above that of NumPy's masked arrays
-    __hash__ = None  # type: ignore[assignment]
 
-    def __init__(self, data: Any, mask: Any = False, fill_value: Any = None) -> None:
-        self.data = asarray(data).copy()
-        self.mask: Array = da.broadcast_to(asarray(mask, bool), self.shape).rechunk(self.chunks)
-        self.fill_value = fill_value
-        self._was_clear = 0
+    data: Array = _part("data", "The elements, without the mask.")
+    mask: Array = _part("mask", "An array that is true where an element is missing.")
+    _fill: Any = _part("fill", "The fill value, or None for NumPy's default.")
+    _was_clear: int = _part("was_clear", "0, PRESUMED or CLEAR.")
+
+    def __new__(cls, data: Any, mask: Any = False, fill_value: Any = None) -> Self:
+        data, mask = (
+            expression_of(x, "masked_array").copy() for x in (asarray(data), asarray(mask, bool))
+        )
+        if not data._is_counted and not mask.ndim:
+            mask = da.zeros_like(data, bool) | mask
+        elif (data._is_counted or mask._is_counted) and mask.chunks != data.chunks:
+            mask = da.broadcast_to(mask, data.shape).rechunk(data.chunks)
+        made: Self = _core.backed(cls, _Parts(data, mask))
+        made.fill_value = fill_value
+        return made
 
     def _unmasked(self) -> Any:
         """The elements for a function that knows no masks. Its compute fails if one is masked."""
@@ -216,46 +251,6 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         """
         return self.like(self.data.astype(dtype, **options), self.mask)
 
-    def delayed(self) -> Delayed:
-        """Return the whole array as one delayed value.
-
-        Returns
-        -------
-        Delayed
-            A value that computes to the result of `compute`.
-        """
-        return Delayed(_computed, self.data, self.mask, self._fill)
-
-    def compute(self, **options: Any) -> Any:
-        """Compute the elements and the mask.
-
-        Parameters
-        ----------
-        **options
-            The options of `Array.compute`.
-
-        Returns
-        -------
-        numpy.ma.MaskedArray or scalar
-            The result. An array without axes gives a scalar or `numpy.ma.masked`.
-        """
-        return self.delayed().compute(**options)
-
-    def persist(self, **options: Any) -> Any:
-        """Compute the elements and the mask, and keep their chunks for later computes.
-
-        Parameters
-        ----------
-        **options
-            The options of `Array.compute`.
-
-        Returns
-        -------
-        MaskedArray
-            An array that reads the stored result.
-        """
-        return da.persist(self, **options)[0]
-
     def store(self, target: Any, **options: Any) -> Any:
         """Compute the array and write it into a target that can hold a mask.
 
@@ -274,52 +269,18 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         """
         return da.store(self, target, **options)
 
-    def __copy__(self) -> MaskedArray:
-        return self.like(self.data, self.mask)
+    def delayed(self) -> Delayed:
+        """Return the whole array as one delayed value.
 
-    def __getattr__(self, name: str) -> Any:
-        if name in OF_DATA:
-            return getattr(self.data, name)
-        if name in ("T", "mT"):
-            return self.like(getattr(self.data, name), getattr(self.mask, name))
-        if name in ("real", "imag"):
-            return self.like(getattr(self.data, name), self.mask)
-        if name in (*MOVING, "copy", "flatten") and hasattr(self.data, name):
-            return lambda *args, **options: self.like(
-                *(getattr(x, name)(*args, **options) for x in (self.data, self.mask))
-            )
-        if name in METHODS:
-            return lambda *args, **options: getattr(da, name)(self, *args, **options)
-        if name.startswith("__dask_"):
-            return hooks.dask_protocol.attribute_of_array(self, name)
-        if name in ("map_blocks", "map_overlap"):
-            return partial(getattr(da.Array, name), self)
-        if name == "dask":
-            return graph_of(self)
-        if name == "name":
-            return f"masked-{self.data.name}-{self.mask.name}"
-        if name == "_meta":
-            return np.ma.masked_array(self.data._meta, fill_value=self._fill)
-        if not name.startswith("_") and self._was_clear and hasattr(da.Array, name):
-            return getattr(self._unmasked(), name)
-        raise attribute_error("a masked array", name, (*dir(type(self)), *OF_DATA, *METHODS))
+        Returns
+        -------
+        Delayed
+            A value that computes to the result of `compute`.
+        """
+        return Delayed(_computed, self.data, self.mask, self._fill)
 
-    def __getitem__(self, key: Any) -> MaskedArray:
-        return self.like(self.data[_index(key)], self.mask[_index(key)])
-
-    def __setitem__(self, key: Any, value: Any) -> None:
-        key, data, mask = _index(key), self.data.copy(), self.mask.copy()
-        if value is not np.ma.masked:
-            data[key] = data_of(value)
-        mask[key] = masked(value).mask
-        self.data, self.mask = data, mask
-        self._was_clear = clearness(self, value)
-
-    def __len__(self) -> int:
-        return len(self.data)
-
-    def __iter__(self) -> Iterator[MaskedArray]:
-        return (self[i] for i in range(len(self)))
+    def _whole(self) -> Deferred:
+        return Deferred(_computed, self.data, self.mask, self._fill)
 
     def __bool__(self) -> bool:
         return bool(self.filled(0))
@@ -333,7 +294,7 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
     def __repr__(self) -> str:
         return f"masked {self.data!r}"
 
-    if TYPE_CHECKING:  # the operators are added at the end of this module
+    if TYPE_CHECKING:
 
         def _operate(self, other: Any) -> MaskedArray: ...
 
@@ -343,20 +304,12 @@ class MaskedArray(Masked, _UNTYPED):  # type: ignore[misc]
         __xor__ = __rxor__ = __lshift__ = __rlshift__ = __rshift__ = __rrshift__ = _operate
         __matmul__ = __rmatmul__ = __lt__ = __le__ = __gt__ = __ge__ = _operate
 
-    def __array__(self, dtype: Any = None, copy: bool | None = None) -> Any:
-        return np.asanyarray(self.compute(), dtype)
+        __getitem__ = _operate
 
-    def __array_ufunc__(self, ufunc: np.ufunc, method: str, *inputs: Any, **options: Any) -> Any:
-        if is_foreign(ufunc):
-            if method != "__call__" or ufunc.signature:
-                return NotImplemented
-            # The representation of a ufunc cannot be mistaken for the name of a NumPy function.
-            return apply(repr(ufunc), partial(apply_foreign, ufunc, method), inputs, options)
-        found = getattr(getattr(da, ufunc.__name__, None), method, None)
-        return NotImplemented if found is None else found(*inputs, **options)
 
-    def __array_function__(self, function: Any, types: Any, args: Any, options: Any) -> Any:
-        return protocol.apply_function(function, set(types) - {MaskedArray}, args, options)
+def has_only_masks(values: Any) -> bool:
+    """Whether some of the values are masked, and none needs a grid."""
+    return need_of(values) == MASKS
 
 
 def clearness(*values: Any) -> int:
@@ -369,7 +322,7 @@ def clearness(*values: Any) -> int:
     return min(each, default=CLEAR)
 
 
-def _of_numpy(x: Any, convert: Callable[[Any], Any]) -> MaskedArray:
+def of_numpy(x: Any, convert: Callable[[Any], Any]) -> MaskedArray:
     data = convert(np.asarray(x))
     made = MaskedArray(data, np.ma.getmask(x) if np.ma.is_masked(x) else False)
     if x is not np.ma.masked and x.fill_value != made.fill_value:
@@ -381,7 +334,7 @@ def _of_numpy(x: Any, convert: Callable[[Any], Any]) -> MaskedArray:
 def masked(x: Any) -> MaskedArray:
     """Anything as a masked array."""
     if isinstance(x, np.ma.MaskedArray):
-        return _of_numpy(x, asarray)
+        return of_numpy(x, asarray)
     if isinstance(x, (list, tuple)) and leaves(x, (MaskedArray, np.ma.MaskedArray)):
         x = da.stack([masked(part) for part in x])
     if isinstance(x, MaskedArray):
@@ -396,19 +349,55 @@ def data_of(x: Any) -> Any:
     return False if x is np.ma.masked else masked(x).data if has_mask(x) else x
 
 
-def _index(key: Any) -> Any:
-    """A condition that is missing does not hold. Dask ignores its mask."""
-    if isinstance(key, tuple):
-        return tuple(map(_index, key))
-    if mode.is_dask and has_mask(key):
-        return data_of(key)
-    return masked(key).filled(False) if has_mask(key) and key.dtype == bool else key
+def as_index(x: Any) -> Any:
+    """Remove the mask of an index. A condition that is missing does not hold, except in Dask."""
+    if not isinstance(x, MaskedArray):
+        return x
+    return (
+        x.data if mode.is_dask else x.filled(False) if x.dtype == bool else without_mask(x, "x[…]")
+    )
+
+
+def moved(name: str, letters: str, args: Any) -> Any:
+    """Apply an operation that only moves elements to the data and to the masks.
+
+    `letters` is its row of SIGNATURES in array/_encodings/moves.py.
+    """
+    pairs = [
+        (x if letter in "xXv" else mapped(as_index, x), letter in "xXv")
+        for x, letter in zip(args, letters, strict=True)
+    ]
+
+    def call(part: Callable[[Any], Any]) -> Any:
+        return getattr(make, name)(*(mapped(part, x) if moves else x for x, moves in pairs))
+
+    if not (found := leaves(pairs, MaskedArray)):
+        return call(data_of)
+
+    def joined(data: Array, mask: Array) -> Any:
+        made = found[0].like(data, mask)
+        made._was_clear = clearness(*found)
+        return made
+
+    data, mask = call(data_of), call(lambda x: masked(x).mask)
+    return tuple(map(joined, data, mask)) if type(data) is tuple else joined(data, mask)
+
+
+def _assign(function: Any, x: Any, key: Any, value: Any) -> None:
+    if value is np.ma.masked:  # NumPy leaves the elements as they are
+        made: Any = masked(x).copy()
+        (mask := made.mask)[key] = True
+        made.mask, made._was_clear = mask, 0
+        become(x, made)
+    else:
+        stays_plain = not has_mask(x) and has_mask(value) and clearness(value) == CLEAR
+        function(x, key, data_of(value) if stays_plain else value)
 
 
 def _of_elements(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
-    made = function(
-        *map(data_of, args),
-        **{key: x if key == "out" else data_of(x) for key, x in options.items()},
+    args = [masked(x) if type(x) in (list, tuple) else x for x in args]
+    made = dispatch(
+        name, function, tuple(map(data_of, args)), {key: data_of(x) for key, x in options.items()}
     )
     first, *others = (masked(x) for x in (*args, *options.values()) if has_mask(x))
     mask = first.mask
@@ -448,11 +437,6 @@ def _multiplied(function: Any, args: Any, options: dict[str, Any]) -> MaskedArra
     return x.like(function(x.filled(0), y.filled(0), *args[2:], **options), pairs == 0)
 
 
-def _differences(x: MaskedArray, n: int = 1, axis: int = -1) -> MaskedArray:
-    windows = da.lib.stride_tricks.sliding_window_view(x.mask, n + 1, axis)
-    return x.like(da.diff(x.data, n, axis), windows.any(-1))
-
-
 def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
     holds = masked(condition)
     if x is None or y is None:
@@ -464,59 +448,33 @@ def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
 
 
 def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
-    """`function`, which knows no masks, of arguments that have some."""
-    is_clear = clearness(args, options)
-    if options.get("out") is not None:
-        if is_clear:
-            return function(*args, **options)
-        raise TypeError(f"{name}: out= cannot be used with masked arrays")
-    made = _apply(name, function, args, options)
+    """Call a public function, which knows no masks, with arguments that have some."""
+    if name == "__setitem__":
+        return _assign(function, *args)
+    is_reduction = name in (*_core.REDUCTIONS, "median")
+    if not args or not (is_reduction or name in (*OF_ELEMENTS, *PRODUCTS, "cumsum", "cumprod")):
+        return function(*args, **options)  # its operations come to array/_grid/primitives.py
+    if (out := options.get("out")) is not None:
+        rest = {key: x for key, x in options.items() if key != "out"}
+        where = True if is_reduction else rest.pop("where", True)
+        made = dispatch(name, function, args, rest)
+        is_plain = clearness(args, options) == CLEAR and not leaves(out, MaskedArray)
+        return assigned_to_out(name, data_of(made) if is_plain else made, out, where)
+    if is_reduction:
+        made = _reduced(name, function, masked(args[0]), args[1:], options)
+    elif name == "where":
+        made = _chosen(*args, **options)
+    elif name in OF_ELEMENTS:
+        made = _of_elements(name, function, args, options)
+    elif name in PRODUCTS:
+        made = _multiplied(function, args, options)
+    else:
+        x = masked(args[0])
+        made = function(x.filled(name == "cumprod"), *args[1:], **options)
+        made = x.like(made, x.mask.reshape(made.shape))
     for part in leaves(made, MaskedArray):
-        part._was_clear = is_clear
+        part._was_clear = clearness(args, options)
     return made
-
-
-def _moved(name: str, function: Any, x: Any, args: Any, options: dict[str, Any]) -> Any:
-    if not has_mask(x) and not isinstance(x, (list, tuple)):
-        return function(x, *args, **options)  # which refuses masked indices
-    if name in CONVERTING and isinstance(x, np.ndarray):
-        return _of_numpy(x, lambda data: function(data, *args, **options))
-    whole = masked(x)
-    data = function(whole.data, *args, **options)
-    if name in CONVERTING:  # whose dtype is not for the mask
-        return whole.like(data, whole.mask.reshape(data.shape))
-    return whole.like(data, function(whole.mask, *args, **options))
-
-
-def _apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
-    first, *rest = args
-    if name == "where":
-        return _chosen(*args, **options)
-    if name in JOINING:
-        parts = [masked(part) for part in first]
-        return parts[0].like(
-            function([x.data for x in parts], *rest, **options),
-            function(
-                [x.mask for x in parts],
-                *rest,
-                **{k: options[k] for k in options.keys() - {"dtype"}},
-            ),
-        )
-    if name in MOVING:
-        return _moved(name, function, first, rest, options)
-    if name in (*_core.REDUCTIONS, "median"):
-        return _reduced(name, function, masked(first), rest, options)
-    if name == "diff":
-        return _differences(masked(first), *rest, **options)
-    if name in PRODUCTS:
-        return _multiplied(function, args, options)
-    if name in ("cumsum", "cumprod"):
-        x = masked(first)
-        made = function(x.filled(name == "cumprod"), *rest, **options)
-        return x.like(made, x.mask.reshape(made.shape))
-    if name in ("ndim", "shape", "size"):
-        return function(data_of(first), *rest, **options)
-    return _of_elements(name, function, args, options)
 
 
 def operate(name: str, *operands: Any) -> Any:
@@ -526,18 +484,3 @@ def operate(name: str, *operands: Any) -> Any:
         return made
     before = asarray(data_of(operands[0])).astype(made.dtype)
     return made.like(da.where(made.mask, before, made.data), made.mask)
-
-
-def _operator(name: str, order: int) -> Callable[..., Any]:
-    def method(*operands: Any) -> Any:
-        known = [x if is_operand(x) or has_mask(x) else unusual_operand(x) for x in operands]
-        is_unknown = any(x is NotImplemented for x in known)
-        return NotImplemented if is_unknown else operate(name, *known[::order])
-
-    return method
-
-
-for _sign, _name in (OPERATORS | COMPARISONS | SIGNS).items():
-    setattr(MaskedArray, f"__{_sign}__", _operator(_name, 1))
-for _sign, _name in OPERATORS.items():
-    setattr(MaskedArray, f"__r{_sign}__", _operator(_name, -1))

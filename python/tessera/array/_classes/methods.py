@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import functools
 import os
 from typing import TYPE_CHECKING, Any
 
@@ -10,15 +11,18 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph import compute as _compute
+from tessera._graph.collections import has_grid, tasks_of
 from tessera._graph.order import ordered
 from tessera._graph.plan import elements, explained
 from tessera._graph.scheduling import scheduling_of
 from tessera._util import hooks, mode
+from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of
-from tessera.array._base.encoded import can_be_stored, cast
+from tessera.array._base.encoded import cast
 from tessera.array._classes import display
-from tessera.array._functions.marshal import reinterpreted
+from tessera.array._functions.marshal import parts_of, reinterpreted
 from tessera.array._ops import convert
+from tessera.array._ops.convert import expression_of
 from tessera.array._ops.elementwise.table import FUNCTIONS
 from tessera.array._ops.indexing import select
 from tessera.array._ops.io.npy import save_npy
@@ -106,8 +110,6 @@ def astype(
     if mode.is_dask and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
         np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
         return self.real.astype(dtype, order=order)
-    if not can_be_stored(dtype):
-        return hooks.object_rules.cast(self, dtype).copy(order)  # type: ignore[no-any-return]
     is_same = not copy and self.dtype == dtype
     made = self if is_same else cast(self, dtype)
     return ordered("astype", made, order, self)
@@ -164,6 +166,7 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
     if order not in ("C", "F"):
         raise ValueError(f"view: order must be 'C' or 'F', not {order!r}")
     kind = np.dtype(self.dtype if dtype is None else dtype)
+    self = expression_of(self, "view")
     if kind != self.dtype:
         convert.refuse_swapped(self)
     return reinterpreted(self, kind) if order == "C" else reinterpreted(self.T, kind).T
@@ -232,7 +235,13 @@ def copy(self: Array, order: str = "C") -> Array:
     >>> da.compute(x, y)
     (array([0., 0.]), array([1., 0.]))
     """
-    return ordered("copy", _core.alias(self), order, self)
+    if self._backing is None:
+        return ordered("copy", _core.alias(self), order, self)
+    made: Array = _core.backed(
+        type(self) if has_mask(self) else hooks.array.Array, self._backing.copy()
+    )
+    made._alternative = self._alternative
+    return ordered("copy", made, order, self)
 
 
 def compute(self: Array, **options: Any) -> Any:
@@ -265,7 +274,7 @@ def compute(self: Array, **options: Any) -> Any:
     >>> (da.arange(4, chunks=2) ** 2).compute()
     array([0, 1, 4, 9])
     """
-    if self._is_fortran:
+    if self._is_fortran or self._backing is not None or tasks_of(self):
         return _compute.compute(self, **options)[0]
     return elements((self,), scheduling_of(options))[0]
 
@@ -324,7 +333,7 @@ def explain(self: Array, optimize_graph: bool = True) -> str:
     >>> "tasks" in da.ones(100, chunks=10).sum().explain()
     True
     """
-    return explained(self, optimize_graph)
+    return explained(expression_of(self, "explain"), optimize_graph)
 
 
 def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> None:
@@ -351,7 +360,7 @@ def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> No
     >>> np.load("x.npy")
     array([0, 1, 2, 3])
     """
-    save_npy(self, path, quick)
+    save_npy(expression_of(self, "to_npy"), path, quick)
 
 
 def conj(
@@ -396,3 +405,13 @@ def compress(self: Array, condition: Any, axis: int | None = None) -> Array:
     Dask does not have this method.
     """
     return select.compress(condition, self, axis)
+
+
+@functools.wraps(select.compute_chunk_sizes)
+def compute_chunk_sizes(x: Any) -> Array:
+    if has_grid(x):
+        become(x, hooks.grid.array_of(hooks.grid.grid_of(x).counted))
+    else:
+        for part in parts_of(x):
+            select.compute_chunk_sizes(part)
+    return x  # type: ignore[no-any-return]

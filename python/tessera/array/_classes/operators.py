@@ -8,8 +8,11 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._graph.collections import has_grid
 from tessera._util import hooks
-from tessera.array._base.adapt import ObjectsError, has_mask, operated
+from tessera.array._base.adapt import MASKS, dispatch, dispatching, need_of
+from tessera.array._base.dtypes import is_encoded
+from tessera.array._classes.protocol import has_own_way
 from tessera.array._ops import convert
 from tessera.array._ops.manipulation import shape as _shape
 
@@ -51,17 +54,20 @@ def _are_unlike(x: Array, other: Any) -> bool:
 
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
     def operate(self: Array, other: Any) -> Any:
-        if not convert.is_operand(other):
-            other = convert.unusual_operand(other, self._encoded is not None)
+        if self._backing is not None and has_grid(self):
+            if has_own_way(other, self):
+                return NotImplemented
+        elif not convert.is_operand(other):
+            other = convert.unusual_operand(other, is_encoded(self.dtype))
             if other is NotImplemented:
                 return NotImplemented
-        x, y = (other, self) if swapped else (self, other)
-        if has_mask(other):
-            return operated(function, x, y)
+        operands = (other, self) if swapped else (self, other)
+        if (need := need_of(operands)) == MASKS:
+            return hooks.masked.operate(function.__name__, *operands)
         try:
-            return function(x, y)
-        except ObjectsError:
-            return hooks.object_rules.apply(function.__name__, function, (x, y), {})
+            return (
+                dispatch(function.__name__, function, operands, {}) if need else function(*operands)
+            )
         except TypeError:
             if function.__name__ not in ("equal", "not_equal") or not _are_unlike(self, other):
                 raise
@@ -80,4 +86,4 @@ def add_operators(owner: type, functions: dict[str, Callable[..., Array]]) -> No
             setattr(owner, f"__r{operator}__", _binary(functions[name], swapped=True))
     for operator, name in SIGNS.items():
         if name in functions:
-            setattr(owner, f"__{operator}__", functions[name])
+            setattr(owner, f"__{operator}__", dispatching(name, functions[name]))

@@ -5,17 +5,21 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Objects
+from tessera._graph.collections import has_grid
 from tessera._util import hooks, mode
-from tessera.array._base.adapt import refusal
+from tessera._util.nested import leaves
+from tessera.array._base.adapt import dispatch
+from tessera.array._base.chunk_types import is_operand_type
+from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.missing import NEAREST
 from tessera.array._ops.apply.foreign_ufuncs import apply_foreign, is_foreign
-from tessera.array._ops.convert import is_operand
+from tessera.array._ops.convert import is_operand, without_mask
 
 if TYPE_CHECKING:
     from types import ModuleType
@@ -35,18 +39,37 @@ def _refuse(name: str) -> TypeError:
     return TypeError(f"numpy.{name} is not implemented for Tessera arrays; {nearest}")
 
 
-def _has_own_way(value: Any) -> bool:
+class OfClass:
+    """An attribute of Dask's protocol that libraries also look up in the class."""
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._name = name
+
+    def __get__(self, array: Any, owner: type | None = None) -> Any:
+        return hooks.dask_protocol.attribute_of_array(array, self._name)
+
+
+def _chunk_types(values: Any) -> tuple[type, ...]:
+    return tuple(type(x._meta) for x in leaves(values, _core.Array) if has_grid(x))
+
+
+def has_own_way(value: Any, others: Any) -> bool:
     """Whether an operand wraps arrays, as those of xarray do, and is to be asked instead."""
-    return hasattr(type(value), "__array_ufunc__") and not is_operand(value)
+    is_unknown = hasattr(type(value), "__array_ufunc__") and not is_operand(value)
+    return is_unknown and not isinstance(value, _chunk_types(others))
 
 
 def apply_ufunc(ufunc: np.ufunc, method: str, inputs: Any, options: dict[str, Any]) -> Any:
     """`ufunc` on arrays of which one is of Tessera. One of NumPy's is the operation of that name
     here; one of another library, such as SciPy or Numba, runs as a function on chunks."""
-    if any(map(_has_own_way, (*inputs, *options.get("out", ())))):
+    if any(has_own_way(x, inputs) for x in (*inputs, *options.get("out", ()))):
         return NotImplemented
     if is_foreign(ufunc):
-        return apply_foreign(ufunc, method, *inputs, **options)
+        function = partial(apply_foreign, ufunc, method)
+        if method in ("reduce", "accumulate"):  # they would ignore a mask
+            inputs = tuple(without_mask(x, f"{ufunc.__name__}.{method}") for x in inputs)
+        is_elementwise = method == "__call__" and not ufunc.signature
+        return dispatch("ufunc" if is_elementwise else "gufunc", function, inputs, options)
     name = ufunc.__name__
     found = getattr(getattr(hooks.array_api, name, None), method, None)
     if found is None:
@@ -56,7 +79,8 @@ def apply_ufunc(ufunc: np.ufunc, method: str, inputs: Any, options: dict[str, An
 
 def apply_function(function: Callable[..., Any], types: Any, args: Any, options: Any) -> Any:
     """A function of NumPy's on arrays of which one is of Tessera: the one of that name here."""
-    if not all(issubclass(kind, (_core.Array, Objects, np.ndarray)) for kind in types):
+    others = [x for x in types if not issubclass(x, (_core.Array, np.ndarray))]
+    if not all(is_operand_type(kind) or issubclass(kind, _chunk_types(args)) for kind in others):
         return NotImplemented
     library, *path = *function.__module__.split("."), function.__name__
     found: Any = hooks.array_api if library == "numpy" else None
@@ -67,6 +91,8 @@ def apply_function(function: Callable[..., Any], types: Any, args: Any, options:
         warnings.warn(message, FutureWarning, stacklevel=3)
         args, options = hooks.array_api.compute(args, options)
         return function(*args, **options)
+    if found is None and any(not has_fixed_size(x.dtype) for x in leaves(args, _core.Array)):
+        return hooks.grid.in_memory(".".join(path), function, args, options)
     if found is None:
-        raise (refusal if any(issubclass(k, Objects) for k in types) else _refuse)(".".join(path))
+        raise _refuse(".".join(path))
     return found(*args, **options)

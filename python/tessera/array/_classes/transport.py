@@ -63,6 +63,8 @@ def reduced(x: Any, by_token: Any = None) -> tuple[Any, ...]:
 
     Arrays that are persisted on a cluster are fetched, unless `by_token` makes stand-ins for them.
     """
+    if x._backing is not None:
+        return _core.backed, (type(x), x._backing)
     words, sources = _core.write_expression(stored(x))
     if sessions.is_local(x.session):
         by_token = None

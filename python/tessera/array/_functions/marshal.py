@@ -7,7 +7,6 @@ function sees what NumPy has.
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -15,12 +14,20 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Objects
+from tessera._graph.collections import has_grid, tasks_of
 from tessera._serialize.registry import registered
 from tessera._util import hooks
 from tessera.array._base.adapt import Masked
+from tessera.array._base.chunk_types import ChunkType, is_foreign
 from tessera.array._base.dtypes import dtype_of, fitted, is_encoded
-from tessera.array._base.encoded import as_stored, encoded, from_stored, storage_of, stored
+from tessera.array._base.encoded import (
+    as_stored,
+    encoded,
+    from_stored,
+    has_fixed_size,
+    storage_of,
+    stored,
+)
 from tessera.array._functions import apply as _apply
 from tessera.array._functions.apply import Kernel, Result, Task
 
@@ -42,20 +49,20 @@ def parts_of(x: Any) -> list[Any]:
 
 
 def type_of(x: Any) -> Any:
-    """Return the dtype of an array of ours or of NumPy's, as a MaskedType if it is masked."""
+    """Return the dtype of an array of ours or of NumPy's, or its MaskedType or ChunkType."""
     if isinstance(x, Masked):
         masked: Any = x
         return MaskedType(masked.dtype, masked._fill)
     if isinstance(x, np.ma.MaskedArray):
         return MaskedType(x.dtype, None if x is np.ma.masked else x._fill_value)  # type: ignore[attr-defined]
-    if isinstance(x, Objects):
-        return x._grid.dtype
+    if has_grid(x) or is_foreign(x):
+        return ChunkType(x.dtype, x._meta if has_grid(x) else x)
     return dtype_of(x.dtype_name) if isinstance(x, _core.Array) else np.asarray(x).dtype
 
 
 def plain_type(kind: Any) -> np.dtype[Any]:
-    """Return the dtype of a MaskedType, or of anything that names one."""
-    return dtype_of(kind.dtype if isinstance(kind, MaskedType) else kind)
+    """Return the dtype of a MaskedType or a ChunkType, or of anything that names one."""
+    return dtype_of(kind.dtype if isinstance(kind, (MaskedType, ChunkType)) else kind)
 
 
 # How an array travels, as plain data: the description of its dtype if that is encoded, whether a
@@ -85,7 +92,7 @@ def _unpacked(blocks: Any, form: Form, has_extra_axis: bool) -> Any:
 
 def _packed(value: Any, form: Form) -> list[Any]:
     descr, is_masked, _ = form
-    if value is None or (not is_masked and np.ma.is_masked(value)):
+    if value is None or is_foreign(value) or (not is_masked and np.ma.is_masked(value)):
         return [value] * (1 + is_masked)  # which the task refuses
     data = np.ma.getdata(value)
     if descr is not None:
@@ -118,11 +125,21 @@ def _declared(kind: Any, chunks: Any) -> list[Result]:
     return [data, (bool, chunks)] if isinstance(kind, MaskedType) else [data]
 
 
+def needs_grid(inputs: Sequence[Any], kinds: Sequence[Any]) -> bool:
+    """Whether a function on chunks runs in Python tasks, as it does if those make an input."""
+    are_dense = all(type(x) is not ChunkType and has_fixed_size(plain_type(x)) for x in kinds)
+    return not are_dense or any(map(tasks_of, inputs))
+
+
 def apply(
     kernel: Kernel, inputs: Sequence[Any], results: Sequence[Result], *, is_sliceable: bool = False
 ) -> list[Any]:
     """Like `_apply.apply`, for arrays that may be encoded or masked."""
     kinds = [*map(type_of, inputs), *(kind for kind, _ in results)]
+    if any(type(kind) is ChunkType for kind in kinds):
+        kept: Any = dict(enumerate(results[0][1], -len(results[0][1])))
+        labelled = [(x, tuple(range(-x.ndim, 0))) for x in inputs]
+        return list(map(hooks.grid.array_of, hooks.grid.applied(kernel, labelled, kept, results)))
     if not any(isinstance(kind, MaskedType) or is_encoded(kind) for kind in kinds):
         return _apply.apply(kernel, inputs, results, is_sliceable=is_sliceable)
     forms = list(map(_form, kinds))
@@ -184,29 +201,3 @@ def reinterpreted(x: Any, dtype: np.dtype[Any]) -> Array:
         x = x.rechunk({-1: x.chunksize[-1] + -x.chunksize[-1] % dtype.itemsize})
     last = tuple(size * x.itemsize // dtype.itemsize for size in x.chunks[-1])
     return pass_on(x, (dtype, (*x.chunks[:-1], last)))
-
-
-def sample_of(x: Any) -> Any:
-    """Return what a function is tried on in place of a chunk of `x`."""
-    ones, kind = _apply.sample_of(x), type_of(x)
-    is_masked = isinstance(kind, MaskedType)
-    return np.ma.masked_array(ones, False, fill_value=kind.fill_value) if is_masked else ones
-
-
-def result_type(name: str, dtype: Any, meta: Any, inputs: Sequence[Any], kernel: Kernel) -> Any:
-    """Return the dtype or MaskedType of a function's result, trying it on samples if necessary."""
-
-    def attempt() -> Any:
-        return type_of(kernel(Task(0, (), [sample_of(x) for x in inputs]))[0])
-
-    dtype = _apply.declared_dtype(dtype, meta)
-    if dtype is None:
-        return _apply.tried(name, "dtype", attempt)
-    found = type_of(meta) if hasattr(meta, "dtype") and not isinstance(meta, type) else None
-    if meta is np.ma.MaskedArray or (meta is None and any(isinstance(x, Masked) for x in inputs)):
-        found = MaskedType(dtype)
-        with contextlib.suppress(ValueError):  # as in Dask, a function may fail on samples
-            found = found if meta else _apply.tried(name, "dtype", attempt)
-    if not isinstance(found, MaskedType):
-        return dtype_of(dtype)
-    return MaskedType(dtype_of(dtype), found.fill_value if found.dtype == dtype else None)

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera.array._base.adapt import refusal
+from tessera._util import hooks
+from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.encoded import can_be_stored
 from tessera.array._functions.apply import Task
@@ -56,17 +57,22 @@ def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[
         for one in taken
     )
     with lock:
-        return [np.asanyarray(source[key] if getitem is None else getitem(source, key))]
+        part = source[key] if getitem is None else getitem(source, key)
+        return [part if is_foreign(part) else np.asanyarray(part)]
 
 
 def _type_of_chunks(source: Any, getitem: Any, lock: Any, meta: Any) -> Any:
-    """Find out whether chunks are masked: from `meta`, or from an empty slice, as Dask does."""
+    """Find out the type of the chunks: from `meta`, or from an empty slice, as Dask does."""
+    if not can_be_stored(source.dtype) or is_scipy(source):
+        return ChunkType(source.dtype, meta)
     library = type(source).__module__.partition(".")[0]
     if meta is None and source.shape and getitem is None and library not in UNMASKED_LIBRARIES:
         with contextlib.suppress(Exception), lock:
             meta = source[(slice(0, 0),) * len(source.shape)]
             if isinstance(meta, np.ma.MaskedArray):
                 return type_of(meta)  # netCDF4 scales integers to floats
+    if declares_foreign(meta) or (meta is None and is_foreign(source)):
+        return ChunkType(source.dtype, meta)
     if meta is None and library == "netCDF4" and getattr(source, "mask", False):
         meta = np.ma.MaskedArray  # it has no axes, or masks only chunks with missing elements
     is_masked = meta is np.ma.MaskedArray or isinstance(meta, np.ma.MaskedArray)
@@ -78,12 +84,12 @@ def read_lazily(
     source: Any, chunks: Chunks, lock: Any = False, getitem: Any = None, meta: Any = None
 ) -> Any:
     """Return an array whose tasks slice `source`. Automatic chunks are multiples of its own."""
-    if not can_be_stored(source.dtype):
-        raise refusal()
     own = getattr(source, "shards", None) or getattr(source, "chunks", None)
     previous = own if isinstance(own, tuple) else None
     sizes = normalize_chunks(chunks, source.shape, dtype=source.dtype, previous_chunks=previous)
     reader = source, getitem, lock_of(lock)
     spans = tuple(range(sum(axis)) for axis in sizes)
     result = _type_of_chunks(*reader, meta), sizes
+    if type(result[0]) is ChunkType:
+        return hooks.grid.array_of(hooks.grid.sliced(source, sizes, lock, getitem, result[0].meta))
     return apply(partial(_read, *reader, spans), [], [result], is_sliceable=True)[0]

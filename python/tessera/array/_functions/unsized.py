@@ -285,7 +285,7 @@ def applied(build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks
     build = partial(
         build,
         inputs=[
-            (with_origin(x, None) if isinstance(x, _core.Array) else x.copy(), labels)
+            (with_origin(x, None) if x._backing is None else x.copy(), labels)
             for x, labels in inputs
         ],
     )

@@ -4,19 +4,31 @@
 from __future__ import annotations
 
 import numbers
+import operator
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Masked, Objects, lazy_variables
+from tessera._graph.collections import Masked, has_grid, lazy_variables
 from tessera._runtime.sessions import current
+from tessera._serialize.tokens import with_name
 from tessera._util import hooks
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import MaskError, has_mask, refusal
+from tessera.array._base.chunk_types import is_foreign, is_operand_type, is_scipy
 from tessera.array._base.chunks import normalize
 from tessera.array._base.dtypes import dtype_name, is_encoded, kind_of
-from tessera.array._base.encoded import TIME_SCALARS, as_stored, cast, encoded, stored, time_scalar
+from tessera.array._base.encoded import (
+    TIME_SCALARS,
+    as_stored,
+    can_be_stored,
+    cast,
+    encoded,
+    stored,
+    time_scalar,
+)
 from tessera.array._functions.sliced import read_lazily
 
 if TYPE_CHECKING:
@@ -29,6 +41,7 @@ __all__ = ["from_array", "from_dlpack"]
 
 # Numbers of Python's own are weak: they take the dtype of the array that they meet.
 WEAK = (bool, int, float, complex)
+OPERANDS = (_core.Array, *WEAK, np.ndarray, np.generic, list, tuple, *TIME_SCALARS)
 
 
 def is_of_numbers(dtype: DTypeLike) -> bool:
@@ -47,18 +60,24 @@ def is_sliced_lazily(x: Any) -> bool:
     )
 
 
-def without_mask(x: Any) -> Any:
-    """Return `x` for a function that knows no masks, or raise if elements of it may be missing."""
-    if isinstance(x, Objects):
-        raise refusal()
-    if isinstance(x, Masked) and getattr(x, "_was_clear", False):
-        return x._unmasked()  # type: ignore[attr-defined]
-    if isinstance(x, Masked) or (has_mask(x) and np.ma.is_masked(x)):
+def without_mask(x: Any, name: str) -> Any:
+    """Return `x` for the operation `name`, which knows no masks, or raise if it may have one."""
+    if not isinstance(x, Masked):
+        return x
+    masked: Any = x
+    if not masked._was_clear:
         raise MaskError(
-            "this function does not support masked arrays; pass x.filled(nan) or x.compressed() "
-            "instead"
+            f"{name}: this function does not support masked arrays; pass x.filled(nan) or "
+            "x.compressed() instead"
         )
-    return x
+    return masked._unmasked()
+
+
+def expression_of(x: Any, name: str) -> Array:
+    """Convert `x` for the operation `name`, which takes only dense chunks without a mask."""
+    if has_grid(made := asarray(x, copy=None)):
+        raise refusal(name, made)
+    return without_mask(made, name)  # type: ignore[no-any-return]
 
 
 class _Swapped(np.ndarray[Any, Any]):
@@ -75,6 +94,10 @@ def refuse_swapped(x: Array) -> None:
         )
 
 
+def _as_numpy(getitem: Any, source: Any, key: Any) -> Any:
+    return np.asarray(getitem(source, key))
+
+
 def from_array(
     x: Any,
     chunks: Chunks = "auto",
@@ -83,6 +106,7 @@ def from_array(
     *,
     getitem: Any = None,
     meta: Any = None,
+    asarray: bool | None = None,
     **unknown: Any,
 ) -> Array:
     """Wrap a NumPy array, or any object that can be sliced, in a lazy array.
@@ -90,8 +114,9 @@ def from_array(
     Parameters
     ----------
     x : array_like
-        A NumPy array, a masked array, or an object with `shape`, `dtype` and slicing, such as a
-        dataset of h5py. Tasks read such an object only when they need its elements.
+        A NumPy array, or an object with `shape`, `dtype` and slicing, such as a dataset of h5py.
+        Tasks read such an object only when they need its elements. The chunks of a masked array,
+        a sparse array or a quantity with units keep their type.
     chunks : int, tuple, dict or str, default "auto"
         Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
     name : str, optional
@@ -102,10 +127,11 @@ def from_array(
     getitem : callable, optional
         A function that is called as `getitem(x, index)` instead of `x[index]`.
     meta : array_like, optional
-        An example of what slicing `x` returns. If it is a masked array, so is the result.
+        An example of what slicing `x` returns. If you omit it, Tessera reads an empty slice.
+    asarray : bool, optional
+        If true, chunks of another array type are converted with `numpy.asarray`.
     **unknown
-        Dask's `asarray`, `fancy` and `inline_array` are ignored, and any other keyword causes a
-        warning.
+        Dask's `fancy` and `inline_array` are ignored, and any other keyword causes a warning.
 
     Returns
     -------
@@ -133,14 +159,20 @@ def from_array(
     >>> x.sum(axis=0).compute()
     array([12, 15, 18, 21])
     """
-    warn_unknown("from_array", unknown, ("asarray", "fancy", "inline_array"))
-    if isinstance(x := without_mask(x), _core.Array):
+    warn_unknown("from_array", unknown, ("fancy", "inline_array"))
+    if isinstance(x, _core.Array):
         raise ValueError(
             "from_array: the input is already a Tessera array; use rechunk() to change its chunks"
         )
-    if getitem is not None or hasattr(lock, "acquire") or is_sliced_lazily(x):
+    if asarray and is_foreign(x) and not is_scipy(x):
+        getitem, meta = partial(_as_numpy, getitem or operator.getitem), np.ndarray
+    if getitem is not None or hasattr(lock, "acquire") or is_sliced_lazily(x) or is_foreign(x):
         return read_lazily(x, chunks, lock, getitem, meta)  # type: ignore[no-any-return]
-    data = np.asarray(x)
+    data = x if has_mask(x) else np.asarray(x)
+    if not can_be_stored(data.dtype) or (has_mask(x) and data.dtype.names):
+        return with_name(hooks.grid.array_of(hooks.grid.sliced(data, chunks)), name)  # type: ignore[no-any-return]
+    if has_mask(x):
+        return hooks.masked.of_numpy(x, partial(from_array, chunks=chunks))
     is_native = data.dtype.isnative
     data = data.view() if is_native else data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
     chunking = normalize(chunks, data.shape, data.itemsize)
@@ -161,7 +193,7 @@ def check_device(device: str | None) -> None:
 def _has_arrays(a: Any) -> bool:
     if isinstance(a, (list, tuple)):
         return any(map(_has_arrays, a))
-    return isinstance(a, (_core.Array, Objects)) or has_mask(a)
+    return isinstance(a, _core.Array) or has_mask(a)
 
 
 def _snapshot(a: Any, dtype: DTypeLike | None) -> Any:
@@ -184,11 +216,15 @@ def asarray(
     Memory is copied, since the caller may change it before the compute. The public function of this
     name passes another `copy`: None shares memory where it can, and False raises where it cannot.
     """
-    if not isinstance(a, _core.Array):
-        a = time_scalar(without_mask(a))
     if isinstance(a, _core.Array):
         name = a.dtype_name if dtype is None else dtype_name(dtype)
         return a if name == a.dtype_name else cast(a, name)  # type: ignore[return-value]
+    if dtype is None or can_be_stored(dtype):
+        a = time_scalar(a)
+    if has_mask(a) and can_be_stored(a.dtype) and not a.dtype.names:
+        return asarray(hooks.masked.of_numpy(a, partial(asarray, chunks=chunks, copy=copy)), dtype)
+    if is_foreign(a) or has_mask(a):
+        return asarray(from_array(a.copy() if copy and hasattr(a, "copy") else a, chunks), dtype)
     if isinstance(a, (list, tuple)) and _has_arrays(a):
         return asarray(hooks.array.stack([asarray(part, copy=copy or None) for part in a]), dtype)
     if any(one is getattr(a, "variable", a) for one in lazy_variables(a)):
@@ -200,7 +236,10 @@ def asarray(
         raise ValueError(
             f"asarray: cannot convert {type(a).__name__} to an array of {data.dtype} without a copy"
         )
-    return from_array(data, chunks)
+    made = from_array(data, chunks)
+    if copy and made._backing is None and data.dtype.isnative:
+        made._alternative = data
+    return made
 
 
 def from_dlpack(x: Any, /, *, device: str | None = None, copy: bool | None = None) -> Array:
@@ -249,7 +288,7 @@ def operands(*values: Any) -> list[Any]:
 
 def is_operand(x: Any) -> bool:
     """Whether an operator takes `x`, or leaves it to the other's own operator."""
-    return isinstance(x, (_core.Array, *WEAK, np.ndarray, np.generic, list, tuple, *TIME_SCALARS))
+    return isinstance(x, OPERANDS) or is_operand_type(type(x))
 
 
 def unusual_operand(x: Any, takes_text: bool = False) -> Any:
@@ -271,7 +310,7 @@ def unusual_operand(x: Any, takes_text: bool = False) -> Any:
 
 def index_array(given: Any) -> Array:
     """Indices or a mask as an array. NumPy's are copied, since their owner may change them."""
-    if isinstance(given, (_core.Array, Masked)):
+    if isinstance(given, _core.Array):
         return asarray(given)
     data = np.array(given)
     if data.dtype.kind in "iu" or (data.size == 0 and not isinstance(given, np.ndarray)):

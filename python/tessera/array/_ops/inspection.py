@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import ARRAYS, Objects
+from tessera._graph.collections import ARRAYS
 from tessera.array._base.dtypes import kind_of, limits_of
 from tessera.array._ops.convert import asarray, check_device
 
@@ -40,7 +40,7 @@ KINDS = {
 
 
 def _plain(value: Any) -> Any:
-    return value.dtype if isinstance(value, ARRAYS) else value  # type: ignore[union-attr]
+    return value.dtype if isinstance(value, ARRAYS) else value  # type: ignore[attr-defined]
 
 
 def astype(x: Any, dtype: DTypeLike, /, *, copy: bool = True, device: str | None = None) -> Array:
@@ -67,7 +67,7 @@ def astype(x: Any, dtype: DTypeLike, /, *, copy: bool = True, device: str | None
     Dask does not have this function.
     """
     check_device(device)
-    array: Any = x if isinstance(x, Objects) else asarray(x)
+    array: Any = asarray(x)
     made: Array = array.astype(dtype, copy)
     return made
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._graph.collections import ARRAYS, Objects
+from tessera._graph.collections import ARRAYS, has_grid
 from tessera._graph.task_graph import (
     ArrayReference,
     Call,
@@ -27,10 +27,10 @@ from tessera._graph.task_graph import (
 from tessera._serialize.registry import registered
 from tessera._util import hooks
 from tessera._util.warnings import warn_unknown
-from tessera.array._base.adapt import ObjectsError, has_mask
-from tessera.array._base.encoded import has_fixed_size
+from tessera.array._base.chunks import is_unknown
 from tessera.array._functions.apply import Kernel, Result, Task
-from tessera.array._functions.marshal import apply, plain_type, result_type
+from tessera.array._functions.infer import result_type
+from tessera.array._functions.marshal import apply, needs_grid
 from tessera.array._functions.unsized import applied
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.creation.basic import zeros
@@ -44,22 +44,17 @@ Labelled = tuple["Array", tuple[Hashable, ...]]
 Chunking = dict[Hashable, tuple[int, ...]]
 
 
-def with_objects(x: Any) -> Any:
-    """Convert `x` to an array, which may have objects."""
-    try:
-        return asarray(x)
-    except ObjectsError:
-        return hooks.array.array(x)
+def as_input(x: Any) -> Any:
+    """Convert `x` to an array. The unknown sizes of a grid are not computed for a function."""
+    made = asarray(x)
+    return hooks.grid.as_declared(made) if has_grid(made) else made
 
 
-def _involves_objects(inputs: Sequence[Labelled], kinds: Sequence[Any]) -> bool:
-    has_size = all(has_fixed_size(plain_type(kind)) for kind in kinds)
-    return not has_size or any(isinstance(x, Objects) for x, _ in inputs)
-
-
-def with_mask(x: Any) -> Any:
-    """Convert `x` to an array, which may have a mask or objects."""
-    return hooks.masked.masked(x) if has_mask(x) else with_objects(x)
+def as_inputs(values: Sequence[Any]) -> list[Any]:
+    """The same for several. Beside a grid, an expression of unknown size becomes a grid too."""
+    arrays = list(map(as_input, values))
+    has_tasks = any(map(has_grid, arrays))
+    return [hooks.grid.as_declared(x) if has_tasks and not x._is_counted else x for x in arrays]
 
 
 def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
@@ -68,6 +63,13 @@ def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tu
         return one
     if sum(one) == 1:
         return other
+    if is_unknown((*one, *other)):
+        if len(one) != len(other):
+            raise ValueError(
+                f"the axes with the label {label!r} have unknown chunk sizes and different numbers "
+                "of chunks; call x.compute_chunk_sizes() first"
+            )
+        return one if is_unknown(one) else other
     if sum(one) != sum(other):
         raise ValueError(
             f"the axes with the label {label!r} have different lengths, {sum(one)} and {sum(other)}"
@@ -76,18 +78,23 @@ def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tu
     return tuple(end - start for start, end in pairwise(ends)) or (0,)
 
 
-def aligned(inputs: Sequence[Labelled]) -> tuple[Chunking, list[Labelled]]:
-    """Rechunk the inputs so that axes of one label agree. Return them and that chunking."""
+def common_chunking(inputs: Sequence[tuple[Any, tuple[Hashable, ...]]]) -> Chunking:
+    """Return, for each label, the chunks that have the boundaries of all inputs."""
     chunking: Chunking = {}
     for x, labels in inputs:
         for label, sizes in zip(labels, x.chunks, strict=True):
             chunking[label] = _common(label, chunking.get(label, sizes), sizes)
-    found = []
-    for x, labels in inputs:
-        axes = zip(labels, x.shape, strict=True)
-        chunks = [chunking[label] if size == sum(chunking[label]) else -1 for label, size in axes]
-        found.append((x.rechunk(chunks), labels))
-    return chunking, found
+    return chunking
+
+
+def aligned(inputs: Sequence[Labelled]) -> tuple[Chunking, list[Labelled]]:
+    """Rechunk the inputs so that axes of one label agree. Return them and that chunking."""
+    chunking = common_chunking(inputs)
+
+    def wanted(label: Hashable, size: int) -> Any:
+        return chunking[label] if size == sum(chunking[label]) else -1 if size == 1 else None
+
+    return chunking, [(x.rechunk(list(map(wanted, own, x.shape))), own) for x, own in inputs]
 
 
 def finest_chunking(inputs: Sequence[Labelled]) -> Chunking:
@@ -105,7 +112,9 @@ def _labelled(name: str, args: Sequence[Any]) -> dict[int, Labelled]:
     if len(args) % 2 != 0:
         raise ValueError(f"{name}: each argument must be followed by its index, or by None")
     pairs = enumerate(zip(args[::2], args[1::2], strict=True))
-    found = {i: (with_mask(x), tuple(labels)) for i, (x, labels) in pairs if labels is not None}
+    given = {i: (x, tuple(labels)) for i, (x, labels) in pairs if labels is not None}
+    arrays = as_inputs([x for x, _ in given.values()])
+    found = {i: (x, given[i][1]) for i, x in zip(given, arrays, strict=True)}
     for x, labels in found.values():
         if len(labels) != x.ndim:
             raise ValueError(f"{name}: the index {labels} does not match the shape {x.shape}")
@@ -162,16 +171,11 @@ def apply_by_labels(
     kernel: Kernel, inputs: Sequence[Labelled], kept: Chunking, results: Sequence[Result]
 ) -> list[Array]:
     """One task for each chunk of the axes that are `kept`, in their order."""
-    if _involves_objects(inputs, [kind for kind, _ in results]):
-        return hooks.object_functions.apply_by_calls(kernel, inputs, kept, results)
+    if _needs_grid(inputs, [kind for kind, _ in results]):
+        return list(map(hooks.grid.array_of, hooks.grid.applied(kernel, inputs, kept, results)))
     loop = _loop(list(kept), inputs)
     views, indices = [], []
     for x, labels in inputs:
-        if len(set(labels)) != len(labels):
-            raise NotImplementedError(
-                f"blockwise: the index {labels} repeats a label, which is not supported; use "
-                "diagonal() first"
-            )
         own = [loop.index(label) for label in labels]
         whole = x.rechunk([None if label in kept else -1 for label in labels])
         turned = whole.transpose(sorted(range(x.ndim), key=own.__getitem__))
@@ -186,16 +190,42 @@ def apply_by_labels(
     return apply(kernel, views, results)
 
 
+def _needs_grid(inputs: Sequence[Labelled], kinds: Sequence[Any]) -> bool:
+    repeats = any(len(set(labels)) < len(labels) for _, labels in inputs)
+    return repeats or needs_grid([x for x, _ in inputs], kinds)
+
+
+def _grid_of_result(*args: Any) -> Any:
+    return hooks.grid.applied(*args)[0]
+
+
 def apply_to_chunks(
-    kernel: Kernel, inputs: Sequence[Labelled], kept: Chunking, dtype: Any
+    kernel: Kernel, inputs: Sequence[Labelled], kept: Chunking, dtype: Any, listed: int = 0
 ) -> Array:
-    """The same for one result with the chunks `kept`, whose sizes may be NaN."""
-    if _involves_objects(inputs, [dtype]):
-        return apply_by_labels(kernel, inputs, kept, [(dtype, tuple(kept.values()))])[0]
-    made: Array = applied(
-        partial(apply_by_labels, kept=kept), kernel, inputs, dtype, tuple(kept.values())
-    )
+    """The same for one result with the chunks `kept`, whose sizes may be NaN.
+
+    A grid gives the first `listed` inputs to the kernel as lists of chunks, instead of joining them.
+    """
+    chunks, copies = tuple(kept.values()), [(x.copy(), labels) for x, labels in inputs]
+    make_grid = partial(_grid_of_result, kernel, copies, kept, [(dtype, chunks)], listed)
+    made: Array
+    if _needs_grid(inputs, [dtype]):
+        made = hooks.grid.array_of(make_grid())
+    else:
+        made = applied(partial(apply_by_labels, kept=kept), kernel, inputs, dtype, chunks)
+        made._alternative = _Once(make_grid)
     return made
+
+
+class _Once:
+    """Calls a function at most once, and can be pickled."""
+
+    def __init__(self, function: Callable[[], Any]) -> None:
+        self._function, self._made = function, None
+
+    def __call__(self) -> Any:
+        self._made = self._made or self._function()
+        return self._made
 
 
 def with_references(call: Call, inputs: Sequence[Labelled]) -> tuple[Calls, list[Labelled]]:
@@ -219,9 +249,11 @@ def adjusted(name: str, sizes: tuple[int, ...], change: Any) -> tuple[int, ...]:
 
 
 def _nested(block: Any, borders: Sequence[tuple[int, list[int]]]) -> Any:
-    if not borders:
+    if not borders or type(block) is list:
         return block
     axis, indices = borders[0]
+    if not isinstance(block, np.ndarray) or is_unknown(indices):  # a sample of a grid's chunk
+        return [_nested(block, borders[1:])]
     return [_nested(part, borders[1:]) for part in np.split(block, indices, axis)]
 
 
@@ -324,8 +356,10 @@ def blockwise(
     ]
     calls, inputs = with_references((func, tuple(values), kwargs), inputs)
     kernel = partial(_run_blockwise, calls, borders)
-    dtype = result_type("blockwise", dtype, meta, [x for x, _ in inputs], kernel)
-    return apply_to_chunks(kernel, inputs, kept, dtype)
+    dtype = result_type(
+        "blockwise", dtype, meta, [x for x, _ in inputs], kernel, is_cheap=len(calls) == 1
+    )
+    return apply_to_chunks(kernel, inputs, kept, dtype, len(borders))
 
 
 def is_array(value: Any) -> bool:

@@ -14,15 +14,16 @@ from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._runtime.sessions import current
 from tessera._serialize.registry import registered
 from tessera.array._base.chunks import auto_bytes, shape_of, sizes_of
-from tessera.array._functions.apply import Task, declared_dtype, tried
+from tessera.array._functions.apply import Task, declared_dtype
+from tessera.array._functions.infer import declared_type, result_types
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
     Chunking,
     Labelled,
     apply_by_labels,
-    with_objects,
     with_references,
 )
+from tessera.array._ops.convert import asarray
 from tessera.array._ops.creation.basic import zeros
 
 if TYPE_CHECKING:
@@ -70,10 +71,10 @@ def _dtypes(output_dtypes: Any, meta: Any, count: int) -> list[Any] | None:
     return [np.dtype(declared_dtype(None, one) if given is meta else one) for one in several]
 
 
-def _sample(x: Array, labels: Sequence[Any]) -> Any:
-    """Ones, with whole core dimensions."""
+def _sample_shape(x: Array, labels: Sequence[Any]) -> tuple[int, ...]:
+    """A sample has whole core dimensions."""
     axes = zip(labels, x.shape, strict=True)
-    return np.ones([1 if label in range(-x.ndim, 0) else size for label, size in axes], x.dtype)
+    return tuple(1 if label in range(-x.ndim, 0) else size for label, size in axes)
 
 
 def apply_gufunc(
@@ -149,7 +150,7 @@ def apply_gufunc(
         raise TypeError(
             f"apply_gufunc: the signature must be a string, not {type(signature).__name__}"
         )
-    arrays = list(map(with_objects, args))
+    arrays = list(map(asarray, args))
     # The library cannot hold every dtype, so it lays out arrays of one byte for each element.
     layout = _core.gufunc_layout(
         current(),
@@ -174,9 +175,14 @@ def apply_gufunc(
     )
     is_ufunc = len(outs) == 1 and is_ufunc_call(calls)
     kernel = partial(run_ufunc, calls) if is_ufunc else partial(_run_gufunc, calls, len(outs))
-    if dtypes is None:
-        trial = partial(kernel, Task(0, (), [_sample(*one) for one in inputs]))
-        dtypes = [np.asarray(one).dtype for one in tried("apply_gufunc", "output_dtypes", trial)]
+    if meta is not None and dtypes is not None:
+        metas = meta if isinstance(meta, (list, tuple)) else [meta] * len(dtypes)
+        dtypes = list(map(declared_type, dtypes, metas))
+    elif dtypes is None or any(x._backing is not None for x in arrays):
+        arrays, shapes = [x for x, _ in inputs], [_sample_shape(*one) for one in inputs]
+        dtypes = result_types(
+            "apply_gufunc", dtypes, arrays, kernel, shapes, is_cheap=len(calls) == 1
+        )
     results = [(dtype, like.chunks) for dtype, (like, _, _) in zip(dtypes, outs, strict=True)]
     made = apply_by_labels(kernel, inputs, kept, results)
     moved = tuple(_transposed(x, order) for x, (_, order, _) in zip(made, outs, strict=True))

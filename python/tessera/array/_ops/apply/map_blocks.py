@@ -15,16 +15,18 @@ from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._serialize.registry import registered
 from tessera.array._base.chunks import Sizes, axes_in, normalize_chunks, shape_of
 from tessera.array._functions.apply import Kernel, Task, chunk_index, tried
-from tessera.array._functions.marshal import plain_type, result_type
+from tessera.array._functions.infer import result_type
+from tessera.array._functions.marshal import plain_type
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
     Chunking,
     Labelled,
     adjusted,
     apply_to_chunks,
+    as_input,
+    as_inputs,
     finest_chunking,
     is_array,
-    with_mask,
     with_references,
 )
 from tessera.array._ops.convert import asarray
@@ -134,7 +136,7 @@ def result_chunking(
 
 def from_the_last(x: Array) -> Labelled:
     """`x` with labels by which axes meet as they broadcast."""
-    return with_mask(x), tuple(range(-x.ndim, 0))
+    return as_input(x), tuple(range(-x.ndim, 0))
 
 
 def map_blocks(
@@ -220,7 +222,8 @@ def map_blocks(
         raise TypeError(
             f"map_blocks: the first argument must be a function, not {type(func).__name__}"
         )
-    given = {i: from_the_last(x) for i, x in enumerate(args) if is_array(x)}
+    arrays = iter(as_inputs(list(filter(is_array, args))))
+    given = {i: from_the_last(next(arrays)) for i, x in enumerate(args) if is_array(x)}
     kept = result_chunking(list(given.values()), chunks, drop_axis, new_axis)
     sizes = tuple(kept.values())
     values = tuple(
@@ -239,7 +242,10 @@ def map_blocks(
         told = {keyword: tellers[keyword] for keyword in keywords_of(func, *tellers)}
         return partial(_run_blocks, calls, told)
 
-    dtype = result_type("map_blocks", dtype, meta, [x for x, _ in inputs], kernel_for(None))
+    is_cheap = len(calls) == 1 and not keywords_of(func, "block_id", "block_info")
+    dtype = result_type(
+        "map_blocks", dtype, meta, [x for x, _ in inputs], kernel_for(None), is_cheap=is_cheap
+    )
     kernel: Kernel = kernel_for(plain_type(dtype))
     kernel = partial(_run_checking_ndim, kernel, len(kept)) if enforce_ndim else kernel
     return apply_to_chunks(kernel, inputs, kept, dtype)

@@ -11,8 +11,10 @@ import numpy as np
 from tessera import _core
 from tessera._graph.order import ordered
 from tessera._runtime.sessions import current
+from tessera._util import hooks
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
+from tessera.array._base.chunk_types import declares_foreign
 from tessera.array._base.chunks import normalize, sizes_of
 from tessera.array._base.dtypes import dtype_name, dtype_of, is_encoded
 from tessera.array._base.encoded import TIME_SCALARS
@@ -29,11 +31,14 @@ if TYPE_CHECKING:
 def _finished(function: str, made: Array, options: dict[str, Any]) -> Array:
     """Apply the keyword arguments that all functions for new arrays take."""
     warn_unknown(function, options, ("like", "meta", "name", "order"))
+    meta = options.get("like") if options.get("meta") is None else options["meta"]
+    if declares_foreign(meta := getattr(meta, "_meta", meta)):
+        made = hooks.grid.converted(made, meta)
     return ordered(function, made, options["order"]) if "order" in options else made
 
 
 def _is_encoded(value: Any, dtype: DTypeLike | None) -> bool:
-    """Whether a value or the dtype that it is to get is a time, a string or a record."""
+    """Whether a value or the dtype that it is to get is anything but a number."""
     is_own = isinstance(value, (str, bytes, np.generic, np.ndarray)) and is_encoded(
         np.asarray(value).dtype
     )
@@ -43,6 +48,10 @@ def _is_encoded(value: Any, dtype: DTypeLike | None) -> bool:
 def _zero(dtype: DTypeLike | None) -> Any:
     """The element whose bytes are zero. For strings that is not what 0 is cast to."""
     return np.zeros((), dtype) if dtype is not None and is_encoded(dtype) else 0
+
+
+def _unset(dtype: DTypeLike | None) -> Any:
+    return None if dtype is not None and dtype_of(dtype).kind == "O" else _zero(dtype)
 
 
 def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks) -> Array:
@@ -55,6 +64,8 @@ def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks)
         one = asarray(fill_value, dtype)
         return make.rechunk(make.broadcast_to(one, sizes), normalize(chunks, sizes, one.itemsize))
     kind = dtype_of(dtype if dtype is not None else np.asarray(fill_value).dtype)
+    if kind.hasobject:
+        return _full(shape, fill_value, kind, chunks)
     value = fill_value if isinstance(fill_value, (int, float)) else np.asarray(fill_value).item()
     if kind.kind in "iu" and isinstance(value, float) and not math.isfinite(value):
         raise ValueError(f"full: {value} cannot be represented in {kind}")
@@ -246,7 +257,7 @@ def empty(
     """
     check_device(device)
     return _finished(
-        "empty", _full(shape, _zero(dtype), float if dtype is None else dtype, chunks), options
+        "empty", _full(shape, _unset(dtype), float if dtype is None else dtype, chunks), options
     )
 
 
@@ -404,4 +415,7 @@ def empty_like(
     -----
     The elements are zeros. Unlike in Dask, the arguments after `dtype` must be passed by keyword.
     """
-    return zeros_like(a, dtype, device=device, **options)
+    x = asarray(a, copy=None)
+    return full_like(
+        x, _unset(x.dtype if dtype is None else dtype), dtype, device=device, **options
+    )

@@ -11,6 +11,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._util import hooks
+from tessera.array._base.adapt import become
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
 from tessera.array._ops.convert import WEAK, asarray
@@ -83,7 +84,7 @@ def assigned_to_out(name: str, made: Array, out: Any, mask: Any = True) -> Array
         raise ValueError(
             f"{name}: the result has the shape {new.shape}, but out= has the shape {found.shape}"
         )
-    _core.replace(found, new)
+    become(found, new)
     return found  # type: ignore[return-value]
 
 

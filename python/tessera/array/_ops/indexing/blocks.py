@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._graph.collections import tasks_of
+from tessera._util import hooks
 from tessera.array._base.calls import make
 
 if TYPE_CHECKING:
@@ -22,6 +24,8 @@ def _take(x: Array, axis: int, part: Any) -> Array:
         chosen = np.atleast_1d(np.arange(x.numblocks[axis])[part])
     except IndexError:
         raise IndexError(f"x.blocks[…]: there is no chunk {part} on axis {axis}") from None
+    if chosen.size and tasks_of(x):
+        return hooks.grid.chosen_chunks(x, axis, chosen.tolist())  # type: ignore[no-any-return]
     ends = [0, *accumulate(x.chunks[axis])]
     together = np.split(chosen, np.flatnonzero(np.diff(chosen) != 1) + 1)
     spans = [

@@ -10,7 +10,9 @@ import numpy as np
 
 from tessera import _core
 from tessera._util import hooks, mode
+from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
+from tessera.array._base.chunk_types import boxed
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.manipulation.shape import INDEX_MAX
 
@@ -40,7 +42,8 @@ def _entry(part: Any) -> Any:
         return part
     if hasattr(part, "__index__") and not isinstance(part, (bool, np.bool_, np.ndarray)):
         return _bounded(part)
-    data = np.asarray(part)
+    is_missing_false = has_mask(part) and part.dtype == bool and not mode.is_dask
+    data = part.filled(False) if is_missing_false else np.asarray(part)
     if data.ndim == 0 and data.dtype.kind in "iu":
         return _bounded(data)
     return data.copy() if data.dtype == bool else index_array(data if data.size else part)
@@ -119,11 +122,14 @@ def _read(x: Array, key: Any, order: int) -> Array:
 
 def _write(x: Array, key: Any, order: int, value: Any) -> None:
     entries, taken = _parse(key, x.ndim)
+    is_element = sum(type(entry) is int for entry in entries) == len(entries) == x.ndim
+    if is_element and x.dtype.kind == "O" and not isinstance(value, (_core.Array, np.ndarray)):
+        value = boxed(value)
     values = value if isinstance(value, _core.Array) else asarray(value, x.dtype)
     if any(map(_is_array, entries)):
-        _core.replace(x, make.setitem(x, *_advanced(x, entries, taken, order, False), values))
+        become(x, make.setitem(x, *_advanced(x, entries, taken, order, False), values))
     else:
-        _core.replace(x, make.assign(x, _basic(entries, taken), values))
+        become(x, make.assign(x, _basic(entries, taken), values))
 
 
 def _names_fields(key: Any) -> bool:
@@ -133,6 +139,8 @@ def _names_fields(key: Any) -> bool:
 
 def getitem(x: Array, key: Any) -> Array:
     """`x[key]`."""
+    if x._backing is not None and x.dtype.names and _names_fields(key):
+        return x.map_blocks(operator.itemgetter(key))
     if x._encoded is not None and x.dtype.names and _names_fields(key):
         return asarray(hooks.strings.field(x, key))
     return _read(x, key, NUMPY)

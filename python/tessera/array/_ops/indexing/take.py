@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core
+from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.elementwise.table import FUNCTIONS
@@ -112,7 +112,7 @@ def take_along_axis(arr: Any, indices: Any, axis: int | None = -1) -> Array:
 
 
 def _become(x: Array, made: Array) -> None:
-    _core.replace(x, reshape(made, x.shape).rechunk(x.chunks))
+    become(x, reshape(made, x.shape).rechunk(x.chunks))
 
 
 def put_along_axis(arr: Array, indices: Any, values: Any, axis: int | None) -> None:

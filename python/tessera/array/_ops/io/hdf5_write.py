@@ -11,7 +11,7 @@ from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING, Any
 
 from tessera._graph.sources import Sources
-from tessera.array._ops.convert import asarray
+from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.store import store
 
 if TYPE_CHECKING:
@@ -91,7 +91,7 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
             "maps paths to arrays"
         )
     given = args[0] if len(args) == 1 else {args[0]: args[1]}
-    arrays = {path: asarray(x, copy=None) for path, x in given.items()}
+    arrays = {path: expression_of(x, "to_hdf5") for path, x in given.items()}
     h5py = importlib.import_module("h5py")
     if isinstance(filename, (str, bytes, os.PathLike)):
         filename = os.path.expanduser(filename)

@@ -14,7 +14,7 @@ from tessera._runtime.sessions import current
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, Size, normalize, shape_of
 from tessera.array._base.dtypes import is_encoded
-from tessera.array._ops.convert import asarray
+from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.entry import Entry as Entry
 from tessera.array._ops.io.entry import NativeDataset, entry_of
 from tessera.array._ops.io.files import native_text
@@ -327,7 +327,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     """
     import pickle
 
-    x, folder = asarray(x, copy=None), os.path.expanduser(dirname)
+    x, folder = expression_of(x, "to_npy_stack"), os.path.expanduser(dirname)
     sizes, axis = x.chunks[axis], axis % x.ndim
     os.makedirs(folder, exist_ok=True)
     chunks = tuple(sizes if a == axis else (size,) for a, size in enumerate(x.shape))

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import math
+import os
 import threading
 from collections.abc import Sequence
 from functools import partial
@@ -16,7 +17,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.annotations import NOT_RETRIED
-from tessera._graph.collections import ARRAYS, Masked, Objects
+from tessera._graph.collections import ARRAYS, Masked, has_grid
 from tessera._graph.compute import compute as compute_all
 from tessera._graph.compute import persist
 from tessera._graph.delayed import Delayed, delayed, has_retries
@@ -33,9 +34,11 @@ from tessera._serialize.values import Promise
 from tessera._util import hooks
 from tessera._util.locations import is_zarr_array
 from tessera._util.warnings import warn, warn_unknown
-from tessera.array._base.adapt import MaskError, refusal
+from tessera.array._base.adapt import MaskError
+from tessera.array._base.chunk_types import ChunkType
+from tessera.array._base.chunks import is_unknown
 from tessera.array._functions.apply import Task, chunk_index, declared_dtype
-from tessera.array._functions.marshal import apply
+from tessera.array._functions.marshal import apply, type_of
 from tessera.array._functions.sliced import lock_of
 from tessera.array._ops.apply.blockwise import blockwise
 from tessera.array._ops.io.region import Region
@@ -105,7 +108,7 @@ class _Destination:
 
     def write(self, task: Task) -> list[bool]:
         block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
-        if block.size > 0:
+        if all(np.shape(block)):
             with self.lock, self.turn:
                 self.target[self.region.key(self.part(task.number))] = block
         return [True]
@@ -116,7 +119,7 @@ class _Destination:
         return [np.ma.getdata(block), np.ma.getmaskarray(block)] if self.parts[1:] else [block]
 
     def _like_source(self, kernel: Any, inputs: Sequence[Array]) -> Any:
-        made = apply(kernel, inputs, [(x.dtype, x.chunks) for x in self.parts])
+        made = apply(kernel, inputs, [(type_of(x), x.chunks) for x in self.parts])
         return made[0] if len(made) == 1 else hooks.masked.MaskedArray(*made)
 
     def passed(self) -> Any:
@@ -127,6 +130,21 @@ class _Destination:
             return task.blocks
 
         return self._like_source(write_and_pass, self.parts)
+
+    def targets(self) -> Any:
+        """An array whose tasks write a chunk each and return the target, which may record that."""
+        if self.turn is _partial_chunks and _has_python_workers():
+            raise ValueError(
+                "store: on a cluster, load_stored=False needs chunks that match those of the target"
+            )
+        writer = copy.copy(self)
+        del writer.parts, writer.x  # which the tasks do not need
+        result = ChunkType(np.dtype(object), None), self.x.chunks
+        return apply(
+            partial(_write_and_give_target, writer, os.urandom(16), os.getpid()),
+            self.parts,
+            [result],
+        )[0]
 
     def _begin_natively(self) -> tuple[Any, Any] | None:
         """Whole chunks of Zarr need no lock, but one that the caller gave is still held."""
@@ -162,6 +180,16 @@ class _Destination:
                 self.write(Task(number, (), blocks))
 
 
+def _write_and_give_target(writer: _Destination, nonce: bytes, pid: int, task: Task) -> list[Any]:
+    """`nonce` keeps writes to targets with equal contents from counting as one task."""
+    if isinstance(writer.target, np.ndarray) and os.getpid() != pid:
+        raise TypeError(
+            "store: with load_stored=False, a worker would write to a copy of the NumPy array"
+        )
+    writer.write(task)
+    return [writer.target]
+
+
 class _ObjectWrite(Write):
     """A write to objects of this process.
 
@@ -176,11 +204,11 @@ class _ObjectWrite(Write):
 
     @property
     def _planned(self) -> list[_Destination]:
-        return [one for one in self.destinations if not isinstance(one.x, Objects)]
+        return [one for one in self.destinations if not has_grid(one.x)]
 
     def _write_objects(self) -> None:
-        """Write the arrays of Python objects, which are in no plan, before any target changes."""
-        own = [one for one in self.destinations if isinstance(one.x, Objects)]
+        """Write the grids, which are in no plan, before any target changes."""
+        own = [one for one in self.destinations if has_grid(one.x)]
         arrays = [one.x for one in own]
         if own and self._is_read(Sources(arrays)):
             arrays = list(persist(*arrays))
@@ -228,11 +256,11 @@ class _ObjectWrite(Write):
         for destination in self._planned:
             destination.fetch()
 
-    def passed(self) -> list[Any]:
+    def passed(self, *, gives_targets: bool) -> list[Any]:
         """Return arrays that write their chunks whenever they are computed."""
         if self._is_read(Sources(self.sources)):
             self._replace_sources(persist(*self.sources))
-        return [destination.passed() for destination in self.destinations]
+        return [x.targets() if gives_targets else x.passed() for x in self.destinations]
 
 
 def _target(target: Any) -> Any:
@@ -248,6 +276,7 @@ def store(
     regions: Any = None,
     compute: bool = True,
     return_stored: bool = False,
+    load_stored: bool | None = None,
     **options: Any,
 ) -> Any:
     """Compute arrays and write them, chunk by chunk, into objects that support slice assignment.
@@ -269,6 +298,9 @@ def store(
     return_stored : bool, default False
         Return arrays that read the targets. With `compute=False`, return arrays that write their
         chunks when they are computed.
+    load_stored : bool, optional
+        If false, and `return_stored` is true while `compute` is false, each chunk of the result is
+        the target as the writing task left it. Transactional stores collect their changes this way.
     **options
         Options of `compute`, such as `scheduler`. Other keywords, including Dask's `load_stored`,
         cause a warning.
@@ -308,8 +340,8 @@ def store(
     if options and not compute:
         warn(f"store: with compute=False, pass {', '.join(options)} to compute() instead")
     write = _ObjectWrite([x.copy() for x in arrays], regions, lock)
-    if return_stored and any(isinstance(x, Objects) for x in arrays):
-        raise refusal("store with return_stored")
+    if any(is_unknown(x.shape) for x in arrays):
+        raise ValueError("store: the chunk sizes are unknown; call x.compute_chunk_sizes() first")
     if return_stored:
         targets = compute_all(*map(_target, targets), traverse=False, **options)
     wrapped = list(map(_target, targets))
@@ -320,7 +352,10 @@ def store(
         later.compute(**options)
     if bound is None or not return_stored:
         return None if compute else later
-    stored = [one.stored() for one in bound.destinations] if compute else bound.passed()
+    if compute:
+        stored = [one.stored() for one in bound.destinations]
+    else:
+        stored = bound.passed(gives_targets=load_stored is False)
     return stored[0] if is_single else tuple(stored)
 
 
@@ -410,8 +445,9 @@ def to_delayed(x: Array, optimize_graph: bool = True) -> Any:
     >>> chunks[1].compute()
     array([3, 4])
     """
+    x = x.copy() if x._is_counted else hooks.grid.as_declared(x)
     found = np.empty(x.numblocks, object)
     for index in np.ndindex(x.numblocks):
-        block = delayed(x.blocks[index])
-        found[index] = block if optimize_graph else block._without_optimizer()
+        block = x._chunk_task(index)
+        found[index] = block if optimize_graph else Delayed(_value, block)._without_optimizer()
     return found

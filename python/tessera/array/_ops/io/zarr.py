@@ -12,13 +12,15 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from tessera import _core
-from tessera._graph.collections import Objects
+from tessera._graph.collections import has_grid
 from tessera._graph.delayed import Delayed
 from tessera._graph.writes import deferred, perform
 from tessera._runtime.sessions import current
 from tessera._util.warnings import warn, warn_unknown
+from tessera.array._base import adapt
+from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import Chunks
-from tessera.array._ops.convert import asarray, from_array
+from tessera.array._ops.convert import asarray, from_array, without_mask
 from tessera.array._ops.io import zarr2, zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of, is_lacking
 from tessera.array._ops.io.files import is_url, native_text, text_of
@@ -235,7 +237,7 @@ def _append(target: zarr_python.Target, axis: int, return_stored: bool, x: Any) 
 
 def _after_computing(x: Any, finish: Any, compute: bool) -> Any:
     """Call `finish` with `x` when that is persisted, so that a failure leaves the store as it was."""
-    if isinstance(x, Objects):
+    if has_grid(x):
         later = Delayed(partial(lambda lazy: finish(lazy.persist()), x))
     else:
         later = deferred(zarr_python.Staged(x, finish))
@@ -343,7 +345,9 @@ def to_zarr(
     >>> da.from_zarr("series.zarr").compute()
     array([ 0,  1,  2,  3,  0, 10, 20, 30])
     """
-    x: Any = arr if isinstance(arr, Objects) else asarray(arr, copy=None if compute else True)
+    x: Any = without_mask(asarray(arr, copy=None if compute else True), "to_zarr")
+    if is_foreign(x._meta):
+        raise adapt.refusal("to_zarr", x)
     if mode not in ("a", "w", "w-", "r+"):
         raise ValueError(f"to_zarr: cannot write with the mode {mode!r}")
     overwrite = overwrite or (mode == "w" and not hasattr(url, "shape"))

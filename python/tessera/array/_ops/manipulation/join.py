@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera.array._base.adapt import UNSIZED, need_of
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._functions.unsized import postponed
@@ -142,7 +143,7 @@ def concatenate(
     arrays = _arrays("concatenate", seq, dtype)
     if axis is None:
         arrays, axis = [x if x.ndim == 1 else ravel(x) for x in arrays], 0
-    if any(not x._is_counted and not x._is_pending for x in arrays):
+    if need_of(arrays) == UNSIZED and any(not x._is_counted and not x._is_pending for x in arrays):
         return _joined_later(arrays, axis)
     return make.concatenate(arrays, axis)
 

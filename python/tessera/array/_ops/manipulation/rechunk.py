@@ -5,9 +5,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from tessera._graph.collections import Objects
+from tessera._graph.collections import has_grid
 from tessera._util import hooks
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import auto_bytes, axes_in, normalize, normalize_chunks
@@ -83,24 +84,26 @@ def rechunk(
     >>> da.rechunk(x, ((1, 3), 4)).chunks
     ((1, 3), (4, 2))
     """
-    if isinstance(x, Objects):
-        made: Array = hooks.object_moves.rechunked(
-            x, lambda y: rechunk(y, chunks, threshold, block_size_limit, balance)
-        )
-        return made
     a = asarray(x)
     parts: Any = chunks
     if isinstance(chunks, Mapping):
         named = dict(zip(axes_in(list(chunks), a.ndim, "rechunk"), chunks.values(), strict=True))
         parts = [named.get(axis) for axis in range(a.ndim)]
-    if isinstance(parts, (tuple, list)) and len(parts) == a.ndim:
+    is_by_axes = isinstance(parts, (tuple, list)) and len(parts) == a.ndim
+    if has_grid(a) and not a._is_counted:
+        choose = partial(rechunk, block_size_limit=block_size_limit, balance=balance)
+        return hooks.grid.rechunk(a, parts if is_by_axes else [parts] * a.ndim, choose)  # type: ignore[no-any-return]
+    if is_by_axes:
         parts = [a.chunks[axis] if part is None else part for axis, part in enumerate(parts)]
     several = parts if isinstance(parts, (tuple, list)) else [parts]
     if balance or any(isinstance(part, str) for part in several):
         parts = normalize_chunks(parts, a.shape, block_size_limit, a.dtype, a.chunks)
     if balance:
         parts = [_balanced(sizes) for sizes in parts]
-    return make.rechunk(a, normalize(parts, a.shape, a.itemsize))
+    made = make.rechunk(a, normalize(parts, a.shape, a.itemsize))
+    if a._alternative is not None and made.chunks == a.chunks:
+        made._alternative = a._alternative
+    return made
 
 
 def made_whole(x: Array, axes: Sequence[int]) -> Array:

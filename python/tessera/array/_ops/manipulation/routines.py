@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import ARRAYS, Masked
+from tessera._graph.collections import ARRAYS
 from tessera._graph.order import ordered
 from tessera._util.warnings import warn_unknown
+from tessera.array._base.chunk_types import is_foreign
 from tessera.array._ops.convert import asarray as converted
 from tessera.array._ops.convert import check_device, is_sliced_lazily
 from tessera.array._ops.elementwise.large_integers import limited
@@ -157,7 +158,7 @@ def asarray(
     check_device(device)
     warn_unknown("asarray", unknown, ("allow_unknown_chunksizes", "inline_array", "like", "name"))
     is_read_now = copy and (isinstance(a, np.memmap) or is_sliced_lazily(a))
-    if is_read_now and not isinstance(a, ARRAYS):
+    if is_read_now and not isinstance(a, ARRAYS) and not is_foreign(a):
         a, copy = np.array(a, dtype), None
     made = converted(a, dtype, chunks=chunks, copy=copy)
     if isinstance(a, _core.Array) and chunks != "auto":
@@ -312,7 +313,7 @@ def shares_memory(a: Any, b: Any, /, max_work: Any = None) -> bool:
     -----
     Dask does not have this function.
     """
-    if isinstance(a, (_core.Array, Masked)) or isinstance(b, (_core.Array, Masked)):
+    if isinstance(a, _core.Array) or isinstance(b, _core.Array):
         return a is b
     return bool(np.shares_memory(a, b, -1 if max_work is None else max_work))
 
@@ -337,7 +338,7 @@ def may_share_memory(a: Any, b: Any, /, max_work: Any = None) -> bool:
     -----
     Dask does not have this function.
     """
-    if isinstance(a, (_core.Array, Masked)) or isinstance(b, (_core.Array, Masked)):
+    if isinstance(a, _core.Array) or isinstance(b, _core.Array):
         return a is b
     return bool(np.may_share_memory(a, b, max_work or 0))
 

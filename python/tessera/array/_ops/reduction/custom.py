@@ -3,19 +3,24 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._util import hooks
+from tessera.array._base.adapt import has_mask
 from tessera.array._base.calls import make
+from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import axes_in, sizes_of
-from tessera.array._base.dtypes import kind_of
-from tessera.array._base.encoded import has_fixed_size
-from tessera.array._functions.apply import quietly
-from tessera.array._ops.apply.blockwise import with_objects
+from tessera.array._functions.apply import quietly, sample_of
+from tessera.array._functions.infer import declared_type
+from tessera.array._functions.marshal import needs_grid
+from tessera.array._ops.apply.blockwise import as_input
 from tessera.array._ops.apply.map_blocks import keywords_of, map_blocks
+from tessera.array._ops.convert import is_of_numbers
 from tessera.array._ops.creation.basic import zeros
 from tessera.array._ops.elementwise.table import assigned_to_out
 from tessera.array._ops.manipulation.rechunk import rechunk
@@ -31,17 +36,18 @@ SPLIT_EVERY = 16
 Function = Callable[..., Any]
 
 
-def _folded_dtype(function: Function, *arrays: Array) -> Any:
-    with quietly():
-        made = function(*(np.ones((1,) * x.ndim, x.dtype) for x in arrays))
-    if kind_of(np.asarray(made).dtype) not in "biufc":
-        raise TypeError(f"reduction: each function must return an array of numbers, not {made!r}")
-    return np.asarray(made).dtype
+def _folded_dtype(function: Function, *samples: Any) -> Any:
+    """Return the dtype of a partial result, or None unless that is a plain array of numbers."""
+    with contextlib.suppress(Exception), quietly():
+        made = function(*samples)
+        if not is_foreign(made) and not has_mask(made) and is_of_numbers(np.asarray(made).dtype):
+            return np.asarray(made).dtype if np.size(made) == 1 else None
+    return None
 
 
 def _fold(function: Function, axes: tuple[int, ...], size: int, x: Array, *more: Array) -> Array:
     """Each chunk folded to `size` elements on the axes, in the dtype that the function chooses."""
-    dtype = _folded_dtype(function, x, *more) if has_fixed_size(x.dtype) else object
+    dtype = _folded_dtype(function, *map(sample_of, (x, *more)))
     chunks = [
         tuple(min(size, max(1, n)) for n in sizes) if axis in axes else sizes
         for axis, sizes in enumerate(x.chunks)
@@ -50,7 +56,7 @@ def _fold(function: Function, axes: tuple[int, ...], size: int, x: Array, *more:
 
 
 def _grouped(x: Array, axes: tuple[int, ...], split_every: Any) -> Array:
-    """`x` with a chunk for each task of the next level. It may have objects, so zeros stand in."""
+    """`x` with a chunk for each task of the next level. It may have times, so zeros stand in."""
     is_by_axis = isinstance(split_every, Mapping)
     counts = [split_every.get(i, 2) for i in sorted(axes)] if is_by_axis else [split_every]
     like = zeros(x.shape, bool, chunks=x.chunks)
@@ -132,20 +138,33 @@ def reduction(
     """
     if dtype is None:
         raise ValueError("reduction: dtype= is required")
-    if not concatenate:
-        raise NotImplementedError(
-            "reduction: concatenate=False is not supported; partial results are always "
-            "concatenated arrays"
-        )
-    a = with_objects(x)
+    a = as_input(x)
     axes = axes_in(range(a.ndim) if axis is None else axis, a.ndim, "reduction")
 
     def bound(function: Function, keeps: bool = True) -> Function:
         typed = dict.fromkeys(keywords_of(function, "dtype"), dtype)
         return partial(function, axis=axes, keepdims=keeps, **typed)
 
-    a = rechunk(a, {i: tuple(filter(None, a.chunks[i])) or (0,) for i in axes})
+    a = rechunk(a, {i: tuple(filter(None, a.chunks[i])) or (0,) for i in axes if 0 in a.chunks[i]})
     more = [] if weights is None else [rechunk(broadcast_to(weights, a.shape), a.chunks)]
+    is_dense = not has_mask(a) and not needs_grid([a, *more], [declared_type(dtype, meta)])
+    if (
+        not (concatenate and is_dense)
+        or _folded_dtype(bound(chunk), *map(sample_of, (a, *more))) is None
+    ):
+        functions = bound(chunk), bound(combine or aggregate), bound(aggregate, keepdims)
+        made = hooks.grid.reduction(
+            [a, *more],
+            functions,
+            axes,
+            concatenate,
+            meta,
+            dtype=dtype,
+            keepdims=keepdims,
+            split_every=split_every,
+            output_size=output_size,
+        )
+        return assigned_to_out("reduction", made, out)
     a = _fold(bound(chunk), axes, output_size, a, *more)
     while True:
         a = _grouped(a, axes, SPLIT_EVERY if split_every in (None, 0) else split_every)

@@ -89,7 +89,9 @@ def of_some(
 def _is_long(x: Array, axes: Any) -> bool:
     """Whether floats have so many chunks along one axis that two sweeps would hold too much."""
     is_plain = axes is not None and len(axes) == 1 and x.dtype.kind == "f" and x._is_counted
-    return bool(is_plain and x.size > 0 and x.numblocks[axes[0]] > SWEPT_TWICE_MAX)
+    return bool(
+        is_plain and x._backing is None and x.size > 0 and x.numblocks[axes[0]] > SWEPT_TWICE_MAX
+    )
 
 
 def grouped(x: Array, codes: Any, size: int, func: str, ddof: float) -> Array:

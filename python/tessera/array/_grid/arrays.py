@@ -1,0 +1,209 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Converts between arrays and grids.
+
+An array whose chunks the engine cannot hold has a grid as its backing. A grid of dense chunks with
+known sizes becomes an expression instead, so all later operations are fused and planned. The handle
+of an expression may also have an *alternative*, which gives its chunks without the engine:
+
+- The grid that it was made from. Python tasks read that directly.
+- A NumPy array, if it is a constant.
+- A function that returns a grid, if it is the result of a function on chunks. This is used when the
+  chunks are not what was declared.
+"""
+
+from __future__ import annotations
+
+import operator
+import sys
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.collections import Masked, Tasks, has_grid
+from tessera._graph.delayed import Delayed
+from tessera._graph.task_graph import Deferred
+from tessera._graph.tasks import ChunkIndex, chunk_task, task
+from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, meta_of
+from tessera.array._base.chunks import normalize_chunks
+from tessera.array._base.dtypes import dtype_name
+from tessera.array._base.encoded import has_fixed_size
+from tessera.array._classes.array import Array
+from tessera.array._functions.from_tasks import from_tasks
+from tessera.array._functions.marshal import type_of
+from tessera.array._functions.sliced import lock_of
+from tessera.array._grid.grid import Grid, listed, spans_of
+from tessera.array._grid.indexing import selected
+from tessera.array._ops.convert import asarray
+
+
+def _assembled(counts: tuple[int, ...], dtype: Any, *blocks: Any) -> Any:
+    """Join all chunks. As in Dask, a chunk may lack leading axes."""
+    if len(blocks) == 1 and counts and not hasattr(blocks[0], "shape") and dtype.kind == "O":
+        return blocks[0]
+    parts = [x if is_foreign(x) else np.asanyarray(as_chunk(x, dtype)) for x in blocks]
+    parts = [x[(None,) * (len(counts) - x.ndim)] if x.ndim < len(counts) else x for x in parts]
+    if len(parts) > 1:
+        return joined(counts, *parts)
+    return parts[0].copy() if hasattr(parts[0], "copy") else parts[0]
+
+
+def _element(block: Any) -> Any:
+    return block[()] if isinstance(block, np.ndarray) and block.ndim == 0 else block
+
+
+class Backing(Tasks):
+    """Answers the questions of an array handle for a grid."""
+
+    def __init__(self, grid: Grid, may_count: bool = True) -> None:
+        self.grid, self._may_count = grid, may_count and grid.counts_on_demand
+        self.ndim, self.numblocks, self.meta = grid.ndim, grid.numblocks, grid.meta
+        self.name = self._node = grid.name
+        self.dtype_name = grid.dtype if grid.dtype.metadata else dtype_name(grid.dtype)
+
+    def _asked(self) -> Grid:
+        if self._may_count and not self.grid.is_sized:
+            self.grid = self.grid.counted
+        return self.grid
+
+    shape = property(lambda self: self._asked().shape)
+    chunks = property(lambda self: self._asked().chunks)
+    _is_counted = property(lambda self: self.grid.is_sized)
+
+    def copy(self) -> Backing:
+        return Backing(self.grid, self._may_count)
+
+    def whole(self, *, as_array: bool = False) -> Deferred:
+        grid = self.grid
+        if grid.ndim or as_array:
+            return Deferred(partial(_assembled, grid.numblocks, grid.dtype), *grid.blocks())
+        return Deferred(_element, grid.block(()))
+
+
+def is_dense(grid: Grid) -> bool:
+    """Whether the engine can hold the chunks of a grid."""
+    if is_foreign(grid.meta) or (grid.dtype.names and type(grid.meta) is not np.ndarray):
+        return False  # masked records have a mask for each field
+    return grid.is_sized and has_fixed_size(grid.dtype) and grid.dtype.isnative
+
+
+def array_of(grid: Grid) -> Any:
+    """Return an expression if the engine can hold the chunks, or else an array backed by `grid`."""
+    if not is_dense(grid):
+        return _core.backed(Array, Backing(grid))
+    made = from_tasks(grid.name, grid.block, grid.chunks, type_of(grid.meta))
+    made._alternative = Backing(grid)
+    return made
+
+
+def as_declared(x: Any) -> Any:
+    """Return an array backed by a grid, whose `shape` and `chunks` have NaN for unknown sizes."""
+    return _core.backed(Array, Backing(grid_of(x), may_count=False))
+
+
+def with_blocks(x: Any, blocks: Sequence[Delayed]) -> Any:
+    """Return an array like `x` whose chunks are the results of other tasks."""
+    old = grid_of(x)
+    grid = listed(old.chunks, old.dtype, old.meta, blocks)
+    grid.has_dates, grid.counts_on_demand = old.has_dates, old.counts_on_demand
+    return array_of(grid)
+
+
+def _itself(value: Any) -> Any:
+    return value
+
+
+def _read(getitem: Any, lock: Any, meta: Any, source: Any, key: tuple[slice, ...]) -> Any:
+    with lock:
+        value = getitem(source, key)
+        if is_foreign(meta) or is_foreign(value):
+            return value
+        is_element = not key and not hasattr(value, "__array__")
+        dtype = meta.dtype if meta.dtype.kind in "OT" else None
+        return as_chunk(value, meta.dtype) if is_element else np.asanyarray(value, dtype)
+
+
+def _slice_task(source: Any, read: Any, spans: list[list[slice]], index: ChunkIndex) -> Any:
+    key = tuple(map(operator.getitem, spans, index))
+    if read is not None:
+        return read, source, key
+    return _itself, source[(*key, ...)]  # so a worker gets only its part
+
+
+def starts_with_date(x: Any) -> bool:
+    """Whether the first element of a NumPy array is a date of cftime."""
+    return x.size > 0 and isinstance(x.flat[0], getattr(sys.modules.get("cftime"), "datetime", ()))
+
+
+def sliced(
+    source: Any, chunks: Any = "auto", lock: Any = False, getitem: Any = None, meta: Any = None
+) -> Grid:
+    """Return a grid whose chunks are slices of `source`, and are like `meta`."""
+    dtype, read = np.dtype(source.dtype), None
+    if meta is None:
+        meta = (
+            source if isinstance(source, np.ndarray) or is_foreign(source) else np.empty(0, dtype)
+        )
+    sizes = normalize_chunks(chunks, source.shape, dtype=dtype)
+    if getitem is not None or not isinstance(source, np.ndarray):
+        is_whole = is_foreign(source) and all(len(axis) == 1 for axis in sizes)
+        getitem = getitem or (_whole if is_whole else indexed)
+        read = partial(_read, getitem, lock_of(lock), meta_of(meta, len(sizes), dtype))
+    grid = Grid(sizes, dtype, meta, partial(_slice_task, source, read, list(map(spans_of, sizes))))
+    if read is None:
+        grid.has_dates = starts_with_date(source) or None
+    elif not type(source).__module__.startswith("xarray."):
+        grid.has_dates = False
+    return grid
+
+
+def _whole(source: Any, key: Any) -> Any:
+    return source
+
+
+def constant_of(x: Any) -> Any:
+    """Return the elements of an array if they are known without a compute, or else None."""
+    return x._alternative if isinstance(x._alternative, np.ndarray) else None
+
+
+def _masked_chunk(fill_value: Any, data: Any, mask: Any) -> Any:
+    return np.ma.masked_array(data, mask, fill_value=fill_value)
+
+
+def block_of(x: Any, index: ChunkIndex) -> Delayed:
+    """Return a task for one chunk of any array."""
+    other = x._alternative
+    if has_grid(x) or isinstance(other, Backing) or not x._is_counted:
+        return grid_of(x).block(index)
+    if isinstance(x, Masked):
+        masked: Any = x
+        data, mask = block_of(masked.data, index), block_of(masked.mask, index)
+        key = f"masked-{data._key}-{mask._key}-{masked._fill!r}"
+        return task(key, _masked_chunk, masked._fill, data, mask)
+    return chunk_task(x, index, partial(_undeclared_block, other) if callable(other) else None)
+
+
+def _undeclared_block(make_grid: Any, index: ChunkIndex) -> Delayed:
+    found: Delayed = make_grid().block(index)
+    return found
+
+
+def grid_of(x: Any, *, bypasses_engine: bool = False) -> Grid:
+    """Return the grid of an array, or of anything that converts to one.
+
+    With `bypasses_engine`, tasks apply the function on chunks that `x` is the result of.
+    """
+    x = x if isinstance(x, _core.Array) else asarray(x)
+    other = x._backing if has_grid(x) else x._alternative
+    if isinstance(other, Backing):
+        return other.grid
+    if isinstance(other, np.ndarray):
+        return sliced(other, x.chunks)
+    if callable(other) and (bypasses_engine or not x._is_counted):
+        made: Grid = other()
+        return made
+    if x._backing is None and (found := _core.selection_operands(x)) and found[1].ndim == 1:
+        return selected(grid_of(found[0]), grid_of(found[1]), found[2])
+    return Grid(x.chunks, x.dtype, x._meta, partial(block_of, x.copy()))

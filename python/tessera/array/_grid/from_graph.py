@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Arrays whose chunks are the results of tasks in a graph, as in `Array(graph, name, chunks)`."""
+
+from __future__ import annotations
+
+import itertools
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.collections import Masked
+from tessera._graph.explicit import Lazy, delayed_of, tasks_of
+from tessera._serialize.tokens import with_name
+from tessera.array._base.chunks import normalize_chunks
+from tessera.array._classes.array import Array
+from tessera.array._grid.arrays import array_of, as_declared, grid_of
+from tessera.array._grid.grid import Grid, listed
+
+
+def _same_array(graph: Any, keys: list[Any], chunks: Any, dtype: Any, meta: Any) -> Any:
+    """Return the array whose chunks the keys only stand for, or None."""
+    found: Any = None
+    for key in keys:
+        lazy = Lazy.of(graph.get(key))
+        if lazy is None or lazy.index != key[1:] or (found is not None and lazy.value is not found):
+            return None
+        found = lazy.value
+    if not isinstance(found, Array) or (meta is not None and type(meta) is not type(found._meta)):
+        return None
+    return found.copy() if declared_chunks(found) == chunks and found.dtype == dtype else None
+
+
+def array_from_graph(
+    kind: type, graph: Any, name: str, chunks: Any, dtype: Any, meta: Any, shape: Any
+) -> Any:
+    """Return an instance of `kind` whose chunk (i, j, ...) is the task (name, i, j, ...)."""
+    if not isinstance(meta, type):
+        meta = getattr(meta, "_meta", meta)
+        dtype = getattr(meta, "dtype", None) if dtype is None else dtype
+    dtype = np.dtype(dtype)
+    chunks, graph = normalize_chunks(chunks, shape, dtype=dtype), tasks_of(graph)
+    keys = list(itertools.product([name], *(range(len(sizes)) for sizes in chunks)))
+    if (made := _same_array(graph, keys, chunks, dtype, meta)) is None:
+        grid = listed(chunks, dtype, meta, delayed_of(graph, keys, what="Array"))
+        grid.counts_on_demand = False
+        made = array_of(grid)
+    if kind is not Array:
+        plain, made = made, _core.backed(kind, None)
+        _core.replace(made, as_declared(plain) if isinstance(plain, Masked) else plain)
+    return with_name(made, name)
+
+
+def declared_chunks(x: Array) -> Any:
+    """Return the chunks of `x`, with NaN for the sizes that have not been computed."""
+    return x.chunks if x._is_counted else grid_of(x).chunks
+
+
+def redeclared(x: Array, chunks: Any, meta: Any) -> Any:
+    """Return an array with the very chunks of `x`, for which other sizes or types are declared."""
+    old, chunks = grid_of(x, bypasses_engine=True), tuple(map(tuple, chunks))
+    if tuple(map(len, chunks)) != old.numblocks:
+        raise ValueError(f"_chunks: {chunks} has other numbers of chunks than {old.chunks}")
+    grid = Grid(chunks, getattr(meta, "dtype", old.dtype), meta, old.block, [old])
+    grid.counts_on_demand = False
+    return array_of(grid)

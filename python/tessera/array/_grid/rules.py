@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Calls of public functions with an argument that is masked or needs a grid.
+
+Most functions run as they do for expressions, and `primitives.py` serves their operations. The rules
+here are for those that must see their arguments before any conversion. If an operation is missing,
+the function of the installed Dask is used, or else that of NumPy on the computed arguments.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+
+from tessera._util import hooks, mode
+from tessera._util.nested import mapped
+from tessera._util.warnings import warn
+from tessera.array._base.adapt import ChunkTypeError, MaskError
+from tessera.array._base.chunk_types import is_foreign
+from tessera.array._classes import masked
+from tessera.array._grid.primitives import converted, elementwise
+from tessera.array._ops.apply.blockwise import blockwise
+from tessera.array._ops.convert import asarray
+from tessera.array._ops.elementwise.table import FUNCTIONS
+
+Function = Callable[..., Any]
+
+# These have the arguments of NumPy's functions, and treat each element on its own.
+LIKE_NUMPY = (
+    *("isclose", "isnull", "nan_to_num", "ma.filled", "ma.fix_invalid", "ma.getdata"),
+    *("ma.getmaskarray", "ma.masked_array", "ma.masked_equal", "ma.masked_inside"),
+    *("ma.masked_invalid", "ma.masked_outside", "ma.masked_values", "ma.masked_where", "ma.where"),
+)
+ARITIES = {name: getattr(function, "nin") for name, function in FUNCTIONS.items()}  # noqa: B009
+
+
+def _isin(function: Function, element: Any, test_elements: Any, *args: Any, **options: Any) -> Any:
+    x, tests = asarray(element), asarray(test_elements)
+    pairs = x, range(x.ndim), tests, range(x.ndim, x.ndim + tests.ndim)
+    more = (one for value in args for one in (value, None))
+    return blockwise(np.isin, range(x.ndim), *pairs, *more, dtype=bool, concatenate=True, **options)
+
+
+def _filled_like(function: Function, a: Any, *args: Any, **options: Any) -> Any:
+    """The result has the type of chunks that `a` has, and its unknown sizes."""
+    x, name = asarray(a), function.__name__.replace("empty", "zeros")
+    given = inspect.signature(function).bind(x, *args, **options).arguments
+    given |= given.pop("options", {})
+    if x._is_counted and not is_foreign(x._meta):
+        return function(x, *args, **options)
+    if given.get("shape") is not None or given.get("chunks") is not None:
+        return converted(function(x, *args, **options), x._meta)
+    value = [given["fill_value"]] if name == "full_like" else []
+    return elementwise(name, x, *value, dtype=given.get("dtype"))
+
+
+def _count(
+    function: Function, a: Any, axis: Any = None, keepdims: bool = False, **hints: Any
+) -> Any:
+    return (~elementwise("ma.getmaskarray", a)).sum(axis, keepdims=keepdims, **hints)
+
+
+RULES: dict[str, Function] = {
+    **dict.fromkeys(("empty_like", "full_like", "ones_like", "zeros_like"), _filled_like),
+    "isin": _isin,
+    "ma.count": _count,
+    "notnull": lambda function, values: ~elementwise("isnull", values),
+}
+
+
+def _called(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    if masked.has_only_masks((args, *options.values())):
+        return masked.apply(name, function, args, options)
+    if name == "ma.masked_array" and len(args) == 3:  # NumPy has the dtype in third place
+        args, options = args[:2], options | {"fill_value": args[2]}
+    is_in_place = name == "nan_to_num" and not options.get("copy", args[1:2] != (False,))
+    if (name in LIKE_NUMPY and args and not is_in_place) or (
+        len(args) == ARITIES.get(name) and not options
+    ):
+        return elementwise(name, *args, **options)
+    return RULES[name](function, *args, **options) if name in RULES else function(*args, **options)
+
+
+def in_memory(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    """Compute the arguments, with a warning, and call a function of NumPy that has no lazy form."""
+    warn(f"{name}: this operation is not lazy for Python objects, so its arguments are computed")
+    args, options = hooks.array.compute(args, options)
+    made = function(*args, **options)
+    return mapped(lambda x: asarray(x) if isinstance(x, (np.ndarray, np.generic)) else x, made)
+
+
+def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    """Call the public function `name`, whose implementation for expressions is `function`."""
+    try:
+        return _called(name, function, args, options)
+    except (ChunkTypeError, MaskError) as error:
+        theirs = hooks.dask_array.own_function(name, args, options) if mode.is_dask else None
+        eager = getattr(
+            np.linalg if name.startswith("linalg.") else np, name.removeprefix("linalg."), None
+        )
+        if theirs is None and (eager is None or not getattr(error, "is_of_objects", False)):
+            raise
+    return theirs(*args, **options) if theirs else in_memory(name, eager, args, options)  # type: ignore[arg-type]
