@@ -17,9 +17,9 @@ import numpy as np
 
 from tessera._graph.collections import has_grid
 from tessera._serialize.registry import registered
-from tessera._util import hooks
+from tessera._util import hooks, mode
 from tessera.array._base.adapt import has_mask
-from tessera.array._base.chunks import axes_in
+from tessera.array._base.chunks import axes_in, is_unknown
 from tessera.array._base.dtypes import constant
 from tessera.array._base.encoded import time_scalar
 from tessera.array._functions.apply import Halo, Task, chunk_index
@@ -78,10 +78,22 @@ def _margins(sizes: Sequence[int], halo: Halo) -> Margins:
 
 def _at_least(least: int, sizes: Sequence[int]) -> tuple[int, ...]:
     """Chunks that are smaller than `least` are joined with a neighbour."""
+    if is_unknown(sizes):
+        return tuple(sizes)
     found = [0]
     for size in sizes:
         found += [size] if found[-1] >= least else [found.pop() + size]
     return tuple(found if found[-1] >= least else [*found[:-2], sum(found[-2:])])
+
+
+def _with_long_chunks(x: Array, depths: Sequence[int], allow_rechunk: bool) -> Array:
+    chunks = tuple(map(_at_least, depths, x.chunks))
+    if chunks != x.chunks and not allow_rechunk:
+        raise ValueError(
+            f"overlap: the depth {tuple(depths)} is larger than a chunk; rechunk the array or pass "
+            "allow_rechunk=True"
+        )
+    return x.rechunk(chunks)
 
 
 def _with_constant(halo: Halo, value: Any) -> Halo:
@@ -112,6 +124,7 @@ def _widened_grid(x: Any, halos: Sequence[Halo]) -> Any:
     for axis, halo in enumerate(halos):
         if not any(halo[:2]):
             continue
+        x = hooks.grid.array_of(hooks.grid.grid_of(x).sized("overlap", [axis]))
         sizes = x.chunks[axis]
         margins, spans = _margins(sizes, halo), pairwise([0, *accumulate(sizes)])
         shift = margins[0][0]
@@ -208,13 +221,9 @@ def overlap(x: Any, depth: Any, boundary: Any, *, allow_rechunk: bool = True) ->
     """
     a = as_input(x)
     halos = _halos(a.ndim, depth, boundary)
-    chunks = tuple(map(_at_least, (max(1, *halo[:2]) for halo in halos), a.chunks))
-    if chunks != a.chunks and not allow_rechunk:
-        raise ValueError(
-            f"overlap: the depth {depth} is larger than a chunk; rechunk the array or pass "
-            "allow_rechunk=True"
-        )
-    made: Array = _widened(a.rechunk(chunks), halos)
+    made: Array = _widened(
+        _with_long_chunks(a, [max(1, *x[:2]) for x in halos], allow_rechunk), halos
+    )
     return made
 
 
@@ -264,6 +273,16 @@ def _by_arrays(given: Any, count: int, what: str) -> list[Any]:
     if isinstance(given, list) and len(given) != count:
         raise ValueError(f"map_overlap: {what} has {len(given)} entries for {count} arrays")
     return given if isinstance(given, list) else [given] * count
+
+
+def _as_long_as_halos(inputs: list[Any], halos: list[list[Halo]], allow_rechunk: bool) -> list[Any]:
+    """Dask first merges chunks that are shorter than the depth, and functions rely on that."""
+    least: dict[Any, int] = {}
+    for (_, labels), own in zip(inputs, halos, strict=True):
+        least |= {x: max(least.get(x, 1), *halo[:2]) for x, halo in zip(labels, own, strict=True)}
+    return [
+        (_with_long_chunks(x, [least[one] for one in own], allow_rechunk), own) for x, own in inputs
+    ]
 
 
 def map_overlap(
@@ -335,14 +354,16 @@ def map_overlap(
         )
     inputs = [from_the_last(x.rechunk([_at_least(1, sizes) for sizes in x.chunks])) for x in args]
     inputs = aligned(inputs)[1] if align_arrays else inputs
-    axes = kwargs.get("drop_axis"), kwargs.get("new_axis")
-    kept = result_chunking(inputs, kwargs.get("chunks"), *axes)
-    arrays = [x.rechunk([None if label in kept else -1 for label in own]) for x, own in inputs]
     depths, ends = (
         _by_arrays(depth, len(args), "depth"),
         _by_arrays(boundary, len(args), "boundary"),
     )
-    halos = list(map(_halos, (x.ndim for x in arrays), depths, ends))
+    halos = list(map(_halos, (x.ndim for x in args), depths, ends))
+    if mode.is_dask:
+        inputs = _as_long_as_halos(inputs, halos, allow_rechunk)
+    axes = kwargs.get("drop_axis"), kwargs.get("new_axis")
+    kept = result_chunking(inputs, kwargs.get("chunks"), *axes)
+    arrays = [x.rechunk([None if label in kept else -1 for label in own]) for x, own in inputs]
     if not trim:
         kwargs["chunks"] = tuple(kept.values())
     made = map_blocks(func, *map(_widened, arrays, halos), **kwargs)

@@ -18,7 +18,7 @@ from tessera import _core
 from tessera._graph.collections import Masked as Masked
 from tessera._util import hooks
 from tessera._util.nested import SCALARS
-from tessera.array._base.chunk_types import is_foreign
+from tessera.array._base.chunk_types import is_foreign, is_wrapper
 
 # Where Dask calls the first parameters otherwise than NumPy, or takes them by name.
 DASK_NAMES = {
@@ -40,7 +40,7 @@ SELECTING = ("argwhere", "bincount", "union1d", "unique")
 # These build no array, and take all kinds.
 NOT_DISPATCHED = (
     *("compute", "compute_chunk_sizes", "copy", "explain", "item", "persist", "store"),
-    *("to_delayed", "to_device", "to_svg", "visualize"),
+    *("to_dask_dataframe", "to_delayed", "to_device", "to_svg", "visualize"),
 )
 
 # What arguments need, from the least to the most general.
@@ -96,7 +96,7 @@ def need_of(values: Iterable[Any], depth: int = 0) -> int:
         elif kind is tuple or kind is list:
             if depth < NESTING_MAX and not PLAIN.issuperset(map(type, x)):
                 found = max(found, need_of(x, depth + 1))
-        elif is_foreign(x) or (issubclass(kind, np.ndarray) and x.dtype.hasobject):
+        elif is_foreign(x) or is_wrapper(x) or (issubclass(kind, np.ndarray) and x.dtype.hasobject):
             return GRID
         elif has_mask(x):
             found = max(found, MASKS)

@@ -80,6 +80,13 @@ def is_foreign(x: Any) -> bool:
     return not hasattr(kind, "__dask_graph__") or x.__dask_graph__() is None
 
 
+def is_wrapper(x: Any) -> bool:
+    """Whether `x` follows NumPy's protocols and has a lazy array inside, as a quantity may."""
+    kind: type = type(x)
+    parts = getattr(x, "__dict__", {}).values() if is_foreign_type(kind) else ()
+    return any(isinstance(part, _core.Array) for part in parts)
+
+
 def declares_foreign(meta: Any) -> bool:
     """Whether the argument `meta` of a function is a foreign chunk, or the class of one."""
     return is_foreign_type(meta) if isinstance(meta, type) else is_foreign(meta)

@@ -466,6 +466,7 @@ class Array(_core.Array):
     sum = method(sums.sum)
     swapaxes = method(shape.swapaxes)
     take = method(_take._take_method, "take")
+    to_dask_dataframe = method(methods.to_dask_dataframe)
     to_delayed = method(_store.to_delayed)
     to_device = method(methods.to_device)
     to_hdf5 = method(hdf5_write._to_hdf5, "to_hdf5")

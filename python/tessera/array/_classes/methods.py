@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import functools
+import importlib
 import os
 from typing import TYPE_CHECKING, Any
 
@@ -415,3 +416,27 @@ def compute_chunk_sizes(x: Any) -> Array:
         for part in parts_of(x):
             select.compute_chunk_sizes(part)
     return x  # type: ignore[no-any-return]
+
+
+def to_dask_dataframe(self: Array, columns: Any = None, index: Any = None, meta: Any = None) -> Any:
+    """Convert the array to a data frame of Dask, with one partition for each chunk of rows.
+
+    This works only under `python -m tessera`, with Dask installed.
+
+    Parameters
+    ----------
+    columns : list or str, optional
+        The names of the columns, or the name of the series.
+    index : dask.dataframe.Index, optional
+        The index of the result.
+    meta : object, optional
+        An example of a partition.
+
+    Returns
+    -------
+    dask.dataframe.DataFrame or dask.dataframe.Series
+        A frame for an array with two axes or with fields, and otherwise a series.
+    """
+    if not mode.is_dask:
+        raise NotImplementedError("to_dask_dataframe: run the program with python -m tessera")
+    return importlib.import_module("dask.dataframe").from_dask_array(self, columns, index, meta)

@@ -1,7 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Arrays whose chunks are made by Python tasks. Lower layers reach these names as `hooks.grid`."""
 
-from tessera.array._grid.arrays import array_of, as_declared, block_of, grid_of, sliced, with_blocks
+from tessera.array._grid.arrays import (
+    array_of,
+    as_declared,
+    block_of,
+    grid_of,
+    probed,
+    sliced,
+    with_blocks,
+)
 from tessera.array._grid.from_graph import array_from_graph, declared_chunks, redeclared
 from tessera.array._grid.functions import applied, reduction
 from tessera.array._grid.primitives import cast, chosen_chunks, converted, rechunk, widened
@@ -20,6 +28,7 @@ __all__ = [
     "declared_chunks",
     "grid_of",
     "in_memory",
+    "probed",
     "rechunk",
     "redeclared",
     "reduction",

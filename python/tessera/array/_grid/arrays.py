@@ -111,6 +111,13 @@ def with_blocks(x: Any, blocks: Sequence[Delayed]) -> Any:
     return array_of(grid)
 
 
+def probed(grid: Grid) -> Any:
+    """Return an array of a grid whose meta was wrong. One chunk is computed to find the true one."""
+    first = grid.block((0,) * grid.ndim)
+    meta = task(f"{grid.name}-meta", meta_of, first, grid.ndim, grid.dtype).compute()
+    return array_of(Grid(grid.chunks, grid.dtype, meta, grid.block, [grid]))
+
+
 def _itself(value: Any) -> Any:
     return value
 

@@ -15,10 +15,10 @@ from typing import Any
 import numpy as np
 
 from tessera._util import hooks, mode
-from tessera._util.nested import mapped
+from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import ChunkTypeError, MaskError
-from tessera.array._base.chunk_types import is_foreign
+from tessera.array._base.chunk_types import is_foreign, is_wrapper
 from tessera.array._classes import masked
 from tessera.array._grid.primitives import converted, elementwise
 from tessera.array._ops.apply.blockwise import blockwise
@@ -33,6 +33,7 @@ LIKE_NUMPY = (
     *("ma.getmaskarray", "ma.masked_array", "ma.masked_equal", "ma.masked_inside"),
     *("ma.masked_invalid", "ma.masked_outside", "ma.masked_values", "ma.masked_where", "ma.where"),
 )
+CONVERTING = ("array", "asarray", "astype")
 ARITIES = {name: getattr(function, "nin") for name, function in FUNCTIONS.items()}  # noqa: B009
 
 
@@ -73,6 +74,12 @@ RULES: dict[str, Function] = {
 def _called(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     if masked.has_only_masks((args, *options.values())):
         return masked.apply(name, function, args, options)
+    if hasattr(np, name) and any(map(is_wrapper, leaves(args, object))):
+        if name not in CONVERTING:
+            return getattr(np, name)(*args, **options)  # which the wrapper implements
+        made = args[0] if is_wrapper(args[0]) else np.stack(args[0])
+        dtype = args[1] if args[1:] else options.get("dtype")
+        return made if dtype is None else made.astype(dtype)
     if name == "ma.masked_array" and len(args) == 3:  # NumPy has the dtype in third place
         args, options = args[:2], options | {"fill_value": args[2]}
     is_in_place = name == "nan_to_num" and not options.get("copy", args[1:2] != (False,))
