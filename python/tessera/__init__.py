@@ -62,12 +62,13 @@ _hooks.bind(
     dask_protocol="tessera._compat.dask.protocol",
     distributed="tessera.distributed",
     encodings="tessera.array._encodings.dispatch",
+    evaluation="tessera._graph.evaluation",
     function_runner="tessera.array._functions.execution",
     grid="tessera.array._grid",
     masked="tessera.array._classes.masked",
     patches="tessera._compat.patches",
-    shared_dependencies="tessera._distributed.client.dependencies",
     strings="tessera.array._encodings.strings",
+    task_arrays="tessera.array._functions.from_tasks",
     unsized="tessera.array._functions.unsized",
 )
 sys.meta_path.append(_moved.Finder())

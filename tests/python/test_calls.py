@@ -19,7 +19,7 @@ from daemons import PATIENCE, Daemons, until
 from numpy.testing import assert_array_equal as same
 from places import Source
 from tessera import delayed, tasks
-from tessera._graph import batches
+from tessera._graph import staging
 from tessera.diagnostics import ProgressBar
 from tessera.distributed import Client, Event, LocalCluster, Lock, futures_of, get_worker
 
@@ -215,7 +215,7 @@ def test_a_failure_ends_a_graph(client):
 
 
 def test_delayed_calls_take_arrays_and_blocks(either, monkeypatch):
-    monkeypatch.setattr(batches, "BATCH_BLOCKS", 2)
+    monkeypatch.setattr(staging, "BATCH_BLOCKS", 2)
     data = np.arange(35).reshape(5, 7)
     x = da.from_array(data, chunks=(2, 3)) + 1
     sums = [delayed(np.sum)(block) for block in x.to_delayed().ravel()]
@@ -225,7 +225,7 @@ def test_delayed_calls_take_arrays_and_blocks(either, monkeypatch):
 
 
 def test_blocks_are_not_all_in_memory_at_once(monkeypatch):
-    monkeypatch.setattr(batches, "BATCH_BYTES", 3 * 32)
+    monkeypatch.setattr(staging, "BATCH_BYTES", 3 * 32)
     source, alive, counts = Source(np.arange(80.0)), [], []
 
     def look(block):

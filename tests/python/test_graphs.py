@@ -83,7 +83,7 @@ def test_sizes_are_declared_later_without_running_a_task(tmp_path):
     assert x.compute().tolist() == [0, 0, 1]
     x._chunks = ((2, 2),)
     with pytest.raises(ValueError, match=r"\(1,\) where \(2,\) was declared"):
-        x.compute()
+        x.sum().compute()
     with pytest.raises(ValueError, match="other numbers of chunks"):
         x._chunks = ((3,),)
 

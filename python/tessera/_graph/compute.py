@@ -3,134 +3,33 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from tessera._graph.batches import Batch, batches_of
 from tessera._graph.collections import (
     as_deferred,
     has_grid,
     is_expression,
     is_of_dask,
+    tasks_of,
     with_arrays_changed,
 )
 from tessera._graph.delayed import delayed
+from tessera._graph.evaluation import evaluate
 from tessera._graph.order import in_order_of, is_fortran, ordered
-from tessera._graph.plan import announce, elements, persisted, run_plan
-from tessera._graph.results import Results
-from tessera._graph.scheduling import NOT_QUEUED, Scheduling, scheduling_of
+from tessera._graph.plan import elements, persisted
+from tessera._graph.scheduling import scheduling_of
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import (
-    ArrayReference,
-    Calls,
     Deferred,
-    ResultReference,
-    TaskGraph,
-    filled,
-    run,
 )
-from tessera._graph.writes import Write, perform
-from tessera._runtime import sessions
 from tessera._serialize.values import Promise
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves, mapped, parts_of
-from tessera._util.warnings import warn
 
 __all__ = ["compute", "persist"]
-
-
-def _rounds(calls: Calls) -> list[list[int]]:
-    """Group the writes among the calls. A write comes after those that its targets depend on."""
-    before: list[int] = []  # for each call, the rounds that precede its readers
-    rounds: list[list[int]] = [[]]
-    for number, (call, reads) in enumerate(zip(calls, calls.reads, strict=True)):
-        earliest = max((before[read] for read in reads), default=0)
-        before.append(earliest + (call[0] is perform))
-        if call[0] is perform:
-            rounds += [[]] if earliest == len(rounds) else []
-            rounds[earliest].append(number)
-    return rounds
-
-
-def _bound(write: Write, *targets: Any) -> Write:
-    return write.bound(*targets)
-
-
-def _in_batches(
-    graph: TaskGraph, batches: list[Batch], how: Scheduling, results: Results
-) -> dict[int, Any]:
-    """Run all calls, with only the blocks of one batch in memory. Returns the wanted blocks."""
-    announce(graph.arrays, how, results)
-    blocks: dict[int, Any] = {}
-    for batch in batches:
-        arrays = [graph.arrays[number] for number in batch.arrays]
-        blocks.update(zip(batch.arrays, elements(arrays, how, results), strict=True))
-        results.run(graph.calls, batch.calls, blocks, how.threads)
-        for number in batch.spent:
-            del blocks[number]
-    return blocks
-
-
-def run_in_rounds(
-    graph: TaskGraph, to_persist: Sequence[Any], how: Scheduling, results: Results
-) -> tuple[list[Any], list[Any]]:
-    """Run all calls and writes. Returns all blocks, and `to_persist` as persisted arrays."""
-    calls = graph.calls
-    blocks: list[Any] = []
-    held: list[Any] = []
-    for numbers in _rounds(calls):
-        needed = calls.with_ancestors(read for number in numbers for read in calls.reads[number])
-        if not blocks and leaves([calls[number] for number in (*needed, *numbers)], ArrayReference):
-            blocks = run_plan(graph.arrays, (), (), how, results)[0]
-        results.run(calls, needed, blocks, how.threads)
-        writes = [
-            run((_bound, *calls[number][1:]), blocks, results.inputs(calls, number))
-            for number in numbers
-        ]
-        arrays, keep = () if blocks else graph.arrays, () if held else to_persist
-        computed, made, outcomes = run_plan(arrays, keep, writes, how, results)
-        blocks, held = blocks or computed, held or made
-        for number, outcome in zip(numbers, outcomes, strict=True):
-            results.put(calls.keys[number], outcome)
-    results.run(calls, range(len(calls)), blocks, how.threads)
-    return blocks, held
-
-
-def evaluate(
-    values: Any, to_persist: Sequence[Any], how: Scheduling, *, keeps_results: bool = False
-) -> tuple[Any, list[Any]]:
-    """Return `values` with arrays and delayed calls computed, and `to_persist` as persisted arrays.
-
-    With `keeps_results`, a result that is on the workers stays there, and its future is returned.
-    """
-    task_graph, results = TaskGraph(), Results(how.observer)
-    if not (is_local := sessions.is_local(how.session)):
-        task_graph = hooks.cluster_graphs.graph_builder_for(how.session)
-    wanted, calls = task_graph.add(values), task_graph.calls
-    outputs = [reference.number for reference in leaves(wanted, ResultReference)]
-    results.expect(calls, outputs)
-    if any(hasattr(one, "_skips_optimizer") for one in calls.origins.values()):
-        how = how._replace(disabled=("*",))
-    blocks: Any
-    held: list[Any] = []
-    with sessions.using(how.session) if how.is_chosen else contextlib.nullcontext():
-        if calls and not is_local:
-            if graph := hooks.cluster_graphs.graph_for(task_graph, how, results):
-                return graph.evaluate(wanted, to_persist, keeps_results=keeps_results)
-            announce([*task_graph.arrays, *to_persist], how, results)
-        if how.queued:
-            warn(NOT_QUEUED)
-        is_divisible = not to_persist and not any(call[0] is perform for call in calls)
-        batches = batches_of(task_graph, range(len(calls)), wanted) if is_divisible else []
-        if len(batches) > 1:
-            blocks = _in_batches(task_graph, batches, how, results)
-        else:
-            blocks, held = run_in_rounds(task_graph, to_persist, how, results)
-    found = {number: results.values[calls.keys[number]] for number in outputs}
-    return filled(wanted, blocks, found), held
 
 
 def _are_plain(args: Sequence[Any]) -> bool:
@@ -198,7 +97,7 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     >>> da.compute(x.min(axis=0), {"total": x.sum(axis=1)})
     (array([0, 1, 2]), {'total': array([ 3, 12])})
     """
-    if _are_plain(args):
+    if _are_plain(args) and not any(map(tasks_of, args)):
         return tuple(elements(args, scheduling_of(options)))
     values = _prepared(args, traverse)
     if mode.is_dask:

@@ -8,24 +8,30 @@ with the task object and its inputs.
 
 from __future__ import annotations
 
-import contextlib
+import contextvars
+import copy
 import functools
-import graphlib
-import os
+import operator
 import re
-from collections.abc import Hashable, Mapping
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any
 
+from tessera import _core
+from tessera._graph.annotations import annotated
 from tessera._graph.delayed import Delayed, _itself, delayed
+from tessera._graph.nodes import FusedCall, _run_fused
 from tessera._graph.scheduling import OPTIONS
-from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import GRAPH_PREFIX
+from tessera._graph.task_graph import GRAPH_PREFIX, Constant, Deferred
+from tessera._graph.tasks import PROCESS, ChunkTask, Task
+from tessera._runtime import sessions
 from tessera._serialize.values import Promise
-from tessera._util import hooks
-from tessera._util.nested import leaves
+from tessera._util import hooks, mode
+from tessera._util.nested import SCALARS, leaves
 
 HASHED = re.compile(r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$")  # a token or a UUID
-PROCESS = os.urandom(8).hex()  # since addresses are unique only here
+KEYS = (str, bytes, int, float, tuple)
+
+_supplied = contextvars.ContextVar[Sequence[Any]]("supplied")  # the inputs of the running Node
 
 
 class Lazy:
@@ -46,6 +52,26 @@ class Lazy:
     def part(self) -> Any:
         return self.value.blocks[self.index] if self.index else self.value
 
+    def delayed(self) -> Delayed:
+        """Return the delayed value that the task stands for."""
+        is_array = isinstance(self.value, _core.Array)
+        return self.value._chunk_task(self.index) if is_array else delayed(self.value)
+
+    def after(self, earlier: Sequence[Deferred]) -> Delayed | None:
+        """Return the same value, none of whose work starts before other calls have ended.
+
+        Returns None if some of that work is in delayed calls, which know nothing of those.
+        """
+        made = self.delayed()
+        if not earlier:
+            return made
+        if type(made) is not ChunkTask or not made._array._is_counted:
+            return None
+        lenders = _core.lenders(sessions.current(), (made._array,))
+        if any(x.source or len(x.calls) > 1 for x in lenders if hasattr(x, "kernel")):
+            return None
+        return ChunkTask(made._array, made._index, None, earlier)
+
     def __call__(self) -> Any:
         return self.part().compute()
 
@@ -53,47 +79,40 @@ class Lazy:
         return self.value.__dask_tokenize__(), self.index
 
 
-class Node:
-    """Calls a task object of Dask with the results that it depends on."""
+def _supplied_input(number: int) -> Any:
+    return _supplied.get()[number]
 
-    computes = False  # it contains a Lazy, which then starts a compute of its own
+
+class Node:
+    """Calls a task object of Dask with the results that it depends on.
+
+    Further arguments are the values of the `Lazy` tasks that Dask had fused into it.
+    """
 
     def __init__(self, node: Any, keys: list[Hashable]) -> None:
         self.node, self.keys = node, keys
 
     def __call__(self, *values: Any) -> Any:
-        return self.node(dict(zip(self.keys, values, strict=True)))
+        before = _supplied.set(values)
+        try:
+            return self.node(dict(zip(self.keys, values, strict=False)))
+        finally:
+            _supplied.reset(before)
 
 
-class Nested(Node):
-    """Runs a tuple task with the tasks inside it, which must not start before its inputs exist."""
-
-    def __call__(self, *values: Any) -> Any:
-        return _evaluated(self.node, dict(zip(self.keys, values, strict=True)))
-
-
-def _evaluated(value: Any, inputs: Mapping[Hashable, Any]) -> Any:
-    if _is_node(value):
-        return value(inputs)
-    if _is_task(value):
-        return value[0](*(_evaluated(part, inputs) for part in value[1:]))
-    if _is_reference(value) or _is_key(value, inputs):
-        return inputs[value.key if _is_reference(value) else value]
-    if type(value) in (list, tuple):
-        return type(value)(_evaluated(part, inputs) for part in value)
-    return value
-
-
-def _functions(value: Any) -> list[Any]:
-    """Return the function of a task, and those of the tasks inside it."""
-    if _is_node(value):  # a fused task has the others in a dict among its arguments
-        args = getattr(value, "args", ())
-        parts = [x for arg in args for x in (arg.values() if type(arg) is dict else [arg])]
-        inner = [function for part in parts if _is_node(part) for function in _functions(part)]
-        return [getattr(value, "func", None), *inner]
-    parts = value if type(value) in (list, tuple) else []
-    inner = [function for part in parts for function in _functions(part)]
-    return [value[0], *inner] if _is_task(value) else inner
+def _with_functions(node: Any, change: Callable[[Any], Any]) -> Any:
+    """Return a task object with `change` applied to its function and to those of its parts."""
+    if type(node) is dict:  # in which a fused task has the others
+        new = {key: _with_functions(x, change) if _is_node(x) else x for key, x in node.items()}
+        return node if all(map(operator.is_, new.values(), node.values())) else new
+    if not _is_node(node) or not hasattr(node, "func"):
+        return node
+    function, args = change(node.func), tuple([_with_functions(x, change) for x in node.args])
+    if function is node.func and all(map(operator.is_, args, node.args)):
+        return node
+    made = copy.copy(node)
+    made.func, made.args = function, args
+    return made
 
 
 @functools.cache
@@ -114,50 +133,136 @@ def _is_task(value: Any) -> bool:
 
 
 def _is_key(value: Any, graph: Mapping[Hashable, Any]) -> bool:
-    with contextlib.suppress(TypeError):  # it cannot be hashed
-        return isinstance(value, (str, bytes, int, float, tuple)) and value in graph
-    return False
+    try:
+        return isinstance(value, KEYS) and value in graph
+    except TypeError:  # it cannot be hashed
+        return False
 
 
-def _dependencies(value: Any, graph: Mapping[Hashable, Any]) -> list[Hashable]:
-    if _is_node(value):
-        return sorted(value.dependencies, key=str)
-    if _is_reference(value):
-        return [value.key]
-    if not _is_task(value) and _is_key(value, graph):
-        return [value]
-    parts = value if type(value) in (list, tuple) else ()
-    return [key for part in parts for key in _dependencies(part, graph)]
+def _add_dependencies(parts: Any, graph: Mapping[Hashable, Any], found: list[Hashable]) -> None:
+    for part in parts:
+        if _is_task(part):
+            _add_dependencies(part[1:], graph, found)
+        elif _is_key(part, graph):
+            found.append(part)
+        elif type(part) in (list, tuple):
+            _add_dependencies(part, graph, found)
+        elif type(part) not in SCALARS:
+            found += (
+                _ordered(part.dependencies)
+                if _is_node(part)
+                else [part.key]
+                if _is_reference(part)
+                else []
+            )
 
 
-def _converted(value: Any, made: Mapping[Hashable, Delayed]) -> Any:
-    """Return the argument of a delayed call that a part of a graph stands for."""
-    if lazy := Lazy.of(value):
-        return delayed(lazy.part())
-    if _is_reference(value):
-        return made[value.key]
-    if _is_node(value):
-        keys = _dependencies(value, made)
-        return _call(Node(value, keys), _functions(value), [made[k] for k in keys])
-    if _is_task(value):
-        functions, keys = _functions(value), list(dict.fromkeys(_dependencies(value, made)))
-        if len(functions) > 1 and keys and not leaves(value, Promise):
-            return _call(Nested(value, keys), functions, [made[k] for k in keys])
-        return _call(value[0], functions, [_converted(part, made) for part in value[1:]])
-    if _is_key(value, made):
-        return made[value]
-    if type(value) in (list, tuple):
-        return type(value)(_converted(part, made) for part in value)
-    return value if leaves(value, Promise) else Captured(value, by_reference=True)
+def _ordered(keys: Any) -> list[Hashable]:
+    try:
+        return sorted(keys)
+    except TypeError:
+        return sorted(keys, key=str)
 
 
-def _call(function: Any, inner: list[Any], args: list[Any]) -> Delayed:
-    if isinstance(function, Node):
-        function.computes = any(type(one) is Lazy for one in inner)
-    made = Delayed(function, *args)
-    if any(hasattr(type(one), "_needs_this_process") for one in inner):
-        made._key = ("dask", made._key)
-    return made
+def _packed(kind: type, *items: Any) -> Any:
+    return kind(items)
+
+
+class _Call:
+    """A task, or a task or a container inside one."""
+
+    __slots__ = ("args", "function")
+
+    def __init__(self, function: Any, args: list[Any]) -> None:
+        self.function, self.args = function, args
+
+    def flattened(self) -> tuple[Any, list[Any]]:
+        """Return one function for this call and those inside it, and its arguments."""
+        if _Call not in map(type, self.args):
+            return self.function, self.args
+        order = [self]
+        for call in order:
+            order.extend([x for x in reversed(call.args) if type(x) is _Call])
+        given = [x for call in order for x in call.args if type(x) is not _Call]
+        numbers = {id(x): number for number, x in enumerate((*given, *reversed(order)))}
+        calls: list[FusedCall] = [
+            (
+                one.function,
+                [None] * len(one.args),
+                [(i, numbers[id(x)]) for i, x in enumerate(one.args)],
+            )
+            for one in reversed(order)
+        ]
+        return functools.partial(_run_fused, calls, None), given
+
+
+class _Converter:
+    """Converts the tasks of one graph, each after those that it reads."""
+
+    def __init__(self) -> None:
+        self.made: dict[Hashable, Delayed] = {}
+        self._queued = annotated() or None
+        self._is_hashed = functools.cache(lambda x: isinstance(x, str) and HASHED.search(x))
+        self._inputs: list[Delayed] = []  # of the current task, like the next two
+        self._computes = self._is_tied = False
+
+    def _value_of(self, function: Any) -> Delayed | None:
+        """Return what stands for a `Lazy` inside a task, which `bind` makes wait for its inputs."""
+        if type(function) is not Lazy:
+            self._is_tied = self._is_tied or hasattr(type(function), "_needs_this_process")
+            return None
+        made = function.after(self._inputs)
+        self._computes = self._computes or made is None
+        return made
+
+    def _node(self, node: Any) -> _Call:
+        keys = _ordered(node.dependencies)
+        args = [self.made[key] for key in keys]
+
+        def changed(function: Any) -> Any:
+            if (value := self._value_of(function)) is None:
+                return function
+            args.append(value)
+            return functools.partial(_supplied_input, len(args) - 1)
+
+        return _Call(Node(_with_functions(node, changed), keys), args)
+
+    def _part(self, value: Any) -> Any:
+        """Return the constant, the delayed value or the call that a part of a task stands for."""
+        if (kind := type(value)) in SCALARS:
+            return self.made.get(value, value) if value is not None else None
+        if _is_task(value):
+            made = self._value_of(value[0])
+            return _Call(value[0], list(map(self._part, value[1:]))) if made is None else made
+        if _is_key(value, self.made):
+            return self.made[value]
+        if kind in (list, tuple):
+            parts = list(map(self._part, value))
+            return value if all(map(operator.is_, parts, value)) else _Call(_packed, [kind, *parts])
+        if _is_node(value):
+            lazy = None if self._inputs else Lazy.of(value)
+            return lazy.delayed() if lazy else self._node(value)
+        if _is_reference(value):
+            return self.made[value.key]
+        if isinstance(value, Deferred):  # which is only data in a graph
+            return _Call(Constant(value), [])
+        return delayed(value) if leaves(value, Promise) else value
+
+    def add(self, key: Hashable, task: Any, needs: Sequence[Hashable]) -> None:
+        self._inputs = [self.made[one] for one in needs]
+        self._computes = self._is_tied = False
+        if isinstance(part := self._part(task), Delayed):
+            self.made[key] = part
+            return
+        function, args = part.flattened() if type(part) is _Call else (_itself, [part])
+        name = f"{GRAPH_PREFIX}{key!r}"
+        if function is _itself or not self._is_hashed(
+            key[0] if type(key) is tuple and key else key
+        ):
+            name += f" {PROCESS} {hash((id(task), *[one._key for one in self._inputs])):x}"
+        made = self.made[key] = Task(("dask", name) if self._is_tied else name, function, args)
+        made._label, made._computes, made._queued = key, self._computes, self._queued
+        made._held = task  # so that no other task gets its address
 
 
 def _flattened(keys: Any) -> list[Hashable]:
@@ -173,40 +278,28 @@ def tasks_of(graph: Any) -> dict[Hashable, Any]:
     return {key: task for layer in layers.values() for key, task in layer.items()}
 
 
-def _identify(made: Delayed, key: Hashable, task: Any, inputs: list[Delayed]) -> None:
-    name = key[0] if type(key) is tuple and key else key
-    if isinstance(name, str) and HASHED.search(name):
-        made._key = f"{GRAPH_PREFIX}{key!r}"
-    else:
-        scope = hash((id(task), *(one._key for one in inputs)))
-        made._key = f"{GRAPH_PREFIX}{key!r} {PROCESS} {scope:x}"
-        made._held = Captured([task], by_reference=True)  # so that no other task gets its address
-
-
 def delayed_of(graph: Any, keys: Any, *, what: str = "get") -> Any:
     """Return delayed values for a key of a graph, or for nested lists of keys."""
-    graph = tasks_of(graph)
-    needs: dict[Hashable, list[Hashable]] = {}
-    stack = _flattened(keys)
+    graph, converter = tasks_of(graph), _Converter()
+    made, stack = converter.made, _flattened(keys)[::-1]
+    path: dict[Hashable, list[Hashable]] = {}  # the tasks that wait for their inputs, with those
     while stack:
-        if (key := stack.pop()) not in graph:
+        if (key := stack.pop()) in made:
+            continue
+        if key not in graph:
             raise KeyError(f"{what}: {key!r} is not a key of the graph")
-        if key not in needs:
-            is_own_name = type(graph[key]) is type(key) and graph[key] == key
-            needs[key] = [] if is_own_name else _dependencies(graph[key], graph)
-            stack += needs[key]
-    made: dict[Hashable, Delayed] = {}
-    try:
-        order = list(graphlib.TopologicalSorter(needs).static_order())
-    except graphlib.CycleError as error:
-        raise RuntimeError(f"{what}: the graph has the cycle {error.args[1]}") from None
-    for key in order:
-        task = graph[key]
-        value = _converted(task, made)
-        made[key] = value if isinstance(value, Delayed) else Delayed(_itself, value)
-        is_new = (_is_task(task) or _is_node(task)) and not Lazy.of(task)
-        if is_new and type(made[key]._key) is str:
-            _identify(made[key], key, task, [made[one] for one in needs[key]])
+        task, needs = graph[key], path.pop(key, [])
+        if not needs and (_is_task(task) or not (_is_key(task, graph) and task == key)):
+            _add_dependencies([task], graph, needs)
+        if not (missing := [one for one in needs if one not in made]):
+            converter.add(key, task, needs)
+            continue
+        path[key] = needs
+        for one in filter(path.__contains__, missing):
+            raise RuntimeError(
+                f"{what}: the graph has the cycle {[*path, one][[*path].index(one) :]}"
+            )
+        stack += [key, *reversed(missing)]
 
     def nested(part: Any) -> Any:
         return [nested(one) for one in part] if type(part) is list else made[part]
@@ -231,5 +324,9 @@ def get(dsk: Any, keys: Any, **options: Any) -> Any:
     object
         The results, nested like `keys`.
     """
-    own = {name: value for name, value in options.items() if name in OPTIONS}
+    own = {
+        name: value
+        for name, value in options.items()
+        if name in OPTIONS or (name == "callbacks" and mode.is_dask)
+    }
     return hooks.array.compute(delayed_of(dsk, keys), **own)[0]

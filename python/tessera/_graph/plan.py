@@ -16,7 +16,7 @@ from typing import Any, cast
 import numpy as np
 
 from tessera import _core
-from tessera._graph.early import early_values
+from tessera._graph.expressions import handles_of, with_origin
 from tessera._graph.results import Results
 from tessera._graph.scheduling import (
     CallingThread,
@@ -24,6 +24,7 @@ from tessera._graph.scheduling import (
     Scheduling,
     disabled_passes,
     limited,
+    run_through,
     scheduling_of,
     without_passes,
 )
@@ -43,38 +44,26 @@ _NUMPY_API = cast("Any", np.empty).__self__._ARRAY_API
 def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the Python functions that the arrays call, if the compute has to know them."""
     kernels = hooks.loaded("function_runner")
-    if kernels is None or not (how.limit or kernels.with_delayed_calls):
-        return []
-    return [
-        x
-        for x in _core.lenders(how.session, tuple(arrays))
-        if isinstance(x, kernels.FunctionHandle)
-    ]
+    return handles_of(arrays, how) if kernels and (how.limit or kernels.with_delayed_calls) else []
 
 
-def _on_open_cluster(handles: Sequence[Any], how: Scheduling) -> list[Any]:
-    """Return the functions that read delayed calls, if they are pickled for a cluster."""
-    sharing = [handle for handle in handles if len(handle.calls) > 1]
-    is_open = sharing and not sessions.is_local(how.session) and pickling.is_open(how.session)
-    return sharing if is_open else []
-
-
-def announce(arrays: Sequence[Any], how: Scheduling, results: Results) -> None:
-    """Keep the delayed results that `arrays` read, before other calls run or several plans do."""
-    handles = function_handles(arrays, how) if arrays else []
-    if sessions.is_local(how.session):
-        for handle in handles:
-            if len(handle.calls) > 1:
-                results.expect_kernel(handle)
-    elif sharing := _on_open_cluster(handles, how):
-        hooks.shared_dependencies.prepare(sharing, how, results)
+def _needs_staging(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> bool:
+    """Whether the arrays read Python tasks that no staged compute has provided for."""
+    if not getattr(hooks.loaded("function_runner"), "with_delayed_calls", None):
+        return False
+    handles = handles_of(list(map(_core.alias, arrays)) if how.is_chosen else arrays, how)
+    known = results.functions if results else ()
+    if any(handle.source for handle in handles):
+        return True
+    has_calls = any(len(one.calls) > 1 and one.token not in known for one in handles)
+    return has_calls and not sessions.is_local(how.session)
 
 
 def _warn_of_repeats(handles: Sequence[Any], results: Results) -> None:
     runs: Counter[Any] = Counter()
     for handle in handles:
         runs.update(dict.fromkeys(handle.calls.keys[:-1], handle.task_count))
-    if any(count > 1 or results.is_expected(key) for key, count in runs.items()):
+    if any(count > 1 or key in results.staged for key, count in runs.items()):
         warn(
             "compute: without --allow-pickle, each task that reads a delayed call runs that call again; "
             "pass its computed value if it is expensive or has varying results"
@@ -89,13 +78,14 @@ def _attached(
     results = results or Results()
     sharing = [handle for handle in handles if len(handle.calls) > 1]
     if sharing and not sessions.is_local(how.session):
-        _warn_of_repeats(sharing, results)
+        if not pickling.is_open(how.session):
+            _warn_of_repeats(sharing, results)
         sharing = []
     try:
         for handle in handles:
             handle.gate = gate
         for handle in sharing:
-            results.expect_kernel(handle)
+            results.expect(handle)
             handle.calls.shared = results
         yield
     finally:
@@ -111,31 +101,17 @@ def _run(
     how: Scheduling,
     results: Results | None,
 ) -> Any:
-    if (get := how.through or how.observer) is not None:
+    if how.through is not None or how.observer is not None:
         inner = how._replace(through=None, observer=None)
-        job = functools.partial(_run, start, arrays, inner, results)
-        key = f"tessera-{os.urandom(16).hex()}"
-        return get({key: (job,)}, [key])[0]
+        with (
+            how.observer.computing({}, has_plan=True) if how.observer else contextlib.nullcontext()
+        ):
+            return run_through(how, functools.partial(_run, start, arrays, inner, results))
     if how.disabled:
         start = functools.partial(without_passes, how.disabled, how.session, start)
     handles = function_handles(arrays, how)
     if not handles:
         return start(_progress.current())
-    with early_values(handles, how, results):
-        return _run_with_functions(start, handles, how, results)
-
-
-def _run_with_functions(
-    start: Callable[[_progress.Progress | None], Any],
-    handles: Sequence[Any],
-    how: Scheduling,
-    results: Results | None,
-) -> Any:
-    if sharing := _on_open_cluster(handles, how):
-        begin = functools.partial(start, _progress.current())
-        return hooks.shared_dependencies.run_with_dependencies(
-            begin, sharing, how, results or Results()
-        )
     if how.is_synchronous:
         with _attached(handles, how, thread := CallingThread(), results):
             return thread.serve(start)
@@ -156,15 +132,17 @@ def run_routine(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:
     if (own := arrays[0].session) is None:  # it is masked or a grid, and stays lazy
         return routine()
     how = scheduling_of({})._replace(session=sessions.current() if own.closed else own)
+    if _needs_staging(arrays, how, None):
+        return hooks.evaluation.evaluate_routine(arrays, routine, how)
     return _run(lambda _: routine(), arrays, how, None)
 
 
-def _private(x: Any, how: Scheduling) -> Any:
+def _private(x: Any, how: Scheduling, results: Results | None) -> Any:
     """Return a handle that this compute may count or move to its session without changing `x`."""
     if not x._is_counted:
         x = _core.alias(x, True)
         _core.lenders(how.session, (x,))  # which moves it, so that it is counted there
-        _run(lambda _: _core.routines.settle(x), [x], how, None)
+        _run(lambda _: _core.routines.settle(x), [x], how, results and results.anew())
     return x if x.session is how.session or not how.is_chosen else _core.alias(x)
 
 
@@ -187,7 +165,7 @@ def _prepared(arrays: Sequence[Any], how: Scheduling, results: Results | None) -
             arrays = [
                 select(next(held), next(held), own[2]) if own else next(held) for own in found
             ]
-    return tuple([_private(x, how) for x in arrays])
+    return tuple([_private(x, how, results) for x in arrays])
 
 
 def _sharing_context(arrays: tuple[Any, ...], how: Scheduling) -> Any:
@@ -218,6 +196,9 @@ def _empty_result(x: Any) -> Any:
 
 
 def _elements(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> list[Any]:
+    if _needs_staging(arrays, how, results):
+        bare = [x if x._origin is None else with_origin(x, None) for x in arrays]
+        return list(hooks.evaluation.evaluate(bare, (), how)[0])
     own = _prepared(arrays, how, results)
     outs = tuple([_empty_result(x) for x in own])
     with _sharing_context(own, how):
@@ -229,6 +210,8 @@ def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = 
     """Compute arrays, and return new arrays that keep their chunks."""
     if any(x._is_pending for x in arrays):
         hooks.unsized.resolve(*(arrays := list(map(_core.alias, arrays))), how=how)
+    if _needs_staging(arrays, how, results):
+        return hooks.evaluation.evaluate((), arrays, how)[1]
     own = _prepared(arrays, how, results)
     handles = function_handles(own, how)
     with _sharing_context(own, how):
@@ -244,8 +227,12 @@ def run_plan(
     writes: Sequence[Write],
     how: Scheduling,
     results: Results,
+    bind: Callable[[Sequence[Any]], list[Any]],
 ) -> tuple[list[Any], list[Any], list[Any]]:
-    """Return the elements of `wanted`, `to_persist` as persisted arrays, and the results of `writes`."""
+    """Return the elements of `wanted`, `to_persist` as persisted arrays, and the results of `writes`.
+
+    `bind` returns arrays with the results of earlier stages in place of what made those.
+    """
     read = Sources([*wanted, *to_persist, *(x for write in writes for x in write.sources)])
     staged = [write for write in writes if write.needs_staging(read)]
     with contextlib.ExitStack() as begun:
@@ -253,6 +240,7 @@ def run_plan(
             begun.callback(write.close)
         writers = [x for write in writes if write not in staged for x in write.begin()]
         arrays = [*wanted, *to_persist, *(x for write in staged for x in write.sources), *writers]
+        arrays = bind(arrays)
         if not to_persist and not staged:
             blocks, held = elements(arrays, how, results)[: len(wanted)], []
         else:

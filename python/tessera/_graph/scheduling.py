@@ -34,12 +34,10 @@ class Scheduling(NamedTuple):
     limit: int | None = None  # of the Python functions that run at once
     is_synchronous: bool = False
     is_chosen: bool = False  # the session is not the current one
-    through: Callable[..., Any] | None = None  # a scheduler of Dask's kind, which runs each plan
+    through: Callable[..., Any] | None = None  # a scheduler of Dask's kind, which runs the compute
     queued: dict[str, Any] | None = None  # the QUEUE_OPTIONS that were given
     disabled: tuple[str, ...] = ()  # passes of the optimizer; "*" stands for all
-    observer: Callable[..., Any] | None = (
-        None  # a scheduler that tells Dask's callbacks of each task
-    )
+    observer: Any = None  # which tells Dask's callbacks of each task
 
     @property
     def threads(self) -> int:
@@ -67,10 +65,11 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
     if not mode.is_dask:
         return _scheduling_of(options, may_have_calls)
     known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}
-    warn_unknown("compute", options.keys() - known.keys())  # Dask ignores them
+    warn_unknown("compute", options.keys() - known.keys() - {"callbacks"})  # Dask ignores them
     how = _scheduling_of(known, may_have_calls)
-    if "dask.callbacks" in sys.modules and how.through is None and sessions.is_local(how.session):
-        return how._replace(observer=hooks.dask_graphs.observing_scheduler(how.threads))
+    has_callbacks = "dask.callbacks" in sys.modules or options.get("callbacks")
+    if has_callbacks and how.through is None and sessions.is_local(how.session):
+        return how._replace(observer=hooks.dask_graphs.observer_for(options.get("callbacks")))
     return how
 
 
@@ -98,6 +97,14 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     limit = 1 if is_synchronous else limit
     disabled = disabled_passes(options.get("optimize_graph", True))
     return Scheduling(session, limit, is_synchronous, is_chosen, through, queued, disabled)
+
+
+def run_through(how: Scheduling, job: Job) -> Any:
+    """Run a compute as one task of the caller's own scheduler, if there is one."""
+    if how.through is None:
+        return job()
+    key = f"tessera-{os.urandom(16).hex()}"
+    return how.through({key: (job,)}, [key])[0]
 
 
 def disabled_passes(optimize_graph: bool) -> tuple[str, ...]:

@@ -11,9 +11,10 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import has_grid
+from tessera._graph.collections import as_deferred, is_expression
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import TaskGraph
+from tessera._graph.task_graph import Deferred
+from tessera._graph.tasks import ChunkTask
 from tessera._runtime.sessions import current
 from tessera._util.locations import file_locations, identity, is_zarr_array, location_of
 from tessera._util.nested import leaves
@@ -51,21 +52,39 @@ class Sources:
     """The files, stores and objects that a compute of some arrays reads."""
 
     def __init__(self, arrays: Sequence[Any]) -> None:
-        self._arrays = tuple(x for x in arrays if not has_grid(x))
-        self._task_graph = TaskGraph()  # of the arrays of Python objects
-        self._task_graph.add([list(x.to_delayed().flat) for x in arrays if has_grid(x)])
-        self._arrays += tuple(self._task_graph.arrays)
+        self._given = arrays
 
     @functools.cached_property
-    def _lenders(self) -> list[Any]:
-        return _core.lenders(current(), self._arrays)
+    def _found(self) -> tuple[tuple[Any, ...], list[Any], list[Any]]:
+        """The expressions, also those behind Python tasks, their lenders, and the tasks' arguments."""
+        lazy = [x if is_expression(x) else as_deferred(x) for x in self._given]
+        waiting = leaves(lazy, (_core.Array, Deferred))
+        arrays: dict[int, Any] = {}
+        lenders: dict[int, Any] = {}
+        arguments, keys = [], set()
+        while waiting:
+            new = []
+            while waiting:
+                if isinstance(one := waiting.pop(), _core.Array):
+                    new += [] if id(one) in arrays else [arrays.setdefault(id(one), one)]
+                elif isinstance(one, Captured):
+                    arguments.append(one.original)
+                elif one._key not in keys:
+                    keys.add(one._key)
+                    parts = (one._array, one._args) if type(one) is ChunkTask else one._call
+                    waiting += leaves(parts, (_core.Array, Deferred, Captured))
+            for lender in _core.lenders(current(), tuple(new)):
+                if id(lender) not in lenders and getattr(lender, "source", None):
+                    waiting += map(lender.source.task, range(lender.task_count))
+                lenders[id(lender)] = lender
+        return tuple(arrays.values()), list(lenders.values()), arguments
 
     @functools.cached_property
     def objects(self) -> list[Any]:
         """The array-like objects that Python tasks read."""
-        found = (x for one in self._lenders for x in getattr(one, "objects", [one]))
-        captured = (one.original for one in leaves(list(self._task_graph.calls), Captured))
-        return [unwrapped(x) for x in (*found, *captured) if hasattr(x, "shape")]
+        _, lenders, arguments = self._found
+        found = (x for one in lenders for x in getattr(one, "objects", [one]))
+        return [unwrapped(x) for x in (*found, *arguments) if hasattr(x, "shape")]
 
     @functools.cached_property
     def _located(self) -> list[tuple[str, Any]]:
@@ -90,11 +109,11 @@ class Sources:
 
     def without(self, x: Any) -> Sources:
         """Return the sources of all arrays but the handle `x`."""
-        return Sources([one for one in self._arrays if one is not x])
+        return Sources([one for one in self._given if one is not x])
 
     def opened(self, location: Any) -> bool:
         """Whether Tessera itself reads the file or the Zarr array at `location`."""
-        return _core.store_is_source(current(), self._arrays, os.fsencode(location))
+        return _core.store_is_source(current(), self._found[0], os.fsencode(location))
 
     def include_path(self, location: Any) -> bool:
         """Whether the file or the Zarr array at `location` is known to be read."""
@@ -102,7 +121,7 @@ class Sources:
 
     def may_include_path(self, location: Any) -> bool:
         """The same, but a function without input arrays may read anything."""
-        has_unknown = any(getattr(one, "is_source", False) for one in self._lenders)
+        has_unknown = any(getattr(one, "is_source", False) for one in self._found[1])
         return has_unknown or self.include_path(location)
 
     def include(self, target: Any) -> bool:

@@ -1,19 +1,75 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Delayed calls that this package makes for chunks."""
+"""Delayed calls that this package makes for chunks and for the tasks of graphs.
+
+There may be millions of them, so their arguments are neither copied nor traversed.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
-from functools import partial
+import os
+from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 
 import numpy as np
 
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import Deferred
+from tessera._graph.task_graph import Call, Deferred
 
 ChunkIndex = tuple[int, ...]
+Block = Callable[[ChunkIndex], Delayed]
+
+PROCESS = os.urandom(8).hex()  # for keys with addresses, which are unique only here
+
+
+class Task(Delayed):
+    """A call whose arguments are delayed values and constants. A cluster may fuse it with others."""
+
+    __slots__ = ("_args", "_computes", "_function", "_label")
+
+    def __init__(self, key: Hashable, function: Any, args: Sequence[Any]) -> None:
+        self._key, self._function, self._args = key, function, args
+        self._label = key  # by which Dask's callbacks know it
+        self._computes = False  # the function starts a compute of its own
+        self._length = self._is_pure = self._name = self._queued = None
+        self._skips_optimizer = False
+
+    @property
+    def _call(self) -> Call:  # type: ignore[override]
+        def given(x: Any) -> Any:
+            return x if isinstance(x, Deferred) else Captured(x, by_reference=True)
+
+        return self._function, tuple(map(given, self._args)), {}
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        names = ("_computes", "_label", "_length", "_name", "_queued")
+        state = {name: getattr(self, name) for name in names}
+        return Task, (self._key, self._function, self._args), (None, state)
+
+
+def _as_array(chunk: Any, *earlier: Any) -> Any:
+    return np.asarray(chunk)
+
+
+class ChunkTask(Task):
+    """A chunk of an expression, which is not computed before the calls in `after` have ended."""
+
+    __slots__ = ("_array", "_index", "_otherwise")
+
+    def __init__(
+        self, x: Any, index: ChunkIndex, otherwise: Block | None, after: Sequence[Deferred] = ()
+    ) -> None:
+        scope = hash(tuple(one._key for one in after))
+        super().__init__(f"chunk-{PROCESS}{id(x):x}{scope:x}-{index}", _as_array, after)
+        self._array, self._index, self._otherwise = x, index, otherwise
+
+    @property
+    def _call(self) -> Call:  # type: ignore[override]
+        function = _as_array if self._args else np.asarray
+        return function, (self._array.blocks[self._index], *self._args), {}
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return ChunkTask, (self._array, self._index, self._otherwise, self._args)
 
 
 def task(key: Hashable, function: Callable[..., Any], *args: Any) -> Delayed:
@@ -21,18 +77,14 @@ def task(key: Hashable, function: Callable[..., Any], *args: Any) -> Delayed:
 
     An argument is either a delayed value or a constant, which is neither copied nor traversed.
     """
-    given = (x if isinstance(x, Deferred) else Captured(x, by_reference=True) for x in args)
-    made = Delayed(partial(function), *given)
-    made._key = key
-    return made
+    return Task(key, function, args)
 
 
-def chunk_task(
-    x: Any, index: ChunkIndex, otherwise: Callable[[ChunkIndex], Delayed] | None = None
-) -> Delayed:
+def chunk_task(x: Any, index: ChunkIndex, otherwise: Block | None = None) -> Delayed:
     """Return a delayed value for a chunk of an expression, as a NumPy array.
 
-    If a function turns out to make chunks that it has not declared, so that the engine cannot hold
-    them, `otherwise(index)` takes the place of this value.
+    The value keeps the handle `x`, so nothing may assign to that. If a function turns out to make
+    chunks that it has not declared, so that the engine cannot hold them, `otherwise(index)` takes
+    the place of this value.
     """
-    return Delayed(partial(np.asarray), x.blocks[index])
+    return ChunkTask(x, index, otherwise)

@@ -17,6 +17,7 @@ listeners: list[Progress] = []
 class _OfThread(threading.local):
     check: Callable[[], object] | None = None
     observer: Progress | None = None
+    listener: Progress | None = None
 
 
 _of_thread = _OfThread()
@@ -42,6 +43,28 @@ def observed_by(observer: Progress) -> Iterator[None]:
         _of_thread.observer = before
 
 
+@contextlib.contextmanager
+def redirected(other: Progress) -> Iterator[None]:
+    """Tell `other` in place of the last listener, while this thread runs a part of a compute."""
+    before, _of_thread.listener = _of_thread.listener, other
+    try:
+        yield
+    finally:
+        _of_thread.listener = before
+
+
+def listener() -> Progress | None:
+    """Return the listener for a compute that this thread starts, if there is one."""
+    return (
+        (_of_thread.listener or listeners[-1]) if listeners and not _core.is_called_back() else None
+    )
+
+
+def checker() -> Callable[[], object] | None:
+    """Return what `go_on` calls, for other threads that work for this one."""
+    return _of_thread.check
+
+
 def go_on() -> None:
     """Raise an exception if the computes of this thread were cancelled."""
     if _of_thread.check is not None:
@@ -50,16 +73,15 @@ def go_on() -> None:
 
 def current() -> Progress | None:
     """The function to call about ten times a second and at the end, or None."""
-    listener = listeners[-1] if listeners and not _core.is_called_back() else None
-    check, observer = _of_thread.check, _of_thread.observer
+    told, check, observer = listener(), _of_thread.check, _of_thread.observer
     if check is None and observer is None:
-        return listener
+        return told
     go_on()
 
     def checked(done: int, total: int, seconds: float) -> None:
         if check is not None:
             check()
-        for one in filter(None, (listener, observer)):
+        for one in filter(None, (told, observer)):
             one(done, total, seconds)
 
     return checked
@@ -69,4 +91,4 @@ def tell(done: int, total: int, seconds: float) -> None:
     """Tells it, if there is one."""
     go_on()
     if listeners:
-        listeners[-1](done, total, seconds)
+        (_of_thread.listener or listeners[-1])(done, total, seconds)

@@ -44,7 +44,7 @@ def of_thread() -> _core.Session:
     """Return a session for this thread alone, for work that tasks of other sessions may wait for."""
     thread = threading.get_ident()
     if thread not in _inner:
-        _inner[thread] = _core.Session("embedded", threads=1)
+        _inner[thread] = _core.run_called_back(lambda: _core.Session("embedded", threads=1))
     return _inner[thread]
 
 

@@ -25,12 +25,13 @@ __all__ = [
     "dask_protocol",
     "distributed",
     "encodings",
+    "evaluation",
     "grid",
     "loaded",
     "masked",
     "patches",
-    "shared_dependencies",
     "strings",
+    "task_arrays",
     "unsized",
 ]
 
@@ -45,12 +46,13 @@ if TYPE_CHECKING:
     from tessera._compat.dask import graphs as dask_graphs
     from tessera._compat.dask import modules as dask_modules
     from tessera._compat.dask import protocol as dask_protocol
-    from tessera._distributed.client import dependencies as shared_dependencies
     from tessera._distributed.client import graphs as cluster_graphs
+    from tessera._graph import evaluation
     from tessera.array import _grid as grid
     from tessera.array._classes import masked
     from tessera.array._encodings import dispatch as encodings
     from tessera.array._encodings import strings
+    from tessera.array._functions import from_tasks as task_arrays
     from tessera.array._functions import unsized
 
     array: Any  # the public functions, which also take masked arrays and arrays of objects

@@ -18,7 +18,6 @@ MODULES = {
     "_batch.script": "_distributed.slurm.script",
     "_batch.settings": "_distributed.slurm.settings",
     "_batch.slurm": "_distributed.slurm.commands",
-    "_batches": "_graph.batches",
     "_calls": "_distributed.calls",
     "_calls.dispatch": "_distributed.calls.dispatch",
     "_calls.failures": "_distributed.calls.failures",
@@ -28,7 +27,6 @@ MODULES = {
     "_calls.pickled": "_distributed.calls.pickled",
     "_calls.runs": "_distributed.calls.task_state",
     "_calls.serving": "_distributed.calls.threads",
-    "_calls.supplies": "_distributed.client.dependencies",
     "_captured": "_graph.snapshots",
     "_client_work": "_distributed.client.methods",
     "_clients": "_distributed.calls.current_client",
@@ -43,7 +41,6 @@ MODULES = {
     "_delayed": "_graph.delayed",
     "_describe": "array._functions.describe",
     "_durations": "_runtime.clock",
-    "_early": "_graph.early",
     "_errors": "_runtime.errors",
     "_exceptions": "_runtime.exceptions",
     "_executors": "_distributed.client.executors",
@@ -226,13 +223,9 @@ MODULES = {
 
 # Names that are not in the successor of their module, or have another name there.
 NAMES = {
-    "_calls.graphs:recipe_for": "_distributed.client.graphs:graph_builder_for",
     "_calls.runs:Book": "_distributed.calls.task_state:Registry",
     "_calls.runs:Run": "_distributed.calls.task_state:TaskState",
     "_calls.serving:Offer": "_distributed.calls.threads:Registration",
-    "_calls.supplies:_Supply": "_distributed.client.dependencies:_Dependency",
-    "_calls.supplies:_supplied": "_distributed.client.dependencies:_with_dependency",
-    "_calls.supplies:run_supplied": "_distributed.client.dependencies:run_with_dependencies",
     "_collections:Objects": "_graph.collections:Tasks",
     "_daemons:Room": "_distributed.cluster.daemons:WorkDirectory",
     "_kernels:Keeper": "array._functions.execution:FunctionHandle",

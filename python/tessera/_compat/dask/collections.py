@@ -7,13 +7,17 @@ Dask optimizes their graphs, and Tessera runs the tasks as delayed calls.
 from __future__ import annotations
 
 import importlib
+import math
 from collections.abc import Sequence
+from itertools import accumulate, pairwise
 from typing import Any
+
+import numpy as np
 
 from tessera._compat.dask import installed
 from tessera._graph.collections import ARRAYS, variables_of
-from tessera._graph.compute import evaluate
 from tessera._graph.delayed import Delayed, delayed
+from tessera._graph.evaluation import evaluate
 from tessera._graph.explicit import Lazy, delayed_of
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
@@ -23,19 +27,32 @@ from tessera._util import hooks
 from tessera._util.nested import leaves, mapped
 
 
-class Whole:
-    """The result of an array, where a wrapper expects those of its chunks."""
+class Whole(list[Any]):
+    """The result of an array, as the nested lists of its chunks that a wrapper expects."""
 
-    def __init__(self, value: Any) -> None:
+    def __init__(self, value: Any, chunks: Any) -> None:
+        def parts(region: tuple[slice, ...]) -> Any:
+            if len(region) == len(chunks):
+                return value[region] if is_sliced else value
+            sizes = chunks[len(region)] if is_sliced else (0,)
+            return [parts((*region, slice(*ends))) for ends in pairwise([0, *accumulate(sizes)])]
+
+        is_sliced = isinstance(value, np.ndarray) and value.shape == tuple(map(sum, chunks))
+        super().__init__(parts(()) if chunks else [value])
         self.value = value
+
+
+def _whole(x: Any) -> Deferred:
+    is_counted = getattr(x, "_is_counted", True)
+    return Deferred(Whole, x, x.chunks if is_counted else ((math.nan,),) * x.ndim)
 
 
 def is_foreign(x: Any) -> bool:
     """Whether `x` is a lazy collection that Tessera knows only by Dask's protocol."""
     if not hasattr(type(x), "__dask_graph__") or isinstance(x, (*ARRAYS, Deferred)):
         return False
-    if type(x).__module__.startswith("xarray."):
-        return any(is_foreign(variable._data) for variable in variables_of(x))
+    if variables := list(variables_of(x)):
+        return any(is_foreign(variable._data) for variable in variables)
     if installed.is_installed():  # it avoids building the graph of a data frame
         return bool(installed.own("dask.base", "is_dask_collection")(x))
     return x.__dask_graph__() is not None
@@ -48,9 +65,9 @@ def _wrapped_array(x: Any) -> Any:
     return found[0] if is_one and x.__dask_keys__() == found[0].__dask_keys__() else None
 
 
-def _finalized(x: Any, results: Any) -> Delayed:
+def _finalized(x: Any, results: Any, kind: type[Deferred] = Delayed) -> Deferred:
     finalize, arguments = x.__dask_postcompute__()
-    return Delayed(finalize, results, *(Captured(one, by_reference=True) for one in arguments))
+    return kind(finalize, results, *(Captured(one, by_reference=True) for one in arguments))
 
 
 def _optimized_together(collections: Sequence[Any], optimize_graph: bool) -> Sequence[Any]:
@@ -85,7 +102,9 @@ def as_delayed(values: Any, optimize_graph: bool = True) -> Any:
 
     def converted(x: Any) -> Any:
         return (
-            _finalized(x, Delayed(Whole, arrays[id(x)])) if id(x) in arrays else made.get(id(x), x)
+            _finalized(x, _whole(arrays[id(x)]), Deferred)
+            if id(x) in arrays
+            else made.get(id(x), x)
         )
 
     return mapped(converted, values)

@@ -144,7 +144,7 @@ class InProcess:
             if isinstance(leaf, INPUTS):
                 inputs.append(dispatcher.task_of(leaf))
                 return inputs[-1]
-            if isinstance(leaf, _core.Array):
+            if isinstance(leaf, _core.Array) and leaf._backing is None:
                 return payloads.persisted(dispatcher.home, leaf)
             return private(leaf)
 

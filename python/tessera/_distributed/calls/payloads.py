@@ -62,7 +62,7 @@ def _pickler() -> type:
         equivalent: Callable[[Any], Any] | None
 
         def reducer_override(self, value: Any) -> Any:
-            if isinstance(value, _core.Array):
+            if isinstance(value, _core.Array) and value._backing is None:
                 from tessera.array._classes.transport import reduced
 
                 return reduced(self.equivalent(value) if self.equivalent else value, Persisted)

@@ -21,6 +21,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import has_grid
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
@@ -28,6 +29,7 @@ from tessera._runtime import errors
 from tessera._util import mode
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
+from tessera.array._base.chunk_types import is_foreign_type
 from tessera.array._base.dtypes import fitted
 from tessera.array._functions import describe
 from tessera.array._functions.apply import Kernel, Task
@@ -46,6 +48,10 @@ def _arguments(kernel: Any) -> Iterator[Any]:
         yield from _arguments(argument) if type(argument) is functools.partial else [argument]
 
 
+class SourceKernel:
+    """The base of a kernel whose chunks are the results of Python tasks."""
+
+
 class FunctionHandle(bytearray):
     """A byte that holds a kernel. It is lent to the library, which knows how long it is needed."""
 
@@ -54,10 +60,12 @@ class FunctionHandle(bytearray):
         self.kernel, self.task_count, self.is_source = kernel, task_count, is_source
         self.token = int.from_bytes(os.urandom(7)) + 1  # no other process has the same
         self.calls = next((x for x in _arguments(kernel) if type(x) is Calls), Calls())
+        parts = (kernel, *_arguments(kernel))
+        self.source: Any = next((x for x in parts if isinstance(x, SourceKernel)), None)
         self.gate: Gate | None = None  # of the compute that is running
         self.context: contextvars.Context | None = None  # of its caller
         _handles[self.token] = self
-        if len(self.calls) > 1:
+        if len(self.calls) > 1 or self.source is not None:
             with_delayed_calls[self.token] = self
 
     @property
@@ -125,15 +133,14 @@ def _undeclared_type(value: Any) -> Exception:
 
 def check_dense(value: Any) -> None:
     """Raise UndeclaredTypeError if converting a chunk to NumPy would densify it or drop units."""
-    if isinstance(value, (np.ndarray, _core.Array)):
-        return
-    sparse, xarray = sys.modules.get("scipy.sparse"), sys.modules.get("xarray")
+    xarray = sys.modules.get("xarray")
     if isinstance(value, (getattr(xarray, "DataArray", ()), getattr(xarray, "Variable", ()))):
-        value = getattr(value, "variable", value)._data
-    is_duck = hasattr(type(value), "__array_function__") and not isinstance(value, np.ndarray)
-    if is_duck and hasattr(type(value), "_meta"):  # a lazy array, which converts like its chunks
-        check_dense(value._meta)
-    elif is_duck or (sparse is not None and sparse.issparse(value)):
+        variable: Any = getattr(value, "variable", value)
+        value = variable._data
+    is_duck = is_foreign_type(type(value))  # type: ignore[arg-type]
+    if (is_duck or has_grid(value)) and hasattr(type(value), "_meta"):
+        check_dense(value._meta)  # a lazy array converts like its chunks
+    elif is_duck:
         raise _undeclared_type(value)
 
 

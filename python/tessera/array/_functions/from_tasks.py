@@ -1,41 +1,151 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Expressions whose chunks are the results of delayed calls."""
+"""Expressions whose chunks are the results of delayed calls.
+
+Such an expression is one function without inputs. Before it is computed, staging finds the calls
+that are needed, and replaces the function by one of the arrays that are made here.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import functools
+import itertools
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 import numpy as np
 
+from tessera import _core
 from tessera._graph.delayed import Delayed
-from tessera._graph.early import Early
-from tessera._graph.task_graph import TaskGraph
-from tessera._graph.tasks import ChunkIndex
-from tessera._util import hooks
-from tessera.array._base.calls import make
-from tessera.array._base.chunks import Sizes
-from tessera.array._functions.marshal import MaskedType, plain_type
+from tessera._graph.expressions import Layout
+from tessera._graph.tasks import Block
+from tessera._runtime.sessions import current
+from tessera._serialize import pickling
+from tessera.array._base.chunks import Sizes, packed
+from tessera.array._functions import marshal
+from tessera.array._functions.apply import Kernel, Result, Task, apply, pass_on
+from tessera.array._functions.execution import FunctionHandle, SourceKernel, check_dense, checked
+
+Shape = tuple[int, ...]
 
 
-def from_tasks(name: str, block: Callable[[ChunkIndex], Delayed], chunks: Sizes, kind: Any) -> Any:
+class ChunkForm:
+    """How the engine holds the chunks of a source: as one or two arrays of numbers."""
+
+    def __init__(self, kind: Any, ndim: int) -> None:
+        self.ndim, self._form = ndim, marshal._form(kind)
+        self._is_plain = self._form[0] is None and not self._form[1]
+        declared = marshal._declared(kind, ())
+        self.results = [(np.dtype(dtype), tuple(map(sum, inner))) for dtype, inner in declared]
+
+    def declared(self, chunks: Sizes) -> list[Result]:
+        return [(dtype, (*chunks, *zip(inner))) for dtype, inner in self.results]
+
+    def zeros(self, shape: Shape) -> list[Any]:
+        return [np.zeros(shape + inner, dtype) for dtype, inner in self.results]
+
+    def parts(self, value: Any, shape: Shape) -> list[Any]:
+        """Check the result of a task, and return its arrays."""
+        if self._is_plain:
+            return [checked(value, shape, self.results[0][0])]
+        check_dense(value)
+        pairs = zip(marshal._packed(value, self._form), self.results, strict=True)
+        return [checked(part, shape + inner, dtype) for part, (dtype, inner) in pairs]
+
+    def _collect(self, chunks: Sizes, *values: Any) -> list[Any]:
+        """Return the arrays of a box of chunks, given the results of their tasks in C order."""
+        wholes = self.zeros(tuple(map(sum, chunks)))
+        ends = (itertools.pairwise([0, *itertools.accumulate(sizes)]) for sizes in chunks)
+        regions = itertools.product(*(itertools.starmap(slice, pairs) for pairs in ends))
+        for value, shape, region in zip(values, itertools.product(*chunks), regions, strict=True):
+            for number, part in enumerate(self.parts(value, shape)):
+                wholes[number][region] = part
+        return wholes
+
+
+class TaskSource(SourceKernel):
+    """The kernel of `from_tasks`. It is called only by a compute that was not staged."""
+
+    __name__ = "tasks"
+
+    def __init__(self, name: str, block: Block, chunks: Sizes, kind: Any) -> None:
+        self._name, self._block, self._chunks = name, block, chunks
+        self.form, self._itemsize = ChunkForm(kind, len(chunks)), marshal.plain_type(kind).itemsize
+
+    @functools.cached_property
+    def layout(self) -> Layout:
+        return Layout(self._chunks)
+
+    @property
+    def chunk_bytes(self) -> int:
+        return self.layout.size_max * self._itemsize
+
+    def task(self, number: int) -> Delayed:
+        return self._block(self.layout.index(number))
+
+    def __call__(self, task: Task) -> list[Any]:
+        return [self.task(task.number).compute(scheduler="sync")]
+
+    def __dask_tokenize__(self) -> str:
+        return self._name
+
+
+def from_tasks(name: str, block: Block, chunks: Sizes, kind: Any) -> Any:
     """Return an array whose chunk `index` is the result of `block(index)`.
 
     `kind` is a dtype of fixed size or a MaskedType. `name` identifies the calls in tokens.
     """
-    counts, parts = tuple(map(len, chunks)), []
-    meta = np.ma.MaskedArray if isinstance(kind, MaskedType) else None
-    for index in np.ndindex(counts):
-        (graph := TaskGraph()).add(call := block(index))
-        call = Delayed(Early(call)) if len(graph.arrays) > 32 else call
-        shape = [sizes[i] for sizes, i in zip(chunks, index, strict=True)]
-        parts.append(hooks.array.from_delayed(call, shape, plain_type(kind), meta))
+    return marshal.apply(TaskSource(name, block, chunks, kind), [], [(kind, chunks)])[0]
 
-    def joined(arrays: list[Any]) -> Any:
-        return make.block(arrays, counts).rechunk(chunks) if counts else arrays[0]
 
-    if meta is None:
-        return joined(parts)
-    made = parts[0].like(joined([x.data for x in parts]), joined([x.mask for x in parts]))
-    made.fill_value = kind.fill_value
-    return made
+def tasks(form: ChunkForm, chunks: Sequence[Callable[[int], Any]], task: Task) -> list[Any]:
+    """The kernel of `from_function`, whose name plans show."""
+    shape = tuple(part.stop - part.start for part in task.region[: form.ndim])
+    return form.parts(chunks[0](task.number), shape)
+
+
+def from_function(chunk: Callable[[int], Any], source: TaskSource) -> list[Any]:
+    """Return the arrays of a source whose tasks have the results `chunk(number)`."""
+    return apply(partial(tasks, source.form, [chunk]), [], source.form.declared(source._chunks))
+
+
+def _unpickled(task: Task) -> Any:
+    return pickling.loads(memoryview(task.blocks[0]), is_own=True)
+
+
+def unpickled(data: Any, form: ChunkForm, shape: Shape) -> list[Any]:
+    """Return the arrays of a box whose pickle is an array of bytes on the workers."""
+    return apply(_unpickled, [data.rechunk(-1)], form.declared(tuple(zip(shape))))
+
+
+def handed_over(parts: list[Any]) -> list[Any]:
+    """Return arrays that refer only to the list `parts`, which may be cleared once they persist."""
+    return apply(lambda _: parts, [], [(x.dtype, tuple(zip(x.shape))) for x in parts])
+
+
+def lent(data: Any, dtype: str, chunks: Sizes) -> Any:
+    """Return an array that reads the memory of a NumPy array."""
+    return _core.from_buffer(current(), data, dtype, packed(chunks))
+
+
+def as_chunk(x: Any) -> Any:
+    """Return a NumPy array as an array of one chunk, and an array of the engine as it is."""
+    return lent(x, x.dtype.name, tuple(zip(x.shape))) if isinstance(x, np.ndarray) else x
+
+
+def handle_for(kernel: Kernel) -> FunctionHandle:
+    """Return a handle for a function of an expression that is read from its words."""
+    return FunctionHandle(kernel, 0, is_source=False)
+
+
+def stand_in(x: Any) -> Any:
+    """Return a function without inputs that is declared like `x`, and is only ever planned."""
+    return apply(lambda _: (), [], [(x.dtype, x.chunks)])[0]
+
+
+def in_form_of(result: Any, x: Any) -> Any:
+    """Return `x` as a substitute for the result of a function.
+
+    The planner treats it like that result, so the bits of a compute do not depend on the feed.
+    """
+    return pass_on(x, (result.dtype, result.chunks))

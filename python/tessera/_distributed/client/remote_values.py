@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How values pass between the tasks of the queue and the programs of the engine.
+
+A small result goes through the client into the pickle of a function. A large one is an array of
+bytes on the workers, which becomes an input of the engine's tasks.
+"""
+
+from __future__ import annotations
+
+import operator
+import weakref
+from collections.abc import Sequence
+from typing import Any
+
+from tessera._distributed.calls import dispatch, payloads
+from tessera._distributed.calls.pickled import ELEMENTS, PAYLOAD
+from tessera._distributed.calls.task_state import Ready, TaskState
+from tessera._graph import plan
+from tessera._graph.scheduling import Scheduling
+from tessera._graph.task_graph import Constant, Stored
+from tessera._serialize.values import PersistedArray
+
+STORED_MAX = 2  # inputs that are added to one function; more are collected in a list
+
+
+class Item:
+    """One of the results of a task that has several. In the arguments of a call it becomes that."""
+
+    __slots__ = ("index", "task")
+
+    def __init__(self, task: TaskState, index: int) -> None:
+        self.task, self.index = task, index
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return operator.getitem, (self.task, self.index)
+
+
+def _is_stored(value: Any) -> bool:
+    if type(value) is not TaskState:
+        return False
+    if (error := value.error()) is not None:
+        raise error
+    return (
+        value.form == PAYLOAD
+        and type(value.result) is tuple
+        and type(value.result[0]) is PersistedArray
+    )
+
+
+class RemoteValues:
+    """The results that one attempt at a program, or the client, reads.
+
+    `blocks` collects the arrays that are persisted for the queue, for as long as it needs them.
+    """
+
+    def __init__(self, how: Scheduling, blocks: weakref.WeakKeyDictionary[TaskState, Any]) -> None:
+        self._how, self._home, self._blocks = how, how.session, blocks
+        self._stored: dict[TaskState, Stored] = {}
+        self._values: dict[TaskState, Any] = {}
+
+    def value(self, result: Any) -> Any:
+        """Fetch a result, unless it is in this process."""
+        if type(result) is Item:
+            return self.value(result.task)[result.index]
+        if type(result) is not TaskState:
+            return result
+        if result not in self._values:
+            self._values[result] = result.value()
+        return self._values[result]
+
+    def stored(self, result: Any) -> Any:
+        """Return the pickle of a large result as an array of bytes, or None for a small one."""
+        if not _is_stored(result):
+            return None
+        if result not in self._stored:
+            array = result.result[0]
+            self._stored[result] = stored = Stored(None, array.token)  # even if it is lost
+            stored.array = payloads.borrowed(self._home, array)
+        return self._stored[result].array
+
+    def _constant(self, result: Any, index: int | None = None) -> Constant:
+        is_small = self.stored(result) is None
+        return Constant(self.value(result) if is_small else self._stored[result], index)
+
+    def constants(self, results: Sequence[Any]) -> list[Constant]:
+        """Return functions that give the results inside the tasks of one function on chunks."""
+        large = [number for number, result in enumerate(results) if _is_stored(result)]
+        if len(large) <= STORED_MAX:
+            return list(map(self._constant, results))
+        send = dispatch.by_session[self._home].pickled
+        together = send(dispatch.as_list, [results[number] for number in large], {})
+        found = {number: self._constant(together, index) for index, number in enumerate(large)}
+        return [found.get(number) or self._constant(x) for number, x in enumerate(results)]
+
+    def block(self, x: Any, persisted: Any) -> TaskState:
+        """Return an input for tasks that take an array. If it is lost, it is computed again."""
+        home, how, first = self._home, self._how, [persisted]
+
+        def start(task: TaskState) -> Ready:
+            made = first.pop() if first else plan.persisted([x], how)[0]
+            return Ready(payloads.pack(made, lambda: home))
+
+        task = TaskState.started(dispatch.by_session[home], ELEMENTS, start)
+        self._blocks[task] = x._node, persisted
+        return task
+
+    def replace_lost(self) -> bool:
+        """Submit again what made the results that are lost. Returns whether there are any."""
+        lost = [task for task in self._stored if payloads.is_lost(self._home, task.result[0])]
+        for task in lost:
+            task.registry.lost.add(task.result[0].token)
+            task.repeat()
+        return bool(lost)

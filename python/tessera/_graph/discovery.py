@@ -1,0 +1,324 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the Python tasks and the requests to the engine that a compute needs.
+
+The search goes backwards from the results. Where an expression reads the results of tasks, its plan
+tells which of them it needs. Where tasks read the chunks of an expression, the plan tells whether
+those can be computed one by one.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from tessera import _core
+from tessera._graph import expressions
+from tessera._graph.collections import is_expression, with_arrays_changed
+from tessera._graph.delayed import _itself, has_retries
+from tessera._graph.expressions import CHUNK, TARGET, Layout, handles_of
+from tessera._graph.holds import Hold
+from tessera._graph.inlined import InlinedExpression, inlined
+from tessera._graph.nodes import Kind, Node, Request, Template
+from tessera._graph.scheduling import Scheduling
+from tessera._graph.task_graph import Awaited, Calls, Deferred, ResultReference
+from tessera._graph.tasks import ChunkTask, Task, _as_array
+from tessera._graph.writes import Write, perform
+from tessera._runtime import sessions
+from tessera._serialize import pickling
+from tessera._util import hooks
+from tessera._util.nested import mapped
+from tessera._util.warnings import warn
+
+TASKS_MAX = 128  # of the engine, for one chunk that is computed by itself
+REPEATED_SHARE_MAX = 1.0  # of the engine's work, if all chunks are computed by themselves
+CHUNKS_MAX = 2**22  # of an expression whose plan is examined chunk by chunk
+
+
+@dataclass
+class Choices:
+    """What earlier attempts at staging a compute have found out."""
+
+    held: set[int] = field(default_factory=set)  # the tokens of functions whose chunks are shared
+    fetched: set[Hashable] = field(default_factory=set)  # keys of chunks that cannot be inlined
+    undeclared: dict[int, Any] = field(
+        default_factory=dict
+    )  # handles whose `otherwise` is used, by id
+
+
+class ChunkedExpression:
+    """An expression whose chunks Python tasks read."""
+
+    def __init__(self, x: Any, handles: list[Any], how: Scheduling) -> None:
+        self.array, self.handles, self.layout = x, handles, Layout(x.chunks)
+        self.nodes: dict[Hashable, Node] = {}
+        self.holds: dict[Hashable, Hold] = {}  # by the tasks that they wait for
+        self.inlined_numbers: list[int] = []
+        self.function: InlinedExpression | None = None
+        count = x.npartitions
+        tasks = expressions.planned_tasks([x], how, TASKS_MAX) if 1 < count <= CHUNKS_MAX else None
+        self.rows: list[tuple[Any, Any]] = []  # the tasks of each function
+        self.is_separable = False
+        if tasks and tasks.target_count == count and tasks.repeated_share <= REPEATED_SHARE_MAX:
+            self.is_separable, self.rows = True, list(tasks.by_function(handles))
+        self._sources = [
+            (one, r[:, TARGET].copy(), r[:, CHUNK]) for one, r in self.rows if one.source
+        ]
+
+    def reads(self, number: int) -> list[tuple[Any, int]]:
+        """Return the sources of tasks that a chunk reads, each with the number of a chunk."""
+        return [
+            (handle, chunk)
+            for handle, targets, chunks in self._sources
+            for chunk in chunks[slice(*targets.searchsorted((number, number + 1)))].tolist()
+        ]
+
+
+def _bound(write: Write, *targets: Any) -> Write:
+    return write.bound(*targets)
+
+
+def _frontier(calls: Calls, is_shared: Callable[[Hashable], bool]) -> list[int]:
+    """Return the shared calls whose results a function on chunks, or a call inside it, reads."""
+    needed = set(calls.reads[-1])
+    for number in range(len(calls) - 2, -1, -1):
+        if number in needed and not is_shared(calls.keys[number]):
+            needed.update(calls.reads[number])
+    return sorted(number for number in needed if is_shared(calls.keys[number]))
+
+
+class Discovery:
+    """The graph of one compute. `started` returns the future of a call that runs already."""
+
+    def __init__(
+        self, how: Scheduling, choices: Choices, started: Callable[[Hashable], Any] | None = None
+    ) -> None:
+        self.how, self._choices, self._started = how, choices, started
+        self.nodes: dict[Hashable, Node] = {}  # by the keys of deferred calls
+        self.requests: list[Request] = []
+        self.expressions: dict[Hashable, ChunkedExpression] = {}
+        self.stand_ins: dict[int, tuple[Hold, int]] = {}  # by their tokens
+        self.arguments: dict[int, dict[int, Node]] = {}  # shared calls, by function and number
+        self.doubtful: list[ChunkTask] = []  # the chunks that Python functions contribute to
+        self._by_handle: dict[Hashable, tuple[Any, Any, ChunkedExpression]] = {}
+        self._fetches: dict[Hashable, Request] = {}
+        self._holds: dict[int, Hold] = {}
+        self._stand_in_arrays: dict[tuple[int, int], Any] = {}
+        self._waiting: list[Node] = []
+
+    def node_of(self, deferred: Deferred) -> Node:
+        if (node := self.nodes.get(deferred._key)) is None:
+            node = self.nodes[deferred._key] = Node(deferred)
+            self._waiting.append(node)
+        return node
+
+    def add(self, request: Request) -> Request:
+        self.requests.append(request)
+        self._waiting.append(request)
+        return request
+
+    def _fetch(self, x: Any) -> Request:
+        key = id(x) if x._is_pending else (x._node, x._encoded)
+        if key not in self._fetches:
+            self._fetches[key] = self.add(Request(Kind.FETCH, [x]))
+            self._fetches[key].origin = _core.alias(x)  # which keeps the key unique
+        return self._fetches[key]
+
+    def with_references(self, value: Any) -> tuple[Any, list[Node]]:
+        """Return `value` with references for its lazy parts, and the nodes that they number."""
+        inputs: list[Node] = []
+
+        def reference(leaf: Any) -> Any:
+            if not isinstance(leaf, (Deferred, _core.Array)):
+                return leaf
+            inputs.append(self.node_of(leaf) if isinstance(leaf, Deferred) else self._fetch(leaf))
+            return ResultReference(len(inputs) - 1)
+
+        return mapped(reference, value), inputs
+
+    def complete_without_arrays(self) -> bool:
+        """Add all that the nodes so far need, unless that includes an array."""
+        while self._waiting:
+            node = self._waiting.pop()
+            if isinstance(node, Request) or type(node.origin) is ChunkTask:
+                return False
+            self._expand_task(node)
+        return True
+
+    def complete(self) -> None:
+        """Add all that the nodes so far need."""
+        while self._waiting:
+            while self._waiting:
+                node = self._waiting.pop()
+                if isinstance(node, Request):
+                    self._expand_request(node)
+                else:
+                    self._expand_task(node)
+            self._waiting += [x for x in self.requests if isinstance(x, Hold) and x.is_stale]
+            if not self._waiting:
+                self._find_shared_arguments()
+        for request in self.requests:
+            given = (self.arguments.get(handle.token, {}) for handle in request.handles)
+            request.inputs = [*request.inputs, *(x for some in given for x in some.values())]
+
+    def _expand_task(self, node: Node) -> None:
+        origin = node.origin
+        if getattr(origin, "_skips_optimizer", False):
+            self.how = self.how._replace(disabled=("*",))
+        if self._started and (future := self._started(origin._key)) is not None:
+            node.function = Template((Awaited(future), (), {}))
+        elif type(origin) is Task:
+            node.function = origin._function
+            node.args = [self.node_of(x) if isinstance(x, Deferred) else x for x in origin._args]
+        elif type(origin) is ChunkTask:
+            node.function, node.args = self._chunk(node, origin)
+        elif origin._call[0] is perform:
+            node.function, node.args = _itself, [self._write(origin._call[1])]
+        else:
+            call, node.args = self.with_references(origin._call)
+            node.function = Template(call)
+        node.inputs = [x for x in node.args if isinstance(x, Node)] or ()
+
+    def _write(self, args: tuple[Any, ...]) -> Request:
+        call, inputs = self.with_references((_bound, args, {}))
+        write, arrays = args[0].snapshot, list[Any]()
+
+        def note(x: Any) -> Any:
+            arrays.extend([x] if is_expression(x) else [])
+            return x
+
+        for x in write.arrays if hasattr(write, "arrays") else write.sources:
+            with_arrays_changed(note, x)
+        if any(x._is_pending for x in arrays):
+            hooks.unsized.resolve(*arrays, how=self.how)
+        request = self.add(Request(Kind.WRITE, arrays, inputs))
+        request.function = Template(call)
+        return request
+
+    def with_stand_ins(self, arrays: Sequence[Any], token: int = 0) -> list[Any]:
+        """Return the arrays with sources in place of all held functions but that of `token`."""
+
+        def stand_in(handle: Any, number: int, result: Any) -> Any:
+            if handle.token not in self._choices.held or handle.token == token:
+                return None
+            if (hold := self._holds.get(handle.token)) is None:
+                self.requests.append(
+                    hold := self._holds.setdefault(handle.token, Hold(handle.token))
+                )
+            if number not in hold.wholes:
+                hold.wholes[number], hold.is_stale = result, True
+                made = self._stand_in_arrays[hold.token, number] = hooks.task_arrays.stand_in(
+                    result
+                )
+                self.stand_ins[handles_of([made], self.how)[0].token] = hold, number
+            return self._stand_in_arrays[hold.token, number]
+
+        if not self._choices.held:
+            return list(arrays)
+        return expressions.substituted(arrays, stand_in, self.how)
+
+    def visible_arrays(self, request: Request) -> list[Any]:
+        """Return the expressions of a request as its program will have them."""
+        arrays = [_core.alias(x) for x in request.arrays if not x._is_pending]
+        token = request.token if isinstance(request, Hold) else 0
+        return arrays if request.is_copy else self.with_stand_ins(arrays, token)
+
+    def _expand_request(self, request: Request) -> None:
+        if isinstance(request, Hold):
+            request.refresh()
+        arrays = self.visible_arrays(request) if hooks.loaded("function_runner") else []
+        request.handles, inputs = handles_of(arrays, self.how), list(request.args)
+        sources = [x for x in request.handles if x.source or x.token in self.stand_ins]
+        needed = expressions.needed_chunks(arrays, sources, self.how) if sources else {}
+        for handle in sources:
+            numbers = sorted(needed[handle.token])
+            if handle.source is None:
+                inputs.append(hold := self.stand_ins[handle.token][0])
+                hold.need(numbers)
+            else:
+                tasks = {number: self.node_of(handle.source.task(number)) for number in numbers}
+                request.chunks[handle.token] = tasks
+                inputs += tasks.values()
+        request.inputs = inputs
+
+    def _expression(self, chunk: ChunkTask) -> ChunkedExpression:
+        given, is_copy = chunk._array, bool(chunk._args)
+        if (known := self._by_handle.get((id(given), is_copy))) is not None:
+            return known[2]
+        if not given._is_counted:
+            given.compute_chunk_sizes()
+        x = expressions.with_origin(given, None if chunk._otherwise else given._origin)
+        _core.lenders(self.how.session, (x,))  # which moves it there
+        if (key := (x._node, x._encoded, x._origin is None, is_copy)) not in self.expressions:
+            visible = x if is_copy else self.with_stand_ins([x])[0]
+            handles = handles_of([visible], self.how)
+            made = self.expressions[key] = ChunkedExpression(visible, handles, self.how)
+            if made.is_separable and not self.how.disabled and all(map(self._may_inline, handles)):
+                made.function = inlined(visible, self.how)
+        self._by_handle[(id(given), is_copy)] = given, x, self.expressions[key]
+        return self.expressions[key]
+
+    def _may_inline(self, handle: Any) -> bool:
+        """Delayed arguments, held chunks and the calling thread are known only to programs."""
+        if handle.source is not None:
+            return True
+        is_plain = len(handle.calls) <= 1 and handle.token not in self.stand_ins
+        return is_plain and not self.how.is_synchronous
+
+    def _chunk(self, node: Node, chunk: ChunkTask) -> tuple[Any, list[Any]]:
+        """Return the function and the arguments of the task for a chunk of an expression."""
+        if chunk._otherwise is not None and id(chunk._array) in self._choices.undeclared:
+            return _itself, [self.node_of(chunk._otherwise(chunk._index))]
+        own, after = self._expression(chunk), tuple(map(self.node_of, chunk._args))
+        number, region = own.layout.number(chunk._index), own.layout.region(chunk._index)
+        self.doubtful += [chunk] if own.handles else []
+        if (same := own.nodes.setdefault((number, after), node)) is not node:
+            return _itself, [same]
+        if own.function is not None and chunk._key not in self._choices.fetched:
+            own.inlined_numbers += [] if after else [number]
+            reads = own.reads(number)
+            inputs = [self.node_of(handle.source.task(read)) for handle, read in reads]
+            keys = [(handle.token, read) for handle, read in reads]
+            return own.function, [region, keys, *inputs, *after]
+        if own.is_separable or not 1 < own.array.npartitions <= CHUNKS_MAX:
+            request = Request(Kind.FETCH, [own.array[region]], after)
+            request.is_copy = bool(after)
+        else:
+            if (hold := own.holds.get(after)) is None:
+                self.requests.append(hold := own.holds.setdefault(after, Hold(after=after)))
+                hold.wholes[0], hold.is_copy = own.array, bool(after)
+            hold.need([number])
+            request = Request(Kind.FETCH, after=[hold])
+            request.part = region
+        return _as_array, [self.add(request)]
+
+    def _find_shared_arguments(self) -> None:
+        """Make tasks of the delayed arguments of functions on chunks that must not run in those.
+
+        These are the calls that other tasks read too. Tasks of the engine can share a call only
+        within this process, so on a cluster they also include those that several of them read.
+        """
+        handles = {x.token: x for one in self.requests for x in one.handles if len(x.calls) > 1}
+        is_local = sessions.is_local(self.how.session)
+        if not handles or not (is_local or pickling.is_open(self.how.session)):
+            return
+        runs: Counter[Hashable] = Counter()
+        origins: dict[Hashable, Deferred] = {}
+        for handle in () if is_local else handles.values():
+            origins |= {one._key: one for one in handle.calls.origins.values()}
+            for call, key in zip(handle.calls[:-1], handle.calls.keys, strict=False):
+                needs_queue = type(call[0]) is Awaited or has_retries(origins.get(key))
+                runs[key] += handle.task_count + needs_queue
+        if any(count > 1 and key not in origins for key, count in runs.items()):
+            warn(
+                "compute: each task runs a delayed call again, because its reader was persisted earlier"
+            )
+        for token, handle in handles.items():
+            keys = handle.calls.keys
+            numbers = _frontier(
+                handle.calls, lambda k: k in self.nodes or (runs[k] > 1 and k in origins)
+            )
+            self.arguments[token] = {
+                n: self.nodes.get(keys[n]) or self.node_of(origins[keys[n]]) for n in numbers
+            }

@@ -1,0 +1,161 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What staging needs to know about expressions, and how it replaces parts of them."""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.scheduling import Scheduling, without_passes
+from tessera._util import hooks
+
+TARGET, TOKEN, CHUNK, CHUNK_COUNT, COST, IS_REPEATED = range(6)  # as in tess_planned_task
+
+Box = tuple[range, ...]  # of chunk indices
+
+
+def handles_of(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Return the handles of the Python functions that the arrays call."""
+    kernels = hooks.loaded("function_runner")
+    found = _core.lenders(how.session, tuple(arrays)) if kernels and arrays else []
+    return [x for x in found if isinstance(x, kernels.FunctionHandle)]
+
+
+class PlannedTasks(NamedTuple):
+    """The tasks of Python functions in a plan, with one row for each."""
+
+    rows: Any
+    target_count: int
+    repeated_share: float  # the work of the engine that is repeated, relative to the rest
+
+    def by_function(self, handles: Sequence[Any]) -> Iterator[tuple[Any, Any]]:
+        """Yield each handle with its rows. Reads that the optimizer has narrowed are left out."""
+        rows = self.rows[np.argsort(self.rows[:, TOKEN], kind="stable")]
+        tokens = rows[:, TOKEN].copy()
+        for handle in handles:
+            own = rows[slice(*tokens.searchsorted([handle.token, handle.token + 1]))]
+            yield handle, own[own[:, CHUNK_COUNT] == handle.task_count]
+
+
+def planned_tasks(arrays: Sequence[Any], how: Scheduling, limit: int = 0) -> PlannedTasks | None:
+    """Plan arrays without running them. `limit` and the rows are those of tess_visit_tasks()."""
+    unfused, session = (*how.disabled, "calls"), how.session
+    found = without_passes(unfused, session, _core.planned_tasks, session, tuple(arrays), limit)
+    if found is None:
+        return None
+    rows = np.frombuffer(found[0], np.int64).reshape(-1, IS_REPEATED + 1)
+    return PlannedTasks(rows, found[1], found[3] / max(found[2], 1))
+
+
+def needed_chunks(
+    arrays: Sequence[Any], handles: Sequence[Any], how: Scheduling
+) -> dict[int, list[int]]:
+    """Return the chunks that the arrays need of each function, by its token, in order of use."""
+    counted = [part for x in arrays for part in (_core.selection_operands(x) or [x])[:2]]
+    if (tasks := planned_tasks(counted, how)) is None:
+        return {handle.token: list(range(handle.task_count)) for handle in handles}
+    return {one.token: rows[:, CHUNK].tolist() for one, rows in tasks.by_function(handles)}
+
+
+def substituted(
+    arrays: Sequence[Any], substitute: Callable[[Any, int, Any], Any], how: Scheduling
+) -> list[Any]:
+    """Return the arrays with `substitute(handle, number, result)` for the results of functions.
+
+    A result stays if that is None. Arrays that only stand for ones of unknown size stay too.
+    """
+    own = tuple(_core.alias(x) for x in arrays if not x._is_pending)
+    pairs: list[Any] = []
+    for handle, number, result in _core.function_results(how.session, own) if own else ():
+        other = substitute(handle, number, result) if hasattr(handle, "kernel") else None
+        pairs += [] if other is None else [result, other]
+    if not pairs:
+        return list(arrays)
+    made = iter(_core.substituted(how.session, (*own, *pairs), len(own)))
+    return [x if x._is_pending else with_origin(next(made), x._origin) for x in arrays]
+
+
+def with_origin(x: Any, origin: Any) -> Any:
+    """Return a new handle of an expression, which a failed compute makes anew from `origin`."""
+    return _core.annotated(x, x._encoded, _core.annotated(x).ndim > x.ndim, origin)
+
+
+class Layout:
+    """Where the chunks of an array are."""
+
+    def __init__(self, chunks: Sequence[Sequence[int]]) -> None:
+        self.chunks, self.counts = chunks, tuple(map(len, chunks))
+        self._borders = [[0, *itertools.accumulate(sizes)] for sizes in chunks]
+        self.size_max = math.prod(map(max, chunks))
+
+    def number(self, index: Sequence[int]) -> int:
+        found = 0
+        for i, count in zip(index, self.counts, strict=True):
+            found = found * count + i
+        return found
+
+    def index(self, number: int) -> tuple[int, ...]:
+        found: tuple[int, ...] = ()
+        for count in reversed(self.counts):
+            found, number = (number % count, *found), number // count
+        return found
+
+    def region(self, index: Sequence[int]) -> tuple[slice, ...]:
+        return tuple([slice(at[i], at[i + 1]) for at, i in zip(self._borders, index, strict=True)])
+
+    def region_of_box(self, box: Box) -> tuple[slice, ...]:
+        pairs = zip(self._borders, box, strict=True)
+        return tuple(slice(at[span.start], at[span.stop]) for at, span in pairs)
+
+    def chunks_of_box(self, box: Box) -> tuple[Any, ...]:
+        pairs = zip(self.chunks, box, strict=True)
+        return tuple(sizes[span.start : span.stop] for sizes, span in pairs)
+
+
+class Cover:
+    """Boxes of at most `count_max` chunks that cover exactly the given chunks of an array."""
+
+    def __init__(self, layout: Layout, numbers: Any, count_max: int) -> None:
+        self.layout, self._count_max = layout, count_max
+        self.boxes: list[Box] = []
+        mask = np.zeros(layout.counts, bool)
+        mask.reshape(-1)[list(numbers)] = True
+        self._tree = self._divided(mask, tuple(map(range, layout.counts)), 0)
+
+    def _divided(self, mask: Any, box: Box, axis: int) -> Any:
+        """Return a box, or a list of the parts of the box along `axis`."""
+        if not mask.any():
+            return box
+        if mask.size <= self._count_max and mask.all():
+            self.boxes.append(box)
+            return box
+        rows = np.moveaxis(mask, axis, 0).reshape(mask.shape[axis], -1)
+        ends = [0, *(np.flatnonzero((rows[1:] != rows[:-1]).any(axis=1)) + 1).tolist(), len(rows)]
+        parts = []
+        for start, stop in itertools.pairwise(ends):
+            step = max(1, self._count_max // rows.shape[1]) if rows[start].any() else stop - start
+            for first in range(start, stop, step):
+                span = range(first, min(first + step, stop))
+                part = (*box[:axis], span, *box[axis + 1 :])
+                parts.append(self._divided(mask.take(span, axis), part, axis + 1))
+        return parts
+
+    def joined(self, pieces: Sequence[Any], dtype: Any, inner: tuple[int, ...] = ()) -> Any:
+        """Join an array for each box, with zeros between them. `inner` is further, whole axes."""
+        by_box: Mapping[Box, Any] = dict(zip(self.boxes, pieces, strict=True))
+        whole = tuple((size,) for size in inner)
+
+        def joined(tree: Any, axis: int) -> Any:
+            if type(tree) is list:
+                return hooks.array.concatenate([joined(part, axis + 1) for part in tree], axis)
+            chunks = self.layout.chunks_of_box(tree) + whole
+            if tree in by_box:
+                return by_box[tree].rechunk(chunks)
+            return hooks.array.zeros(tuple(map(sum, chunks)), dtype=dtype, chunks=chunks)
+
+        return joined(self._tree, 0).rechunk((*self.layout.chunks, *whole))

@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How the results of Python tasks reach the program that reads them as chunks.
+
+If the chunks are large, each task of the engine runs the Python tasks behind its chunk, so that the
+chunks stream. Otherwise, and where that is not possible, the tasks run before the program, and
+their results are collected in boxes of neighbouring chunks.
+"""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections import Counter
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+from tessera._graph import plan
+from tessera._graph.executor import Executor
+from tessera._graph.expressions import Cover
+from tessera._graph.nodes import Node, Request, _run_fused, fused, postorder
+from tessera._graph.placement import may_run_in_engine
+from tessera._graph.scheduling import Scheduling
+from tessera._runtime import progress, sessions
+from tessera._util import hooks
+
+SMALL_BYTES = 2**25  # of results that may simply stay in memory
+BOX_BYTES, BOX_CHUNKS, BOXES_MAX = 2**22, 1024, 4096
+EARLIER_MAX = 8  # results of unknown size that are kept while a program streams
+
+
+def bytes_of(request: Request) -> int:
+    """Return the size of what a request fetches, or 0 if that is not known."""
+    if request.part is None:
+        return sum(x.nbytes for x in request.arrays if x._is_counted)
+    count = math.prod(part.stop - part.start for part in request.part)
+    return int(count * request.args[0].wholes[0].itemsize)
+
+
+def _spillable(parts: list[Any], how: Scheduling) -> list[Any]:
+    """Move NumPy arrays into the memory of the engine, which spills it at its limit."""
+    with progress.redirected(lambda *_: None):
+        made = plan.persisted(hooks.task_arrays.handed_over(parts), Scheduling(how.session))
+    parts.clear()
+    return made
+
+
+class Collected:
+    """A feed whose tasks all run before the program."""
+
+    streamed: Sequence[Node] = ()
+
+    def __init__(self, source: Any, tasks: dict[int, Node], how: Scheduling) -> None:
+        self._form, layout = source.form, source.layout
+        count = min(BOX_CHUNKS, BOX_BYTES // max(1, source.chunk_bytes))
+        self._cover = Cover(layout, tasks, max(1, count, len(tasks) // BOXES_MAX))
+        spills = len(tasks) * source.chunk_bytes > SMALL_BYTES and sessions.is_local(how.session)
+        self.inputs: list[Node] = []
+        for box in self._cover.boxes:
+            own = [tasks[layout.number(index)] for index in itertools.product(*box)]
+            node = Node(None, self._form._collect, [layout.chunks_of_box(box), *own])
+            node.is_remote = all(one.is_remote for one in own)
+            self.inputs.append(Node(None, _spillable, [node, how]) if spills else node)
+
+    def arrays(self, executor: Executor, remote: Any) -> list[Any]:
+        """Return an array for each result of the source."""
+        boxes = []
+        for node, box in zip(self.inputs, self._cover.boxes, strict=True):
+            if node.is_remote and (pickled := remote.stored(node.value)) is not None:
+                shape = tuple(map(sum, self._cover.layout.chunks_of_box(box)))
+                boxes.append(hooks.task_arrays.unpickled(pickled, self._form, shape))
+            else:
+                parts = remote.value(node.value) if node.is_remote else node.value
+                boxes.append(list(map(hooks.task_arrays.as_chunk, parts)))
+        return [
+            self._cover.joined([parts[number] for parts in boxes], dtype, inner)
+            for number, (dtype, inner) in enumerate(self._form.results)
+        ]
+
+    def close(self) -> None:
+        pass
+
+
+def _taken(running: list[Any], source: Any, number: int) -> Any:
+    if not running:  # a persisted array is computed again
+        return source.task(number).compute()
+    executor, tasks = running
+    return executor.take(tasks[number])
+
+
+def _computed(constants: Sequence[Any], calls: dict[int, Any], number: int) -> Any:
+    return _run_fused(calls[number], None, *(constant() for constant in constants))
+
+
+class Streamed:
+    """A feed whose tasks run inside those of the engine, except for `inputs`."""
+
+    def __init__(self, source: Any, tasks: dict[int, Node], inputs: list[Node]) -> None:
+        self._source, self._tasks, self.inputs = source, tasks, inputs
+        self.streamed: Sequence[Node] = list(tasks.values())
+        self._running: list[Any] = []
+
+    def _calls(self, last: Node) -> Any:
+        earlier = set(self.inputs)
+        order = postorder([last], lambda node: [x for x in node.inputs if x not in earlier])
+        return fused(order, self.inputs)
+
+    def arrays(self, executor: Executor, remote: Any) -> list[Any]:
+        """Return an array for each result of the source."""
+        if remote is None:
+            self._running += executor, self._tasks
+            chunk = partial(_taken, self._running, self._source)
+        else:
+            constants = remote.constants([node.value for node in self.inputs])
+            calls = {number: self._calls(node) for number, node in self._tasks.items()}
+            chunk = partial(_computed, constants, calls)
+        return hooks.task_arrays.from_function(chunk, self._source)
+
+    def close(self) -> None:
+        self._running.clear()
+
+
+def _private_tasks(last: Node, readers: Counter[Node]) -> list[Node]:
+    """Return the tasks on the workers that nothing but one chunk needs."""
+    found, stack, seen = [], [last], Counter[Node]()
+    while stack:
+        seen[node := stack.pop()] += 1
+        if seen[node] == readers[node] and node.is_remote and may_run_in_engine(node):
+            found.append(node)
+            stack += node.inputs
+    return found
+
+
+def _constant_bytes(nodes: Sequence[Node]) -> int:
+    sizes = {id(x): getattr(x, "nbytes", 0) for node in nodes for x in node.args}
+    return sum(size for size in sizes.values() if type(size) is int)
+
+
+def feed_for(
+    source: Any, tasks: dict[int, Node], readers: Counter[Node], how: Scheduling
+) -> Collected | Streamed:
+    """Return the feed for the needed chunks of a source that a program reads once."""
+    if len(tasks) < 2 or len(tasks) * source.chunk_bytes <= SMALL_BYTES:
+        return Collected(source, tasks, how)
+    if sessions.is_local(how.session):
+        order = postorder(tasks.values(), lambda x: x.inputs if may_run_in_engine(x) else ())
+        inside, size = list(filter(may_run_in_engine, order)), 0
+    else:
+        inside = [node for last in tasks.values() for node in _private_tasks(last, readers)]
+        size = _constant_bytes(inside)  # which every worker would get
+    known = set(inside)
+    earlier = list(dict.fromkeys(x for node in inside for x in node.inputs if x not in known))
+    sizes = [bytes_of(node) for node in earlier if isinstance(node, Request)]
+    is_little = size + sum(sizes) <= SMALL_BYTES and len(earlier) - len(sizes) <= EARLIER_MAX
+    if is_little and known.issuperset(tasks.values()):
+        return Streamed(source, tasks, earlier)
+    return Collected(source, tasks, how)

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Which Python tasks of a compute on a cluster run on the workers, and which in the client."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from tessera._graph.annotations import NOT_RETRIED
+from tessera._graph.delayed import Delayed, _itself, has_retries
+from tessera._graph.nodes import Kind, Node, Request, function_of, postorder
+from tessera._graph.task_graph import Awaited
+from tessera._graph.tasks import Task, _as_array
+from tessera._util.warnings import warn
+
+
+def needs_this_process(node: Node) -> bool:
+    """Writes and marked functions hold open files, and Dask's delayed values may hide writes."""
+    if isinstance(node, Request):
+        return node.kind is Kind.WRITE
+    key = None if node.origin is None else node.origin._key
+    is_marked = getattr(function_of(node), "_needs_this_process", False) is True
+    return is_marked or (type(key) is tuple and key[0] == "dask")
+
+
+def only_assembles(node: Node) -> bool:
+    """Whether a task only passes results on, or puts them together as a plain Deferred does."""
+    function = function_of(node)
+    if function is _itself or function is _as_array or type(function) is Awaited:
+        return True
+    return node.origin is not None and not isinstance(node.origin, Delayed)
+
+
+def may_run_in_engine(node: Node) -> bool:
+    """A task of the engine can neither wait for futures nor start a compute."""
+    if isinstance(node, Request) or type(function_of(node)) is Awaited or has_retries(node.origin):
+        return False
+    return not (type(node.origin) is Task and node.origin._computes) and not needs_this_process(
+        node
+    )
+
+
+def _direct_inputs(node: Node) -> Sequence[Node]:
+    return node.args if isinstance(node, Request) else node.inputs
+
+
+def place(order: Sequence[Node], roots: Sequence[Node], queue: Any, keeps_results: bool) -> None:
+    """Set `is_remote` for the tasks in `order`, and for the requests whose arrays they read.
+
+    If one node needs this process, all delayed calls stay here, as they do if the client sends none.
+    Tasks that only arrays read then still go to workers that allow pickle.
+    """
+    tasks = [node for node in order if not isinstance(node, Request)]
+    working = [node for node in tasks if not only_assembles(node)]
+    marked = list(filter(needs_this_process, order))
+    local: set[Node] = set()
+    if not working or marked or not queue.takes_calls():
+        local.update(postorder([*roots, *marked], _direct_inputs))
+        local.intersection_update(tasks)
+        tied = set(marked)
+        for node in tasks if marked else ():
+            if not tied.isdisjoint(node.inputs):
+                tied.add(node)
+        local |= tied
+        if not local.issuperset(tasks) and not queue.takes_code():
+            local.update(tasks)
+        if not marked and not local.isdisjoint(working):
+            queue.tell_of_local_calls()
+        if any(has_retries(node.origin) for node in working if node in local):
+            warn(NOT_RETRIED)
+    for node in (*working, *(x for x in roots if keeps_results and not isinstance(x, Request))):
+        node.is_remote = node not in local
+    for node in reversed(order):
+        if isinstance(node, Request) or node.is_remote:
+            for one in node.inputs:
+                is_fetched = not isinstance(one, Request) or one.kind is Kind.FETCH
+                one.is_remote = is_fetched and one not in local

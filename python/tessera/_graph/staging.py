@@ -1,0 +1,237 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Divides a compute into programs of the engine and Python tasks, and orders them.
+
+The level of a request is the number of programs that must run one after another before it. The
+requests of a level are one program, except that chunks for Python tasks are fetched in batches. If
+several programs would run a Python function on the same chunk, the function is held: its chunks are
+persisted first, and the compute is divided again.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph import feeds
+from tessera._graph.discovery import Choices, Discovery
+from tessera._graph.expressions import CHUNK, TARGET, handles_of, needed_chunks
+from tessera._graph.inlined import InlinedExpression
+from tessera._graph.nodes import Kind, Node, Request, postorder
+from tessera._graph.placement import only_assembles, place
+from tessera._graph.program import Program
+from tessera._graph.scheduling import Scheduling
+
+BATCH_BYTES = 2**28
+BATCH_BLOCKS = 256
+
+
+class Stage(NamedTuple):
+    """Python tasks in depth-first order, and the program that follows them."""
+
+    tasks: list[Node]
+    program: Program | None
+
+
+class Staged(NamedTuple):
+    """A compute that is ready to run."""
+
+    graph: Discovery
+    roots: list[Node]
+    stages: list[Stage]
+    tasks: list[Node]  # all of them, also those that run inside programs
+
+
+def _levels(order: Sequence[Node], floors: dict[Node, int]) -> dict[Node, int]:
+    """Return the number of programs that each node has to wait for, with its own."""
+    levels: dict[Node, int] = {}
+    for node in order:
+        level = max(map(levels.__getitem__, node.inputs)) if node.inputs else 0
+        levels[node] = max(level + 1, floors.get(node, 0)) if isinstance(node, Request) else level
+    return levels
+
+
+def _late_levels(order: Sequence[Node], last: set[Node]) -> dict[Node, int]:
+    """Return levels in which writes and the requests in `last` are as late as any other request.
+
+    They then share one plan, and no write changes what a later program has yet to read.
+    """
+    writes = {x for x in order if isinstance(x, Request) and x.kind is Kind.WRITE}
+    after_writes: set[Node] = set()
+    for node in order if writes else ():
+        if any(one in writes or one in after_writes for one in node.inputs):
+            after_writes.add(node)
+    levels = _levels(order, {})
+    top = max(level for node, level in levels.items() if node not in after_writes)
+    return _levels(order, dict.fromkeys(last | writes, top)) if top > 1 else levels
+
+
+def _batches(requests: Sequence[Request], results: set[Node]) -> list[Program]:
+    programs, size, count = [Program()], 0, 0
+    has_writes = any(request.kind is Kind.WRITE for request in requests)
+    for request in requests:
+        is_chunk = request.kind is Kind.FETCH and request not in results and not has_writes
+        if not is_chunk or not all(x._is_counted and x.npartitions == 1 for x in request.arrays):
+            programs[0].requests.append(request)
+            continue
+        more = feeds.bytes_of(request)
+        if count > 1 and (size + more > BATCH_BYTES or count >= BATCH_BLOCKS):
+            programs.append(Program())
+            size = count = 0
+        size, count = size + more, count + 1
+        programs[-1].requests.append(request)
+    for program in programs:
+        program.is_batch = len(programs) > 1
+    return programs
+
+
+def _programs(order: Sequence[Node], roots: Sequence[Node]) -> list[Program]:
+    requests = [node for node in order if isinstance(node, Request)]
+    if not requests:
+        return []
+
+    def assembled(node: Node) -> Sequence[Node]:
+        return () if isinstance(node, Request) or not only_assembles(node) else node.inputs
+
+    results = set(postorder(roots, assembled))
+    upstream = set(postorder(one for request in requests for one in request.inputs))
+    levels = _late_levels(order, results - upstream)
+    by_level: dict[tuple[int, bool], list[Request]] = defaultdict(list)
+    for request in requests:
+        by_level[levels[request], not request.is_copy].append(request)
+    programs: list[Program] = []
+    for (level, _), some in sorted(by_level.items()):
+        batches = _batches(some, results)
+        if batches[0].writes:  # everything else reads its arrays first
+            reads = (
+                x for x in order if type(x.function) is InlinedExpression and x not in upstream
+            )
+            batches[0].inputs = [*programs, *(x for x in reads if levels[x] < level)]
+        programs += batches
+    return programs
+
+
+def _repeated_functions(graph: Discovery, programs: Sequence[Program]) -> dict[int, Any]:
+    """Return the functions that would run twice on a chunk, each with arrays that call it.
+
+    Tasks never run twice, but large results would have to stay in memory between two programs.
+    """
+    programs = [program for program in programs if not program.requests[0].is_copy]
+    inlined = [one for one in graph.expressions.values() if one.inlined_numbers]
+    users = Counter(token for program in programs for token in program.handles)
+    users.update(handle.token for one in inlined for handle in one.handles)
+    runs: dict[int, Counter[int]] = defaultdict(Counter)
+    found: dict[int, tuple[Any, list[Any]]] = {}
+    for one in inlined:
+        for handle, rows in one.rows:
+            numbers = rows[np.isin(rows[:, TARGET], one.inlined_numbers), CHUNK].tolist()
+            own = runs[handle.token]
+            own.update(set(numbers) - own.keys() if handle.source else numbers)
+            found[handle.token] = handle, [one.array]
+    for program in programs:
+        shared = [
+            x for t, x in program.handles.items() if users[t] > 1 and t not in graph.stand_ins
+        ]
+        if shared:
+            arrays = [x for request in program.requests for x in graph.visible_arrays(request)]
+            for token, numbers in needed_chunks(arrays, shared, graph.how).items():
+                runs[token].update(set(numbers))
+            found |= {handle.token: (handle, arrays) for handle in shared}
+
+    def is_repeated(handle: Any) -> bool:
+        count = sum(times > 1 for times in runs[handle.token].values())
+        return bool(
+            count * handle.source.chunk_bytes > feeds.SMALL_BYTES if handle.source else count
+        )
+
+    return {token: arrays for token, (handle, arrays) in found.items() if is_repeated(handle)}
+
+
+def _last_functions(repeated: dict[int, Any], how: Scheduling) -> set[int]:
+    """Leave out the functions that others among them read, since holding those may be enough."""
+    read: set[int] = set()
+    for arrays in {id(arrays): arrays for arrays in repeated.values()}.values():
+        for handle, _, result in reversed(_core.function_results(how.session, tuple(arrays))):
+            if (token := getattr(handle, "token", 0)) in repeated and token not in read:
+                read.update(one.token for one in handles_of([result], how) if one is not handle)
+    return repeated.keys() - read
+
+
+def _stages(roots: Sequence[Node]) -> list[Stage]:
+    """Divide the depth-first order at the programs. What reads a batch moves right behind it."""
+    order = postorder(roots)
+    programs: list[Program] = []
+    numbers: dict[Node, int] = {}  # of the stages of the tasks
+    for node in order:
+        if isinstance(node, Program):
+            programs.append(node)
+        elif not isinstance(node, Request):
+            numbers[node] = len(programs)
+    if any(program.is_batch for program in programs):
+        earliest: dict[Node, int] = {program: n + 1 for n, program in enumerate(programs)}
+        for node in order:
+            first = earliest.setdefault(
+                node, max(map(earliest.__getitem__, node.inputs), default=0)
+            )
+            if first and node in numbers and programs[first - 1].is_batch:
+                numbers[node] = first
+        for node in reversed(numbers):
+            for one in filter(numbers.__contains__, node.inputs):
+                numbers[one] = min(numbers[one], numbers[node])
+    stages = [Stage([], program) for program in (*programs, None)]
+    for node, number in numbers.items():
+        stages[number].tasks.append(node)
+    return stages
+
+
+def _all_inputs(node: Node) -> Sequence[Node]:
+    return [*node.inputs, *node.streamed] if isinstance(node, Program) else node.inputs
+
+
+def connected(
+    graph: Discovery, roots: list[Node], order: list[Node], programs: list[Program]
+) -> Staged:
+    """Put the programs into the graph, and count the readers of each node."""
+    if programs:
+        readers = Counter([*roots, *(one for node in order for one in node.inputs)])
+        for program in programs:
+            program.connect(graph, readers)
+        order = postorder(roots, _all_inputs)
+    for position, node in enumerate(order):
+        node.position = position
+        for one in _all_inputs(node):
+            one.readers += 1
+    for node in roots:
+        node.readers += 1
+    tasks = [node for node in order if type(node) is Node]
+    return Staged(graph, roots, _stages(roots) if programs else [Stage(tasks, None)], tasks)
+
+
+def staged(
+    roots_in: Callable[[Discovery], list[Node]],
+    how: Scheduling,
+    choices: Choices,
+    queue: Any,
+    keeps_results: bool,
+) -> Staged:
+    """Divide the compute of the nodes that `roots_in` adds to a graph. `queue` is a cluster's."""
+    while True:
+        graph = Discovery(how, choices, queue and queue.started_calls())
+        roots = roots_in(graph)
+        graph.complete()
+        order = postorder(roots)
+        if queue is not None:
+            place(order, roots, queue, keeps_results)
+            # The client computes no chunks, since it may lack the workers' files and memory.
+            local = [x for x in order if type(x.function) is InlinedExpression and not x.is_remote]
+            if local:
+                choices.fetched.update(node.origin._key for node in local)
+                continue
+        programs = _programs(order, roots)
+        repeated = _repeated_functions(graph, programs)
+        if not (new := {token: x for token, x in repeated.items() if token not in choices.held}):
+            return connected(graph, roots, order, programs)
+        choices.held |= _last_functions(new, how)
