@@ -107,8 +107,7 @@ is_counted(PyObject *self)
 bool
 tsi_py_settle(PyObject *self)
 {
-    const bool is_scalar = tess_array_ndim(array_of(self)) == hidden_axes(self);
-    if (is_counted(self) || (is_scalar && ((struct tsi_py_array *)self)->is_pending)) {
+    if (is_counted(self)) {
         return true;
     }
     PyObject *same = PyObject_CallMethod(self, "compute_chunk_sizes", NULL);
@@ -267,7 +266,24 @@ answer(PyObject *self, void *closure)
     return found;
 }
 
+// An array that is not counted may know the answer without a compute.
+static PyObject *
+answer_size(PyObject *self, void *closure)
+{
+    const struct question *question = closure;
+    if (((struct tsi_py_array *)self)->backing == NULL && !is_counted(self)) {
+        PyObject *found = tsi_py_call_back("tessera.array._functions.layouts", "known",
+                                           Py_BuildValue("Os", self, question->name));
+        if (found != Py_None) {
+            return found;
+        }
+        Py_DECREF(found);
+    }
+    return answer(self, closure);
+}
+
 #define QUESTION(name, get, doc) name, answer, NULL, doc, (&(struct question){name, get})
+#define SIZE_QUESTION(name, get, doc) name, answer_size, NULL, doc, (&(struct question){name, get})
 
 static PyMemberDef members[] = {
     {"_alternative", T_OBJECT, offsetof(struct tsi_py_array, alternative), 0,
@@ -288,9 +304,9 @@ static PyGetSetDef properties[] = {
     {QUESTION("_node", array_node, "A key that living handles of one expression share.")},
     {QUESTION("_is_counted", array_is_counted, "False for a selection of unknown size.")},
     {QUESTION("ndim", array_ndim, "The number of axes.")},
-    {QUESTION("shape", array_shape, "The sizes of the axes.")},
-    {QUESTION("chunks", array_chunks, "The sizes of the chunks on each axis.")},
-    {QUESTION("numblocks", array_numblocks, "The number of chunks on each axis.")},
+    {SIZE_QUESTION("shape", array_shape, "The sizes of the axes.")},
+    {SIZE_QUESTION("chunks", array_chunks, "The sizes of the chunks on each axis.")},
+    {SIZE_QUESTION("numblocks", array_numblocks, "The number of chunks on each axis.")},
     {QUESTION("dtype_name", array_dtype_name,
               "NumPy's name of the element type, or the dtype itself if it is encoded.")},
     {"session", array_session, NULL, "The session that the array lives in.", NULL},
@@ -385,7 +401,7 @@ annotated(PyObject *module, PyObject *args)
     int hides_axis = 0;
     int is_pending = 0;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&|OpOp:annotated", tsi_py_bare_handle, &x, &encoded, &hides_axis,
+    if (!PyArg_ParseTuple(args, "O&|OpOp:annotated", tsi_py_any_handle, &x, &encoded, &hides_axis,
                           &origin, &is_pending)) {
         return NULL;
     }

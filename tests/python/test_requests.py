@@ -193,7 +193,7 @@ def test_bincount_reads_once_if_minlength_is_enough():
     assert source.count == 30
     same(da.bincount(x, x, 2).compute(), np.bincount(source.data, source.data, 2))
     with pytest.raises(ValueError, match="negative"):
-        da.bincount(x - 1, minlength=8)
+        da.bincount(x - 1, minlength=8).compute()
 
 
 def test_coarsen_gives_chunks_to_a_function_that_needs_numpy():

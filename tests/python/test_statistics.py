@@ -266,7 +266,7 @@ def test_weighted_means_and_covariances(dtype):
         (lambda x: da.histogramdd(x, (2, 2)), ValueError, "4 coordinates"),
         (lambda x: da.histogram2d(x, x.T), ValueError, "coordinates"),
         (lambda x: da.digitize(x, [0, 2, 1]).compute(), ValueError, "edge 2 .* out of order"),
-        (lambda x: da.bincount(-x[0]), ValueError, "negative element -1"),
+        (lambda x: da.bincount(-x[0]).compute(), ValueError, "negative element -1"),
         (lambda x: da.bincount(x[0] / 2), TypeError, "bincount.*integers"),
         (lambda x: da.groupby(x, x[0], "sum"), ValueError, r"\(4,\), not \(3,\)"),
         (lambda x: da.groupby(x, x, "mode"), ValueError, "func must be one of"),

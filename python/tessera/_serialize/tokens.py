@@ -313,6 +313,8 @@ def _without_times(words: memoryview) -> bytes:
 
 def array_token(x: Any) -> str:
     """Return the token of an array's expression. No element of a lazy source is read."""
+    if x._is_pending:
+        return str(x._origin.token())
     packed, lenders = _core.steps(x)
     words, tokens = memoryview(packed).cast("Q"), map(_lender_token, lenders)
     steps: dict[int, tuple[list[int], bytes]] = {}

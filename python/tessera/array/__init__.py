@@ -4,7 +4,7 @@
 The functions of this module build expressions. The elements are computed when you call `compute` or
 `persist`, write an array to a store, or convert it to a NumPy array or a number. Tasks then process
 the chunks on the threads of this process, or on a cluster if a `Client` is open. A few functions,
-such as `unique`, compute when you call them, and their documentation says so.
+such as `setdiff1d`, compute when you call them, and their documentation says so.
 
 The submodules are `fft`, `image`, `linalg`, `ma`, `ndimage`, `overlap`, `random` and `stats`.
 

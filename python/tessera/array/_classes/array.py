@@ -28,6 +28,7 @@ from tessera.array._base.missing import attribute_error
 from tessera.array._classes import display, methods
 from tessera.array._classes import protocol as _protocol
 from tessera.array._classes.operators import add_operators
+from tessera.array._functions.layouts import declared_shape
 from tessera.array._ops.apply import map_blocks as _map_blocks
 from tessera.array._ops.creation.basic import zeros_like
 from tessera.array._ops.elementwise import composed
@@ -267,12 +268,12 @@ class Array(_core.Array):
         >>> da.ones((2, 3)).T.shape
         (3, 2)
         """
-        return shape.transpose(self)
+        return self.transpose()
 
     @property
     def mT(self) -> Array:
         """The array with its last two axes swapped."""
-        return shape.matrix_transpose(self)
+        return hooks.array.matrix_transpose(self)  # type: ignore[no-any-return]
 
     @property
     def real(self) -> Array:
@@ -319,8 +320,10 @@ class Array(_core.Array):
         dispatch("__setitem__", keys.setitem, (self, key, value), {})
 
     def __len__(self) -> int:
-        if not self.shape:
+        if self.ndim == 0:
             raise TypeError("len() of an array without axes")
+        if self._backing is None and not math.isnan(length := declared_shape(self)[0]):
+            return int(length)
         if math.isnan(self.shape[0]):
             raise ValueError(
                 "Cannot call len() on an array with unknown chunk sizes; call x.compute_chunk_sizes() first"

@@ -11,12 +11,17 @@ import numpy as np
 from tessera._graph.collections import has_grid
 from tessera._serialize.tokens import given_name
 from tessera._util import hooks, mode
+from tessera.array._functions.layouts import declared_shape, known
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 SIDE = 120  # of the drawing, in pixels
 LINES_MAX = 25  # on an axis; more cannot be told apart
+
+
+def _has_sizes(x: Array) -> bool:
+    return x._backing is not None or x._is_counted or known(x, "chunks") is not None
 
 
 def text(x: Array) -> str:
@@ -30,8 +35,8 @@ def text(x: Array) -> str:
             kind is not np.ndarray
         )
         return f"{start}shape={x.shape}, dtype={x.dtype}, chunksize={x.chunksize}{more}>"
-    if x._is_pending:
-        return f"{start}ndim={x.ndim}, dtype={x.dtype}, size not known yet>"
+    if not _has_sizes(x):
+        return f"{start}shape={declared_shape(x)}, dtype={x.dtype}, chunks not known yet>"
     return f"{start}shape={x.shape}, dtype={x.dtype}, chunksize={x.chunksize}>"
 
 
@@ -75,7 +80,7 @@ def html(x: Array) -> str:
     """A table of sizes beside a drawing of the chunks."""
     from html import escape
 
-    if x._is_pending or (has_grid(x) and not (x._is_counted and type(x._meta) is np.ndarray)):
+    if not _has_sizes(x) or (has_grid(x) and not (x._is_counted and type(x._meta) is np.ndarray)):
         return f"<code>{escape(text(x))}</code>"
     size = x.itemsize
     for chunk in x.chunksize:

@@ -42,8 +42,8 @@ ROUTINES: dict[str, Callable[..., Any]] = {
 }
 
 
-# Routines that are recorded for an array of unknown size. Any other makes it known first.
-DEFERRED = ("cumprod", "cumsum", "diff", "histogram", "reshape", "slice", "sort")
+# Routines that need the real array at once. All others are recorded for a pending array.
+IMMEDIATE = ("explain", "explain_many", "expression_read", "persist", "save_npy", "settle")
 # Routines that are recorded for any array with an origin: no caller derives their arguments from a
 # shape, which may have been declared wrongly.
 REPLAYED = ("concatenate", "stack", "transpose")
@@ -52,6 +52,11 @@ REPLAYED = ("concatenate", "stack", "transpose")
 def _public(name: str) -> Any:
     """The function of the package, which takes masked arrays too."""
     return getattr(hooks.array, name)
+
+
+def _routine(name: str, *args: Any) -> Any:
+    """Unlike the functions of the extension, this can be hashed by its name."""
+    return getattr(_core.routines, name)(*args)
 
 
 def _has_origin(args: Any) -> bool:
@@ -74,7 +79,9 @@ def _family(args: Any) -> Any:
 def elementwise(name: str, *operands: Any) -> Any:
     """Apply an element-wise operation of the library's table."""
     if _has_origin(operands):
-        return derived(partial(_core.map, _core.ELEMENTWISE[name][0]), operands, _public(name))
+        return derived(
+            name, partial(_core.map, _core.ELEMENTWISE[name][0]), operands, _public(name)
+        )
     if name == "where":
         return moves.where(*operands)
     return _checked(name, _family(operands).elementwise(name, *operands), operands)
@@ -86,6 +93,7 @@ def reduction(name: str, args: tuple[Any, ...]) -> Any:
     if x._origin is not None:
         ddof = {"ddof": rest[0]} if _core.REDUCTIONS[name][1] and rest else {}
         return derived(
+            name,
             lambda y: _core.reduce(number, y, *args[2:]),
             (x,),
             partial(_public(name), axis=axes, keepdims=keepdims, **ddof),
@@ -100,10 +108,13 @@ def reduction(name: str, args: tuple[Any, ...]) -> Any:
 def routine(name: str, *args: Any) -> Any:
     """Call an operation of the C library by its name."""
     if _has_origin(args):
-        function = getattr(_core.routines, name)
-        is_deferred = name in DEFERRED and any(x._is_pending for x in arrays_in(args))
+        function = partial(_routine, name)
+        is_deferred = name not in IMMEDIATE and any(x._is_pending for x in arrays_in(args))
         return derived(
-            function, args, _public(name) if name in REPLAYED else function if is_deferred else None
+            name,
+            function,
+            args,
+            _public(name) if name in REPLAYED else function if is_deferred else None,
         )
     rule = ROUTINES.get(name) or _family(args).ROUTINES.get(name)
     return _checked(name, NotImplemented if rule is None else rule(*args), args)
@@ -117,7 +128,9 @@ def _run_astype(descr: Any, task: Task) -> list[Any]:
 def converted(x: Any, dtype: np.dtype[Any]) -> Any:
     """Cast `x` where it or `dtype` is encoded."""
     if x._origin is not None:
-        return derived(partial(cast, dtype=dtype), (x,), operator.methodcaller("astype", dtype))
+        return derived(
+            "astype", partial(cast, dtype=dtype), (x,), operator.methodcaller("astype", dtype)
+        )
     if dtype.kind in "SUV" and dtype.itemsize == 0:
         dtype = np.empty(0, x.dtype).astype(dtype).dtype
     storage_of(dtype)  # which refuses objects

@@ -6,35 +6,50 @@ own runs it and returns the shape of each chunk. The same tasks put the elements
 which are persisted if there is room. Otherwise the function runs a second time.
 
 An array of unknown size is *pending*: a placeholder, whose origin tells how to make the real array.
-Operations on it are recorded in the origins of further placeholders. Arrays with declared sizes
-record them too, so that a compute that finds a declaration wrong can measure and start again.
+`recorded.py` turns calls on it into further placeholders. Arrays with declared sizes record some
+operations too, so that a compute that finds a declaration wrong can measure and start again.
 """
 
 from __future__ import annotations
 
+import contextlib
 import math
 from collections.abc import Callable, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Masked
+from tessera._graph.collections import Masked, is_expression
 from tessera._graph.plan import PINNED_BYTES_MAX, elements, persisted
 from tessera._graph.scheduling import Scheduling, scheduling_of
+from tessera._runtime import sessions
+from tessera._runtime.dry_run import ComputeNeeded, check_may_compute
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.registry import registered
+from tessera._serialize.tokens import given_name, tokenize, with_name
 from tessera.array._base.dtypes import fitted
 from tessera.array._base.encoded import with_origin
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Kernel, Task, chunk_index
+from tessera.array._functions.layouts import (
+    Layout,
+    Pending,
+    axes_of_chunks,
+    is_pending,
+    layout_of,
+    placeholder,
+)
+from tessera.array._functions.layouts import declared_chunks as declared_chunks
 from tessera.array._functions.marshal import MaskedType, parts_of, plain_type
+from tessera.array._functions.recorded import Call, Output, postponed, recorded
+from tessera.array._functions.recorded import apply as apply
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
-DEPTH_MAX = 32  # of recorded operations
+DEPTH_MAX = 32  # of recorded operations on arrays with declared sizes
 CAPACITY_MIN = 2**18  # for one chunk of a function with inputs
 CAPACITY_OF_SOURCE = 2**24  # and for one without
 
@@ -88,7 +103,7 @@ def _run_unpadded(is_masked: bool, task: Task) -> list[Any]:
     return [np.ma.masked_array(data, mask) if is_masked else data]
 
 
-class _Function:
+class _Function(Pending):
     """The origin of the result of a function. `build(kernel, results=)` applies it to its inputs."""
 
     depth = 0
@@ -100,6 +115,16 @@ class _Function:
         self.wish_bytes = max(2 * input_bytes, CAPACITY_MIN) if input_bytes else CAPACITY_OF_SOURCE
         self.count = math.prod(map(len, chunks))
         self.made: Any = None
+
+    @cached_property
+    def layout(self) -> Layout:  # type: ignore[override]
+        return Layout(plain_type(self.kind), axes_of_chunks(self.chunks))
+
+    def real(self) -> Any:
+        return self.made
+
+    def token(self) -> str:
+        return tokenize(self.probes(0)[0])
 
     def probes(self, share_bytes: int) -> Any:
         """Return the results of `_run_measured`, with at most `share_bytes` for a chunk."""
@@ -142,7 +167,7 @@ class _Function:
 
 
 class _Operation:
-    """The origin of the result of `replay(*args)`."""
+    """The origin of the result of `replay(*args)`, where no argument is pending."""
 
     def __init__(self, replay: Callable[..., Any], args: tuple[Any, ...], depth: int) -> None:
         self.replay, self.depth = replay, depth
@@ -151,15 +176,11 @@ class _Operation:
 
 def is_recorded(x: Any) -> bool:
     """Whether `x` comes from a function whose results may differ from their declaration."""
-    return isinstance(x, _core.Array) and isinstance(x._origin, (_Function, _Operation))
-
-
-def _is_pending(x: Any) -> bool:
-    return isinstance(x, _core.Array) and x._is_pending
+    return isinstance(x, _core.Array) and isinstance(x._origin, (Pending, _Operation))
 
 
 def _bare(value: Any) -> Any:
-    """Return `value` with arrays that have no origin. A placeholder becomes an ordinary array."""
+    """Return `value` with arrays that have no origin."""
     return _changed(lambda x: x if x._origin is None else with_origin(x, None), value)
 
 
@@ -187,13 +208,53 @@ def _measure(functions: list[_Function], how: Scheduling) -> None:
         function.made = x
 
 
-def _remade(arrays: Sequence[Any], follows: Callable[[Any], bool], how: Scheduling) -> list[Any]:
-    """Make arrays anew from their measured functions, as far as `follows` is true of them."""
+def _latest(x: Any) -> Any:
+    """Return what `x` stands for, as far as that has been made."""
+    while is_pending(x) and (made := x._origin.real()) is not None:
+        x = made
+    return x
+
+
+def _unmade(arrays: Sequence[Any]) -> list[_Function | Call]:
+    """Return the functions and calls that the placeholders among the arrays still need."""
+    found: dict[_Function | Call, None] = {}
+    waiting = list(arrays)
+    while waiting:
+        if is_pending(x := _latest(waiting.pop())):
+            step = x._origin.call if isinstance(x._origin, Output) else x._origin
+            waiting += step.arrays if isinstance(step, Call) and step not in found else []
+            found[step] = None
+    return sorted(found, key=lambda step: step.depth)
+
+
+def inputs_of(x: Any) -> list[Any]:
+    """Return the arrays that computing `x` would read. None of them is pending."""
+    found = [x]
+    for step in _unmade([x]):
+        found += step.arrays if isinstance(step, Call) else step.probes(0)[:1]
+    return [one for one in map(_latest, found) if not is_pending(one)]
+
+
+def _real(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Return what the arrays stand for. A replayed call may return a placeholder in turn."""
+    check_may_compute()
+    while steps := _unmade(arrays):
+        if functions := [step for step in steps if isinstance(step, _Function)]:
+            _measure(functions, how)
+        for call in (step for step in steps if isinstance(step, Call)):
+            if not any(map(is_pending, inputs := list(map(_latest, call.arrays)))):
+                with sessions.using(how.session):
+                    call.replay(inputs)
+    return list(map(_latest, arrays))
+
+
+def _remade(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Measure the functions with declared sizes, and make the arrays anew from the results."""
     origins: dict[Any, None] = {}
     waiting = list(arrays)
     while waiting:
         x = waiting.pop()
-        if follows(x) and x._origin not in origins:
+        if is_recorded(x) and x._origin not in origins:
             origins[x._origin] = None
             waiting += arrays_in(getattr(x._origin, "args", ()))
     if functions := [one for one in origins if isinstance(one, _Function) and one.made is None]:
@@ -201,28 +262,31 @@ def _remade(arrays: Sequence[Any], follows: Callable[[Any], bool], how: Scheduli
     made: dict[Any, Any] = {}
 
     def real(x: Any) -> Any:
-        return made[x._origin] if follows(x) else x
+        return made[x._origin] if is_recorded(x) else x
 
     for one in sorted(origins, key=lambda origin: origin.depth):
         made[one] = (
             one.made if isinstance(one, _Function) else one.replay(*_changed(real, one.args))
         )
     for function in functions:
-        if not any(math.isnan(size) for sizes in function.chunks for size in sizes):
-            function.made = None  # the next compute reads the sources again
+        function.made = None  # the next compute reads the sources again
     return list(map(real, arrays))
 
 
 def resolve(*arrays: Any, how: Scheduling | None = None) -> None:
     """Replace the placeholders among the arrays by what they stand for."""
-    pending = list(filter(_is_pending, arrays))
-    real = _remade(pending, _is_pending, how or scheduling_of({})) if pending else []
+    pending = list(filter(is_pending, arrays))
+    real = _real(pending, how or scheduling_of({})) if pending else []
     for x, made in zip(pending, real, strict=True):
         if isinstance(made, Masked):
             raise TypeError(
                 "a function returned masked chunks; declare that with meta=numpy.ma.array([])"
             )
+        # A graph may already refer to the chunks of `x` by its name.
+        was_named = given_name(x) or (isinstance(x._origin, Output) and x._origin.call.token)
+        name = x.name if was_named else None
         _core.replace(x, _core.alias(made))
+        with_name(x, name)
 
 
 def _joined(x: Any, data: Any, mask: Any) -> Any:
@@ -233,55 +297,48 @@ def _joined(x: Any, data: Any, mask: Any) -> Any:
 def computed(run: Callable[[list[Any]], Any], arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Compute arrays by `run`. If a function made something else than was declared, measure the
     functions and try once more."""
+    arrays = _real(arrays, how)
     try:
-        return _run_all(run, _remade(arrays, _is_pending, how), _joined)
+        return _run_all(run, arrays, _joined)
     except UndeclaredError:
         if not any(map(is_recorded, arrays)):
             raise
-    return _run_all(run, _remade(arrays, is_recorded, how), _joined)
+    return _run_all(run, _remade(arrays, how), _joined)
 
 
 def _depth_after(args: Any) -> int:
     return 1 + max((x._origin.depth for x in arrays_in(args) if is_recorded(x)), default=0)
 
 
-def derived(function: Callable[..., Any], args: Any, replay: Callable[..., Any] | None) -> Any:
+def derived(
+    name: str, function: Callable[..., Any], args: Any, replay: Callable[..., Any] | None
+) -> Any:
     """Return `function(*args)`, where an array among the arguments has an origin.
 
     `replay` does the same for the real arrays, and None means that the call needs them now.
     """
     arrays = arrays_in(args)
-    depth = 1 + max((x._origin.depth for x in arrays if is_recorded(x)), default=DEPTH_MAX)
-    is_pending = any(map(_is_pending, arrays))
-    if replay is not None and depth <= DEPTH_MAX:
-        try:
-            return with_origin(function(*_bare(args)), _Operation(replay, args, depth), is_pending)
-        except (ValueError, IndexError):  # which the sizes of a placeholder may have caused
-            if not is_pending:
-                raise
-    resolve(*arrays)
+    if any(map(is_pending, arrays)):
+        if replay is not None:
+            with contextlib.suppress(ComputeNeeded):
+                return recorded(name, function, replay, args, {})
+        resolve(*arrays)
+    elif replay and any(map(is_recorded, arrays)) and (depth := _depth_after(args)) <= DEPTH_MAX:
+        return with_origin(function(*_bare(args)), _Operation(replay, args, depth))
     return function(*_bare(args))
-
-
-def postponed(replay: Callable[..., Any], args: tuple[Any, ...], like: Any) -> Any:
-    """Return a placeholder for `replay(*args)`, which would have to count a selection.
-
-    `like` has the dtype of the result, and its sizes where they are known, or else 1.
-    """
-    return with_origin(like, _Operation(replay, args, _depth_after(args)), True)
 
 
 def with_fallback(x: Any, replay: Callable[..., Any], args: tuple[Any, ...]) -> Array:
     """Return `x`. A compute that fails with an UndeclaredError tries `replay(*args)`."""
-    made: Array = with_origin(x, _Operation(replay, args, _depth_after(args)), x._is_pending)
+    made: Array = (
+        postponed(replay, args, layout_of(x))
+        if any(map(is_pending, arrays_in(args)))
+        else with_origin(x, _Operation(replay, args, _depth_after(args)))
+    )
     return made
 
 
-def applied(build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks: Any) -> Any:
-    """Return the result of a function, where NaN in `chunks` stands for an unknown size.
-
-    `build(kernel, inputs=, results=)` applies a kernel to `inputs`, which are arrays with labels.
-    """
+def _applied_to(build: Any, kernel: Kernel, kind: Any, chunks: Any, inputs: Sequence[Any]) -> Any:
     build = partial(
         build,
         inputs=[
@@ -291,19 +348,22 @@ def applied(build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks
     )
     input_bytes = sum(x.itemsize * math.prod(x.chunksize) for x, _ in inputs)
     origin = _Function(build, kernel, kind, chunks, input_bytes)
-    unknown = [any(map(math.isnan, sizes)) for sizes in chunks]
-    if isinstance(kind, MaskedType) and any(unknown):  # a masked array needs its shape at once
+    if not math.isnan(sum(map(sum, chunks))):
+        made = build(kernel, results=[(kind, tuple(chunks))])[0]
+        return made if isinstance(made, Masked) else with_origin(made, origin)
+    if isinstance(kind, MaskedType):  # a masked array needs its shape at once
         _measure([origin], scheduling_of({}))
         return origin.made
-    stand_in = [
-        (1,) * len(sizes) if lacks else sizes for sizes, lacks in zip(chunks, unknown, strict=True)
-    ]
-    made = build(kernel, results=[(kind, tuple(stand_in))])[0]
-    if any(unknown):
-        made = made[tuple(slice(1 if lacks else None) for lacks in unknown)]
-    return made if isinstance(made, Masked) else with_origin(made, origin, any(unknown))
+    return placeholder(origin)
 
 
-def apply(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
-    """Call the public function `name`, one of whose arguments has an unknown size."""
-    return function(*args, **options)
+def applied(build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks: Any) -> Any:
+    """Return the result of a function, where NaN in `chunks` stands for an unknown size.
+
+    `build(kernel, inputs=, results=)` applies a kernel to `inputs`, which are arrays with labels.
+    """
+    make = partial(_applied_to, build, kernel, kind, chunks)
+    must_wait = any(is_expression(x) and not x._is_counted for x, _ in inputs)
+    if must_wait and not isinstance(kind, MaskedType):
+        return postponed(make, [list(inputs)], Layout(plain_type(kind), axes_of_chunks(chunks)))
+    return make(inputs)

@@ -32,6 +32,7 @@ from tessera.array._base.dtypes import dtype_name
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._classes.array import Array
 from tessera.array._functions.from_tasks import from_tasks
+from tessera.array._functions.layouts import declared_chunks
 from tessera.array._functions.marshal import type_of
 from tessera.array._functions.sliced import lock_of
 from tessera.array._grid.grid import Grid, listed, spans_of
@@ -197,6 +198,10 @@ def _undeclared_block(make_grid: Any, index: ChunkIndex) -> Delayed:
     return found
 
 
+def _uncounted_block(x: Any, index: ChunkIndex) -> Delayed:
+    return Delayed(partial(np.asarray), x.blocks[index])
+
+
 def grid_of(x: Any, *, bypasses_engine: bool = False) -> Grid:
     """Return the grid of an array, or of anything that converts to one.
 
@@ -213,4 +218,6 @@ def grid_of(x: Any, *, bypasses_engine: bool = False) -> Grid:
         return made
     if x._backing is None and (found := _core.selection_operands(x)) and found[1].ndim == 1:
         return selected(grid_of(found[0]), grid_of(found[1]), found[2])
+    if x._backing is None and not x._is_counted and (chunks := declared_chunks(x)) is not None:
+        return Grid(chunks, x.dtype, x._meta, partial(_uncounted_block, x.copy()))
     return Grid(x.chunks, x.dtype, x._meta, partial(block_of, x.copy()))

@@ -42,8 +42,7 @@ def argwhere(a: Any) -> Array:
 
     Notes
     -----
-    The size of the result depends on the data, so this function computes when you call it. Dask
-    stays lazy and returns an array of unknown size.
+    The size of the result depends on the data, so asking for its `shape` computes.
 
     Examples
     --------
@@ -239,8 +238,7 @@ def union1d(ar1: Any, ar2: Any) -> Array:
 
     Notes
     -----
-    The size of the result depends on the data, so this function computes when you call it. Dask
-    stays lazy and returns an array of unknown size.
+    The size of the result depends on the data, so asking for its `shape` computes.
     """
 
 

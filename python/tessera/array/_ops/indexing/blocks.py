@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._graph.collections import tasks_of
+from tessera._graph.collections import is_expression, tasks_of
 from tessera._util import hooks
 from tessera.array._base.calls import make
+from tessera.array._functions.layouts import Layout, axes_of_chunks, declared_chunks
+from tessera.array._functions.recorded import postponed
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -26,6 +28,17 @@ def _take(x: Array, axis: int, part: Any) -> Array:
         raise IndexError(f"x.blocks[…]: there is no chunk {part} on axis {axis}") from None
     if chosen.size and tasks_of(x):
         return hooks.grid.chosen_chunks(x, axis, chosen.tolist())  # type: ignore[no-any-return]
+    if not is_expression(x) or x._is_counted:
+        return _chunks_at(x, axis, chosen)
+    chunks = list(declared_chunks(x))
+    chunks[axis] = [chunks[axis][i] for i in chosen] or [0]
+    made: Array = postponed(_chunks_at, (x, axis, chosen), Layout(x.dtype, axes_of_chunks(chunks)))
+    return made
+
+
+def _chunks_at(x: Array, axis: int, chosen: Any) -> Array:
+    if x.shape[axis] == 0:  # counting leaves one chunk, whatever number was declared
+        return x
     ends = [0, *accumulate(x.chunks[axis])]
     together = np.split(chosen, np.flatnonzero(np.diff(chosen) != 1) + 1)
     spans = [

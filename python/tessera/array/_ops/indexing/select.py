@@ -9,8 +9,10 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.plan import run_routine
+from tessera._runtime.dry_run import check_may_compute
 from tessera.array._base.calls import make, number_of
 from tessera.array._base.chunks import shape_of
+from tessera.array._functions.unsized import resolve
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.creation.basic import tri
 from tessera.array._ops.indexing.take import along, bounded
@@ -37,6 +39,13 @@ __all__ = [
 ]
 
 
+def _count(x: Array) -> None:
+    """Compute the sizes of `x`. `--report` lists these calls."""
+    resolve(x)
+    if not x._is_counted:
+        run_routine([x], lambda: _core.routines.settle(x))
+
+
 def compute_chunk_sizes(x: Array) -> Array:
     """Compute the chunk sizes now, if they are unknown.
 
@@ -57,7 +66,9 @@ def compute_chunk_sizes(x: Array) -> Array:
     >>> x[x > 1].compute_chunk_sizes().shape
     (4,)
     """
-    run_routine([x], lambda: _core.routines.settle(x))
+    if not x._is_counted:
+        check_may_compute()
+        _count(x)
     return x
 
 

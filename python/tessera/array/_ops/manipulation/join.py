@@ -7,13 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera import _core
-from tessera.array._base.adapt import UNSIZED, need_of
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import dtype_of
-from tessera.array._functions.unsized import postponed
 from tessera.array._ops.convert import asarray
-from tessera.array._ops.creation.basic import zeros
 from tessera.array._ops.manipulation.repeat import (
     array_split,
     dsplit,
@@ -80,26 +76,6 @@ def _arrays(what: str, seq: Iterable[Any], dtype: DTypeLike | None = None) -> li
     return [asarray(x, dtype) for x in arrays]
 
 
-def _known_shape(x: Array) -> tuple[int, ...] | None:
-    """The shape of `x` with 1 on a selected axis, or None if that takes a compute."""
-    if x._is_counted or x._is_pending:
-        return x.shape if x._is_counted else None
-    found = _core.selection_operands(x) if x._encoded is None else None
-    if not found or not found[0]._is_counted:
-        return None
-    elements, mask, axis = found
-    return (*elements.shape[:axis], 1, *elements.shape[axis + mask.ndim :])
-
-
-def _joined_later(arrays: list[Array], axis: int) -> Array:
-    """The engine would count the selections among the arrays at once."""
-    like = make.concatenate([zeros((1,) * x.ndim, x.dtype) for x in arrays], axis)
-    shape = list(next(filter(None, map(_known_shape, arrays)), (1,) * like.ndim))
-    shape[axis] = 1
-    made: Array = postponed(make.concatenate, (arrays, axis), zeros(shape, like.dtype))
-    return made
-
-
 def concatenate(
     seq: Iterable[Any],
     axis: int | None = 0,
@@ -143,8 +119,6 @@ def concatenate(
     arrays = _arrays("concatenate", seq, dtype)
     if axis is None:
         arrays, axis = [x if x.ndim == 1 else ravel(x) for x in arrays], 0
-    if need_of(arrays) == UNSIZED and any(not x._is_counted and not x._is_pending for x in arrays):
-        return _joined_later(arrays, axis)
     return make.concatenate(arrays, axis)
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arrays as sets. How many elements a set has is computed when it is made."""
+"""Arrays as sets. The functions here compute at once, but a public call of `unique` is recorded."""
 
 from __future__ import annotations
 
@@ -164,8 +164,8 @@ def unique(
 
     Notes
     -----
-    The size of the result depends on the data, so this function computes when you call it. Dask
-    stays lazy and returns arrays of unknown size. It does not have `axis` and `equal_nan`.
+    The size of the result depends on the data, so asking for its `shape` computes. Dask does not
+    have `axis` and `equal_nan`.
 
     Examples
     --------

@@ -292,8 +292,8 @@ def bincount(
 
     Notes
     -----
-    Unless you give `length`, the call computes `x` to find the size of the result. Dask stays lazy,
-    and does not have that parameter.
+    Unless you give `length`, the size of the result is unknown, so asking for its `shape` computes.
+    Dask does not have that parameter.
 
     Examples
     --------

@@ -1,0 +1,220 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Calls that are recorded because they need a size that is not known yet.
+
+A public call is first made in a dry run, which succeeds wherever the engine needs no size, as for
+the sum of a selection. Otherwise the call returns placeholders, and the first compute that needs
+one of them replays it with the real arrays.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.collections import is_expression
+from tessera._graph.snapshots import Captured
+from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
+from tessera._serialize.tokens import given_name, tokenize, with_name
+from tessera._util.nested import leaves, mapped
+from tessera.array._base.adapt import dispatch
+from tessera.array._functions.layouts import (
+    Layout,
+    Pending,
+    is_pending,
+    layout_of,
+    placeholder,
+    with_layout,
+)
+from tessera.array._functions.producers import RULES
+from tessera.array._functions.stand_ins import inferred
+
+# The number of chunks that these return does not depend on the sizes of the chunks.
+KEEP_CHUNKS = {
+    *_core.ELEMENTWISE,
+    *_core.REDUCTIONS,
+    *("apply_along_axis", "around", "astype", "blockwise", "clip", "map_blocks", "round"),
+    *("concatenate", "hstack", "stack", "vstack", "cumprod", "cumsum"),
+    *("expand_dims", "moveaxis", "swapaxes", "transpose"),
+    *("empty_like", "full_like", "ones_like", "zeros_like"),
+}
+
+
+class _Thread(threading.local):
+    is_replaying = False
+
+
+_thread = _Thread()
+
+
+def _at_once(call: Callable[[], Any]) -> Any:
+    """Return `call()`, during which public calls compute the sizes that they need."""
+    before, _thread.is_replaying = _thread.is_replaying, True
+    try:
+        return call()
+    finally:
+        _thread.is_replaying = before
+
+
+class _Slot(int):
+    """The position of an array among those of a call."""
+
+
+class Call:
+    """A call with its arguments as they were when it was recorded."""
+
+    def __init__(self, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> None:
+        given = [*args, *options.values()]
+        arrays = _distinct_arrays(given)
+        slots = {id(x): _Slot(i) for i, x in enumerate(arrays)}
+        # NumPy operands are copied, but a function on chunks may write to its arguments.
+        has_function = any(callable(arg) and not isinstance(arg, type) for arg in given)
+
+        def kept(leaf: Any) -> Any:
+            is_operand = isinstance(leaf, np.ndarray) and not has_function
+            return leaf.copy("K") if is_operand else slots.get(id(leaf), leaf)
+
+        self.function, self.keywords = function, list(options)
+        self.given = [Captured(mapped(kept, arg)) for arg in given]
+        self.arrays = [x.copy("K") for x in arrays]
+        self.depth: int = 1 + max((x._origin.depth for x in arrays if is_pending(x)), default=0)
+        self.changed: list[int] = []  # the arrays that it changes in place
+        self.layouts: list[Layout] = []
+        self.made: list[Any] | None = None
+        self.token: str | None = None
+
+    def through(self, function: Callable[..., Any], arrays: Sequence[Any]) -> Any:
+        """Pass the arguments to `function`, with `arrays` in place of the recorded ones."""
+        with contextlib.ExitStack() as stack:
+            lent = [stack.enter_context(arg.lent()) for arg in self.given]
+            given = mapped(lambda leaf: arrays[leaf] if type(leaf) is _Slot else leaf, lent)
+        count = len(given) - len(self.keywords)
+        return function(*given[:count], **dict(zip(self.keywords, given[count:], strict=True)))
+
+    def run(self, arrays: Sequence[Any]) -> list[Any]:
+        """Return the outputs of the call for `arrays`, which it leaves unchanged."""
+        own = [x.copy() for x in arrays]
+        for x, recorded in zip(own, self.arrays, strict=True):
+            if is_expression(x):
+                x._is_fortran = recorded._is_fortran
+        result = _at_once(partial(self.through, self.function, own))
+        return [*leaves(result, _core.Array), *(own[i] for i in self.changed)]
+
+    def replay(self, arrays: Sequence[Any]) -> None:
+        """Make the arrays that the placeholders stand for."""
+        outputs = zip(self.run(arrays), self.layouts, strict=True)
+        self.made = [with_layout(x, layout) if is_expression(x) else x for x, layout in outputs]
+
+    def placeholders(self, layouts: list[Layout]) -> list[Any]:
+        """Declare the outputs, and return a placeholder for each."""
+        self.layouts = layouts
+        return [placeholder(Output(self, i)) for i in range(len(layouts))]
+
+
+class Output(Pending):
+    """The origin of one array that a recorded call makes."""
+
+    def __init__(self, call: Call, index: int) -> None:
+        self.call, self.index = call, index
+        self.layout, self.depth = call.layouts[index], call.depth
+
+    def real(self) -> Any:
+        return self.call.made and self.call.made[self.index]
+
+    def token(self) -> str:
+        waiting = [self.call]
+        while waiting:  # chains of calls are longer than recursion may be
+            call = waiting.pop()
+            inputs = [x._origin.call for x in call.arrays if isinstance(x._origin, Output)]
+            if missing := [one for one in inputs if one.token is None]:
+                waiting += [call, *missing]
+            elif call.token is None:
+                given = [arg.snapshot for arg in call.given]
+                call.token = tokenize(call.function, call.keywords, given, call.arrays)
+        return tokenize(self.call.token, self.index)
+
+
+def _distinct_arrays(given: Any) -> list[Any]:
+    return list({id(x): x for x in leaves(given, _core.Array)}.values())
+
+
+def postponed(function: Callable[..., Any], args: Any, layout: Layout) -> Any:
+    """Return a placeholder for `function(*args)`, whose layout the caller knows."""
+    return Call(function, args, {}).placeholders([layout])[0]
+
+
+def _keeps_chunks(name: str, args: Any) -> bool:
+    if name not in ("__getitem__", "slice"):
+        return name in KEEP_CHUNKS
+    x, key = args[0], args[1] if isinstance(args[1], tuple) else args[1:]
+    return _takes_unknown_axes_whole(x, [part for part in key if part is not None])
+
+
+def _takes_unknown_axes_whole(x: Any, key: list[Any]) -> bool:
+    if len(key) == 1 and is_expression(key[0]):
+        return bool(key[0].ndim == 1 and key[0].dtype == bool)
+    if not is_expression(x) or not all(part is ... or type(part) in (int, slice) for part in key):
+        return False
+    if ... in key:
+        key[key.index(...) : key.index(...) + 1] = [slice(None)] * (x.ndim + 1 - len(key))
+    pairs = zip(layout_of(x).axes, key, strict=False)
+    return all(axis.is_known or part == slice(None) for axis, part in pairs)
+
+
+def recorded(
+    name: str, tried: Callable[..., Any], replay: Callable[..., Any], args: Any, options: Any
+) -> Any:
+    """Return the result of `replay(*args, **options)` with placeholders for its arrays.
+
+    `tried` does the same for stand-ins. Raises ComputeNeeded if the call cannot wait.
+    """
+    arrays = _distinct_arrays([*args, *options.values()])
+    if is_dry_run() or not all(map(is_expression, arrays)):
+        raise ComputeNeeded
+    call = Call(replay, args, options)
+    outcome = inferred(partial(call.through, tried), arrays, _keeps_chunks(name, args))
+    call.changed = outcome.changed
+    made = iter(call.placeholders(outcome.layouts))
+    targets = {id(outcome.operands[i]): arrays[i] for i in call.changed}
+
+    def pending(leaf: Any) -> Any:
+        if not is_expression(leaf):
+            return leaf
+        x = with_name(next(made), given_name(leaf))
+        x._is_fortran = leaf._is_fortran
+        return targets.get(id(leaf), x)
+
+    result = mapped(pending, outcome.result)
+    for target, x in zip(targets.values(), made, strict=True):
+        _core.replace(target, x)
+    return result
+
+
+def _dispatched(name: str, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
+    """Replay a public call. A function may have returned masks that it had not declared."""
+    return dispatch(name, function, args, options)
+
+
+def _with_sizes_computed(call: Callable[[], Any]) -> Any:
+    """Make a call that cannot be recorded. `--report` lists these calls."""
+    return _at_once(call)
+
+
+def apply(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
+    """Call the public function `name`, or record the call if it would compute a size."""
+    call, plain_name = partial(function, *args, **options), name.removeprefix("Array.")
+    is_repeatable = not any(isinstance(arg, Iterator) for arg in (*args, *options.values()))
+    writes = plain_name.startswith("to_")  # so it must be called once, with the real arrays
+    if writes or _thread.is_replaying or is_dry_run() or not is_repeatable:
+        return call()
+    with contextlib.suppress(ComputeNeeded):
+        return dry_run(call)
+    with contextlib.suppress(ComputeNeeded):
+        replay = partial(_dispatched, name, function)
+        return recorded(plain_name, RULES.get(name, function), replay, args, options)
+    return _with_sizes_computed(call)
