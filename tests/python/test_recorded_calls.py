@@ -2,6 +2,7 @@
 """Calls on arrays of unknown size read nothing until they are computed."""
 
 import pickle
+import threading
 
 import numpy as np
 import pytest
@@ -49,6 +50,7 @@ CALLS = [
     (lambda y: np.nanstd(y, 0), (3,)),
     (lambda y: np.median(y, 1), (None,)),
     (lambda y: y - y.mean(0, keepdims=True), (None, 3)),
+    (lambda y: np.cov(y.T), (3, 3)),
     (lambda y: y.T @ y, (3, 3)),
     (lambda y: np.stack([y, 2 * y]), (2, None, 3)),
     (lambda y: y[:, [2, 0]], (None, 2)),
@@ -202,3 +204,28 @@ def test_a_chain_may_be_longer_than_the_recursion_limit():
     for _ in range(1100):
         total = total + 1
     assert source.count == 0 and total.compute() == 69 + 1100
+
+
+@pytest.mark.parametrize("scheduler", ["threads", "synchronous"])
+@pytest.mark.parametrize(
+    "call", [lambda x: np.nanmean(x[x > 9]), np.unique, np.argwhere, np.bincount]
+)
+def test_a_task_that_all_chunks_read_does_not_run_for_each(call, scheduler):
+    runs = []
+    graph = {("line", i): (np.take, "all", i, 0) for i in range(12)}
+    graph["all"] = (lambda: runs.append(1) or GRID,)
+    made = call(da.Array(graph, "line", ((3,) * 12,), int))
+    assert not runs
+    with tessera.config.set(scheduler=scheduler):
+        same(made.compute(), call(LINE))
+    assert len(runs) == 1
+
+
+@pytest.mark.parametrize("call", [np.unique, np.nanmean, np.bincount])
+def test_the_scheduler_of_the_compute_also_finds_the_size(call):
+    threads = set()
+    x = da.from_array(LINE, 4).map_blocks(
+        lambda block: threads.add(threading.current_thread()) or block, dtype=int
+    )
+    same(call(x[x > 9]).compute(scheduler="synchronous"), call(LINE[LINE > 9]))
+    assert threads == {threading.current_thread()}

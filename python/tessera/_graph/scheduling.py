@@ -8,7 +8,7 @@ import contextvars
 import os
 import sys
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from tessera import _core, config
@@ -59,9 +59,29 @@ def _session_of(scheduler: Any) -> _core.Session:
     return sessions.current()
 
 
+class _Thread(threading.local):
+    inherited: Scheduling | None = None
+
+
+_thread = _Thread()
+
+
+@contextlib.contextmanager
+def inheriting(how: Scheduling) -> Iterator[None]:
+    """Let computes without options run as `how` says, because they are steps of that compute."""
+    before, _thread.inherited = _thread.inherited, how._replace(is_chosen=False)
+    try:
+        with sessions.using(how.session):
+            yield
+    finally:
+        _thread.inherited = before
+
+
 def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -> Scheduling:
     """Interpret the keyword arguments of a compute, and the settings that apply to it."""
     check_may_compute()
+    if _thread.inherited and not options and not _core.is_called_back():
+        return _thread.inherited
     if not mode.is_dask:
         return _scheduling_of(options, may_have_calls)
     known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}

@@ -17,7 +17,8 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import is_expression
+from tessera._graph.collections import has_grid, is_expression
+from tessera._graph.plan import run_routine
 from tessera._graph.snapshots import Captured
 from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera._serialize.tokens import given_name, tokenize, with_name
@@ -43,6 +44,8 @@ KEEP_CHUNKS = {
     *("expand_dims", "moveaxis", "swapaxes", "transpose"),
     *("empty_like", "full_like", "ones_like", "zeros_like"),
 }
+# These compute inside the engine, which does not stage the Python tasks that they read.
+UNSTAGED = ("argwhere", "bincount", "union1d")
 
 
 class _Thread(threading.local):
@@ -59,6 +62,13 @@ def _at_once(call: Callable[[], Any]) -> Any:
         return call()
     finally:
         _thread.is_replaying = before
+
+
+def _counted(x: Any) -> Any:
+    """Count a selection. The engine would do that too, but without staging the tasks it reads."""
+    if is_expression(x) and not x._is_counted:
+        run_routine([x], partial(_core.routines.settle, x))
+    return x
 
 
 class _Slot(int):
@@ -107,7 +117,13 @@ class Call:
 
     def replay(self, arrays: Sequence[Any]) -> None:
         """Make the arrays that the placeholders stand for."""
-        outputs = zip(self.run(arrays), self.layouts, strict=True)
+        try:
+            found = dry_run(partial(self.run, arrays))
+        except ComputeNeeded:
+            found = None
+        found = found or self.run(list(map(_counted, arrays)))
+        sized = [x.compute_chunk_sizes() if has_grid(x) else x for x in found]
+        outputs = zip(sized, self.layouts, strict=True)
         self.made = [with_layout(x, layout) if is_expression(x) else x for x, layout in outputs]
 
     def placeholders(self, layouts: list[Layout]) -> list[Any]:
@@ -197,7 +213,10 @@ def recorded(
 
 def _dispatched(name: str, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
     """Replay a public call. A function may have returned masks that it had not declared."""
-    return dispatch(name, function, args, options)
+    call = partial(dispatch, name, function, args, options)
+    arrays = _distinct_arrays([*args, *options.values()])
+    computes = name in UNSTAGED and arrays and all(map(is_expression, arrays))
+    return run_routine(arrays, partial(_at_once, call)) if computes else call()
 
 
 def _with_sizes_computed(call: Callable[[], Any]) -> Any:

@@ -21,14 +21,14 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Masked, is_expression
+from tessera._graph.collections import Masked, as_deferred, has_grid, is_expression
 from tessera._graph.plan import PINNED_BYTES_MAX, elements, persisted
-from tessera._graph.scheduling import Scheduling, scheduling_of
-from tessera._runtime import sessions
+from tessera._graph.scheduling import Scheduling, inheriting, scheduling_of
 from tessera._runtime.dry_run import ComputeNeeded, check_may_compute
-from tessera._runtime.errors import UndeclaredError
+from tessera._runtime.errors import UndeclaredError, UndeclaredTypeError
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import given_name, tokenize, with_name
+from tessera._util import hooks
 from tessera.array._base.dtypes import fitted
 from tessera.array._base.encoded import with_origin
 from tessera.array._functions import marshal
@@ -76,10 +76,13 @@ def _run_measured(
     kernel: Kernel, declared: Any, descr: Any, capacity: int, task: Task
 ) -> list[Any]:
     """Return the shape of a chunk and whether it has a mask; its padded elements; and its mask."""
+    from tessera.array._functions.execution import dense
+
     (value,) = kernel(task)
     if value is None:
         raise TypeError("a function on chunks returned None")
-    chunk = np.asanyarray(value)
+    dtype = np.lib.format.descr_to_dtype(descr)
+    chunk = value if isinstance(value, np.ndarray) else dense(value, dtype)
     index = chunk_index(task.number, [len(sizes) for sizes in declared])
     shape = [sizes[i] for sizes, i in zip(declared, index, strict=True)]
     if _squeezed(chunk.shape) != _squeezed(shape):
@@ -89,7 +92,7 @@ def _run_measured(
                 "declared; declare the new axes with new_axis="
             )
         shape = [*[1] * (len(shape) - chunk.ndim), *chunk.shape]  # as in Dask
-    data, mask = np.zeros(capacity, np.lib.format.descr_to_dtype(descr)), np.zeros(capacity, bool)
+    data, mask = np.zeros(capacity, dtype), np.zeros(capacity, bool)
     if 0 < chunk.size <= capacity:
         data[: chunk.size] = fitted(np.ma.getdata(chunk), data.dtype).ravel()
         mask[: chunk.size] = np.ma.getmask(chunk).ravel()
@@ -109,10 +112,11 @@ class _Function(Pending):
     depth = 0
 
     def __init__(
-        self, build: Any, kernel: Kernel, kind: Any, chunks: Any, input_bytes: int
+        self, build: Any, kernel: Kernel, kind: Any, chunks: Any, input_bytes: int, make_grid: Any
     ) -> None:
         self.build, self.kernel, self.kind, self.chunks = build, kernel, kind, chunks
         self.wish_bytes = max(2 * input_bytes, CAPACITY_MIN) if input_bytes else CAPACITY_OF_SOURCE
+        self.make_grid = make_grid
         self.count = math.prod(map(len, chunks))
         self.made: Any = None
 
@@ -196,7 +200,7 @@ def _like(x: Any, data: Any, mask: Any) -> Any:
     return x.like(data, mask)
 
 
-def _measure(functions: list[_Function], how: Scheduling) -> None:
+def _measure_together(functions: list[_Function], how: Scheduling) -> None:
     """Measure functions in one plan, in which they share the room for their elements."""
     share_bytes = PINNED_BYTES_MAX // sum(function.count for function in functions)
     probes = persisted([x for function in functions for x in function.probes(share_bytes)], how)
@@ -206,6 +210,19 @@ def _measure(functions: list[_Function], how: Scheduling) -> None:
     held = _run_all(partial(persisted, how=how), [one.made for one in kept], _like) if kept else []
     for function, x in zip(kept, held, strict=True):
         function.made = x
+
+
+def _measure(functions: list[_Function], how: Scheduling) -> None:
+    """Make the arrays of functions. Chunks that the engine cannot hold go into a grid."""
+    try:
+        _measure_together(functions, how)
+    except UndeclaredTypeError:
+        for function in functions:
+            if len(functions) > 1:
+                _measure([function], how)
+            else:
+                with inheriting(how):
+                    function.made = hooks.grid.probed(function.make_grid())
 
 
 def _latest(x: Any) -> Any:
@@ -227,14 +244,6 @@ def _unmade(arrays: Sequence[Any]) -> list[_Function | Call]:
     return sorted(found, key=lambda step: step.depth)
 
 
-def inputs_of(x: Any) -> list[Any]:
-    """Return the arrays that computing `x` would read. None of them is pending."""
-    found = [x]
-    for step in _unmade([x]):
-        found += step.arrays if isinstance(step, Call) else step.probes(0)[:1]
-    return [one for one in map(_latest, found) if not is_pending(one)]
-
-
 def _real(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return what the arrays stand for. A replayed call may return a placeholder in turn."""
     check_may_compute()
@@ -243,7 +252,7 @@ def _real(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
             _measure(functions, how)
         for call in (step for step in steps if isinstance(step, Call)):
             if not any(map(is_pending, inputs := list(map(_latest, call.arrays)))):
-                with sessions.using(how.session):
+                with inheriting(how):
                     call.replay(inputs)
     return list(map(_latest, arrays))
 
@@ -282,6 +291,11 @@ def resolve(*arrays: Any, how: Scheduling | None = None) -> None:
             raise TypeError(
                 "a function returned masked chunks; declare that with meta=numpy.ma.array([])"
             )
+        if has_grid(made):
+            raise TypeError(
+                f"a function returned chunks of type {type(made._meta).__name__}; declare that "
+                "with meta="
+            )
         # A graph may already refer to the chunks of `x` by its name.
         was_named = given_name(x) or (isinstance(x._origin, Output) and x._origin.call.token)
         name = x.name if was_named else None
@@ -294,16 +308,22 @@ def _joined(x: Any, data: Any, mask: Any) -> Any:
     return made if made.ndim > 0 else made[()]
 
 
+def _values(run: Callable[[list[Any]], Any], arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    if any(map(has_grid, arrays)):
+        return list(hooks.evaluation.evaluate(list(map(as_deferred, arrays)), (), how)[0])
+    return _run_all(run, arrays, _joined)
+
+
 def computed(run: Callable[[list[Any]], Any], arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Compute arrays by `run`. If a function made something else than was declared, measure the
     functions and try once more."""
     arrays = _real(arrays, how)
     try:
-        return _run_all(run, arrays, _joined)
+        return _values(run, arrays, how)
     except UndeclaredError:
         if not any(map(is_recorded, arrays)):
             raise
-    return _run_all(run, _remade(arrays, how), _joined)
+    return _values(run, _remade(arrays, how), how)
 
 
 def _depth_after(args: Any) -> int:
@@ -338,7 +358,9 @@ def with_fallback(x: Any, replay: Callable[..., Any], args: tuple[Any, ...]) -> 
     return made
 
 
-def _applied_to(build: Any, kernel: Kernel, kind: Any, chunks: Any, inputs: Sequence[Any]) -> Any:
+def _applied_to(
+    build: Any, kernel: Kernel, kind: Any, chunks: Any, make_grid: Any, inputs: Sequence[Any]
+) -> Any:
     build = partial(
         build,
         inputs=[
@@ -347,7 +369,7 @@ def _applied_to(build: Any, kernel: Kernel, kind: Any, chunks: Any, inputs: Sequ
         ],
     )
     input_bytes = sum(x.itemsize * math.prod(x.chunksize) for x, _ in inputs)
-    origin = _Function(build, kernel, kind, chunks, input_bytes)
+    origin = _Function(build, kernel, kind, chunks, input_bytes, make_grid)
     if not math.isnan(sum(map(sum, chunks))):
         made = build(kernel, results=[(kind, tuple(chunks))])[0]
         return made if isinstance(made, Masked) else with_origin(made, origin)
@@ -357,12 +379,15 @@ def _applied_to(build: Any, kernel: Kernel, kind: Any, chunks: Any, inputs: Sequ
     return placeholder(origin)
 
 
-def applied(build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks: Any) -> Any:
+def applied(
+    build: Any, kernel: Kernel, inputs: Sequence[Any], kind: Any, chunks: Any, make_grid: Any
+) -> Any:
     """Return the result of a function, where NaN in `chunks` stands for an unknown size.
 
     `build(kernel, inputs=, results=)` applies a kernel to `inputs`, which are arrays with labels.
+    `make_grid()` applies it in Python tasks, which can hold chunks of any type.
     """
-    make = partial(_applied_to, build, kernel, kind, chunks)
+    make = partial(_applied_to, build, kernel, kind, chunks, make_grid)
     must_wait = any(is_expression(x) and not x._is_counted for x, _ in inputs)
     if must_wait and not isinstance(kind, MaskedType):
         return postponed(make, [list(inputs)], Layout(plain_type(kind), axes_of_chunks(chunks)))

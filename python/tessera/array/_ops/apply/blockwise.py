@@ -212,8 +212,9 @@ def apply_to_chunks(
     if _needs_grid(inputs, [dtype]):
         made = hooks.grid.array_of(make_grid())
     else:
-        made = applied(partial(apply_by_labels, kept=kept), kernel, inputs, dtype, chunks)
-        made._alternative = _Once(make_grid)
+        once = _Once(make_grid)
+        made = applied(partial(apply_by_labels, kept=kept), kernel, inputs, dtype, chunks, once)
+        made._alternative = once
     return made
 
 
