@@ -28,7 +28,7 @@ LAYERS = [
     base diagnostics tasks
     _distributed _distributed.calls _distributed.client _distributed.cluster _distributed.slurm
     jobqueue distributed messages worker celery mpi _worker
-    _compat _compat.flox _compat.xarray _compat.dask xarray __main__
+    _compat _compat.flox _compat.xarray _compat.dask xarray _timing __main__
     """.split(),  # noqa: SIM905
     "",
 ]

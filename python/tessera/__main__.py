@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Run a program that was written for Dask, with Tessera in its place.
 
-usage: python -m tessera (SCRIPT | -m MODULE | -c CODE) [ARGUMENT]...
+usage: python -m tessera [--report] (SCRIPT | -m MODULE | -c CODE) [ARGUMENT]...
 
 The program and its libraries get Tessera when they import dask or distributed.
+
+  --report  at exit, print where the time went and which lines caused slow paths
 """
 
 from __future__ import annotations
@@ -31,6 +33,8 @@ def _run_as_main(source: str | bytes, path: str) -> None:
 
 
 def main(words: list[str]) -> None:
+    has_report = words[:1] == ["--report"]
+    words = words[has_report:]
     first = words[0] if words else "-"
     if first in ("-h", "--help"):
         print(__doc__, end="")
@@ -42,6 +46,10 @@ def main(words: list[str]) -> None:
     if not has_operand and not os.path.exists(first):
         print(f"python -m tessera: there is no file {first}", file=sys.stderr)
         sys.exit(2)
+    if has_report:
+        from tessera._timing.probes import Report
+
+        Report().start()
     modules.install()
     sys.argv[:] = [first, *words[1 + has_operand :]]
     if first == "-m":

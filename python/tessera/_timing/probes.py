@@ -1,0 +1,181 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Measures a running program, by timers around a few functions and by a sampling thread.
+
+The timers are wrapped around the functions when their modules are imported, so the functions
+themselves contain no code for the report. Sampling alone would miss short tasks, because a sampling
+thread tends to get the interpreter's lock just when a task has ended.
+"""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import functools
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+from tessera import _core
+from tessera._runtime import sessions
+from tessera._timing import text
+from tessera._timing.ledger import Account, Kind, Ledger, Site
+from tessera._timing.stacks import account_of, site_of
+from tessera._util.imports import when_imported
+
+SAMPLE_SECONDS = 0.005
+
+Function = Callable[..., Any]
+
+
+def _wrap(module: str, path: str, probe: Function) -> None:
+    """Replace a function or method by `probe`, which gets the original first."""
+    *classes, name = path.split(".")
+    owner = functools.reduce(getattr, classes, sys.modules[module])
+    usual = getattr(owner, name)
+
+    @functools.wraps(usual)
+    def probed(*args: Any, **options: Any) -> Any:
+        return probe(functools.partial(usual, *args, **options), *args)
+
+    setattr(owner, name, probed)
+
+
+def _main_frame() -> Any:
+    return sys._current_frames().get(threading.main_thread().ident or 0)
+
+
+def _site() -> Site:
+    return site_of(sys._getframe()) or site_of(_main_frame()) or Site()
+
+
+class Report:
+    """The measurements of this process. Each probe takes a call, followed by its arguments."""
+
+    def __init__(self) -> None:
+        self._ledger, self._pid = Ledger(), os.getpid()
+        self._created: dict[Account, Account] = {}
+        self._accounts: dict[int, Account] = {}  # of kernels and calls, by their addresses
+        self._grids: dict[str, Account] = {}
+        self._sites: dict[int, Site] = {}  # of recorded calls, by their addresses
+        self._replayed: dict[int, Site] = {}  # the site of the call that a thread replays
+        self._sizing: set[int] = set()  # the threads that are computing a size
+        self._ended = threading.Event()
+
+    def _timed(self, account: Account, call: Function) -> Any:
+        ledger, thread = self._ledger, threading.get_ident()
+        ledger.enter(thread, account)
+        try:
+            return call()
+        finally:
+            ledger.leave(thread)
+
+    def _cause(self) -> Site:
+        return self._replayed.get(threading.get_ident()) or _site()
+
+    def _record(self, call: Function, step: Any, *args: Any) -> None:
+        call()
+        self._sites[id(step)] = self._cause()
+
+    def _replay(self, call: Function, step: Any, *args: Any) -> Any:
+        """Work that a recorded call creates belongs to the line that made the call."""
+        self._replayed[threading.get_ident()] = self._sites[id(step)]
+        try:
+            return call()
+        finally:
+            self._replayed.pop(threading.get_ident(), None)
+
+    def _new_account(self, what: str) -> Account:
+        account = Account(Kind.TASKS, self._cause(), what)
+        return self._created.setdefault(account, account)
+
+    def _engine(self, call: Function, first: Any = None, *args: Any) -> Any:
+        session = first if isinstance(first, _core.Session) else sessions.current()
+        kind = Kind.ENGINE if sessions.is_local(session) else Kind.REMOTE_ENGINE
+        return self._timed(Account(kind), call)
+
+    def _new_function(self, call: Function, handle: Any, *args: Any) -> None:
+        call()
+        what = "Python source" if handle.is_source else "function on chunks"
+        self._accounts[id(handle.kernel)] = self._new_account(what)
+
+    def _new_call(self, call: Function, deferred: Any, *args: Any) -> None:
+        call()
+        self._accounts[id(deferred)] = self._new_account("delayed call")
+
+    def _new_grid(self, call: Function, grid: Any, *args: Any) -> None:
+        call()
+        if grid.name not in self._grids:
+            self._grids[grid.name] = self._new_account("array operation in Python")
+
+    def _new_task(self, call: Function, task: Any, key: Any, *args: Any) -> None:
+        call()
+        of_grid = self._grids.get(key.rpartition("-")[0]) if isinstance(key, str) else None
+        self._accounts[id(task)] = of_grid or self._new_account("graph task")
+
+    def _function(self, call: Function, origin: Any, *args: Any) -> Any:
+        return self._timed(self._accounts.get(id(origin)) or self._new_account("Python task"), call)
+
+    def _node(self, call: Function, node: Any) -> Any:
+        return call() if node.origin is None else self._function(call, node.origin)
+
+    def _size(self, call: Function, *args: Any) -> Any:
+        if (thread := threading.get_ident()) in self._sizing or thread in self._replayed:
+            return call()
+        self._sizing.add(thread)
+        site, start = _site(), time.perf_counter()
+        try:
+            return call()
+        finally:
+            self._sizing.remove(thread)
+            with self._ledger.lock:
+                self._ledger.forced[site].append(time.perf_counter() - start)
+
+    def _size_of_grid(self, call: Function, grid: Any) -> Any:
+        return call() if grid.is_sized else self._size(call)
+
+    def _sample(self) -> None:
+        while not self._ended.wait(SAMPLE_SECONDS):
+            self._ledger.sample(account_of(_main_frame()))
+
+    def _print(self) -> None:
+        if os.getpid() != self._pid:
+            return
+        self._ended.set()
+        with self._ledger.lock:
+            self._ledger.sample(Account(Kind.PROGRAM))
+            lines = list(text.lines(self._ledger, list(self._created)))
+        if sys.__stderr__ is not None:
+            with contextlib.suppress(OSError, ValueError):  # the program has closed the stream
+                print("", *lines, sep="\n", file=sys.__stderr__)
+
+    def _leave_parent(self) -> None:
+        self._ledger = Ledger()  # another thread may have held its lock during the fork
+
+    def start(self) -> None:
+        """Begin to measure, and print the report when the process exits."""
+        routines = (f"routines.{name}" for name in _core.PARAMETERS)
+        probes: list[tuple[str, str, Function]] = [
+            *(("_core", name, self._engine) for name in ("compute", "persist", *routines)),
+            ("_graph.nodes", "Node.call", self._node),
+            ("_graph.task_graph", "Deferred.__init__", self._new_call),
+            ("_graph.tasks", "Task.__init__", self._new_task),
+            ("array._functions.execution", "FunctionHandle.__init__", self._new_function),
+            ("array._functions.execution", "_run", self._function),
+            ("array._functions.recorded", "_with_sizes_computed", self._size),
+            ("array._functions.recorded", "Call.__init__", self._record),
+            ("array._functions.recorded", "Call.replay", self._replay),
+            ("array._functions.unsized", "_Function.__init__", self._record),
+            ("array._functions.unsized", "_Function.probes", self._replay),
+            ("array._grid.grid", "Grid.__init__", self._new_grid),
+            ("array._grid.grid", "Grid.counted.func", self._size_of_grid),
+            ("array._ops.indexing.select", "_count", self._size),
+        ]
+        for name, path, probe in probes:
+            module = f"tessera.{name}"
+            when_imported(module, functools.partial(_wrap, module, path, probe))
+        os.register_at_fork(after_in_child=self._leave_parent)
+        atexit.register(self._print)
+        threading.Thread(target=self._sample, name="tessera_report", daemon=True).start()
