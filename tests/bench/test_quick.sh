@@ -21,12 +21,12 @@ quick()
     "$bin/tessera-bench" run $(echo "$suites" | grep -Ex "$@") --quick --repeat 1 \
         --json "$name.json" --html "$name.html" >"$name.log" 2>&1
 }
-quick far far &
+quick far 'far|graphs' &
 far=$!
 quick python 'python|xarray' &
 python=$!
 code=0
-quick rest -v 'far|python|xarray' || code=$?
+quick rest -v 'far|graphs|python|xarray' || code=$?
 wait "$far" || code=$?
 wait "$python" || code=$?
 [ "$code" -eq 0 ] || fail "it ended with $code"

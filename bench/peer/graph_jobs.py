@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Times programs that consist of Python tasks (bench/suite_graphs.c).
+
+Each run is a new process of graph_programs.py, which Tessera runs with `python -m tessera`. The
+name of a job is LIBRARY-PLACE-PROGRAM, where PLACE is `threads` or `workers`.
+"""
+
+import os
+import subprocess
+import sys
+
+from peer import IS_TESSERA, JOB, SIZE, THREADS, find_built_package, need, serve, time_limit
+
+SECONDS_MAX = 120  # for Dask
+
+
+def measure():
+    script = os.path.join(os.path.dirname(os.path.realpath(__file__)), "graph_programs.py")
+    mode = ["-m", "tessera"] if IS_TESSERA else []
+    command = [sys.executable, *mode, script, JOB, str(SIZE), str(THREADS)]
+    with time_limit(SECONDS_MAX):
+        ended = subprocess.run(command, capture_output=True, text=True, check=False)
+    if ended.returncode != 0:
+        raise RuntimeError(ended.stderr.strip().rpartition("\n")[2])
+    return ended.stdout.splitlines()[-1]
+
+
+if __name__ == "__main__":
+    os.environ.pop("TESSERA_SCHEDULER", None)
+    need("dask.dataframe" if JOB.endswith("groups") else "dask.array", "scipy")
+    if IS_TESSERA:
+        find_built_package()
+    elif "-workers-" in JOB:
+        need("distributed")
+    serve(measure)

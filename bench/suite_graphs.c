@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Programs that consist of Python tasks, on two threads and on two workers. Tessera and Dask run
+// the same file, peer/graph_programs.py.
+
+#include "bench/bench.h"
+
+#define PROGRAM "graph_jobs.py"
+#define ROW(title, place, job, text, count)                                                        \
+    {                                                                                              \
+        .name = title "-" place, .work = (text), .unit = "s", .size = (count), .quick_size = 128,  \
+        .once = true, .threads = 2, .python_program = PROGRAM,                                     \
+        .python_job = "tessera-" place "-" job,                                                    \
+        .rivals = {{BENCH_PEER, "dask", PROGRAM, "dask-" place "-" job, 0}},                       \
+        .targets = {{BENCH_RATIO, "dask", 1, 0}},                                                  \
+    }
+#define JOB(title, job, text, count)                                                               \
+    ROW(title, "threads", job, text, count), ROW(title, "workers", job, text, count)
+
+static const struct bench benches[] = {
+    JOB("graph-sum", "graph_sum", "the sum of an array from a graph of n small tasks", 100000),
+    JOB("graph-array", "graph_array", "all elements of that array", 100000),
+    JOB("graph-get", "graph_get", "get() of n small tasks and a tree of sums", 100000),
+    JOB("frame-groups", "groups", "the means of 1,000 groups in a data frame of n rows", 64000000),
+    JOB("sparse-normalise", "sparse", "n sparse rows of 1,200 bytes, scaled and summed", 840000),
+    {0},
+};
+
+const struct bench_suite bench_suite_graphs = {
+    "graphs", "graphs written by hand, data frames and sparse chunks", benches};
