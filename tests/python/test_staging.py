@@ -20,7 +20,7 @@ import tessera.array as da
 from daemons import PATIENCE
 from numpy.testing import assert_array_equal as same
 from tessera._distributed.client import graphs
-from tessera._graph import feeds, inlined, staging
+from tessera._graph import feeds, holds, inlined, staging
 from tessera._graph.explicit import Lazy, get
 from tessera._graph.tasks import chunk_task, task
 from tessera._runtime.errors import UndeclaredTypeError
@@ -212,10 +212,39 @@ def test_chunks_stream_through_a_deep_chain(monkeypatch):
     assert len(counts) == 2000 and max(counts) <= 8
 
 
+@pytest.mark.parametrize(
+    "other",
+    [
+        lambda x: mapped(x, np.copy).sum(),
+        lambda x: tessera.delayed(sum)([block.sum() for block in x.to_delayed()]),
+    ],
+)
+def test_results_that_two_readers_share_do_not_pile_up(monkeypatch, other):
+    monkeypatch.setattr(feeds, "SMALL_BYTES", 0)
+    monkeypatch.setattr(feeds, "BOX_CHUNKS", 1)
+    alive, counts = weakref.WeakValueDictionary(), []
+
+    def tracked(block):
+        made = alive[object()] = block + 1
+        counts.append(len(alive))
+        return made
+
+    x = mapped(da.zeros(200, chunks=2), tracked)
+    assert tessera.compute(x.sum(), other(x), num_workers=1) == (200, 200)
+    assert len(counts) == 100 and max(counts) <= 4
+
+
+def test_tasks_that_map_chunks_join_the_program_of_their_input(anywhere, monkeypatch):
+    monkeypatch.setattr(feeds, "SMALL_BYTES", 0)
+    monkeypatch.delattr(holds.Hold, "joined")
+    x = da.arange(400, chunks=2).map_blocks(np.negative)
+    assert (x + mapped(x - x.max(), np.abs)).max().compute() == 0
+
+
 def test_a_chunk_inside_a_task_waits_for_the_inputs_of_that_task(anywhere, any_size, tmp_path):
     log = Log(tmp_path / "log")
     x = da.arange(12, chunks=3).map_blocks(partial(log, "chunk"), meta=np.empty(0, int))
-    for inner in (x, x - x.min(), mapped(x, np.copy)):
+    for inner in (x, x - x.min(), mapped(x, np.copy), mapped(x, np.copy) + 0):
         log.path.write_text("")
         graph = {("y", i): (operator.add, (Lazy(inner, (i,)),), "first") for i in range(4)}
         graph["first"] = (log, "blocker", 1)

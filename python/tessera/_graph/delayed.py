@@ -135,7 +135,7 @@ class Delayed(Deferred):
         """Give this call the key of all equal calls."""
         import hashlib
 
-        self._held = Captured([], by_reference=True)
+        self._held: Any = Captured([], by_reference=True)
         with contextlib.suppress(RecursionError):  # of a list that holds itself
             identity = marshal.dumps(_identity(self._call, self._held.snapshot), 2)
             self._key = hashlib.blake2b(identity, digest_size=16).hexdigest()

@@ -8,9 +8,9 @@ those can be computed one by one.
 
 from __future__ import annotations
 
+import operator
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
-from dataclasses import dataclass, field
 from typing import Any
 
 from tessera import _core
@@ -36,15 +36,29 @@ REPEATED_SHARE_MAX = 1.0  # of the engine's work, if all chunks are computed by 
 CHUNKS_MAX = 2**22  # of an expression whose plan is examined chunk by chunk
 
 
-@dataclass
 class Choices:
-    """What earlier attempts at staging a compute have found out."""
+    """What earlier attempts at staging or running a compute have found out."""
 
-    held: set[int] = field(default_factory=set)  # the tokens of functions whose chunks are shared
-    fetched: set[Hashable] = field(default_factory=set)  # keys of chunks that cannot be inlined
-    undeclared: dict[int, Any] = field(
-        default_factory=dict
-    )  # handles whose `otherwise` is used, by id
+    def __init__(self) -> None:
+        self.held: set[int] = set()  # the tokens of functions whose chunks are shared
+        self.absorbed: dict[int, Any] = {}  # substitutes for the arrays of sources, by their tokens
+        self.may_absorb = True
+        self.fetched: set[Hashable] = set()  # the keys of chunks that cannot be inlined
+        self.doubtful: dict[Hashable, ChunkTask] = {}  # chunks that Python functions contribute to
+        self.undeclared: set[Hashable] = set()  # the keys of those whose `otherwise` is used
+
+    def avoid_undeclared(self) -> bool:
+        """Choose another way to the doubtful chunks. Returns whether there is one."""
+        before = len(self.undeclared), len(self.fetched)
+        for key, chunk in self.doubtful.items():
+            if chunk._otherwise is not None:
+                self.undeclared.add(key)
+            elif chunk._array._origin is not None:  # by which a program measures its functions
+                self.fetched.add(key)
+        if before == (len(self.undeclared), len(self.fetched)):
+            return False
+        self.held, self.absorbed, self.may_absorb = set(), {}, False
+        return True
 
 
 class ChunkedExpression:
@@ -100,7 +114,7 @@ class Discovery:
         self.expressions: dict[Hashable, ChunkedExpression] = {}
         self.stand_ins: dict[int, tuple[Hold, int]] = {}  # by their tokens
         self.arguments: dict[int, dict[int, Node]] = {}  # shared calls, by function and number
-        self.doubtful: list[ChunkTask] = []  # the chunks that Python functions contribute to
+        self.chunks: dict[Node, int] = {}  # the numbers of the chunks that wait for nothing
         self._by_handle: dict[Hashable, tuple[Any, Any, ChunkedExpression]] = {}
         self._fetches: dict[Hashable, Request] = {}
         self._holds: dict[int, Hold] = {}
@@ -196,6 +210,20 @@ class Discovery:
         request.function = Template(call)
         return request
 
+    def with_absorbed(self, arrays: Sequence[Any]) -> list[Any]:
+        """Return the arrays with functions on chunks in place of the absorbed sources."""
+        absorbed, made = self._choices.absorbed, list(arrays)
+
+        def function(handle: Any, number: int, result: Any) -> Any:
+            own = absorbed.get(handle.token)
+            return own and hooks.task_arrays.in_form_of(result, own[number])
+
+        while absorbed:  # the inputs of a function may have further sources
+            made, before = expressions.substituted(made, function, self.how), made
+            if all(map(operator.is_, made, before)):
+                break
+        return made
+
     def with_stand_ins(self, arrays: Sequence[Any], token: int = 0) -> list[Any]:
         """Return the arrays with sources in place of all held functions but that of `token`."""
 
@@ -214,9 +242,8 @@ class Discovery:
                 self.stand_ins[handles_of([made], self.how)[0].token] = hold, number
             return self._stand_in_arrays[hold.token, number]
 
-        if not self._choices.held:
-            return list(arrays)
-        return expressions.substituted(arrays, stand_in, self.how)
+        own = self.with_absorbed(arrays)
+        return expressions.substituted(own, stand_in, self.how) if self._choices.held else own
 
     def visible_arrays(self, request: Request) -> list[Any]:
         """Return the expressions of a request as its program will have them."""
@@ -268,11 +295,14 @@ class Discovery:
 
     def _chunk(self, node: Node, chunk: ChunkTask) -> tuple[Any, list[Any]]:
         """Return the function and the arguments of the task for a chunk of an expression."""
-        if chunk._otherwise is not None and id(chunk._array) in self._choices.undeclared:
+        if chunk._otherwise is not None and chunk._key in self._choices.undeclared:
             return _itself, [self.node_of(chunk._otherwise(chunk._index))]
         own, after = self._expression(chunk), tuple(map(self.node_of, chunk._args))
         number, region = own.layout.number(chunk._index), own.layout.region(chunk._index)
-        self.doubtful += [chunk] if own.handles else []
+        if own.handles:
+            self._choices.doubtful[chunk._key] = chunk
+        if not after:
+            self.chunks[node] = number
         if (same := own.nodes.setdefault((number, after), node)) is not node:
             return _itself, [same]
         if own.function is not None and chunk._key not in self._choices.fetched:

@@ -141,17 +141,6 @@ class Run:
         del self._executor
 
 
-def _avoid_undeclared(graph: Discovery, choices: Choices) -> bool:
-    """Choose another way to the chunks that may not be as declared. Returns whether there is one."""
-    before = len(choices.undeclared), len(choices.fetched)
-    for chunk in graph.doubtful:
-        if chunk._otherwise is not None:
-            choices.undeclared[id(chunk._array)] = chunk._array
-        elif chunk._array._origin is not None:  # by which a program measures its functions
-            choices.fetched.add(chunk._key)
-    return before != (len(choices.undeclared), len(choices.fetched))
-
-
 def _values(
     roots_in: Callable[[Discovery], list[Node]], how: Scheduling, keeps_results: bool = False
 ) -> list[Any]:
@@ -164,13 +153,13 @@ def _values(
                 return []
             # Nobody would see the failure of a task that is not waited for.
             is_detached = keeps_results and any(node.is_remote for node in work.roots)
-            if is_detached and _avoid_undeclared(work.graph, choices):
+            if is_detached and choices.avoid_undeclared():
                 continue
             run = Run(work, queue, keeps_results)
             try:
                 return list(run_through(how, run.values))
             except UndeclaredError:
-                if run.has_written or not _avoid_undeclared(work.graph, choices):
+                if run.has_written or not choices.avoid_undeclared():
                     raise
 
 

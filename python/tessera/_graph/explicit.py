@@ -22,8 +22,7 @@ from tessera._graph.delayed import Delayed, _itself, delayed
 from tessera._graph.nodes import FusedCall, _run_fused
 from tessera._graph.scheduling import OPTIONS
 from tessera._graph.task_graph import GRAPH_PREFIX, Constant, Deferred
-from tessera._graph.tasks import PROCESS, ChunkTask, Task
-from tessera._runtime import sessions
+from tessera._graph.tasks import PROCESS, Task, postponed
 from tessera._serialize.values import Promise
 from tessera._util import hooks, mode
 from tessera._util.nested import SCALARS, leaves
@@ -56,21 +55,6 @@ class Lazy:
         """Return the delayed value that the task stands for."""
         is_array = isinstance(self.value, _core.Array)
         return self.value._chunk_task(self.index) if is_array else delayed(self.value)
-
-    def after(self, earlier: Sequence[Deferred]) -> Delayed | None:
-        """Return the same value, none of whose work starts before other calls have ended.
-
-        Returns None if some of that work is in delayed calls, which know nothing of those.
-        """
-        made = self.delayed()
-        if not earlier:
-            return made
-        if type(made) is not ChunkTask or not made._array._is_counted:
-            return None
-        lenders = _core.lenders(sessions.current(), (made._array,))
-        if any(x.source or len(x.calls) > 1 for x in lenders if hasattr(x, "kernel")):
-            return None
-        return ChunkTask(made._array, made._index, None, earlier)
 
     def __call__(self) -> Any:
         return self.part().compute()
@@ -203,6 +187,7 @@ class _Converter:
         self.made: dict[Hashable, Delayed] = {}
         self._queued = annotated() or None
         self._is_hashed = functools.cache(lambda x: isinstance(x, str) and HASHED.search(x))
+        self._postponed: dict[Hashable, Task] = {}
         self._inputs: list[Delayed] = []  # of the current task, like the next two
         self._computes = self._is_tied = False
 
@@ -211,7 +196,7 @@ class _Converter:
         if type(function) is not Lazy:
             self._is_tied = self._is_tied or hasattr(type(function), "_needs_this_process")
             return None
-        made = function.after(self._inputs)
+        made = postponed(function.delayed(), self._inputs, self._postponed)
         self._computes = self._computes or made is None
         return made
 

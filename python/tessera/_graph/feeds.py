@@ -11,14 +11,14 @@ from __future__ import annotations
 import itertools
 import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
 from tessera._graph import plan
 from tessera._graph.executor import Executor
 from tessera._graph.expressions import Cover
-from tessera._graph.nodes import Node, Request, _run_fused, fused, postorder
+from tessera._graph.nodes import Node, Request, _run_fused, fused, postorder, private_inputs
 from tessera._graph.placement import may_run_in_engine
 from tessera._graph.scheduling import Scheduling
 from tessera._runtime import progress, sessions
@@ -81,9 +81,9 @@ class Collected:
         pass
 
 
-def _taken(running: list[Any], source: Any, number: int) -> Any:
+def _taken(running: list[Any], task: Callable[[int], Any], number: int) -> Any:
     if not running:  # a persisted array is computed again
-        return source.task(number).compute()
+        return task(number).compute()
     executor, tasks = running
     return executor.take(tasks[number])
 
@@ -95,7 +95,10 @@ def _computed(constants: Sequence[Any], calls: dict[int, Any], number: int) -> A
 class Streamed:
     """A feed whose tasks run inside those of the engine, except for `inputs`."""
 
-    def __init__(self, source: Any, tasks: dict[int, Node], inputs: list[Node]) -> None:
+    def __init__(
+        self, source: Any, tasks: dict[int, Node], inside: list[Node], inputs: list[Node]
+    ) -> None:
+        self.inside = inside
         self._source, self._tasks, self.inputs = source, tasks, inputs
         self.streamed: Sequence[Node] = list(tasks.values())
         self._running: list[Any] = []
@@ -109,29 +112,34 @@ class Streamed:
         """Return an array for each result of the source."""
         if remote is None:
             self._running += executor, self._tasks
-            chunk = partial(_taken, self._running, self._source)
+            chunk = partial(_taken, self._running, self._source.task)
         else:
             constants = remote.constants([node.value for node in self.inputs])
             calls = {number: self._calls(node) for number, node in self._tasks.items()}
             chunk = partial(_computed, constants, calls)
-        return hooks.task_arrays.from_function(chunk, self._source)
+        return hooks.task_arrays.from_function(chunk, self._source, self._tasks)
 
     def close(self) -> None:
         self._running.clear()
 
 
-def _private_tasks(last: Node, readers: Counter[Node]) -> list[Node]:
-    """Return the tasks on the workers that nothing but one chunk needs."""
-    found, stack, seen = [], [last], Counter[Node]()
-    while stack:
-        seen[node := stack.pop()] += 1
-        if seen[node] == readers[node] and node.is_remote and may_run_in_engine(node):
-            found.append(node)
-            stack += node.inputs
-    return found
+def needed_tasks(requests: Sequence[Request], readers: Counter[Node]) -> dict[int, dict[int, Node]]:
+    """Return the tasks that requests read, by source and chunk. Each then counts as read once."""
+    needed: dict[int, dict[int, Node]] = {}
+    for request in requests:
+        for token, tasks in request.chunks.items():
+            known = needed.setdefault(token, {})
+            readers.subtract(task for number, task in tasks.items() if number in known)
+            known.update(tasks)
+    return needed
 
 
-def _constant_bytes(nodes: Sequence[Node]) -> int:
+def _may_be_sent(node: Node) -> bool:
+    return node.is_remote and may_run_in_engine(node)
+
+
+def constant_bytes(nodes: Sequence[Node]) -> int:
+    """Return the size of the arrays among the constant arguments of tasks."""
     sizes = {id(x): getattr(x, "nbytes", 0) for node in nodes for x in node.args}
     return sum(size for size in sizes.values() if type(size) is int)
 
@@ -146,12 +154,22 @@ def feed_for(
         order = postorder(tasks.values(), lambda x: x.inputs if may_run_in_engine(x) else ())
         inside, size = list(filter(may_run_in_engine, order)), 0
     else:
-        inside = [node for last in tasks.values() for node in _private_tasks(last, readers)]
-        size = _constant_bytes(inside)  # which every worker would get
+        inside = [
+            node for last in tasks.values() for node in private_inputs(last, readers, _may_be_sent)
+        ]
+        size = constant_bytes(inside)  # which every worker would get
     known = set(inside)
     earlier = list(dict.fromkeys(x for node in inside for x in node.inputs if x not in known))
     sizes = [bytes_of(node) for node in earlier if isinstance(node, Request)]
     is_little = size + sum(sizes) <= SMALL_BYTES and len(earlier) - len(sizes) <= EARLIER_MAX
     if is_little and known.issuperset(tasks.values()):
-        return Streamed(source, tasks, earlier)
+        return Streamed(source, tasks, inside, earlier)
     return Collected(source, tasks, how)
+
+
+def leave_results(feeds: Sequence[Streamed], readers: Counter[Node]) -> bool:
+    """Whether many results of streamed tasks would stay in memory for readers outside the feeds."""
+    inside = {node for feed in feeds for node in feed.inside}
+    own = Counter(one for node in inside for one in node.inputs)
+    own.update(node for feed in feeds for node in feed.streamed)
+    return sum(own[node] < readers[node] for node in inside) > EARLIER_MAX

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import enum
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from operator import attrgetter
 from typing import Any
@@ -122,6 +123,19 @@ def postorder(
             if path:
                 order.append(path.pop())
     return order
+
+
+def private_inputs(
+    last: Node, readers: Counter[Node], accepts: Callable[[Node], bool]
+) -> list[Node]:
+    """Return `last` if it has one reader, with the accepted tasks that nothing else needs."""
+    found, stack, seen = [], [last], Counter[Node]()
+    while stack:
+        seen[node := stack.pop()] += 1
+        if seen[node] == readers[node] and accepts(node):
+            found.append(node)
+            stack += node.inputs
+    return found
 
 
 def fused(nodes: Sequence[Node], given: Sequence[Node] = ()) -> list[FusedCall]:

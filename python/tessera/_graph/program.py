@@ -15,7 +15,7 @@ from tessera._graph import plan
 from tessera._graph.discovery import Discovery
 from tessera._graph.executor import Executor
 from tessera._graph.expressions import substituted
-from tessera._graph.feeds import Collected, Streamed, feed_for
+from tessera._graph.feeds import Collected, Streamed, feed_for, leave_results, needed_tasks
 from tessera._graph.holds import Hold
 from tessera._graph.nodes import Kind, Node, Request
 from tessera._graph.results import Results
@@ -65,13 +65,9 @@ class Program(Node):
 
     def connect(self, graph: Discovery, readers: Counter[Node]) -> None:
         """Choose the feeds, and put this node between the requests and their inputs."""
-        needed: dict[int, dict[int, Node]] = {}
+        needed = needed_tasks(self.requests, readers)
         inputs, handles, runs_once = list[Node](), self.handles, True
         for request in self.requests:
-            for token, tasks in request.chunks.items():
-                known = needed.setdefault(token, {})
-                readers.subtract(tasks[number] for number in tasks.keys() & known.keys())
-                known.update(tasks)
             inputs += request.args
             request.inputs = [self]
             is_counted = all(x._is_counted for x in request.arrays)
@@ -82,6 +78,14 @@ class Program(Node):
             if token in needed:
                 make = partial(feed_for, readers=readers) if runs_once else Collected
                 self.feeds[token] = make(handle.source, needed[token], how=graph.how)
+        streamed = {token: x for token, x in self.feeds.items() if isinstance(x, Streamed)}
+        # The engine computes its targets one after another, so only one can share tasks in passing.
+        has_one_target = sum(len(request.arrays) for request in self.requests) == 1
+        for tokens in [list(streamed)] if has_one_target else [[token] for token in streamed]:
+            if leave_results([streamed[token] for token in tokens], readers):
+                self.feeds |= {
+                    t: Collected(handles[t].source, needed[t], graph.how) for t in tokens
+                }
         # Neighbouring boxes of different sources often share tasks, so they take turns.
         places = {x: i / len(f.inputs) for f in self.feeds.values() for i, x in enumerate(f.inputs)}
         self.inputs = [*inputs, *sorted(places, key=places.__getitem__), *self.inputs]
@@ -97,7 +101,11 @@ class Program(Node):
             found = given.get((handle.token, number))
             return None if found is None else hooks.task_arrays.in_form_of(result, found)
 
-        return partial(substituted, substitute=substitute, how=graph.how) if given else list
+        def bind(arrays: Sequence[Any]) -> list[Any]:
+            own = graph.with_absorbed(arrays)
+            return substituted(own, substitute, graph.how) if given else own
+
+        return bind
 
     def _run_plan(self, bind: Bind, graph: Discovery, results: Results, remote: Any) -> list[Any]:
         if self.requests[0].kind is Kind.ROUTINE:

@@ -4,7 +4,8 @@
 The level of a request is the number of programs that must run one after another before it. The
 requests of a level are one program, except that chunks for Python tasks are fetched in batches. If
 several programs would run a Python function on the same chunk, the function is held: its chunks are
-persisted first, and the compute is divided again.
+persisted first. Before that, absorption.py tries to make one program of them. After either choice,
+the compute is divided again.
 """
 
 from __future__ import annotations
@@ -17,7 +18,9 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph import feeds
+from tessera._graph.absorption import absorbed
 from tessera._graph.discovery import Choices, Discovery
+from tessera._graph.executor import READERS_MAX
 from tessera._graph.expressions import CHUNK, TARGET, handles_of, needed_chunks
 from tessera._graph.inlined import InlinedExpression
 from tessera._graph.nodes import Kind, Node, Request, postorder
@@ -160,8 +163,18 @@ def _last_functions(repeated: dict[int, Any], how: Scheduling) -> set[int]:
     return repeated.keys() - read
 
 
+def _would_hold_much(graph: Discovery, has_repeats: bool) -> bool:
+    """Whether tasks read many bytes of chunks that cannot simply be computed inside them."""
+    found = (x for x in graph.expressions.values() if has_repeats or not x.inlined_numbers)
+    size: int = sum(len(x.nodes) * x.layout.size_max * x.array.itemsize for x in found)
+    return size > feeds.SMALL_BYTES
+
+
 def _stages(roots: Sequence[Node]) -> list[Stage]:
-    """Divide the depth-first order at the programs. What reads a batch moves right behind it."""
+    """Divide the depth-first order at the programs.
+
+    A task moves forward to the stage of an input that has few readers, which can then be dropped.
+    """
     order = postorder(roots)
     programs: list[Program] = []
     numbers: dict[Node, int] = {}  # of the stages of the tasks
@@ -170,17 +183,15 @@ def _stages(roots: Sequence[Node]) -> list[Stage]:
             programs.append(node)
         elif not isinstance(node, Request):
             numbers[node] = len(programs)
-    if any(program.is_batch for program in programs):
-        earliest: dict[Node, int] = {program: n + 1 for n, program in enumerate(programs)}
-        for node in order:
-            first = earliest.setdefault(
-                node, max(map(earliest.__getitem__, node.inputs), default=0)
-            )
-            if first and node in numbers and programs[first - 1].is_batch:
-                numbers[node] = first
-        for node in reversed(numbers):
-            for one in filter(numbers.__contains__, node.inputs):
-                numbers[one] = min(numbers[one], numbers[node])
+    earliest: dict[Node, int] = {program: n + 1 for n, program in enumerate(programs)}
+    for node in order:
+        first = earliest.setdefault(node, max(map(earliest.__getitem__, node.inputs), default=0))
+        if node.inputs and numbers.get(node, 0) > first:
+            made = (numbers.get(x, first) for x in node.inputs if x.readers <= READERS_MAX)
+            numbers[node] = max(first, min(made, default=numbers[node]))
+    for node in reversed(numbers):
+        for one in filter(numbers.__contains__, node.inputs):
+            numbers[one] = min(numbers[one], numbers[node])
     stages = [Stage([], program) for program in (*programs, None)]
     for node, number in numbers.items():
         stages[number].tasks.append(node)
@@ -232,6 +243,12 @@ def staged(
                 continue
         programs = _programs(order, roots)
         repeated = _repeated_functions(graph, programs)
-        if not (new := {token: x for token, x in repeated.items() if token not in choices.held}):
+        repeated = {token: x for token, x in repeated.items() if token not in choices.held}
+        may_absorb = choices.may_absorb and _would_hold_much(graph, bool(repeated))
+        if may_absorb and (functions := absorbed(graph, roots, order)):
+            choices.absorbed |= functions
+            choices.held.clear()
+        elif repeated:
+            choices.held |= _last_functions(repeated, how)
+        else:
             return connected(graph, roots, order, programs)
-        choices.held |= _last_functions(new, how)

@@ -12,9 +12,11 @@ from typing import Any
 
 import numpy as np
 
+from tessera import _core
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Deferred
+from tessera._runtime import sessions
 
 ChunkIndex = tuple[int, ...]
 Block = Callable[[ChunkIndex], Delayed]
@@ -88,3 +90,44 @@ def chunk_task(x: Any, index: ChunkIndex, otherwise: Block | None = None) -> Del
     the place of this value.
     """
     return ChunkTask(x, index, otherwise)
+
+
+def _call_after(function: Any, args: Sequence[Any], *earlier: Any) -> Any:
+    return function(*args)
+
+
+def _reads_calls(x: Any) -> bool:
+    lenders = _core.lenders(sessions.current(), (x,))
+    return any(one.source or len(one.calls) > 1 for one in lenders if hasattr(one, "kernel"))
+
+
+def postponed(
+    last: Delayed, earlier: Sequence[Deferred], copies: dict[Hashable, Task]
+) -> Delayed | None:
+    """Return a copy of a task, none of whose work starts before the `earlier` calls have ended.
+
+    Returns None if some of the work cannot be copied. `copies` is shared by the tasks of a graph.
+    """
+    if not earlier:
+        return last
+    scope = hash(tuple(one._key for one in earlier))
+    stack: list[Deferred] = [last]
+    while stack:
+        if ((one := stack.pop())._key, scope) in copies:
+            continue
+        if type(one) is ChunkTask and not _reads_calls(one._array):
+            copies[one._key, scope] = ChunkTask(
+                one._array, one._index, None, (*one._args, *earlier)
+            )
+            continue
+        if type(one) is not Task or type(one._key) is not str:
+            return None
+        inputs = [x for x in one._args if isinstance(x, Deferred)]
+        if missing := [x for x in inputs if (x._key, scope) not in copies]:
+            stack += [one, *missing]
+            continue
+        args = [copies[x._key, scope] if isinstance(x, Deferred) else x for x in one._args]
+        call = (one._function, args) if inputs else (_call_after, [one._function, args, *earlier])
+        made = copies[one._key, scope] = Task(f"{one._key} after {scope:x}", *call)
+        made._computes, made._queued, made._held = one._computes, one._queued, one
+    return copies[last._key, scope]

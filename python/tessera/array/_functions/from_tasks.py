@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import functools
 import itertools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
@@ -98,15 +98,23 @@ def from_tasks(name: str, block: Block, chunks: Sizes, kind: Any) -> Any:
     return marshal.apply(TaskSource(name, block, chunks, kind), [], [(kind, chunks)])[0]
 
 
-def tasks(form: ChunkForm, chunks: Sequence[Callable[[int], Any]], task: Task) -> list[Any]:
+def tasks(form: ChunkForm, chunk: Callable[..., Any], numbers: set[int], task: Task) -> list[Any]:
     """The kernel of `from_function`, whose name plans show."""
     shape = tuple(part.stop - part.start for part in task.region[: form.ndim])
-    return form.parts(chunks[0](task.number), shape)
+    if task.number not in numbers:  # this plan reads it, but uses no element
+        return form.zeros(shape)
+    return form.parts(chunk(task.number, *task.blocks), shape)
 
 
-def from_function(chunk: Callable[[int], Any], source: TaskSource) -> list[Any]:
-    """Return the arrays of a source whose tasks have the results `chunk(number)`."""
-    return apply(partial(tasks, source.form, [chunk]), [], source.form.declared(source._chunks))
+def from_function(
+    chunk: Callable[..., Any],
+    source: TaskSource,
+    numbers: Iterable[int],
+    inputs: Sequence[Any] = (),
+) -> list[Any]:
+    """Return the arrays of a source whose needed tasks have the results `chunk(number, *blocks)`."""
+    kernel = partial(tasks, source.form, chunk, set(numbers))
+    return marshal.apply(kernel, inputs, source.form.declared(source._chunks))
 
 
 def _unpickled(task: Task) -> Any:
