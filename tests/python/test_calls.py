@@ -224,7 +224,10 @@ def test_delayed_calls_take_arrays_and_blocks(either, monkeypatch):
     same(whole, np.flip(data + 1))
 
 
-def test_blocks_are_not_all_in_memory_at_once(monkeypatch):
+@pytest.mark.parametrize(
+    ("split", "together"), [(lambda x: x.to_delayed(), 1), (lambda x: x.blocks.ravel(), 3)]
+)
+def test_blocks_are_not_all_in_memory_at_once(monkeypatch, split, together):
     monkeypatch.setattr(staging, "BATCH_BYTES", 3 * 32)
     source, alive, counts = Source(np.arange(80.0)), [], []
 
@@ -233,9 +236,10 @@ def test_blocks_are_not_all_in_memory_at_once(monkeypatch):
         counts.append((source.count, sum(one() is not None for one in alive)))
         return block.sum()
 
-    blocks = da.from_array(source, 4).to_delayed()
+    blocks = split(da.from_array(source, 4))
     assert delayed(sum)(list(map(delayed(look), blocks))).compute(num_workers=1) == 3160
-    assert counts[0][0] == 12 and max(held for _, held in counts) <= 3 and source.count == 80
+    assert counts[0][0] == 4 * together and max(held for _, held in counts) <= together
+    assert source.count == 80
 
 
 @pytest.mark.parametrize("size", [3, LARGE])

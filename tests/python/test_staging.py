@@ -20,7 +20,7 @@ import tessera.array as da
 from daemons import PATIENCE
 from numpy.testing import assert_array_equal as same
 from tessera._distributed.client import graphs
-from tessera._graph import feeds, holds, inlined, staging
+from tessera._graph import evaluation, feeds, holds, inlined, staging
 from tessera._graph.explicit import Lazy, get
 from tessera._graph.tasks import chunk_task, task
 from tessera._runtime.errors import UndeclaredTypeError
@@ -297,6 +297,38 @@ def test_fused_tasks_run_once_and_give_the_values_of_dask(cluster, seed, tmp_pat
         found = client.get(graph, keys)
     assert set(log.counts().values()) == {1}
     assert list(found) == list(dask.get(graph, keys))
+
+
+def test_a_constant_of_many_tasks_is_pickled_once(cluster):
+    class Table:
+        def __reduce__(self):
+            pickles.append(None)
+            return list, ([7],)
+
+    pickles, table = [], Table()
+    graph = {("t", i): (operator.getitem, table, 0) for i in range(200)}
+    with Client(cluster, allow_pickle=True, timeout=PATIENCE) as client:
+        assert sum(client.get(graph, list(graph))) == 1400 and len(pickles) == 1
+
+
+def test_all_chunks_may_read_one_large_result(anywhere, any_size, tmp_path):
+    log = Log(tmp_path / "log")
+    graph = {("x", i): (np.take, "table", range(4 * i, 4 * i + 4)) for i in range(6)}
+    graph["table"] = (log, "shared", (np.arange, 100_000))
+    assert da.Array(graph, "x", ((4,) * 6,), int).sum().compute() == 276
+    assert log.counts() == {"shared": 1}
+
+
+@pytest.mark.parametrize("allow_pickle", [True, None])
+def test_arrays_of_tasks_are_arguments_and_results_of_a_client(cluster, allow_pickle):
+    with Client(cluster, allow_pickle=allow_pickle, timeout=PATIENCE) as client:
+        x = mapped(da.arange(6, chunks=2), np.negative)
+        for one in (x, x + 0, x.astype(object), da.ma.masked_equal(x, 0)):
+            for given in (one, client.scatter(one), client.persist(one)):
+                assert client.submit(lambda y: int(y.sum()), given).result(PATIENCE) == -15
+            assert client.compute(one).result(PATIENCE).sum() == -15
+        token = evaluation.kept(client.session, x)
+        same(tessera._core.borrow(client.session, x.dtype.name, token), -np.arange(6))
 
 
 def test_a_compute_has_one_progress_bar(anywhere):

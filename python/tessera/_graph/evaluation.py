@@ -13,6 +13,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.executor import TURN_SECONDS, Executor
+from tessera._graph.expressions import handles_of
 from tessera._graph.nodes import NEW, Kind, Node, Request, function_of
 from tessera._graph.placement import only_assembles
 from tessera._graph.program import Program
@@ -145,7 +146,8 @@ def _values(
     roots_in: Callable[[Discovery], list[Node]], how: Scheduling, keeps_results: bool = False
 ) -> list[Any]:
     choices = Choices()
-    with sessions.using(how.session):
+    is_current = how.session is sessions.current()
+    with contextlib.nullcontext() if is_current else sessions.using(how.session):
         while True:
             queue = None if sessions.is_local(how.session) else hooks.cluster_graphs.Queue(how)
             work = staged(roots_in, how._replace(through=None), choices, queue, keeps_results)
@@ -190,3 +192,11 @@ def evaluate_routine(arrays: Sequence[Any], routine: Callable[[], Any], how: Sch
         return [request]
 
     return _values(roots_in, how)[0]
+
+
+def kept(session: _core.Session, x: Any) -> int:
+    """Persist an array in place for the task queue, and return its token."""
+    how = Scheduling(session)
+    if any(handle.source for handle in handles_of([x], how)):
+        _core.replace(x, evaluate((), [x], how)[1][0])
+    return _core.keep(session, x)

@@ -138,18 +138,28 @@ def private_inputs(
     return found
 
 
-def fused(nodes: Sequence[Node], given: Sequence[Node] = ()) -> list[FusedCall]:
-    """Return the calls of `_run_fused` for nodes in order. Other inputs than `given` are done."""
-    numbers = {node: number for number, node in enumerate((*given, *nodes))}
+def _called(function: Any, *args: Any) -> Any:
+    return function(*args)
+
+
+def fused(nodes: Sequence[Node], given: Sequence[Any] = ()) -> list[FusedCall]:
+    """Return the calls of `_run_fused` for nodes in order.
+
+    `given` has the inputs, functions and constants that it gets as arguments. Other inputs are done.
+    """
+    numbers = {id(x): number for number, x in enumerate((*given, *nodes))}
     calls: list[FusedCall] = []
     for node in nodes:
-        args, links = list(node.args), []
+        function, args, links = node.function, list(node.args), []
+        if id(function) in numbers:
+            function, args = _called, [function, *args]
         for position, x in enumerate(args):
-            if isinstance(x, Node):
-                args[position] = None if x in numbers else x.value
-                if x in numbers:
-                    links.append((position, numbers[x]))
-        calls.append((node.function, args, links))
+            if id(x) in numbers:
+                args[position] = None
+                links.append((position, numbers[id(x)]))
+            elif isinstance(x, Node):
+                args[position] = x.value
+        calls.append((function, args, links))
     return calls
 
 

@@ -121,7 +121,8 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
     if _has_elements(value):
         return _elements(value)
     if _is_expression(value):
-        return PERSISTED, value.dtype.name, _core.keep(tickets.for_arrays(home), value), b"", b""
+        token = hooks.evaluation.kept(tickets.for_arrays(home), value)
+        return PERSISTED, value.dtype.name, token, b"", b""
     from tessera._util.tagged import tagged
 
     if (pair := tagged(value)) is not None:

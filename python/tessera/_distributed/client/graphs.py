@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import weakref
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
@@ -59,6 +60,12 @@ def _call_of(node: Node) -> Any:
         return leaf.snapshot if type(leaf) is Captured else leaf
 
     return mapped(fill, node.function.call)
+
+
+def _constants(group: Group) -> dict[int, Any]:
+    """Return the functions and constant arguments that may be large, by their ids."""
+    parts = (x for node in group.tasks for x in (node.function, *node.args))
+    return {id(x): x for x in parts if not isinstance(x, (Node, int, float, slice))}
 
 
 class Queue:
@@ -137,16 +144,18 @@ class Queue:
             return args[0]
         return self._send(call, 1, getattr(node.origin, "_queued", None))
 
-    def _start(self, group: Group) -> list[Any]:
+    def _start(self, group: Group, users: Counter[int]) -> list[Any]:
         tasks, outputs = group
         if len(tasks) == 1:
             return [self._start_task(tasks[0])]
         numbers = {node: number for number, node in enumerate(tasks)}
         # A constant that several groups read is an argument of its own, which is pickled once.
         inputs = (x for node in tasks for x in node.inputs if x not in numbers)
-        given = list(dict.fromkeys(x for x in inputs if type(x.value) is not Item))
+        read = list(dict.fromkeys(x for x in inputs if type(x.value) is not Item))
+        shared = [x for key, x in _constants(group).items() if users[key] > 1]
+        given = [*shared, *read]
         wanted = [len(given) + numbers[node] for node in outputs] if len(outputs) > 1 else None
-        args = [fused(tasks, given), wanted, *(node.value for node in given)]
+        args = [fused(tasks, given), wanted, *shared, *(node.value for node in read)]
         made = self._send((_run_fused, args, {}), len(tasks))
         self._memo.pop(id(args[0]), None)
         return [made] if wanted is None else [Item(made, index) for index in range(len(wanted))]
@@ -160,8 +169,10 @@ class Queue:
 
     def submit(self, tasks: Sequence[Node]) -> None:
         """Submit tasks whose other inputs are done or submitted."""
-        for group in groups_of(tasks, self._gathered, self._group_size(len(tasks))):
-            values = dict(zip(group.outputs, self._start(group), strict=True))
+        groups = groups_of(tasks, self._gathered, self._group_size(len(tasks)))
+        users = Counter(key for group in groups for key in _constants(group))
+        for group in groups:
+            values = dict(zip(group.outputs, self._start(group, users), strict=True))
             for node in group.tasks:
                 node.finish(values.get(node))
                 if self._is_shared and type(node.value) is TaskState:
