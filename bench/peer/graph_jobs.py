@@ -11,7 +11,7 @@ import sys
 
 from peer import IS_TESSERA, JOB, SIZE, THREADS, find_built_package, need, serve, time_limit
 
-SECONDS_MAX = 120  # for Dask
+SECONDS_MAX = 300  # for Dask
 
 
 def measure():

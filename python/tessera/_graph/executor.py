@@ -8,10 +8,13 @@ start depth first, and those that let a result be dropped go before all others.
 from __future__ import annotations
 
 import contextvars
+import functools
 import threading
 from collections.abc import Callable, Sequence
 from heapq import heappop, heappush
 from typing import Any
+
+import numpy as np
 
 from tessera._graph.nodes import ACTIVE, DONE, DROPPED, NEW, Node, postorder
 from tessera._runtime import progress
@@ -19,6 +22,17 @@ from tessera._runtime import progress
 TURN_SECONDS = 0.1  # between two looks at the progress
 READERS_MAX = 8  # of a result that is worth dropping early
 URGENT = 2**40
+REUSED_BYTES = 31 * 2**20  # just below the largest block that glibc adapts to
+
+
+@functools.cache
+def _let_heaps_keep_chunks() -> None:
+    """Allocate and free one large block, without touching it.
+
+    A thread that works depth first frees all its chunks at once. glibc would return their pages to
+    the system each time, unless they are less than twice the largest block that it has freed.
+    """
+    np.empty(REUSED_BYTES, np.uint8)
 
 
 def _unstarted_inputs(node: Node) -> list[Node]:
@@ -98,6 +112,7 @@ class Executor:
             self._changed.notify_all()
 
     def _work_on_threads(self, count: int) -> None:
+        _let_heaps_keep_chunks()
         threads = [threading.Thread(target=self._work, name=f"tessera_{i}") for i in range(count)]
         try:
             for thread in threads:
