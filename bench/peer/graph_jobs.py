@@ -5,6 +5,7 @@ Each run is a new process of graph_programs.py, which Tessera runs with `python 
 name of a job is LIBRARY-PLACE-PROGRAM, where PLACE is `threads` or `workers`.
 """
 
+import importlib.util
 import os
 import subprocess
 import sys
@@ -27,9 +28,10 @@ def measure():
 
 if __name__ == "__main__":
     os.environ.pop("TESSERA_SCHEDULER", None)
-    need("dask.dataframe" if JOB.endswith("groups") else "dask.array", "scipy")
+    packages = ["dask", "numpy", "scipy", *(["pandas", "pyarrow"] * JOB.endswith("groups"))]
+    packages += ["distributed"] * JOB.startswith("dask-workers")
+    # Importing them here would add to the peak of memory.
+    need(*(name for name in packages if importlib.util.find_spec(name) is None))
     if IS_TESSERA:
         find_built_package()
-    elif "-workers-" in JOB:
-        need("distributed")
     serve(measure)

@@ -60,7 +60,7 @@ def groups(rows, get):
     def expected():
         parts = (frame_part(seed, rows // PARTS).groupby("key").value for seed in range(PARTS))
         totals = sum(x.agg(["sum", "count"]).reindex(range(1000), fill_value=0) for x in parts)
-        return totals["sum"] / totals["count"]
+        return (totals["sum"] / totals["count"]).dropna()
 
     frame = dd.from_map(frame_part, range(PARTS), rows=rows // PARTS, meta=frame_part(0, 0))
     return frame.groupby("key").value.mean().compute().sort_index(), expected
