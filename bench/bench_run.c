@@ -143,7 +143,10 @@ dismiss(struct contest *contest)
             waiting.bench = contest->bench;
             waiting.processes[i] = contestant->process;
         } else {
-            contestant->peak_bytes = bench_process_end(contestant->process);
+            const int64_t peak_bytes = bench_process_end(contestant->process);
+            if (contestant->peak_bytes == 0) { // unless it has reported its own
+                contestant->peak_bytes = peak_bytes;
+            }
         }
     }
 }
