@@ -131,3 +131,12 @@ def test_a_target_that_is_no_array_gets_masked_chunks():
     written = np.zeros(4)
     da.store(da.ma.masked_greater(da.arange(4.0, chunks=2), 2), Writer())
     assert written.tolist() == [0, 1, 2, -1]
+
+
+def test_the_keys_of_delayed_values_have_the_form_that_dask_expects():
+    calls = [tessera.delayed(lambda: 1, pure=pure)() for pure in (False, True)]
+    assert all(one._key == one.key for one in calls)
+    arrays = da.ones((2, 2)), da.Array({("x", 0): (np.ones, 1)}, "x", ((1,),), float)
+    for one in (*calls, *(x.to_delayed().flat[0] for x in arrays)):
+        label, token = one.key.split("-")
+        assert label.isidentifier() and token.isalnum()

@@ -16,6 +16,7 @@ import numpy as np
 
 from tessera import _core, config
 from tessera._graph.annotations import annotated
+from tessera._graph.labels import labelled_key
 from tessera._graph.snapshots import ARRAY_BYTES_MAX, Captured
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
@@ -123,6 +124,7 @@ class Delayed(Deferred):
             self._take_task(function, *args, **keywords)
         else:
             super().__init__(function, *args, **keywords)
+            self._key = labelled_key(function, self._key)  # Dask's bags read it in place of `key`
 
     def _take_task(self, key: Any, dsk: Any, length: int | None = None, layer: Any = None) -> None:
         """Stand for a task of a graph. Dask's `layer` only names the part that has the key."""
@@ -138,7 +140,9 @@ class Delayed(Deferred):
         self._held: Any = Captured([], by_reference=True)
         with contextlib.suppress(RecursionError):  # of a list that holds itself
             identity = marshal.dumps(_identity(self._call, self._held.snapshot), 2)
-            self._key = hashlib.blake2b(identity, digest_size=16).hexdigest()
+            self._key = labelled_key(
+                self._call[0], hashlib.blake2b(identity, digest_size=16).hexdigest()
+            )
         return self
 
     def _without_optimizer(self) -> Delayed:
@@ -149,8 +153,7 @@ class Delayed(Deferred):
     @property
     def key(self) -> Any:
         """The name of the call. Pure calls with equal arguments have the same name."""
-        label = getattr(self._call[0], "__name__", "call")
-        return f"{label}-{self._key}" if self._name is None else self._name
+        return self._key if self._name is None else self._name
 
     def compute(self, **options: Any) -> Any:
         """Run the calls that this value needs, and return the value.

@@ -53,3 +53,8 @@ def label_of(function: Any, depth: int = 0) -> str:
 def label_of_call(function: Any, args: Any) -> str:
     """The same for a function that may be a wrapper of one of its arguments."""
     return label_of(function) or _first_label(tuple(args), 0)
+
+
+def labelled_key(function: Any, token: Any) -> str:
+    """Return a key of Dask's form for a call."""
+    return f"{str(getattr(function, '__name__', 'call')).strip('<>')}-{token}"

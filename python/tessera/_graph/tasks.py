@@ -14,9 +14,11 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.delayed import Delayed
+from tessera._graph.labels import labelled_key
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Deferred
 from tessera._runtime import sessions
+from tessera._serialize.tokens import tokenize
 
 ChunkIndex = tuple[int, ...]
 Block = Callable[[ChunkIndex], Delayed]
@@ -35,6 +37,11 @@ class Task(Delayed):
         self._computes = False  # the function starts a compute of its own
         self._length = self._is_pure = self._name = self._queued = None
         self._skips_optimizer = False
+
+    @property
+    def key(self) -> Any:
+        """A short name for the call."""
+        return labelled_key(self._function, tokenize(self._key))
 
     @property
     def _call(self) -> Call:  # type: ignore[override]
