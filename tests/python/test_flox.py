@@ -85,3 +85,32 @@ def test_missing_values_of_integers_and_times():
     np.testing.assert_array_equal(ds.n.resample(time="MS").first(), [1, np.nan, 3])
     assert ds.n.groupby("time.month").last().dtype == ds.n.dtype
     np.testing.assert_array_equal(ds.when.groupby("time.month").max(), time[:2])
+
+
+@pytest.mark.parametrize("func", ["mean", "var"])
+def test_a_wider_dtype_applies_before_the_reduction(func):
+    data = np.random.default_rng(0).random(10, "f4")
+    found = groupby_reduce(da.from_array(data, 4), LINE, func=func, dtype="f8")[0]
+    expected = [getattr(data[n == LINE].astype("f8"), func)() for n in np.unique(LINE)]
+    np.testing.assert_allclose(found, expected, 1e-13)
+
+
+@pytest.mark.parametrize("func", ["argmin", "nanargmax"])
+def test_an_index_along_one_axis_counts_within_its_line(func):
+    data = np.random.default_rng(0).random(DATA.shape)
+    options = {"func": func, "axis": -1, "fill_value": -9}
+    found = groupby_reduce(da.from_array(data, 4), MAP, **options)[0]
+    np.testing.assert_array_equal(found, groupby_reduce(data, MAP, **options)[0])
+
+
+@pytest.mark.parametrize("closed", ["left", "right", "both", "neither"])
+def test_bins_have_the_members_that_pandas_finds(closed):
+    bins = pd.IntervalIndex.from_tuples([(0, 1), (2, 3), (3.5, np.inf)], closed)
+    by = np.array([-np.inf, np.nan, np.inf, *np.arange(-1, 5, 0.5)])
+    bits = 2 ** np.arange(len(by))
+    found = groupby_reduce(bits, da.from_array(by, 4), func="sum", expected_groups=bins)[0]
+    assert found.compute().tolist() == [bits[[x in one for x in by]].sum() for one in bins]
+
+
+def test_labels_that_are_strings_keep_their_dtype():
+    assert groupby_reduce(da.ones(3), np.array(["b", "a", "b"]), func="sum")[1].dtype == "U1"

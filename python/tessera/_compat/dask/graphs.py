@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import functools
-import sys
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -12,7 +11,7 @@ import numpy as np
 
 import tessera._compat.dask.config  # noqa: F401 - it applies Dask's rules to the settings
 from tessera import base, config
-from tessera._compat.dask import collections, installed
+from tessera._compat.dask import collections
 from tessera._compat.dask.callbacks import observer_for as observer_for
 from tessera._graph import explicit
 from tessera._graph.collections import ARRAYS, lazy_variables
@@ -189,13 +188,3 @@ def get_scheduler(
     if not is_object and name not in (*DISTRIBUTED, "multiprocessing", "processes"):
         raise ValueError(f"get_scheduler: unknown scheduler {scheduler!r}")
     return functools.partial(explicit.get, scheduler=scheduler)
-
-
-def observing_scheduler(threads: int) -> Callable[..., Any] | None:
-    """Return Dask's own scheduler if callbacks are active, since only it can call them."""
-    callback = getattr(sys.modules.get("dask.callbacks"), "Callback", None)
-    if callback is None or not callback.active:
-        return None
-    if threads == 1:
-        return installed.own("dask.local", "get_sync")  # type: ignore[no-any-return]
-    return functools.partial(installed.own("dask.threaded", "get"), num_workers=threads)

@@ -46,7 +46,7 @@ JOBQUEUE_PARTS = ",.core,.htcondor,.local,.lsf,.moab,.oar,.pbs,.sge,.slurm"
 
 # The modules of Tessera whose names each module of Dask has.
 SOURCES: dict[str, tuple[str, ...]] = {
-    "dask": (*BASE, "delayed"),
+    "dask": (*BASE, "_compat.dask.package", "delayed"),
     "dask.array": ARRAY,
     **{f"dask.array.{name}": (f"array.{name}",) for name in ARRAY_PARTS},
     **{f"dask.array.{name}": ("array.core", *ARRAY) for name in ARRAY_FILES.split()},
@@ -72,7 +72,7 @@ WITHOUT_DASK: dict[str, tuple[str, ...]] = {
         f"dask.{name}": (*BASE, *STAND_INS)
         for name in ("base", "core", "highlevelgraph", "system", "tokenize", "typing")
     },
-    "dask": (*BASE, *STAND_INS, "delayed"),
+    "dask": (*BASE, "_compat.dask.package", *STAND_INS, "delayed"),
     "dask.array": (*ARRAY, *STAND_INS),
     "dask.bag": (),  # libraries import it even where they do not use it
     "dask.delayed": ("delayed", *BASE, *STAND_INS),

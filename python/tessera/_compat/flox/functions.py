@@ -16,6 +16,7 @@ import pandas as pd  # type: ignore[import-untyped]
 import tessera.array as da
 from tessera._compat.flox.groups import reduce_groups, scan_groups
 from tessera._graph.collections import has_grid
+from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import axes_of
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._ops.reduction.table import STATISTICS
@@ -278,8 +279,10 @@ def groupby_scan(
 def refusal(name: str, array: Any, by: Any, options: dict[str, Any]) -> str | None:
     """Return why the function `name` of this module cannot take these arguments, or None."""
     for meta in (one._meta for one in (array, *by) if has_grid(one)):
-        if not isinstance(meta, np.ndarray):
-            return f"Tessera does not group chunks of type {type(meta).__name__}"
+        if is_foreign(meta):
+            return (
+                f"cannot group chunks of type {type(meta).__name__}; in xarray, set use_flox=False"
+            )
     if name == "groupby_reduce":
         is_sparse = "SPARSE" in str(getattr(options.get("reindex"), "array_type", ""))
         return "Tessera does not support sparse results" if is_sparse else None

@@ -11,26 +11,28 @@ from typing import Any
 import numpy as np
 from pandas.api.types import is_extension_array_dtype  # type: ignore[import-untyped]
 from xarray.namedarray.parallelcompat import ChunkManagerEntrypoint
+from xarray.namedarray.utils import is_duck_dask_array
 
 import tessera.array as da
 from tessera._compat.xarray.backend import array_behind, loaded, runs_python, unchunked
 from tessera._compat.xarray.native import with_true_dtype
+from tessera._compat.xarray.quantities import (
+    is_lazy_quantity,
+    with_units_inside,
+    with_units_of,
+    without_units,
+)
 from tessera._compat.xarray.times import date_field
 from tessera._compat.xarray.unchanged import checked_getitem
 from tessera._graph.collections import has_grid
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import mode
-from tessera.array._base.chunk_types import boxed
+from tessera.array._base.chunk_types import boxed, is_foreign
 from tessera.array._base.chunks import auto_bytes, normalize_chunks
 from tessera.array._functions.sliced import read_lazily
 from tessera.array._ops.convert import asarray, is_of_numbers
 
 OF_CHUNKS = ("dtype", "chunks", "drop_axis", "new_axis", "meta", "name")  # of map_blocks
-
-
-def _without_units(data: Any) -> Any:
-    """Return the array in a quantity of Pint, or else `data`."""
-    return data.magnitude if hasattr(type(data), "magnitude") and hasattr(data, "units") else data
 
 
 def _late(function: Callable[..., Any], module: str) -> Any:
@@ -44,11 +46,10 @@ def _late(function: Callable[..., Any], module: str) -> Any:
             if is_dask_mode
             else function
         )
-        made = run(*map(_without_units, args), **kwargs)
-        if all(_without_units(x) is x for x in args):
+        made = run(*map(without_units, args), **kwargs)
+        if all(without_units(x) is x for x in args):
             return made
-        pairs = zip(args, made, strict=True)
-        return tuple(y if _without_units(x) is x else type(x)(y, x.units) for x, y in pairs)
+        return tuple(map(with_units_of, args, made))
 
     return call
 
@@ -67,7 +68,7 @@ def _apply_gufunc(func: Callable[..., Any], signature: str, *args: Any, **kwargs
         if kwargs.get("vectorize") and given is not None:  # NumPy ignores the width of strings then
             kinds = map(np.dtype, dtypes)
             kwargs["output_dtypes"] = [one.kind if one.kind in "SU" else one for one in kinds]
-        return da.apply_gufunc(func, signature, *args, **kwargs)
+        return da.apply_gufunc(func, signature, *map(with_units_inside, args), **kwargs)
     if kwargs.get("vectorize"):
         has_core = any(map(str.isalnum, signature))
         func = np.vectorize(
@@ -118,9 +119,11 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         Returns
         -------
         bool
-            True also for a Pint quantity that wraps a Tessera array.
+            True also for a Pint quantity that wraps a Tessera array, and under
+            `python -m tessera` for any wrapper that follows Dask's protocol.
         """
-        return isinstance(_without_units(data), da.Array)
+        is_ours = isinstance(without_units(data), da.Array)
+        return is_ours or (mode.is_dask and is_duck_dask_array(data))
 
     def get_auto_chunk_size(self) -> int:
         """Return the target size of automatic chunks.
@@ -183,12 +186,16 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         Array
             The rechunked array.
         """
+        if is_lazy_quantity(data):
+            return with_units_of(data, self.rechunk(data.magnitude, chunks, **kwargs))
         made = super().rechunk(data, chunks, **kwargs)
         return with_name(made, given_name(data)) if made.chunks == data.chunks else made
 
     def _chunked(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
-        if (bare := _without_units(data)) is not data:
-            return type(data)(self.from_array(bare, chunks, **kwargs), data.units)
+        if (bare := without_units(data)) is not data:
+            return with_units_of(data, self.from_array(bare, chunks, **kwargs))
+        if is_foreign(data):
+            return da.from_array(data, chunks, **kwargs)
         if is_extension_array_dtype(data.dtype) or _stays_in_memory(data.dtype):
             return unchunked(data)
         if not isinstance(data.dtype, np.dtype):  # a backend may give a class or a name

@@ -20,11 +20,15 @@ from xarray.core.parallel import check_result_variables, infer_template
 
 import tessera.array as da
 from tessera._compat.xarray.backend import runs_python
-from tessera._graph.collections import is_of_dask, lazy_variables, with_arrays_changed
+from tessera._compat.xarray.quantities import (
+    with_units_inside,
+)
+from tessera._graph.collections import has_grid, is_of_dask, lazy_variables, with_arrays_changed
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import LAZY
 from tessera._util.nested import leaves
+from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task, chunk_index
@@ -41,10 +45,21 @@ def _dataset(obj: Any) -> Any:
     return obj.to_dataset(name=DATA) if isinstance(obj, xarray.DataArray) else obj
 
 
+def _foreign_meta(data: Any) -> Any:
+    """Return an example of the chunks of `data`, or None if they are NumPy arrays."""
+    data = with_units_inside(data)
+    meta = data._meta if has_grid(data) else data
+    return meta if is_foreign(meta) else None
+
+
+def _sample(x: Any) -> Any:
+    return np.zeros(x.shape, x.dtype) if (meta := _foreign_meta(x)) is None else meta
+
+
 def _on_empty(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
     def empty(obj: Any) -> Any:
         none = obj.isel(dict.fromkeys(obj.dims, slice(0)))
-        return with_arrays_changed(lambda x: np.zeros(x.shape, x.dtype), none)
+        return with_arrays_changed(_sample, none)
 
     return func(*(empty(x) if isinstance(x, LABELLED) else x for x in inputs), **kwargs)
 
@@ -77,7 +92,9 @@ def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
 
     def grown(variable: Any) -> Any:
         shape = [sizes[dim] for dim in variable.dims]
-        data = np.broadcast_to(np.zeros((), variable.dtype), shape)
+        data: Any = np.broadcast_to(np.zeros((), variable.dtype), shape)
+        if (meta := _foreign_meta(variable._data)) is not None:  # it is never computed
+            data = da.from_delayed(Delayed(tuple), tuple(shape), variable.dtype, meta)
         return xarray.Variable(variable.dims, data, variable.attrs, variable.encoding)
 
     found, kept = _dataset(made), {}
@@ -111,6 +128,7 @@ class _Expected:
             for name, one in frame.variables.items()
             if name not in frame.xindexes and (has_fixed_size(one.dtype) or name not in known)
         }
+        self.metas = [_foreign_meta(frame.variables[name]._data) for name in self.lazy]
 
     def sizes(self, index: ChunkIndex) -> dict[Hashable, int]:
         return {dim: sizes[index.get(dim, 0)] for dim, sizes in self.chunks.items()}
@@ -182,7 +200,8 @@ def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _E
     ]
     if (
         not runs_python()
-        or not all(has_fixed_size(x.dtype) for x in lazy)
+        or any(has_grid(x._data) for x in lazy)
+        or any(meta is not None for meta in expected.metas)
         or not all(has_fixed_size(dtype) for _, dtype in expected.lazy.values())
         or leaves([others, kwargs], LAZY)
         or len(lazy) > INPUTS_MAX
@@ -228,8 +247,10 @@ def _by_calls(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _Ex
         made: Any = call(func, shared, index, kwargs, *(_block(x, chunks, index) for x in inputs))  # type: ignore[arg-type]
         sizes = expected.sizes(index)
         for i, (dims, dtype) in enumerate(expected.lazy.values()):
-            shape = tuple(sizes[dim] for dim in dims)
-            piece = da.from_delayed(made[i], shape, dtype) if is_deferred else da.array(made[i])
+            shape, meta = tuple(sizes[dim] for dim in dims), expected.metas[i]
+            piece = (
+                da.from_delayed(made[i], shape, dtype, meta) if is_deferred else da.array(made[i])
+            )
             pieces[i][tuple(index.get(dim, 0) for dim in dims)] = piece
     counts = [[len(expected.chunks[dim]) for dim in dims] for dims, _ in expected.lazy.values()]
     return list(map(_joined, pieces, counts))

@@ -16,14 +16,24 @@ from tessera import _core
 from tessera._compat.patches import Function, with_globals, with_module, wraps
 from tessera._compat.releases import has, internal
 from tessera._compat.xarray.guard import check_target, check_targets, note_manager
+from tessera._compat.xarray.quantities import (
+    is_lazy_quantity,
+    with_units_inside,
+    with_units_of,
+    without_units,
+)
 from tessera._graph.collections import (
     ARRAYS,
     Masked,
+    has_grid,
     is_expression,
     lazy_variables,
+    variables_of,
 )
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
+from tessera._util import mode
+from tessera.array._base.chunk_types import is_foreign
 
 where_method = internal("xarray.core.duck_array_ops:where_method")
 outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer")
@@ -46,6 +56,15 @@ SOMETIMES_ASKING = ("backends.common", "computation.fit", "conventions")
 
 def _is_ours(x: Any) -> bool:
     return isinstance(x, ARRAYS)
+
+
+def _is_special(x: Any) -> bool:
+    """Whether `x` is lazy, and sparse or with units. Only xarray's general code keeps its type."""
+    return is_lazy_quantity(x) or (has_grid(x) and is_foreign(x._meta))
+
+
+def _is_plain(x: Any) -> bool:
+    return _is_ours(x) and not _is_special(x)
 
 
 def _runs_python() -> bool:
@@ -119,7 +138,11 @@ def _map_times(func: Function, times: Any, *args: Any, **keywords: Any) -> Any:
     return TesseraManager().map_blocks(func, times, *args, **keywords)
 
 
-@wraps(*(f"xarray.core.accessor_dt:{f}" for f in ("_get_date_field", "_round_field", "_strftime")))
+ASKS_MANAGER = has("xarray.core.accessor_dt:get_chunked_array_type")
+TIME_ACCESSORS = () if ASKS_MANAGER else ("_get_date_field", "_round_field", "_strftime")
+
+
+@wraps(*(f"xarray.core.accessor_dt:{name}" for name in TIME_ACCESSORS))
 def _access_chunks(usual: Function, /, values: Any, *args: Any, **keywords: Any) -> Any:
     """Until 2026.4, xarray imports `map_blocks` from Dask and does not ask the chunk manager."""
     if _is_ours(values):
@@ -150,11 +173,11 @@ def _full_like(
 def _fill_forward(
     usual: Function, /, array: Any, n: Any, axis: int, *args: Any, **more: Any
 ) -> Any:
-    if not _is_ours(array):
+    if not _is_ours(without_units(array)):
         return usual(array, n, axis, *args, **more)
     from tessera.array import push
 
-    return push(array, n, axis)
+    return with_units_of(array, push(without_units(array), n, axis))
 
 
 @wraps("xarray.core.duck_array_ops:least_squares", everywhere=True)
@@ -217,7 +240,7 @@ def _interpolate(usual: Function, /, func: Function, *args: Any, **keywords: Any
 )
 def _reduce_windows(usual: Function, /, windows: Any, *args: Any, **keywords: Any) -> Any:
     """xarray would reduce each window on its own, at a cost that grows with its length."""
-    if not _is_ours(windows.obj.variable._data):
+    if not _is_plain(windows.obj.variable._data):
         return usual(windows, *args, **keywords)
     from tessera._compat.xarray.rolling import reduce
 
@@ -228,7 +251,7 @@ def _reduce_windows(usual: Function, /, windows: Any, *args: Any, **keywords: An
 
 @wraps("xarray.computation.rolling:DataArrayRolling._counts")
 def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
-    if not _is_ours(windows.obj.variable._data):
+    if not _is_plain(windows.obj.variable._data):
         return usual(windows, keep_attrs)
     from tessera._compat.xarray.rolling import count
 
@@ -264,8 +287,11 @@ def _open_files(usual: Function, /, *args: Any, **keywords: Any) -> Any:
 
 @wraps("xarray.core.indexing:is_duck_dask_array")
 def _is_indexed_as_dask(usual: Function, /, x: Any) -> Any:
-    """xarray relies on Dask's refusal of several lists in one index, which our arrays accept."""
-    return not _is_ours(x) and usual(x)
+    """xarray relies on Dask's refusal of several lists in one index, which our arrays accept.
+
+    In Dask mode, every wrapper of a lazy array has one of ours inside.
+    """
+    return not (_is_ours(x) or mode.is_dask) and usual(x)
 
 
 @wraps("xarray.core.indexing:ArrayApiIndexingAdapter._oindex_set")
@@ -384,6 +410,16 @@ def _rechunk(usual: Function, /, obj: Any, *args: Any, **keywords: Any) -> Any:
     return usual(*given.args, **given.kwargs)
 
 
+def _unwrapped(obj: Any) -> Any:
+    """Move the units of lazy quantities into their chunks."""
+    if not any(is_lazy_quantity(x._data) for x in variables_of(obj)):
+        return obj
+    made = obj.copy(deep=False)
+    for x in variables_of(made):
+        x._data = with_units_inside(x._data)
+    return made
+
+
 def _evenly_chunked(obj: Any) -> Any:
     """Give all variables the `chunksizes` of `obj`, from which times and strings may differ."""
     if not lazy_variables(obj):
@@ -398,6 +434,7 @@ def _evenly_chunked(obj: Any) -> Any:
 @wraps("xarray:map_blocks", everywhere=True)
 def _map_blocks(usual: Function, /, func: Function, obj: Any, *args: Any, **keywords: Any) -> Any:
     """xarray knows only the blocks of Dask."""
+    obj = _unwrapped(obj)
     if not lazy_variables(obj):
         if any(map(lazy_variables, (args[0] if args else keywords.get("args")) or ())):
             raise TypeError("map_blocks: `args` can hold arrays of Tessera only if `obj` does")
@@ -406,11 +443,13 @@ def _map_blocks(usual: Function, /, func: Function, obj: Any, *args: Any, **keyw
 
     given = inspect.signature(map_blocks).bind(func, _evenly_chunked(obj), *args, **keywords)
     if isinstance(others := given.arguments.get("args"), (list, tuple)):
-        given.arguments["args"] = list(map(_evenly_chunked, others))
+        given.arguments["args"] = [_evenly_chunked(_unwrapped(x)) for x in others]
     return map_blocks(*given.args, **given.kwargs)
 
 
 def _has_lazy_groups(groups: Any) -> bool:
+    if any(_is_special(x._data) for x in variables_of(groups._original_obj)):
+        return False
     return bool(lazy_variables(groups._original_obj) or lazy_variables(groups.encoded.codes))
 
 

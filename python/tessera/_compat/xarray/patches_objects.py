@@ -19,6 +19,9 @@ from xarray.core import duck_array_ops
 from tessera._compat.patches import Function, wraps
 from tessera._compat.releases import internal
 from tessera._compat.xarray.patches import WRITERS, _is_ours, _loaded
+from tessera._compat.xarray.quantities import (
+    is_lazy_quantity,
+)
 from tessera._graph.collections import has_grid, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
@@ -58,6 +61,7 @@ def _in_memory(x: Any) -> Any:
 @wraps("xarray.namedarray.parallelcompat:get_chunked_array_type", everywhere=True)
 def _find_manager(usual: Function, /, *args: Any) -> Any:
     """xarray refuses to mix classes of chunked arrays, even if they have one manager."""
+    args = tuple(x.magnitude if is_lazy_quantity(x) else x for x in args)
     ours = [x for x in args if _is_ours(x)]
     return usual(*ours[:1], *(x for x in args if not _is_ours(x)))
 
@@ -120,7 +124,7 @@ def _has_dates(operand: Any) -> bool | None:
     return _is_objects(data) and (is_decoded or data._backing.grid.has_dates)
 
 
-@wraps("xarray:Variable.reduce")
+@wraps("xarray:Variable.reduce", in_dask_mode=False)
 def _reduce(usual: Function, /, x: Any, func: Any, *args: Any, **keywords: Any) -> Any:
     """In memory, a sum of all objects is one object, whose value determines the dtype."""
     if not _is_objects(x._data) or not _is_non_numeric(x):
@@ -136,7 +140,7 @@ def _reduce(usual: Function, /, x: Any, func: Any, *args: Any, **keywords: Any) 
     return made
 
 
-@wraps("xarray:Variable.quantile")
+@wraps("xarray:Variable.quantile", in_dask_mode=False)
 def _quantile(usual: Function, /, x: Any, *args: Any, **keywords: Any) -> Any:
     """xarray would declare floats for the quantiles of lazy objects."""
     return usual(_in_memory(x) if _is_objects(x._data) else x, *args, **keywords)
@@ -146,7 +150,7 @@ def _dtype_after_cast(dtype: Any, block: Any) -> Any:
     return block.astype(dtype).dtype
 
 
-@wraps("xarray.core.duck_array_ops:astype")
+@wraps("xarray.core.duck_array_ops:astype", in_dask_mode=False)
 def _cast(usual: Function, /, data: Any, dtype: Any, **keywords: Any) -> Any:
     """NumPy takes a missing width or time unit from the elements, and xarray relies on it."""
     if _is_objects(data) and _is_non_numeric(data) and np.dtype(dtype) in INCOMPLETE_DTYPES:
@@ -157,7 +161,7 @@ def _cast(usual: Function, /, data: Any, dtype: Any, **keywords: Any) -> Any:
     return usual(data, dtype, **keywords)
 
 
-@wraps("xarray.core.common:get_chunksizes", everywhere=True)
+@wraps("xarray.core.common:get_chunksizes", everywhere=True, in_dask_mode=False)
 def _common_chunks(usual: Function, /, variables: Any) -> Any:
     """If variables differ in their chunks, those of numbers count."""
     variables = list(variables)
@@ -169,7 +173,7 @@ def _common_chunks(usual: Function, /, variables: Any) -> Any:
     return usual(x for x in variables if not _is_non_numeric(x))
 
 
-@wraps("xarray.computation.apply_ufunc:apply_variable_ufunc")
+@wraps("xarray.computation.apply_ufunc:apply_variable_ufunc", in_dask_mode=False)
 def _apply(usual: Function, /, func: Any, *args: Any, **keywords: Any) -> Any:
     """Core dimensions are joined. A function that cannot take the arrays gets their elements."""
     if not any(map(_is_non_numeric, args)):
@@ -192,7 +196,7 @@ def _apply(usual: Function, /, func: Any, *args: Any, **keywords: Any) -> Any:
     return usual(func, *map(_in_memory, args), **keywords)
 
 
-@wraps("xarray:CFTimeIndex.__new__")
+@wraps("xarray:CFTimeIndex.__new__", in_dask_mode=False)
 def _index_dates(usual: Function, /, cls: type, data: Any, *args: Any, **keywords: Any) -> Any:
     return usual(cls, _in_memory(data) if _is_objects(data) else data, *args, **keywords)
 
@@ -206,7 +210,7 @@ def _take_label(usual: Function, /, label: Any, *args: Any, **keywords: Any) -> 
     return usual(label.compute() if is_lazy else label, *args, **keywords)
 
 
-@wraps(f"{WRITERS}:dump_to_store", everywhere=True)
+@wraps(f"{WRITERS}:dump_to_store", everywhere=True, in_dask_mode=False)
 def _load_before_writing(usual: Function, /, ds: Any, store: Any, *args: Any, **more: Any) -> Any:
     """xarray chooses units, dtypes and widths for a file only from elements that are in memory."""
     ds = ds.copy() if any(map(_is_non_numeric, ds.variables.values())) else ds
@@ -237,12 +241,12 @@ def _with_mask_computed(key: Any) -> Any:
     return key.compute() if is_mask and not _mode.is_dask else key
 
 
-@wraps("xarray:Dataset._validate_indexers")
+@wraps("xarray:Dataset._validate_indexers", in_dask_mode=False)
 def _load_masks(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
     return ((name, _with_mask_computed(key)) for name, key in usual(ds, *args, **keywords))
 
 
-@wraps("xarray:Variable._item_key_to_tuple")
+@wraps("xarray:Variable._item_key_to_tuple", in_dask_mode=False)
 def _load_masks_of_key(usual: Function, /, x: Any, key: Any) -> Any:
     key = usual(x, key)
     return tuple(map(_with_mask_computed, key)) if type(key) is tuple else _with_mask_computed(key)
@@ -253,7 +257,7 @@ def _holds_durations(x: Any) -> bool:
     return _is_objects(x) and x.size and isinstance(x[(0,) * x.ndim].item(), datetime.timedelta)
 
 
-@wraps("xarray.core.variable:Variable._binary_op")
+@wraps("xarray.core.variable:Variable._binary_op", in_dask_mode=False)
 def _combine(usual: Function, /, one: Any, other: Any, f: Any, reflexive: bool = False) -> Any:
     """In memory, xarray converts the differences of dates of cftime to timedelta64."""
     made = usual(one, other, f, reflexive)

@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Dask's protocols for collections, schedulers and callbacks.
+
+The file imports only Dask. It runs on Dask itself, which shows that the expectations are Dask's,
+and under `python -m tessera`, with the oldest and the newest supported release.
+"""
+
+import io
+import operator
+import threading
+
+import dask
+import dask.array as da
+import dask.bag
+import dask.local
+import dask.threaded
+import numpy as np
+import pytest
+import xarray as xr
+from dask.base import DaskMethodsMixin, get_scheduler
+from dask.callbacks import Callback
+from dask.diagnostics import CacheProfiler, Profiler, ProgressBar
+
+
+class Chunks(DaskMethodsMixin):
+    """A wrapper whose result is made from the chunks of its array."""
+
+    __dask_scheduler__ = staticmethod(dask.threaded.get)
+
+    def __init__(self, array):
+        self.array = array
+
+    def __dask_graph__(self):
+        return self.array.__dask_graph__()
+
+    def __dask_keys__(self):
+        return self.array.__dask_keys__()
+
+    def __dask_layers__(self):
+        return self.array.__dask_layers__()
+
+    def __dask_tokenize__(self):
+        return self.array.name
+
+    def __dask_postcompute__(self):
+        return lambda chunks: [x for chunk in chunks for x in chunk], ()
+
+    def __dask_postpersist__(self):
+        rebuild, args = self.array.__dask_postpersist__()
+        return lambda graph, **options: Chunks(rebuild(graph, *args, **options)), ()
+
+
+def array():
+    return da.arange(3, chunks=2) + 1
+
+
+COLLECTIONS = {
+    "array": array,
+    "masked": lambda: da.ma.masked_less(array(), 0),
+    "objects": lambda: array().astype(object),
+    "delayed": lambda: dask.delayed(sorted)([3, 1, dask.delayed(abs)(-2)]),
+    "bag": lambda: dask.bag.from_sequence([-1, 2, -3], npartitions=2).map(abs),
+    "xarray": lambda: xr.DataArray(array()),
+    "wrapper": lambda: Chunks(array()),
+}
+
+
+@pytest.fixture(params=COLLECTIONS)
+def collection(request):
+    with dask.config.set(scheduler="threads"):
+        yield COLLECTIONS[request.param]()
+
+
+class Recorder(Callback):
+    def __init__(self):
+        self.totals, self.started, self.results, self.failures = [], [], {}, []
+
+    def _start_state(self, graph, state):
+        self.totals.append(len(state["ready"]) + len(state["waiting"]))
+
+    def _pretask(self, key, graph, state):
+        self.started.append(key)
+
+    def _posttask(self, key, result, graph, state, worker):
+        self.results[key] = result
+
+    def _finish(self, graph, state, has_failed):
+        self.failures.append(has_failed)
+
+
+def test_compute_finds_a_collection_in_a_container(collection):
+    found = dask.compute({"key": [collection]})[0]["key"][0]
+    assert dask.is_dask_collection(collection) and not dask.is_dask_collection(found)
+    assert list(found) == [1, 2, 3]
+
+
+@pytest.mark.parametrize("function", [dask.persist, dask.optimize])
+def test_a_collection_keeps_its_class(collection, function):
+    (found,) = function(collection)
+    assert type(found) is type(collection) and dask.is_dask_collection(found)
+    assert list(found.compute()) == [1, 2, 3]
+
+
+def test_a_scheduler_function_is_called_once(collection):
+    calls = []
+
+    def get(graph, keys, **options):
+        calls.append(keys)
+        return dask.get(graph, keys, **options)
+
+    assert list(collection.compute(scheduler=get)) == [1, 2, 3] and len(calls) == 1
+
+
+def test_a_callback_sees_one_compute_and_all_of_its_tasks(collection):
+    with Recorder() as seen:
+        dask.compute(collection)
+    assert seen.totals == [len(seen.started)] and seen.failures == [False]
+    assert set(seen.started) == set(seen.results) != set()
+
+
+def test_a_callback_gets_the_keys_and_results_of_a_graph():
+    seen = Recorder()
+    dask.get({"a": (abs, -1), "b": (operator.add, "a", 2)}, "b", callbacks=[seen._callback])
+    assert seen.results == {"a": 1, "b": 3}
+
+
+def test_a_callback_is_told_of_a_failure():
+    with Recorder() as seen:
+        for lazy in (dask.delayed(divmod)(1, 0), array().map_blocks(lambda x: 1 // 0, dtype=int)):
+            with pytest.raises(ZeroDivisionError):
+                lazy.compute()
+    assert seen.failures == [True, True]
+
+
+def test_the_error_of_a_callback_ends_the_compute(collection):
+    with Callback(posttask=lambda *args: 1 // 0), pytest.raises(ZeroDivisionError):
+        collection.compute()
+
+
+def test_the_profilers_and_the_progress_bar(collection):
+    text = io.StringIO()
+    with Profiler() as times, CacheProfiler() as cache, ProgressBar(dt=0.01, out=text):
+        collection.compute()
+    assert len(times.results) == len(cache.results) > 0
+    assert "100% Completed" in text.getvalue() and text.getvalue().count("\n") == 1
+
+
+def test_the_choice_of_a_scheduler():
+    assert get_scheduler() is get_scheduler(collections=[None]) is None
+    assert get_scheduler(cls=da.Array) is get_scheduler(collections=[array()]) is dask.threaded.get
+    assert get_scheduler(scheduler="sync") is dask.local.get_sync is dask.get
+    assert dask.get({"a": (threading.get_ident,)}, "a") == threading.get_ident()
+    for wrong, error in ("unknown", ValueError), (3, ValueError), ("distributed", RuntimeError):
+        with pytest.raises(error):
+            get_scheduler(scheduler=wrong)
+
+
+@pytest.mark.parametrize("dtype", [int, object])
+def test_assert_eq_compares_values_and_dtypes(dtype):
+    da.assert_eq(array().astype(dtype), np.array([1, 2, 3], dtype))
+    for other in (np.array([1, 2, 4], dtype), np.array([1.0, 2, 3])):
+        with pytest.raises(AssertionError):
+            da.assert_eq(array().astype(dtype), other)
