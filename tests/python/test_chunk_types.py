@@ -304,3 +304,27 @@ def test_an_array_becomes_masked_by_an_assignment():
     assert_same(x.vindex[[1, 1], [0, 4]].compute(), expected[[1, 1], [0, 4]])
     assert_same(da.unique(x).compute(), np.unique(expected))
     assert_same(da.block([[x], [x]]).compute(), np.ma.vstack([expected] * 2))
+
+
+@pytest.mark.parametrize("kind", ["csr", "masked"])
+def test_an_undeclared_type_survives_indexing_and_persist(kind):
+    x = da.from_array(VALUES, 3).map_blocks(KINDS[kind], dtype=float)
+    for made in (x[1:, [7, 0, 3]], x.rechunk(2).persist()[1:, [7, 0, 3]]):
+        found = made.map_blocks(abs, dtype=float).compute()
+        assert type(found) is type(KINDS[kind](VALUES))
+        assert_same(found, abs(KINDS[kind](VALUES[1:, [7, 0, 3]])))
+
+
+def test_a_quantity_around_a_lazy_array_does_the_work():
+    wrapped = UNITS.Quantity(x := da.from_array(VALUES, 3), "m")
+    found = da.where(x > 0, wrapped, 2 * wrapped)
+    assert found.units == UNITS.m
+    assert_same(found.magnitude.compute(), np.where(VALUES > 0, VALUES, 2 * VALUES))
+    with pytest.raises(TypeError, match="Quantity that wraps a lazy array"):
+        da.apply_gufunc(abs, "()->()", wrapped)
+
+
+def test_like_chooses_the_type_of_new_chunks():
+    like = da.from_array(scipy.sparse.csr_array(VALUES), 3)
+    for x in (da.asarray(VALUES, like=like), da.zeros((2, 2), like=like), da.zeros_like(like)):
+        assert type(x._meta) is type(x.compute()) is scipy.sparse.csr_array

@@ -20,11 +20,12 @@ from tessera._graph.delayed import delayed
 from tessera._graph.evaluation import evaluate
 from tessera._graph.order import in_order_of, is_fortran, ordered
 from tessera._graph.plan import elements, persisted
-from tessera._graph.scheduling import scheduling_of
+from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import (
     Deferred,
 )
+from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.values import Promise
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves, mapped, parts_of
@@ -141,9 +142,29 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     >>> (squares + cubes).compute()
     array([ 0,  2, 12, 36])
     """
-    if _are_plain(args):
-        return tuple(persisted(args, scheduling_of(options)))
-    values = _prepared(args, traverse)
+    values = list(args) if (are_plain := _are_plain(args)) else _prepared(args, traverse)
+    try:
+        return (
+            tuple(persisted(args, scheduling_of(options)))
+            if are_plain
+            else _persisted(values, options)
+        )
+    except UndeclaredError as error:
+        is_refused = isinstance(error, ValueError) and not mode.is_dask  # a wrong shape
+        if is_refused or leaves(values, Deferred):  # which may have run
+            raise
+    change = functools.partial(_as_made, scheduling_of(options, may_have_calls=True))
+    return _persisted(mapped(functools.partial(with_arrays_changed, change), values), options)
+
+
+def _as_made(how: Scheduling, x: Any) -> Any:
+    """Return an array that can hold what its functions make, even if they have not declared that."""
+    if x._origin is not None and not x._is_pending:
+        (x,) = hooks.unsized.remade([x], how)
+    return hooks.grid.as_declared(x) if tasks_of(x) else x
+
+
+def _persisted(values: Any, options: dict[str, Any]) -> tuple[Any, ...]:
     if mode.is_dask:
         how = scheduling_of(options, may_have_calls=True)
         values = hooks.dask_collections.persisted(values, how, options)

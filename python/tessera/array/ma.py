@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._util import mode
+from tessera._util import warnings as _warnings
 from tessera.array._base import adapt as _adapt
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.missing import attribute_error
@@ -37,6 +39,7 @@ def masked_array(
     dtype: Any = None,
     keep_mask: bool = True,
     copy: bool = False,
+    **unknown: Any,
 ) -> MaskedArray:
     """Create a masked array from elements and a mask.
 
@@ -54,6 +57,8 @@ def masked_array(
         Combine `mask` with the mask of `data`, instead of replacing that.
     copy : bool, default False
         Accepted for compatibility with NumPy, and ignored.
+    **unknown
+        Other keywords have no effect and cause a warning.
 
     Returns
     -------
@@ -71,6 +76,7 @@ def masked_array(
     >>> print((x + 10).compute())
     [10 -- 12]
     """
+    _warnings.warn_unknown("masked_array", unknown)
     x, hidden = _masked(data), asarray(filled(mask, True), bool)
     if hidden.size == 1:
         hidden = hidden.reshape(())
@@ -481,7 +487,11 @@ def average(
     """
     x, each = _masked(a), None if weights is None else filled(weights, 0)
     mean, total = da.average(x.data, axis, each, True, keepdims, where=~x.mask)
-    made = x.like(mean, total == 0)
+    made = (
+        mean
+        if mode.is_dask and not has_mask(a) and not has_mask(weights)
+        else x.like(mean, total == 0)
+    )
     return (made, total) if returned else made
 
 

@@ -4,7 +4,9 @@
 from __future__ import annotations
 
 import contextlib
+import importlib
 import inspect
+import sys
 from typing import Any
 
 import numpy as np
@@ -13,8 +15,10 @@ import tessera.array as da
 from tessera._compat.dask import installed
 from tessera._compat.dask.modules import ARRAY_FILES
 from tessera._serialize.tokens import with_name
+from tessera._util import imports
+from tessera.array._base.missing import attribute_error
 
-__all__ = ["asanyarray", "asarray", "eye", "from_array"]
+__all__ = ["asanyarray", "asarray", "eye", "from_array", "register_chunk_type"]
 
 
 def from_array(x: Any, chunks: Any = "auto", name: Any = None, *args: Any, **options: Any) -> Any:
@@ -36,6 +40,29 @@ asanyarray = asarray
 def eye(N: int, chunks: Any = "auto", M: int | None = None, k: int = 0, dtype: Any = float) -> Any:
     """Like tessera.array.eye, with Dask's order of parameters."""
     return da.eye(N, M, k, dtype, chunks)
+
+
+def register_chunk_type(type: type) -> None:
+    """Like tessera.array.register_chunk_type, but the functions that come from Dask are told too."""
+    da.register_chunk_type(type)
+    if installed.is_installed():
+        importlib.import_module("dask.array.chunk_types").register_chunk_type(type)
+
+
+def own_attribute(x: Any, name: str) -> Any:
+    """Return a property or a method of the installed Dask's arrays, bound to `x`."""
+    if not installed.is_installed():
+        raise attribute_error("an array", name, ())
+    return getattr(installed.own(installed.CORE, "Array"), name).__get__(x)
+
+
+def _hash_masks() -> None:
+    """Dask does this in its own `dask.array.ma`. Without it, a token would ignore the mask."""
+    normalize = sys.modules["dask.tokenize"].normalize_token
+    normalize.register(np.ma.MaskedArray, lambda x: normalize((x.data, x.mask, x.fill_value)))
+
+
+imports.when_imported("dask.tokenize", _hash_masks)
 
 
 def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:

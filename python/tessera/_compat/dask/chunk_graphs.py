@@ -15,11 +15,14 @@ import math
 from collections.abc import Hashable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
+from tessera import _core
 from tessera._compat.dask import installed
+from tessera._graph.collections import tasks_of
 from tessera._graph.explicit import Lazy
 from tessera._graph.task_graph import Deferred
 from tessera._graph.visualize import Graph
 from tessera._serialize.tokens import given_name, with_name
+from tessera._util import hooks
 
 
 class _Chunks(Mapping[Hashable, Any]):
@@ -72,6 +75,18 @@ def layer_name(collection: Any) -> str:
     return str(collection.key if isinstance(collection, Deferred) else collection.name)  # type: ignore[attr-defined]
 
 
+def _layer(x: Any) -> Mapping[Hashable, Any]:
+    """Bags refer to a delayed value by its private key."""
+    is_array = isinstance(x, _core.Array)
+    return _Chunks(x) if is_array else dict.fromkeys((x.key, x._key), (Lazy(x),))
+
+
+def _given_graph(x: Any) -> Any:
+    """Return the HighLevelGraph that an array was made from, or None."""
+    graph = hooks.grid.grid_of(x).graph if tasks_of(x) else None
+    return graph if graph is not None and x.name in graph.layers else None
+
+
 class ChunkGraph(Base):
     """The graph of arrays and delayed values. It costs nothing until its tasks are looked at.
 
@@ -85,15 +100,20 @@ class ChunkGraph(Base):
 
     @functools.cached_property
     def layers(self) -> dict[str, Any]:  # type: ignore[override]
-        found = {
-            layer_name(x): {x.key: (Lazy(x),)} if isinstance(x, Deferred) else _Chunks(x)  # type: ignore[attr-defined]
-            for x in self._snapshots
-        }
-        return {name: _dask.MaterializedLayer(x) for name, x in found.items()} if _dask else found
+        found: dict[str, Any] = {}
+        for x in self._snapshots:
+            if (graph := _given_graph(x)) is not None:
+                found |= graph.layers
+            else:
+                found[layer_name(x)] = _dask.MaterializedLayer(_layer(x)) if _dask else _layer(x)
+        return found
 
     @functools.cached_property
     def dependencies(self) -> dict[str, set[str]]:
-        return {name: set() for name in self.layers}
+        found: dict[str, set[str]] = {name: set() for name in self.layers}
+        for graph in map(_given_graph, self._snapshots):
+            found |= {} if graph is None else graph.dependencies
+        return found
 
     def __len__(self) -> int:
         return len(Graph(self._snapshots))

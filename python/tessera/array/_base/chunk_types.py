@@ -77,7 +77,8 @@ def is_foreign(x: Any) -> bool:
     kind: type = type(x)
     if not is_foreign_type(kind) or not isinstance(getattr(x, "dtype", None), np.dtype):
         return False
-    return not hasattr(kind, "__dask_graph__") or x.__dask_graph__() is None
+    graph_of = x.__dask_graph__ if hasattr(kind, "__dask_graph__") else None
+    return graph_of is None or graph_of() is None
 
 
 def is_wrapper(x: Any) -> bool:
@@ -190,7 +191,7 @@ def concatenated(parts: Sequence[Any], axis: int) -> Any:
     if not masked:
         return np.concatenate(parts, axis)
     made: Any = np.ma.concatenate(parts, axis)  # type: ignore[no-untyped-call]
-    if made.dtype == masked[0].dtype and masked[0]._fill_value is not None:
+    if made.dtype == masked[0].dtype and len({repr(x.fill_value) for x in masked}) == 1:
         made.fill_value = masked[0].fill_value
     return made
 

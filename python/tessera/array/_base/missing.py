@@ -9,9 +9,7 @@ GRAPH = "Tessera has no task graph, but x.explain() shows how an array would be 
 NEAREST = {
     "from_tiledb": "use from_array(), which reads any object that can be sliced",
     "optimize": GRAPH,
-    "register_chunk_type": "chunks are always dense, but map_blocks() can convert them",
-    "to_backend": "chunks are always dense NumPy arrays in main memory",
-    "to_dask_dataframe": "call compute() and pass the NumPy array to pandas",
+    "to_backend": "map_blocks() can convert the chunks to another type",
     "to_tiledb": "use store(), which writes to any object that supports slice assignment",
 }
 

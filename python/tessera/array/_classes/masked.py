@@ -126,7 +126,8 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
     3.0
     """
 
-    __slots__ = ()
+    if not TYPE_CHECKING:  # mypy would take the properties for missing slots
+        __slots__ = ()
     __array_priority__ = 16  # above that of NumPy's masked arrays
 
     data: Array = _part("data", "The elements, without the mask.")
@@ -377,6 +378,8 @@ def moved(name: str, letters: str, args: Any) -> Any:
     def joined(data: Array, mask: Array) -> Any:
         made = found[0].like(data, mask)
         made._was_clear = clearness(*found)
+        if letters[0] == "X" and mode.is_dask and len({repr(x.fill_value) for x in found}) > 1:
+            made.fill_value = None
         return made
 
     data, mask = call(data_of), call(lambda x: masked(x).mask)

@@ -25,7 +25,7 @@ from tessera.array._encodings import moves, strings, times
 from tessera.array._encodings.time_units import cast_time
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import apply
-from tessera.array._functions.unsized import arrays_in, derived
+from tessera.array._functions.unsized import arrays_in, derived, derived_by_shape
 from tessera.array._ops.convert import asarray
 
 
@@ -47,6 +47,9 @@ IMMEDIATE = ("explain", "explain_many", "expression_read", "persist", "save_npy"
 # Routines that are recorded for any array with an origin: no caller derives their arguments from a
 # shape, which may have been declared wrongly.
 REPLAYED = ("concatenate", "stack", "transpose")
+
+# Routines that are replayed if the chunks turn out to be of another type, but of the declared sizes.
+FOR_ANY_CHUNKS = {*moves.SIGNATURES, "dot", "matmul", "tensordot"}.difference(REPLAYED)
 
 
 def _public(name: str) -> Any:
@@ -109,6 +112,8 @@ def routine(name: str, *args: Any) -> Any:
     """Call an operation of the C library by its name."""
     if _has_origin(args):
         function = partial(_routine, name)
+        if name in FOR_ANY_CHUNKS and all(x._is_counted for x in arrays_in(args)):
+            return derived_by_shape(name, function, args)
         is_deferred = name not in IMMEDIATE and any(x._is_pending for x in arrays_in(args))
         return derived(
             name,

@@ -158,7 +158,8 @@ def dense(value: Any, dtype: Any) -> Any:
     try:
         return fitted(chunk, dtype)
     except (TypeError, ValueError) as error:
-        if chunk.dtype.kind in "OSU" and not hasattr(value, "__array__"):
+        is_tolerated = mode.is_dask or not hasattr(value, "__array__")
+        if chunk.dtype.kind in "OSU" and is_tolerated:
             raise _undeclared_type(value) from error
         raise
 

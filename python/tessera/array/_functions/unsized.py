@@ -21,14 +21,15 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Masked, as_deferred, has_grid, is_expression
+from tessera._graph.collections import Masked, as_deferred, has_grid, is_expression, tasks_of
 from tessera._graph.plan import PINNED_BYTES_MAX, elements, persisted
 from tessera._graph.scheduling import Scheduling, inheriting, scheduling_of
 from tessera._runtime.dry_run import ComputeNeeded, check_may_compute
-from tessera._runtime.errors import UndeclaredError, UndeclaredTypeError
+from tessera._runtime.errors import UndeclaredError, UndeclaredValueError
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import given_name, tokenize, with_name
-from tessera._util import hooks
+from tessera._util import hooks, mode
+from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.dtypes import fitted
 from tessera.array._base.encoded import with_origin
 from tessera.array._functions import marshal
@@ -82,7 +83,8 @@ def _run_measured(
     if value is None:
         raise TypeError("a function on chunks returned None")
     dtype = np.lib.format.descr_to_dtype(descr)
-    chunk = value if isinstance(value, np.ndarray) else dense(value, dtype)
+    is_plain = isinstance(value, np.ndarray) and not value.dtype.hasobject and not is_foreign(value)
+    chunk = value if is_plain else dense(value, dtype)
     index = chunk_index(task.number, [len(sizes) for sizes in declared])
     shape = [sizes[i] for sizes, i in zip(declared, index, strict=True)]
     if _squeezed(chunk.shape) != _squeezed(shape):
@@ -216,7 +218,9 @@ def _measure(functions: list[_Function], how: Scheduling) -> None:
     """Make the arrays of functions. Chunks that the engine cannot hold go into a grid."""
     try:
         _measure_together(functions, how)
-    except UndeclaredTypeError:
+    except UndeclaredError as error:
+        if isinstance(error, ValueError) and not mode.is_dask:  # an input has a wrong shape
+            raise
         for function in functions:
             if len(functions) > 1:
                 _measure([function], how)
@@ -257,7 +261,7 @@ def _real(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     return list(map(_latest, arrays))
 
 
-def _remade(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+def remade(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Measure the functions with declared sizes, and make the arrays anew from the results."""
     origins: dict[Any, None] = {}
     waiting = list(arrays)
@@ -309,7 +313,7 @@ def _joined(x: Any, data: Any, mask: Any) -> Any:
 
 
 def _values(run: Callable[[list[Any]], Any], arrays: Sequence[Any], how: Scheduling) -> list[Any]:
-    if any(map(has_grid, arrays)):
+    if any(map(tasks_of, arrays)):
         return list(hooks.evaluation.evaluate(list(map(as_deferred, arrays)), (), how)[0])
     return _run_all(run, arrays, _joined)
 
@@ -323,7 +327,7 @@ def computed(run: Callable[[list[Any]], Any], arrays: Sequence[Any], how: Schedu
     except UndeclaredError:
         if not any(map(is_recorded, arrays)):
             raise
-    return _values(run, _remade(arrays, how), how)
+    return _values(run, remade(arrays, how), how)
 
 
 def _depth_after(args: Any) -> int:
@@ -346,6 +350,25 @@ def derived(
     elif replay and any(map(is_recorded, arrays)) and (depth := _depth_after(args)) <= DEPTH_MAX:
         return with_origin(function(*_bare(args)), _Operation(replay, args, depth))
     return function(*_bare(args))
+
+
+def _for_same_shapes(name: str, function: Callable[..., Any], shapes: Any, *args: Any) -> Any:
+    for x, shape in zip(arrays_in(args), shapes, strict=True):
+        if x.shape != shape:
+            raise UndeclaredValueError(
+                f"{name}: a function made an array of shape {x.shape} where {shape} was declared; "
+                "chunks=, drop_axis= and new_axis= describe its result, with NaN for an unknown size"
+            )
+    return function(*args)
+
+
+def derived_by_shape(name: str, function: Callable[..., Any], args: Any) -> Any:
+    """Like `derived` for counted arrays, but the arguments are valid only for their shapes."""
+    made, depth = function(*_bare(args)), _depth_after(args)
+    if not is_expression(made) or not made._is_counted or depth > DEPTH_MAX:
+        return made
+    replay = partial(_for_same_shapes, name, function, [x.shape for x in arrays_in(args)])
+    return with_origin(made, _Operation(replay, args, depth))
 
 
 def with_fallback(x: Any, replay: Callable[..., Any], args: tuple[Any, ...]) -> Array:

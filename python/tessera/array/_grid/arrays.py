@@ -13,6 +13,7 @@ of an expression may also have an *alternative*, which gives its chunks without 
 
 from __future__ import annotations
 
+import copy
 import operator
 import sys
 from collections.abc import Sequence
@@ -74,7 +75,7 @@ class Backing(Tasks):
     _is_counted = property(lambda self: self.grid.is_sized)
 
     def copy(self) -> Backing:
-        return Backing(self.grid, self._may_count)
+        return copy.copy(self)
 
     def whole(self, *, as_array: bool = False) -> Deferred:
         grid = self.grid
@@ -112,11 +113,16 @@ def with_blocks(x: Any, blocks: Sequence[Delayed]) -> Any:
     return array_of(grid)
 
 
+def _true_meta(chunk: Any, ndim: int, dtype: Any) -> Any:
+    has_objects = isinstance(chunk, np.ndarray) and chunk.dtype.hasobject
+    return meta_of(chunk, ndim, object if has_objects else dtype)
+
+
 def probed(grid: Grid) -> Any:
     """Return an array of a grid whose meta was wrong. One chunk is computed to find the true one."""
     first = grid.block((0,) * grid.ndim)
-    meta = task(f"{grid.name}-meta", meta_of, first, grid.ndim, grid.dtype).compute()
-    return array_of(Grid(grid.chunks, grid.dtype, meta, grid.block, [grid]))
+    meta = task(f"{grid.name}-meta", _true_meta, first, grid.ndim, grid.dtype).compute()
+    return array_of(Grid(grid.chunks, meta.dtype, meta, grid.block, [grid]))
 
 
 def _itself(value: Any) -> Any:
@@ -142,7 +148,9 @@ def _slice_task(source: Any, read: Any, spans: list[list[slice]], index: ChunkIn
 
 def starts_with_date(x: Any) -> bool:
     """Whether the first element of a NumPy array is a date of cftime."""
-    return x.size > 0 and isinstance(x.flat[0], getattr(sys.modules.get("cftime"), "datetime", ()))
+    return x.size > 0 and isinstance(
+        np.asarray(x).flat[0], getattr(sys.modules.get("cftime"), "datetime", ())
+    )
 
 
 def sliced(

@@ -39,11 +39,12 @@ def array_from_graph(
         meta = getattr(meta, "_meta", meta)
         dtype = getattr(meta, "dtype", None) if dtype is None else dtype
     dtype = np.dtype(dtype)
+    layered = graph if name in getattr(graph, "layers", ()) else None
     chunks, graph = normalize_chunks(chunks, shape, dtype=dtype), tasks_of(graph)
     keys = list(itertools.product([name], *(range(len(sizes)) for sizes in chunks)))
     if (made := _same_array(graph, keys, chunks, dtype, meta)) is None:
         grid = listed(chunks, dtype, meta, delayed_of(graph, keys, what="Array"))
-        grid.counts_on_demand = False
+        grid.counts_on_demand, grid.graph = False, layered
         made = array_of(grid)
     if kind is not Array:
         plain, made = made, _core.backed(kind, None)

@@ -54,6 +54,7 @@ class Grid:
         self.meta = meta_of(meta, self.ndim, self.dtype)
         identity = repr(self.chunks), self.dtype, type(self.meta), build
         self.name = name or f"array-{tokenize(identity, ensure_deterministic=False)}"
+        self.graph: Any = None  # the HighLevelGraph that it was made from
         self._build = build
         self._tasks: dict[ChunkIndex, Delayed] = {}
 
@@ -74,7 +75,7 @@ class Grid:
         return self.name
 
     def __getstate__(self) -> dict[str, Any]:
-        return vars(self) | {"_tasks": {}}
+        return vars(self) | {"_tasks": {}, "graph": None}
 
     @functools.cached_property
     def borders(self) -> list[Any]:

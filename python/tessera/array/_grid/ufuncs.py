@@ -34,7 +34,8 @@ def _where(*operands: Any) -> Any:
     return choose(*operands)
 
 
-FUNCTIONS |= {"isnull": _is_missing, "where": _where}
+FUNCTIONS |= {"isnull": _is_missing, "where": _where, "around": np.round}
+FUNCTIONS |= {name: operator.attrgetter(name) for name in ("imag", "real")}
 
 
 def _function(name: str) -> Any:

@@ -17,7 +17,13 @@ from tessera._serialize.tokens import with_name
 from tessera._util import hooks
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import MaskError, has_mask, refusal
-from tessera.array._base.chunk_types import is_foreign, is_operand_type, is_scipy
+from tessera.array._base.chunk_types import (
+    declares_foreign,
+    is_foreign,
+    is_operand_type,
+    is_scipy,
+    is_wrapper,
+)
 from tessera.array._base.chunks import normalize
 from tessera.array._base.dtypes import dtype_name, is_encoded, kind_of
 from tessera.array._base.encoded import (
@@ -78,6 +84,12 @@ def expression_of(x: Any, name: str) -> Array:
     if has_grid(made := asarray(x, copy=None)):
         raise refusal(name, made)
     return without_mask(made, name)  # type: ignore[no-any-return]
+
+
+def with_chunks_like(x: Array, like: Any) -> Array:
+    """Convert NumPy chunks to the type that the argument `like` or `meta` of a function asks for."""
+    meta = getattr(like, "_meta", like)
+    return hooks.grid.converted(x, meta) if declares_foreign(meta) else x  # type: ignore[no-any-return]
 
 
 class _Swapped(np.ndarray[Any, Any]):
@@ -181,7 +193,7 @@ def from_array(
         whole = (*chunking, -1)[: raw.ndim]
         return encoded(_core.from_buffer(current(), raw, raw.dtype.name, whole), data.dtype)
     made: Array = _core.from_buffer(current(), data, dtype_name(data.dtype), chunking)
-    return made
+    return made if meta is None else with_chunks_like(made, meta)
 
 
 def check_device(device: str | None) -> None:
@@ -223,12 +235,17 @@ def asarray(
         a = time_scalar(a)
     if has_mask(a) and can_be_stored(a.dtype) and not a.dtype.names:
         return asarray(hooks.masked.of_numpy(a, partial(asarray, chunks=chunks, copy=copy)), dtype)
-    if is_foreign(a) or has_mask(a):
+    if (is_foreign(a) and not is_wrapper(a)) or has_mask(a):
         return asarray(from_array(a.copy() if copy and hasattr(a, "copy") else a, chunks), dtype)
     if isinstance(a, (list, tuple)) and _has_arrays(a):
         return asarray(hooks.array.stack([asarray(part, copy=copy or None) for part in a]), dtype)
     if any(one is getattr(a, "variable", a) for one in lazy_variables(a)):
         return asarray(a.data, dtype)  # of xarray
+    if is_wrapper(a):
+        raise TypeError(
+            f"a {type(a).__name__} that wraps a lazy array cannot be converted to one; pass the "
+            "array inside it, or call the function of NumPy"
+        )
     if is_sliced_lazily(a):
         return asarray(read_lazily(a, chunks, meta=np.ndarray), dtype)
     data = _snapshot(a, dtype) if copy else np.asarray(a, dtype)

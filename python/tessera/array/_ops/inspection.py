@@ -68,7 +68,7 @@ def astype(x: Any, dtype: DTypeLike, /, *, copy: bool = True, device: str | None
     """
     check_device(device)
     array: Any = asarray(x)
-    made: Array = array.astype(dtype, copy)
+    made: Array = array.astype(dtype, copy=copy)
     return made
 
 

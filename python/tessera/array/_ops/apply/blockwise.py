@@ -25,7 +25,7 @@ from tessera._graph.task_graph import (
     snapshot_of_call,
 )
 from tessera._serialize.registry import registered
-from tessera._util import hooks
+from tessera._util import hooks, mode
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
 from tessera.array._functions.apply import Kernel, Result, Task
@@ -337,6 +337,8 @@ def blockwise(
     array([[  1,  10, 100],
            [  2,  20, 200]])
     """
+    if mode.is_dask and len(args) % 2:  # Dask drops a last argument that has no index
+        args = args[:-1]
     given = _labelled("blockwise", args)
     inputs = aligned(list(given.values()))[1] if align_arrays else list(given.values())
     chunking = finest_chunking(inputs)

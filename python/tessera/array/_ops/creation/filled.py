@@ -11,14 +11,12 @@ import numpy as np
 from tessera import _core
 from tessera._graph.order import ordered
 from tessera._runtime.sessions import current
-from tessera._util import hooks
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
-from tessera.array._base.chunk_types import declares_foreign
 from tessera.array._base.chunks import normalize, sizes_of
 from tessera.array._base.dtypes import dtype_name, dtype_of, is_encoded
 from tessera.array._base.encoded import TIME_SCALARS
-from tessera.array._ops.convert import WEAK, asarray, check_device
+from tessera.array._ops.convert import WEAK, asarray, check_device, with_chunks_like
 from tessera.array._ops.elementwise.table import FUNCTIONS
 
 if TYPE_CHECKING:
@@ -32,8 +30,7 @@ def _finished(function: str, made: Array, options: dict[str, Any]) -> Array:
     """Apply the keyword arguments that all functions for new arrays take."""
     warn_unknown(function, options, ("like", "meta", "name", "order"))
     meta = options.get("like") if options.get("meta") is None else options["meta"]
-    if declares_foreign(meta := getattr(meta, "_meta", meta)):
-        made = hooks.grid.converted(made, meta)
+    made = with_chunks_like(made, meta)
     return ordered(function, made, options["order"]) if "order" in options else made
 
 

@@ -161,6 +161,8 @@ def ufunc(name: str, arity: int, apply: Function) -> Function:
     function.__name__ = function.__qualname__ = name
     function.__module__ = "tessera.array"
     vars(function).update(_methods(name, function) if arity == 2 else {}, nin=arity)
+    if isinstance(theirs := vars(np).get(name), np.ufunc):
+        vars(function).update({key: getattr(theirs, key) for key in ("identity", "nargs", "nout")})
     return function
 
 

@@ -15,7 +15,7 @@ from tessera._graph.order import ordered
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._ops.convert import asarray as converted
-from tessera.array._ops.convert import check_device, is_sliced_lazily
+from tessera.array._ops.convert import check_device, is_sliced_lazily, with_chunks_like
 from tessera.array._ops.elementwise.large_integers import limited
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
 from tessera.array._ops.manipulation.shape import moveaxis
@@ -161,6 +161,7 @@ def asarray(
     if is_read_now and not isinstance(a, ARRAYS) and not is_foreign(a):
         a, copy = np.array(a, dtype), None
     made = converted(a, dtype, chunks=chunks, copy=copy)
+    made = with_chunks_like(made, unknown.get("like"))
     if isinstance(a, _core.Array) and chunks != "auto":
         made = made.rechunk(chunks)
     return ordered("asarray", made.copy("K") if copy and made is a else made, order, a)
@@ -209,7 +210,7 @@ def array(
     >>> x.compute()
     array([0, 1, 2])
     """
-    found = converted(x, dtype, copy=copy)
+    found = with_chunks_like(converted(x, dtype, copy=copy), like)
     if ndmin and found.ndim < ndmin:
         found = found[(None,) * (ndmin - found.ndim)]
     return ordered("array", found.copy() if copy and found is x else found, order, x)

@@ -36,18 +36,18 @@ SPLIT_EVERY = 16
 Function = Callable[..., Any]
 
 
-def _folded_dtype(function: Function, *samples: Any) -> Any:
-    """Return the dtype of a partial result, or None unless that is a plain array of numbers."""
+def _folded_dtype(function: Function, size: int, *samples: Any) -> Any:
+    """Return the dtype of a partial result, or None unless that is a plain array of `size` numbers."""
     with contextlib.suppress(Exception), quietly():
         made = function(*samples)
         if not is_foreign(made) and not has_mask(made) and is_of_numbers(np.asarray(made).dtype):
-            return np.asarray(made).dtype if np.size(made) == 1 else None
+            return np.asarray(made).dtype if np.size(made) <= size else None
     return None
 
 
 def _fold(function: Function, axes: tuple[int, ...], size: int, x: Array, *more: Array) -> Array:
     """Each chunk folded to `size` elements on the axes, in the dtype that the function chooses."""
-    dtype = _folded_dtype(function, *map(sample_of, (x, *more)))
+    dtype = _folded_dtype(function, 1, *map(sample_of, (x, *more)))
     chunks = [
         tuple(min(size, max(1, n)) for n in sizes) if axis in axes else sizes
         for axis, sizes in enumerate(x.chunks)
@@ -147,11 +147,9 @@ def reduction(
 
     a = rechunk(a, {i: tuple(filter(None, a.chunks[i])) or (0,) for i in axes if 0 in a.chunks[i]})
     more = [] if weights is None else [rechunk(broadcast_to(weights, a.shape), a.chunks)]
+    samples = (np.ones([1 + (i in axes[:1]) for i in range(a.ndim)], y.dtype) for y in (a, *more))
     is_dense = not has_mask(a) and not needs_grid([a, *more], [declared_type(dtype, meta)])
-    if (
-        not (concatenate and is_dense)
-        or _folded_dtype(bound(chunk), *map(sample_of, (a, *more))) is None
-    ):
+    if not (concatenate and is_dense) or _folded_dtype(bound(chunk), output_size, *samples) is None:
         functions = bound(chunk), bound(combine or aggregate), bound(aggregate, keepdims)
         made = hooks.grid.reduction(
             [a, *more],
