@@ -57,7 +57,8 @@ class Task(Delayed):
 
 
 def _as_array(chunk: Any, *earlier: Any) -> Any:
-    return np.asarray(chunk)
+    """A function may have made a masked or a sparse chunk that it had not declared."""
+    return np.asarray(chunk) if np.isscalar(chunk) else chunk
 
 
 class ChunkTask(Task):
@@ -74,7 +75,7 @@ class ChunkTask(Task):
 
     @property
     def _call(self) -> Call:  # type: ignore[override]
-        function = _as_array if self._args else np.asarray
+        function = _as_array if self._args else np.asanyarray
         return function, (self._array.blocks[self._index], *self._args), {}
 
     def __reduce__(self) -> tuple[Any, ...]:

@@ -207,7 +207,7 @@ def _undeclared_block(make_grid: Any, index: ChunkIndex) -> Delayed:
 
 
 def _uncounted_block(x: Any, index: ChunkIndex) -> Delayed:
-    return Delayed(partial(np.asarray), x.blocks[index])
+    return Delayed(partial(as_chunk, dtype=x.dtype), x.blocks[index])
 
 
 def grid_of(x: Any, *, bypasses_engine: bool = False) -> Grid:

@@ -309,8 +309,8 @@ def blockwise(
         How `func` receives an axis whose label is not in `out_ind`: as one array if true, and
         otherwise as a list of its chunks.
     meta : array_like, optional
-        An example of what `func` returns, which supplies the dtype. If it is a masked array, so is
-        the result.
+        An example of what `func` returns, which supplies the dtype and the type of the chunks,
+        such as a masked or a sparse array.
     **kwargs
         Passed to `func`.
 
@@ -325,8 +325,7 @@ def blockwise(
     declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
     Dask does not check the dtype.
 
-    Unlike in Dask, one input cannot have the same label twice; use `diagonal` first. `atop` is an
-    older name for this function.
+    `atop` is an older name for this function.
 
     Examples
     --------

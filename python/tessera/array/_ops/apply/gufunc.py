@@ -121,7 +121,7 @@ def apply_gufunc(
         Rechunk an input whose core dimension has several chunks. If false, that raises ValueError.
         Chunks along the other axes are always aligned.
     meta : array_like or tuple, optional
-        An example of each output, which supplies its dtype.
+        An example of each output, which supplies its dtype and its type.
     **kwargs
         Passed to `func`.
 
@@ -134,7 +134,7 @@ def apply_gufunc(
     -----
     `func` receives copies of the chunks, so it may change them. If it returns values that the
     declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
-    Dask does not check the dtype. Masked arrays are not supported.
+    Dask does not check the dtype.
 
     Examples
     --------

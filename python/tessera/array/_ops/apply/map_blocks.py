@@ -186,8 +186,8 @@ def map_blocks(
     enforce_ndim : bool, default False
         Fail the compute if `func` returns an array with the wrong number of axes.
     meta : array_like, optional
-        An example of what `func` returns, which supplies the dtype. If it is a masked array, so is
-        the result.
+        An example of what `func` returns, which supplies the dtype and the type of the chunks,
+        such as a masked or a sparse array.
     **kwargs
         Passed to `func`. A Tessera array among them is passed whole.
 

@@ -97,8 +97,9 @@ def full(
     device : str, optional
         Must be "cpu" or None.
     **options
-        `order="F"` makes the array compute to a Fortran-contiguous result. Dask's `like`, `meta`
-        and `name` are ignored, and any other keyword causes a warning.
+        `order="F"` makes the array compute to a Fortran-contiguous result. `like` or `meta` gives
+        the type of the chunks.
+        Dask's `name` is ignored, and any other keyword causes a warning.
 
     Returns
     -------
@@ -141,8 +142,9 @@ def zeros(
     device : str, optional
         Must be "cpu" or None.
     **options
-        `order="F"` makes the array compute to a Fortran-contiguous result. Dask's `like`, `meta`
-        and `name` are ignored, and any other keyword causes a warning.
+        `order="F"` makes the array compute to a Fortran-contiguous result. `like` or `meta` gives
+        the type of the chunks.
+        Dask's `name` is ignored, and any other keyword causes a warning.
 
     Returns
     -------
@@ -186,8 +188,9 @@ def ones(
     device : str, optional
         Must be "cpu" or None.
     **options
-        `order="F"` makes the array compute to a Fortran-contiguous result. Dask's `like`, `meta`
-        and `name` are ignored, and any other keyword causes a warning.
+        `order="F"` makes the array compute to a Fortran-contiguous result. `like` or `meta` gives
+        the type of the chunks.
+        Dask's `name` is ignored, and any other keyword causes a warning.
 
     Returns
     -------
@@ -232,8 +235,9 @@ def empty(
     device : str, optional
         Must be "cpu" or None.
     **options
-        `order="F"` makes the array compute to a Fortran-contiguous result. Dask's `like`, `meta`
-        and `name` are ignored, and any other keyword causes a warning.
+        `order="F"` makes the array compute to a Fortran-contiguous result. `like` or `meta` gives
+        the type of the chunks.
+        Dask's `name` is ignored, and any other keyword causes a warning.
 
     Returns
     -------

@@ -134,8 +134,8 @@ def asarray(
     order : {"C", "F", "A", "K"}, optional
         Memory layout of the computed result. "A", "K" and None keep that of a Tessera array.
     **unknown
-        Dask's `allow_unknown_chunksizes`, `inline_array`, `like` and `name` are ignored, and any
-        other keyword causes a warning.
+        `like` is an array whose type of chunks the result gets. Dask's `allow_unknown_chunksizes`,
+        `inline_array` and `name` are ignored, and any other keyword causes a warning.
 
     Returns
     -------
@@ -191,7 +191,7 @@ def array(
         If None, share the memory of a NumPy array where possible. If false, raise ValueError when a
         copy is needed.
     like : array_like, optional
-        Accepted for compatibility with Dask, and ignored.
+        An array whose type of chunks the result gets, such as a sparse array.
     order : {"C", "F", "A", "K"}, optional
         Memory layout of the computed result. "A", "K" and None keep that of a Tessera array.
 

@@ -108,11 +108,12 @@ def reduction(
     out : Array, optional
         An array to change in place so that it holds the lazy result. It keeps its dtype.
     concatenate : bool, default True
-        Must be true.
+        If false, `combine` and `aggregate` receive nested lists of partial results, with one level
+        for each reduced axis.
     output_size : int, default 1
         Length of the reduced axes in what the functions return.
     meta : array_like, optional
-        Accepted for compatibility with Dask, and ignored.
+        An example of a chunk of the result, which supplies its type.
     weights : array_like, optional
         Weights, which are broadcast to the shape of `x`.
 
@@ -123,9 +124,8 @@ def reduction(
 
     Notes
     -----
-    Partial results must be arrays, because Tessera plans their memory. Dask also allows dicts and
-    lists, and `concatenate=False`. To find their dtype, Tessera calls `chunk` and `combine` on an
-    array of ones.
+    Partial results may be of any type, but their memory is planned only if they are concatenated
+    NumPy arrays. To find that out, Tessera calls `chunk` and `combine` on an array of ones.
 
     Examples
     --------
