@@ -6,6 +6,7 @@ functions and classes of the package by the modules of that release. names.json 
 that all workers had, and the private modules of exceptions and of public objects.
 """
 
+import contextlib
 import datetime
 import json
 import pathlib
@@ -88,6 +89,17 @@ def test_pickles_of_users_load(stored, tmp_path):
 def test_the_names_that_pickles_may_have_are_found(stored):
     for name in json.loads((stored / "names.json").read_text())["pickled"]:
         assert callable(pkgutil.resolve_name(name))
+
+
+def test_calls_for_chunks_of_objects_take_their_old_arguments():
+    def old(name):
+        return pkgutil.resolve_name(f"tessera.array._object_{name}")
+
+    words, whole = np.array(["a", "b", "c"], object), (...,)
+    block = old("grid:_read")(None, contextlib.nullcontext(), words.dtype, words, (slice(1, 3),))
+    block = old("calls:_run")(lambda task: [task.blocks[0] * 2], 1, [words.dtype], 0, [(2,)], block)
+    made = old("moves:gathered")((2,), words.dtype, [(whole, np.array([1, 0]))], block)
+    assert made.tolist() == ["cc", "bb"]
 
 
 def test_the_functions_that_plans_may_name_are_found(stored):
