@@ -89,7 +89,7 @@ def expression_of(x: Any, name: str) -> Array:
 def with_chunks_like(x: Array, like: Any) -> Array:
     """Convert NumPy chunks to the type that the argument `like` or `meta` of a function asks for."""
     meta = getattr(like, "_meta", like)
-    return hooks.grid.converted(x, meta) if declares_foreign(meta) else x  # type: ignore[no-any-return]
+    return hooks.grid.converted(x, meta) if declares_foreign(meta) else x
 
 
 class _Swapped(np.ndarray[Any, Any]):
