@@ -84,6 +84,8 @@ def test_no_mask_is_lost_in_silence():
     for function in (
         da.sort,
         da.fft.fft,
+        da.histogram,
+        da.stats.chisquare,
         lambda x: da.take(x.data, x),
     ):
         with pytest.raises(NotImplementedError, match="does not support masked arrays"):

@@ -78,6 +78,7 @@ WORK = {
     "count_nonzero": lambda x: np.count_nonzero(x, axis=0),
     "add.reduce": np.add.reduce,
     "block": lambda x: np.block([[x, x], [np.delete(np.append(x, x, 1), 1, 0)]]),
+    "nancumsum": lambda x: np.nancumsum(x, 1),
     "long chain": lambda x: chained(x[:2, :2]),
 }
 
@@ -223,6 +224,8 @@ def test_mistakes_raise():
     x = da.from_array(PARTS, 2)
     with pytest.raises(IndexError):
         x[5]
+    with pytest.raises(IndexError, match="plain integers"):
+        da.take(x, x)
     with pytest.raises(ValueError, match="different lengths"):
         x + x.T
     with pytest.raises(ValueError, match="chunk of shape"):

@@ -40,6 +40,7 @@ PARTIAL = (*DIVIDING, "acos", "acosh", "asin", "atanh", "log", "log10", "log2", 
 # The operators of numpy.ma that leave the first operand's elements under the mask.
 PRESERVING = ("add", "subtract", "multiply", "divide", "floor_divide", "power")
 PRODUCTS = ("dot", "matmul", "outer", "tensordot")
+UNMASKING = ("histogram", "linalg.", "stats.")  # their formulas assume that nothing is missing
 OF_ELEMENTS = {*FUNCTIONS, "around", "isclose", "nan_to_num", "ufunc"}
 
 # Values of `_was_clear`, with which functions that know no masks take a masked array. It is CLEAR
@@ -454,6 +455,9 @@ def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
     """Call a public function, which knows no masks, with arguments that have some."""
     if name == "__setitem__":
         return _assign(function, *args)
+    if name.startswith(UNMASKING):
+        args, options = mapped(lambda x: without_mask(masked(x), name) if has_mask(x) else x, (args, options))
+        return function(*args, **options)
     is_reduction = name in (*_core.REDUCTIONS, "median")
     if not args or not (is_reduction or name in (*OF_ELEMENTS, *PRODUCTS, "cumsum", "cumprod")):
         return function(*args, **options)  # its operations come to array/_grid/primitives.py

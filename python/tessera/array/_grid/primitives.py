@@ -123,7 +123,9 @@ def _gathered(name: str, *args: Any) -> Grid:
 def _dense_index(x: Any) -> Any:
     if not has_grid(x):
         return masked.as_index(x)
-    return array_of(blockwise.elementwise(reductions.densified, grid_of(x).counted))
+    if has_grid(made := array_of(blockwise.elementwise(reductions.densified, grid_of(x).counted))):
+        raise IndexError(f"indices must be plain integers or booleans, not {x!r}")
+    return made
 
 
 def _take(x: Any, indices: Any, axis: int) -> Grid:

@@ -47,12 +47,16 @@ def _zero(dtype: DTypeLike | None) -> Any:
     return np.zeros((), dtype) if dtype is not None and is_encoded(dtype) else 0
 
 
+def _is_object(dtype: DTypeLike | None) -> bool:
+    return dtype is not None and dtype_of(dtype).kind == "O"
+
+
 def _unset(dtype: DTypeLike | None) -> Any:
-    return None if dtype is not None and dtype_of(dtype).kind == "O" else _zero(dtype)
+    return None if _is_object(dtype) else _zero(dtype)
 
 
 def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks) -> Array:
-    if type(fill_value) not in WEAK and np.ndim(fill_value) != 0:
+    if type(fill_value) not in WEAK and np.ndim(fill_value) != 0 and not _is_object(dtype):
         raise ValueError(
             f"full: the value is an array of shape {np.shape(fill_value)}, not a scalar"
         )
