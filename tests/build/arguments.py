@@ -20,6 +20,7 @@ INCLUDE = pathlib.Path(__file__).resolve().parents[2] / "include"
 NO_AXES = {
     "enabled",
     "count",
+    "pair_count",
     "path_count",
     "index",
     "ndim",

@@ -328,3 +328,10 @@ def test_like_chooses_the_type_of_new_chunks():
     like = da.from_array(scipy.sparse.csr_array(VALUES), 3)
     for x in (da.asarray(VALUES, like=like), da.zeros((2, 2), like=like), da.zeros_like(like)):
         assert type(x._meta) is type(x.compute()) is scipy.sparse.csr_array
+
+
+@pytest.mark.parametrize("order", [0, 1, 2, np.inf])
+def test_a_norm_of_small_integers_does_not_overflow(order):
+    values = abs(VALUES * 50).astype("u1")
+    found = da.linalg.norm(da.from_array(scipy.sparse.csr_array(values), CHUNKS), order, 1)
+    assert_same(found.compute(), np.linalg.norm(values, order, 1))

@@ -140,3 +140,20 @@ def test_the_keys_of_delayed_values_have_the_form_that_dask_expects():
     for one in (*calls, *(x.to_delayed().flat[0] for x in arrays)):
         label, token = one.key.split("-")
         assert label.isidentifier() and token.isalnum()
+
+
+def test_a_task_may_name_a_chunk_of_an_array_that_is_not_in_its_graph():
+    x = da.arange(6, chunks=2) + 1
+    assert Delayed("k", {"k": (sum, (x.name, 1))}).compute() == 7
+    with pytest.raises(KeyError, match="not a key of the graph"):
+        Delayed("k", {"k": (sum, (x.name, 3))})
+
+
+def test_a_mask_that_a_graph_has_not_declared_is_kept(anywhere):
+    graph = {("x", 0): np.arange(2), ("x", 1): (np.ma.masked_equal, np.arange(2, 4), 3)}
+    x = da.Array(graph, "x", ((2, 2),), int)
+    assert x[::-1].compute().tolist() == [None, 2, 1, 0]
+    assert da.compute(x.sum(), da.ma.count(x)) == (3, 3)
+    assert da.compute({"sums": x.cumsum()})[0]["sums"].tolist() == [0, 1, 3, None]
+    with pytest.raises(TypeError, match="masked elements that were not declared"):
+        da.ma.count(da.sort(x)).compute()

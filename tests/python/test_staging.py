@@ -256,7 +256,7 @@ def test_a_chunk_inside_a_task_waits_for_the_inputs_of_that_task(anywhere, any_s
 def test_undeclared_chunks_are_refused_or_made_in_another_way(anywhere, make):
     x = da.ones((4, 2), chunks=2).map_blocks(make, meta=np.empty((0, 0)))
     with pytest.raises(UndeclaredTypeError, match="where a NumPy array was declared"):
-        chunk_task(x, (1, 0)).compute()
+        chunk_task(da.sort(x), (1, 0)).compute()
     other = chunk_task(x, (1, 0), lambda index: task("other", list, index))
     assert other.compute() == other.persist().compute() == [1, 0]
 

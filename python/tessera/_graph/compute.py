@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import functools
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from tessera._graph.collections import (
@@ -100,7 +100,10 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     """
     if _are_plain(args) and not any(map(tasks_of, args)):
         return tuple(elements(args, scheduling_of(options)))
-    values = _prepared(args, traverse)
+    return _retried(_computed, _prepared(args, traverse), options)
+
+
+def _computed(values: Any, options: dict[str, Any]) -> tuple[Any, ...]:
     if mode.is_dask:
         values = hooks.dask_collections.as_delayed(values, options.get("optimize_graph", True))
     values = mapped(lambda x: as_deferred(in_order_of(x)), values)
@@ -142,29 +145,31 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     >>> (squares + cubes).compute()
     array([ 0,  2, 12, 36])
     """
-    values = list(args) if (are_plain := _are_plain(args)) else _prepared(args, traverse)
+    return _retried(_persisted, args if _are_plain(args) else _prepared(args, traverse), options)
+
+
+def _retried(run: Callable[..., tuple[Any, ...]], values: Any, options: Any) -> tuple[Any, ...]:
+    """Compute or persist values, and once more if their chunks are not what was declared."""
     try:
-        return (
-            tuple(persisted(args, scheduling_of(options)))
-            if are_plain
-            else _persisted(values, options)
-        )
+        return run(values, options)
     except UndeclaredError as error:
         is_refused = isinstance(error, ValueError) and not mode.is_dask  # a wrong shape
         if is_refused or leaves(values, Deferred):  # which may have run
             raise
     change = functools.partial(_as_made, scheduling_of(options, may_have_calls=True))
-    return _persisted(mapped(functools.partial(with_arrays_changed, change), values), options)
+    return run(mapped(functools.partial(with_arrays_changed, change), values), options)
 
 
 def _as_made(how: Scheduling, x: Any) -> Any:
     """Return an array that can hold what its functions make, even if they have not declared that."""
-    if x._origin is not None and not x._is_pending:
+    if x._origin is not None and not x._is_pending and not tasks_of(x):
         (x,) = hooks.unsized.remade([x], how)
     return hooks.grid.as_declared(x) if tasks_of(x) else x
 
 
 def _persisted(values: Any, options: dict[str, Any]) -> tuple[Any, ...]:
+    if _are_plain(values):
+        return tuple(persisted(values, scheduling_of(options)))
     if mode.is_dask:
         how = scheduling_of(options, may_have_calls=True)
         values = hooks.dask_collections.persisted(values, how, options)

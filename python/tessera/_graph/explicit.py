@@ -13,6 +13,7 @@ import copy
 import functools
 import operator
 import re
+import weakref
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any
 
@@ -28,8 +29,10 @@ from tessera._util import hooks, mode
 from tessera._util.nested import SCALARS, leaves
 
 HASHED = re.compile(r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$")  # a token or a UUID
+ARRAY_NAME = re.compile("array-[0-9a-f]{32}")
 KEYS = (str, bytes, int, float, tuple)
 
+named_arrays = weakref.WeakValueDictionary[str, Any]()  # those whose names have been asked for
 _supplied = contextvars.ContextVar[Sequence[Any]]("supplied")  # the inputs of the running Node
 
 
@@ -123,11 +126,24 @@ def _is_key(value: Any, graph: Mapping[Hashable, Any]) -> bool:
         return False
 
 
+def _is_chunk_key(value: Any) -> bool:
+    """The graph of an array lacks the arrays that it was computed from, but tasks may name them."""
+    is_named = type(value) is tuple and len(value) > 0 and type(value[0]) is str
+    return (
+        is_named and bool(ARRAY_NAME.fullmatch(value[0])) and all(type(i) is int for i in value[1:])
+    )
+
+
+def _named_array(name: str) -> Any:
+    found = named_arrays.get(name)
+    return found.copy() if found is not None and found.name == name else None
+
+
 def _add_dependencies(parts: Any, graph: Mapping[Hashable, Any], found: list[Hashable]) -> None:
     for part in parts:
         if _is_task(part):
             _add_dependencies(part[1:], graph, found)
-        elif _is_key(part, graph):
+        elif _is_key(part, graph) or _is_chunk_key(part):
             found.append(part)
         elif type(part) in (list, tuple):
             _add_dependencies(part, graph, found)
@@ -263,16 +279,29 @@ def tasks_of(graph: Any) -> dict[Hashable, Any]:
     return {key: task for layer in layers.values() for key, task in layer.items()}
 
 
+def _chunk_by_key(key: Any, array_of: Callable[[str], Any], what: str) -> Delayed:
+    x = array_of(key[0]) if _is_chunk_key(key) else None
+    if (
+        x is None
+        or len(key) != x.ndim + 1
+        or not all(map(operator.contains, map(range, x.numblocks), key[1:]))
+    ):
+        raise KeyError(f"{what}: {key!r} is not a key of the graph")
+    return Lazy(x, key[1:]).delayed()
+
+
 def delayed_of(graph: Any, keys: Any, *, what: str = "get") -> Any:
     """Return delayed values for a key of a graph, or for nested lists of keys."""
     graph, converter = tasks_of(graph), _Converter()
     made, stack = converter.made, _flattened(keys)[::-1]
     path: dict[Hashable, list[Hashable]] = {}  # the tasks that wait for their inputs, with those
+    array_of = functools.cache(_named_array)
     while stack:
         if (key := stack.pop()) in made:
             continue
         if key not in graph:
-            raise KeyError(f"{what}: {key!r} is not a key of the graph")
+            made[key] = _chunk_by_key(key, array_of, what)
+            continue
         task, needs = graph[key], path.pop(key, [])
         if not needs and (_is_task(task) or not (_is_key(task, graph) and task == key)):
             _add_dependencies([task], graph, needs)

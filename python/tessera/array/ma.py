@@ -12,6 +12,9 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera import _core
+from tessera._graph import collections as _collections
+from tessera._runtime import sessions as _sessions
 from tessera._util import mode
 from tessera._util import warnings as _warnings
 from tessera.array._base import adapt as _adapt
@@ -403,6 +406,14 @@ def getdata(a: Any) -> Array:
     return with_fallback(a, getdata, (a,)) if is_recorded(a) else _masked(a).data
 
 
+def _calls_python(a: Any) -> bool:
+    if is_recorded(a) or not _collections.is_expression(a):
+        return is_recorded(a)
+    return any(
+        hasattr(one, "kernel") for one in _core.lenders(_sessions.current(), (_core.alias(a),))
+    )
+
+
 def getmaskarray(a: Any) -> Array:
     """Return True where an element is missing.
 
@@ -416,8 +427,9 @@ def getmaskarray(a: Any) -> Array:
     Array
         A boolean array with the shape of `a`. It is all false if `a` has no mask.
     """
-    if is_recorded(a):  # a function may return a mask that it has not declared, so it has to run
-        return with_fallback((a != a) & False, getmaskarray, (a,))
+    if _calls_python(a):  # a function may return a mask that it has not declared, so it has to run
+        none = (a != a) & False
+        return with_fallback(none, getmaskarray, (a,)) if is_recorded(a) else asarray(none)
     return _masked(a).mask
 
 
@@ -454,7 +466,7 @@ def count(a: Any, axis: Axis = None, keepdims: bool = False, split_every: Any = 
     Array
         The counts.
     """
-    if is_recorded(a):
+    if _calls_python(a):
         return (~getmaskarray(a)).sum(axis, keepdims=keepdims)
     return _masked(a).count(axis, keepdims)
 

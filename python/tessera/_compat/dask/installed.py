@@ -8,6 +8,7 @@ Tessera does have then replace the original's, so there is only one `Array` and 
 
 from __future__ import annotations
 
+import collections
 import functools
 import importlib
 import importlib.util
@@ -63,6 +64,26 @@ def _words_of(name: str) -> frozenset[str]:
         return frozenset(re.findall(r"\w+", file.read()))
 
 
+@functools.cache
+def _homes() -> dict[str, set[str]]:
+    """Return the modules from which `dask.array` imports each of its names."""
+    import ast
+
+    spec, homes = spec_of("dask.array"), collections.defaultdict[str, set[str]](set)
+    with open(str(spec and spec.origin), encoding="utf-8") as file:
+        for node in ast.walk(ast.parse(file.read())):
+            if isinstance(node, ast.ImportFrom):
+                for alias in node.names:
+                    homes[alias.name].add(str(node.module))
+    return dict(homes)
+
+
+def _is_namesake(module: str, name: str) -> bool:
+    """Whether a helper only shares its name with a public function, as `reductions.divide` does."""
+    is_flat = module.startswith("dask.array.") and any(module in x for x in _homes().values())
+    return is_flat and module not in _homes().get(name, [module])
+
+
 def original(name: str) -> ModuleType:
     """Return Dask's own version of a module whose name Tessera has taken."""
     ours, spec = importlib.import_module(name), spec_of(name)
@@ -78,7 +99,8 @@ def original(name: str) -> ModuleType:
                 del _originals[name]
                 raise
             for key, value in list(vars(module).items()):
-                if key in vars(ours) and getattr(value, "__module__", None) == name:
+                is_defined_here = getattr(value, "__module__", None) == name
+                if key in vars(ours) and is_defined_here and not _is_namesake(name, key):
                     _replaced[name, key] = value
                     setattr(module, key, vars(ours)[key])
             if name == CORE:  # it dispatches on the types that this registers

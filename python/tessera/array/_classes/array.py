@@ -14,6 +14,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph import visualize as _visualize
 from tessera._graph.collections import tasks_of
+from tessera._graph.explicit import named_arrays
 from tessera._runtime.sessions import current
 from tessera._serialize import tokens
 from tessera._util import hooks, mode
@@ -247,7 +248,11 @@ class Array(_core.Array):
 
         Unlike in Dask, most functions ignore their parameter `name`, so this is usually a hash.
         """
-        return tokens.given_name(self) or tokens.array_name(self)
+        name = tokens.given_name(self) or tokens.array_name(self)
+        if not self._is_counted:  # a graph may refer to it before and after it is counted
+            tokens.with_name(self, name)
+        named_arrays[name] = self
+        return name
 
     dask = property(_visualize.graph_of)
     __dask_optimize__ = _protocol.OfClass()

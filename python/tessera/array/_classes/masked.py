@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Self
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import has_grid
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
@@ -251,7 +252,9 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         MaskedArray
             The cast array.
         """
-        return self.like(self.data.astype(dtype, **options), self.mask)
+        if has_grid(data := self.data.astype(dtype, **options)):
+            return hooks.grid.cast(self, data.dtype)  # type: ignore[no-any-return]
+        return self.like(data, self.mask)
 
     def store(self, target: Any, **options: Any) -> Any:
         """Compute the array and write it into a target that can hold a mask.
@@ -444,7 +447,7 @@ def _multiplied(function: Any, args: Any, options: dict[str, Any]) -> MaskedArra
 def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
     holds = masked(condition)
     if x is None or y is None:
-        return da.where(holds.filled(0), x, y)
+        return da.where(holds.filled(0), data_of(x), data_of(y))
     masks = (False if type(one) in WEAK else masked(one).mask for one in (x, y))
     return MaskedArray(
         da.where(holds.data, data_of(x), data_of(y)), da.where(holds.data, *masks) | holds.mask
@@ -456,8 +459,12 @@ def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
     if name == "__setitem__":
         return _assign(function, *args)
     if name.startswith(UNMASKING):
-        args, options = mapped(lambda x: without_mask(masked(x), name) if has_mask(x) else x, (args, options))
+        args, options = mapped(
+            lambda x: without_mask(masked(x), name) if has_mask(x) else x, (args, options)
+        )
         return function(*args, **options)
+    if name == "isin":  # which ignores masks in NumPy too
+        return function(*map(data_of, args), **options)
     is_reduction = name in (*_core.REDUCTIONS, "median")
     if not args or not (is_reduction or name in (*OF_ELEMENTS, *PRODUCTS, "cumsum", "cumprod")):
         return function(*args, **options)  # its operations come to array/_grid/primitives.py

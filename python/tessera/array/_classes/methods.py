@@ -16,6 +16,7 @@ from tessera._graph.collections import has_grid, tasks_of
 from tessera._graph.order import ordered
 from tessera._graph.plan import elements, explained
 from tessera._graph.scheduling import scheduling_of
+from tessera._serialize.tokens import given_name, with_name
 from tessera._util import hooks, mode
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of
@@ -410,12 +411,13 @@ def compress(self: Array, condition: Any, axis: int | None = None) -> Array:
 
 @functools.wraps(select.compute_chunk_sizes)
 def compute_chunk_sizes(x: Any) -> Array:
+    name = given_name(x)
     if has_grid(x):
         become(x, hooks.grid.array_of(hooks.grid.grid_of(x).counted))
     else:
         for part in parts_of(x):
             select.compute_chunk_sizes(part)
-    return x  # type: ignore[no-any-return]
+    return with_name(x, name)  # type: ignore[no-any-return]
 
 
 def to_dask_dataframe(self: Array, columns: Any = None, index: Any = None, meta: Any = None) -> Any:

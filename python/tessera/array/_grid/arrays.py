@@ -24,10 +24,11 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked, Tasks, has_grid
+from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkIndex, chunk_task, task
-from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, meta_of
+from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, leading, meta_of
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.dtypes import dtype_name
 from tessera.array._base.encoded import has_fixed_size
@@ -36,6 +37,7 @@ from tessera.array._functions.from_tasks import from_tasks
 from tessera.array._functions.layouts import declared_chunks
 from tessera.array._functions.marshal import type_of
 from tessera.array._functions.sliced import lock_of
+from tessera.array._functions.unsized import with_fallback
 from tessera.array._grid.grid import Grid, listed, spans_of
 from tessera.array._grid.indexing import selected
 from tessera.array._ops.convert import asarray
@@ -91,11 +93,16 @@ def is_dense(grid: Grid) -> bool:
     return grid.is_sized and has_fixed_size(grid.dtype) and grid.dtype.isnative
 
 
-def array_of(grid: Grid) -> Any:
-    """Return an expression if the engine can hold the chunks, or else an array backed by `grid`."""
+def array_of(grid: Grid, *, is_certain: bool = False) -> Any:
+    """Return an expression if the engine can hold the chunks, or else an array backed by `grid`.
+
+    Unless the meta `is_certain`, a compute that finds other chunks starts again with their type.
+    """
     if not is_dense(grid):
         return _core.backed(Array, Backing(grid))
     made = from_tasks(grid.name, grid.block, grid.chunks, type_of(grid.meta))
+    if not is_certain and made._backing is None:
+        made = with_fallback(made, partial(probed, grid), ())
     made._alternative = Backing(grid)
     return made
 
@@ -119,10 +126,15 @@ def _true_meta(chunk: Any, ndim: int, dtype: Any) -> Any:
 
 
 def probed(grid: Grid) -> Any:
-    """Return an array of a grid whose meta was wrong. One chunk is computed to find the true one."""
-    first = grid.block((0,) * grid.ndim)
-    meta = task(f"{grid.name}-meta", _true_meta, first, grid.ndim, grid.dtype).compute()
-    return array_of(Grid(grid.chunks, meta.dtype, meta, grid.block, [grid]))
+    """Return an array of a grid whose meta was wrong. Its chunks are computed to find the true one."""
+    metas = compute(
+        *(
+            task(f"{grid.name}-meta-{i}", _true_meta, grid.block(i), grid.ndim, grid.dtype)
+            for i in grid.indices()
+        )
+    )
+    dtype = object if any(meta.dtype.hasobject for meta in metas) else grid.dtype
+    return array_of(Grid(grid.chunks, dtype, leading(metas), grid.block, [grid]), is_certain=True)
 
 
 def _itself(value: Any) -> Any:

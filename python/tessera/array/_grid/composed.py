@@ -97,6 +97,16 @@ def _average(x: Any, reduced: Any, weights: Any) -> Any:
     return (x * weights).sum(axes, keepdims=keepdims) / weights.sum(axes, keepdims=keepdims)
 
 
+def _vector_norm(x: Any, reduced: Any, order: float) -> Any:
+    axes, keepdims = reduced
+    sizes = abs(x.astype(float) if x.dtype.kind in "biu" else x)
+    if order in (np.inf, -np.inf):
+        return (sizes.max if order > 0 else sizes.min)(axes, keepdims=keepdims)
+    if order == 0:
+        return (sizes != 0).sum(axes, sizes.dtype, keepdims)
+    return (sizes**order).sum(axes, keepdims=keepdims) ** (1 / order)
+
+
 def _dense_truths(chunk: Any) -> Any:
     truths = np.zeros(chunk.shape, bool)
     truths[chunk.nonzero()] = True
@@ -135,4 +145,5 @@ ROUTINES: dict[str, Callable[..., Any]] = {
     "tril": partial(_triangle, True),
     "triu": partial(_triangle, False),
     "vdot": lambda x, y: da.dot(x.ravel().conj(), y.ravel()),
+    "vector_norm": _vector_norm,
 }

@@ -228,7 +228,9 @@ def routine(name: str, *args: Any) -> Any:
     if has_only_masks and name in SIGNATURES:
         return masked.moved(name, SIGNATURES[name], args)
     # Masks that hide nothing are not worth leaving the engine for.
-    is_fast = has_only_masks and masked.clearness(args) and name not in composed.ROUTINES
+    is_fast = (
+        has_only_masks and masked.clearness(args) == masked.CLEAR and name not in composed.ROUTINES
+    )
     made = ROUTINES[name](*args) if name in ROUTINES and not is_fast else NotImplemented
     if made is not NotImplemented:
         return array_of(made) if isinstance(made, Grid) else made

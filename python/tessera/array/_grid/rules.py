@@ -14,6 +14,8 @@ from typing import Any
 
 import numpy as np
 
+from tessera import _core
+from tessera._graph.collections import has_grid
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
@@ -92,21 +94,30 @@ def _called(name: str, function: Function, args: Any, options: dict[str, Any]) -
 
 def in_memory(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     """Compute the arguments, with a warning, and call a function of NumPy that has no lazy form."""
-    warn(f"{name}: this operation is not lazy for Python objects, so its arguments are computed")
+    warn(f"{name}: this operation is not lazy for such chunks, so its arguments are computed")
     args, options = hooks.array.compute(args, options)
     made = function(*args, **options)
-    return mapped(lambda x: asarray(x) if isinstance(x, (np.ndarray, np.generic)) else x, made)
+    return mapped(
+        lambda x: asarray(x) if isinstance(x, (np.ndarray, np.generic)) or is_foreign(x) else x,
+        made,
+    )
 
 
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     """Call the public function `name`, whose implementation for expressions is `function`."""
     try:
         return _called(name, function, args, options)
+    except ValueError:
+        is_unsized = any(has_grid(x) and not x._is_counted for x in leaves(args, _core.Array))
+        theirs = mode.is_dask and is_unsized and hooks.dask_array.own_function(name, args, options)
+        if not theirs:  # which may not need the sizes
+            raise
     except (ChunkTypeError, MaskError) as error:
         theirs = hooks.dask_array.own_function(name, args, options) if mode.is_dask else None
         eager = getattr(
             np.linalg if name.startswith("linalg.") else np, name.removeprefix("linalg."), None
         )
-        if theirs is None and (eager is None or not getattr(error, "is_of_objects", False)):
+        may_compute = mode.is_dask or getattr(error, "is_of_objects", False)  # as Dask would
+        if theirs is None and (eager is None or not may_compute):
             raise
     return theirs(*args, **options) if theirs else in_memory(name, eager, args, options)  # type: ignore[arg-type]

@@ -209,7 +209,8 @@ def apply_to_chunks(
     chunks, copies = tuple(kept.values()), [(x.copy(), labels) for x, labels in inputs]
     make_grid = partial(_grid_of_result, kernel, copies, kept, [(dtype, chunks)], listed)
     made: Array
-    if _needs_grid(inputs, [dtype]):
+    # The engine has a single chunk on an empty axis.
+    if _needs_grid(inputs, [dtype]) or any(len(sizes) > 1 and not any(sizes) for sizes in chunks):
         made = hooks.grid.array_of(make_grid())
     else:
         once = _Once(make_grid)

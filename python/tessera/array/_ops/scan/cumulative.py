@@ -27,7 +27,9 @@ def _scan(
         raise ValueError(f"{name}: method must be 'sequential' or 'blelloch', not {method!r}")
     line, axis = along(x, axis if asarray(x).ndim > 0 else None, name)
     if for_nan is not None and line.dtype.kind not in "bium":
-        line = where(line != line if line.dtype.hasobject else FUNCTIONS["isnan"](line), for_nan, line)
+        line = where(
+            line != line if line.dtype.hasobject else FUNCTIONS["isnan"](line), for_nan, line
+        )
     made = getattr(make, name.removeprefix("nan"))(asarray(line, dtype), axis)
     return assigned_to_out(name, asarray(made, dtype), out)
 

@@ -36,13 +36,13 @@ def _weights(weights: Any, least: type) -> Array | None:
 
 def _unselected(x: Array, weights: Array | None) -> tuple[Array, Array | None]:
     """Turn the mask of a selection into weights, so that it need not be counted."""
-    found = _core.selection_operands(x)
+    found = None if x._backing else _core.selection_operands(x)
     if found is None or found[0].shape != found[1].shape:
         return x, weights
     elements, mask, _ = found
     if weights is None:
         return elements, mask.astype("int64")
-    own = _core.selection_operands(weights)
+    own = None if weights._backing else _core.selection_operands(weights)
     if own is None or own[1]._node != mask._node or own[0].shape != mask.shape:
         return x, weights
     return elements, where(mask, own[0], np.zeros((), weights.dtype))
