@@ -161,3 +161,11 @@ def test_assert_eq_compares_values_and_dtypes(dtype):
     for other in (np.array([1, 2, 4], dtype), np.array([1.0, 2, 3])):
         with pytest.raises(AssertionError):
             da.assert_eq(array().astype(dtype), other)
+
+
+@pytest.mark.parametrize(
+    "change", [lambda x: x, lambda x: x[[0, 2]] * 2, lambda x: np.concatenate([x, x])[1:]]
+)
+def test_values_that_the_declared_dtype_cannot_hold_are_kept(change):
+    x = array().map_blocks(lambda chunk: np.where(chunk == 3, np.nan, chunk), dtype="i4")
+    np.testing.assert_array_equal(change(x).compute(), change(np.array([1, 2, np.nan])))

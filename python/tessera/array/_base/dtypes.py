@@ -9,6 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._runtime.errors import UndeclaredTypeError
+from tessera._util import mode
+
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
 
@@ -96,7 +99,8 @@ def fitted(chunk: Any, dtype: DTypeLike) -> Any:
     """Cast what a function on chunks made to the declared dtype, which has to hold its values."""
     cast = cast_exactly(chunk, dtype)
     if cast is None:
-        raise TypeError(
+        # Dask keeps such values, so in its mode a compute may start again with a wider dtype.
+        raise (UndeclaredTypeError if mode.is_dask else TypeError)(
             f"a function returned {chunk.dtype} that does not fit the declared {dtype}; declare "
             "the dtype that it returns with dtype= or output_dtypes="
         )

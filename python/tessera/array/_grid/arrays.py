@@ -28,9 +28,10 @@ from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkIndex, chunk_task, task
+from tessera._util import mode
 from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, leading, meta_of
 from tessera.array._base.chunks import normalize_chunks
-from tessera.array._base.dtypes import dtype_name
+from tessera.array._base.dtypes import cast_exactly, dtype_name
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._classes.array import Array
 from tessera.array._functions.from_tasks import from_tasks
@@ -121,6 +122,9 @@ def with_blocks(x: Any, blocks: Sequence[Delayed]) -> Any:
 
 
 def _true_meta(chunk: Any, ndim: int, dtype: Any) -> Any:
+    is_numeric = type(chunk) is np.ndarray and {chunk.dtype.kind, dtype.kind} <= set("biufc")
+    if mode.is_dask and is_numeric and cast_exactly(chunk, dtype) is None:
+        dtype = np.promote_types(chunk.dtype, dtype)
     has_objects = isinstance(chunk, np.ndarray) and chunk.dtype.hasobject
     return meta_of(chunk, ndim, object if has_objects else dtype)
 
@@ -133,7 +137,8 @@ def probed(grid: Grid) -> Any:
             for i in grid.indices()
         )
     )
-    dtype = object if any(meta.dtype.hasobject for meta in metas) else grid.dtype
+    wider = {meta.dtype for meta in metas} - {grid.dtype}
+    dtype = np.result_type(grid.dtype, *wider) if wider else grid.dtype
     return array_of(Grid(grid.chunks, dtype, leading(metas), grid.block, [grid]), is_certain=True)
 
 
