@@ -2,6 +2,7 @@
 """Dask's data frames give pandas' results. These tests run only under `python -m tessera`."""
 
 import contextlib
+import io
 import os
 
 import dask
@@ -11,6 +12,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import tessera.array
+from dask.diagnostics import ProgressBar
 from dask.distributed import Client
 from pandas.testing import assert_frame_equal
 
@@ -76,3 +78,9 @@ def test_frames_arrays_and_delayed_calls_are_computed_together(frame):
 def test_the_error_of_a_partition_reaches_the_caller(frame):
     with pytest.raises(KeyError, match="absent"):
         frame.map_partitions(lambda part: part[["absent"]], meta=TABLE).compute()
+
+
+def test_the_progress_bar_is_also_drawn_with_a_client(place):
+    with ProgressBar(out=(text := io.StringIO())):
+        da.ones(100, chunks=10).sum().compute()
+    assert "100% Completed" in text.getvalue()

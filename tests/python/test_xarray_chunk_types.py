@@ -27,6 +27,7 @@ KINDS = {
     "sparse": lambda: labelled(sparse.COO.from_numpy(VALUES)).chunk(t=3, **OURS),
     "chunked quantity": lambda: labelled(UNITS.Quantity(VALUES, "m")).chunk(t=3, **OURS),
     "units outside": lambda: labelled(UNITS.Quantity(da.from_array(VALUES, (3, 4)), "m")),
+    "units inside": lambda: labelled(da.from_array(UNITS.Quantity(VALUES, "m"), (3, 4))),
 }
 OPERATIONS = {
     "persist": lambda x: x.persist(),
@@ -62,3 +63,9 @@ def test_a_mask_becomes_nan():
 def test_a_multi_index_can_be_chunked():
     index = pd.MultiIndex.from_product([["a", "b"], [0, 1]])
     assert xr.Variable("x", index).chunk(2, **OURS).values.tolist() == list(index)
+
+
+def test_times_are_encoded_if_only_units_are_given():
+    times = da.from_array(np.array(["2000-01-02", "2000-01-04"], "M8[ns]"), 1)
+    found = xr.coding.times.encode_cf_datetime(times, "days since 2000-01-01")[0]
+    np.testing.assert_array_equal(found, [1, 3])

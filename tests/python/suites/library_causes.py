@@ -15,10 +15,11 @@ CAUSES = {
     ],
     "It expects other chunks": [
         r"^xarray test_rolling_construct_automatic_rechunk Assert",
+        r"^anndata test_chunking_.d_array assert",
         r"^iris test_multidim assert \(\(\(",
     ],
-    "It expects equal floats, and the last bit differs": [
-        r"^xarray test_reduce_keepdims_dask Assert"
+    "It expects exactly equal floats from `gradient` or `mean`, and the last bits differ": [
+        r"^xarray test_(reduce_keepdims_dask|dask_gradient|differentiate\w*) Assert"
     ],
     "It depends on the random numbers that Dask draws for a seed": [
         r"^dask-ml test_make_regression assert"
@@ -41,6 +42,10 @@ CAUSES = {
     'It expects a pickling error from `scheduler="processes"`, for which Tessera uses threads': [
         r"^icechunk test_store_dask .*only accepts ForkSession"
     ],
+    "`OneHotEncoder` declares dense chunks and makes sparse ones, and reading a block raises an error": [
+        r"^dask-ml test_basic_array .*returned a csr_matrix"
+    ],
+    "`svd_compressed` needs known sizes": [r"^dask-ml test_unknown_shapes .*nan is not a whole"],
     "It needs Dask's own scheduler and worker objects": ["scheduler and worker objects of Dask"],
 }
 

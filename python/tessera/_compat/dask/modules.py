@@ -55,6 +55,7 @@ SOURCES: dict[str, tuple[str, ...]] = {
     "dask.multiprocessing": ("_compat.dask.multiprocessing",),
     "dask.config": ("config", "_compat.dask.config"),
     "dask.delayed": ("delayed",),
+    "dask.diagnostics.progress": ("_compat.dask.progress",),
     "dask.distributed": CLIENT,
     **{f"dask_jobqueue{name}": ("jobqueue",) for name in JOBQUEUE_PARTS.split(",")},
     "distributed": CLIENT,

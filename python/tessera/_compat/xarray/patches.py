@@ -119,7 +119,6 @@ def _loaded(*values: Any) -> tuple[Any, ...]:
     "xarray.coding.times:encode_cf_timedelta",
     everywhere=True,
     reads=("units", "dtype"),
-    in_dask_mode=False,
 )
 def _encode_times(usual: Function, /, times: Any, *args: Any, **keywords: Any) -> Any:
     """xarray refuses lazy times if only one of `units` and `dtype` is given, to infer the other."""
