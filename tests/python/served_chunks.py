@@ -26,6 +26,8 @@ def test_the_sizes_of_a_frame_stay_unknown():
     assert_allclose(x.T.dot(x), VALUES.T @ VALUES)
     with pytest.raises(ValueError, match="compute_chunk_sizes"):
         x[1:3]
+    with pytest.raises(ValueError, match="compute_chunk_sizes"):
+        x + x.blocks[:2]
     assert_array_equal(x.compute_chunk_sizes()[1:3], VALUES[1:3])
 
 

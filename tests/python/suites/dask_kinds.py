@@ -16,7 +16,7 @@ KINDS = {
         r"method startswith of str.*\('\w|same_keys|== 'foo'",
     ],
     "It inspects the tasks or layers into which Dask divides an operation": [
-        r"<tessera\._gr|ChunkGraph|MaterializedLayer|data_producer",
+        r"<tessera\._gr|ChunkGraph|MaterializedLayer|data_producer|flops_keys",
         r"^(\w*optimize\w*|\w*fus(ion|ed)|dont_merge\w*|all_none_slices\w*|tree_reduce_\w*|keys) ",
         r"^(\w*large_inputs_delayed|blockwise_with_numpy_arrays|overlap_few\w*|no_shared_keys\w*) ",
         r"^(dask_layers|non_hlg|from_array_(inline|no_asarray)|like_forgets_graph|median_does\w*) ",
@@ -24,11 +24,11 @@ KINDS = {
     "It expects a warning": ["DID NOT WARN|DID NOT RAISE \\w*Warning|warnings emitted"],
     "It expects an error, usually for a limit of Dask": ["DID NOT RAISE|Expected a ValueError"],
     "It expects NaN for a size that Tessera computes": [
-        r"\bnan, nan\b|'isnan'>\(\d|^(normalize_chunks|broadcast_shapes) ",
+        r"\bnan, nan\b|'isnan'>\(\d|^(normalize_chunks|broadcast_shapes|extract|\w*unknown_shape\w*) ",
     ],
     "It expects the same object": [r"assert dask.array<[^>]*> is dask|^blockview "],
     "It expects a NumPy array where Tessera has a lazy array or a scalar": [
-        r"isinstance\((dask.array|np\.).*'numpy.ndarray'|^isnull_result",
+        r"isinstance\((dask.array|np\.).*'numpy.ndarray'|^(isnull_result|from_array_ndarray_onechunk)",
     ],
     "It expects arrays from a deferred `store`, a list as a region, or keywords to be passed on": [
         "^store_|^zarr_(return_stored|to_zarr_shards|nocompute)",

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Runs the tests of other projects on the installed package; further arguments go to pytest. They are
-# not in this tree: Dask's come with `pip install dask scipy sparse`, and data-apis/array-api-tests
-# is a checkout with its submodule and its requirements.
+# not in this tree: Dask's come with `pip install dask scipy sparse pytest-mock`, and
+# data-apis/array-api-tests is a checkout with its submodule and its requirements.
 #
 #   run.sh dask
 #   run.sh array-api CHECKOUT [--max-examples N]

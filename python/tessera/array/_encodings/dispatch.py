@@ -49,9 +49,15 @@ IMMEDIATE = ("explain", "explain_many", "expression_read", "persist", "save_npy"
 REPLAYED = ("concatenate", "stack", "transpose")
 
 # Routines that are replayed if the chunks turn out to be of another type, but of the declared sizes.
-FOR_ANY_CHUNKS = {*moves.SIGNATURES, "cumprod", "cumsum", "dot", "matmul", "tensordot"}.difference(
-    REPLAYED
-)
+FOR_ANY_CHUNKS = {
+    *moves.SIGNATURES,
+    "around",
+    "cumprod",
+    "cumsum",
+    "dot",
+    "matmul",
+    "tensordot",
+}.difference(REPLAYED)
 
 
 def _public(name: str) -> Any:

@@ -180,6 +180,8 @@ def taken(grid: Grid, indices: Any, axis: int) -> Grid:
     Each new chunk first collects its elements from one old chunk after the other, and then sorts
     them, so the number of tasks does not grow with the number of indices.
     """
+    if grid.numblocks[axis] == 1 and is_unknown(grid.chunks[axis]):
+        return regrouped(grid, {axis: [[(0, indices)]]}, (axis, indices))
     grid = grid.sized("take", [axis])
     size, borders, step = grid.shape[axis], grid.borders[axis], max(1, *grid.chunks[axis])
     if len(wrong := indices[(indices < -size) | (indices >= size)]):

@@ -8,6 +8,7 @@ the function of the installed Dask is used, or else that of NumPy on the compute
 
 from __future__ import annotations
 
+import contextvars
 import inspect
 from collections.abc import Callable
 from typing import Any
@@ -37,6 +38,8 @@ LIKE_NUMPY = (
 )
 CONVERTING = ("array", "asarray", "astype")
 ARITIES = {name: getattr(function, "nin") for name, function in FUNCTIONS.items()}  # noqa: B009
+
+_delegated = contextvars.ContextVar[tuple[str, ...]]("delegated", default=())  # running in Dask
 
 
 def _isin(function: Function, element: Any, test_elements: Any, *args: Any, **options: Any) -> Any:
@@ -103,21 +106,29 @@ def in_memory(name: str, function: Function, args: Any, options: dict[str, Any])
     )
 
 
+def _of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
+    """Return Dask's function, unless that is the caller: its ufuncs, for one, call ours."""
+    is_usable = mode.is_dask and name not in _delegated.get()
+    return hooks.dask_array.own_function(name, args, options) if is_usable else None
+
+
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     """Call the public function `name`, whose implementation for expressions is `function`."""
     try:
         return _called(name, function, args, options)
-    except ValueError:
+    except ValueError:  # Dask's function may not need the sizes
         is_unsized = any(has_grid(x) and not x._is_counted for x in leaves(args, _core.Array))
-        theirs = mode.is_dask and is_unsized and hooks.dask_array.own_function(name, args, options)
-        if not theirs:  # which may not need the sizes
+        if not is_unsized or (theirs := _of_dask(name, args, options)) is None:
             raise
     except (ChunkTypeError, MaskError) as error:
-        theirs = hooks.dask_array.own_function(name, args, options) if mode.is_dask else None
-        eager = getattr(
-            np.linalg if name.startswith("linalg.") else np, name.removeprefix("linalg."), None
-        )
-        may_compute = mode.is_dask or getattr(error, "is_of_objects", False)  # as Dask would
-        if theirs is None and (eager is None or not may_compute):
-            raise
-    return theirs(*args, **options) if theirs else in_memory(name, eager, args, options)  # type: ignore[arg-type]
+        if (theirs := _of_dask(name, args, options)) is None:
+            module = np.linalg if name.startswith("linalg.") else np
+            eager = getattr(module, name.removeprefix("linalg."), None)
+            if eager is None or not (mode.is_dask or getattr(error, "is_of_objects", False)):
+                raise
+            return in_memory(name, eager, args, options)
+    before = _delegated.set((*_delegated.get(), name))
+    try:
+        return theirs(*args, **options)
+    finally:
+        _delegated.reset(before)
