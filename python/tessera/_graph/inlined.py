@@ -8,7 +8,6 @@ session of its own thread, so it can run anywhere: on a worker, or inside a task
 from __future__ import annotations
 
 import contextvars
-import importlib
 import zlib
 from collections.abc import Sequence
 from functools import partial
@@ -73,7 +72,7 @@ class InlinedExpression:
         return InlinedExpression, self._definition
 
     def _compute(self, region: tuple[slice, ...], inputs: Inputs) -> Any:
-        importlib.import_module("tessera.array")  # a new process lacks the class of array handles
+        _ = hooks.array.Array  # a new process must load the package before it builds an array
         if (session := sessions.current()) not in self._instances:
             self._instances[session] = _Instance(*self._definition)
         instance = self._instances[session]
