@@ -91,6 +91,10 @@ move(struct tsi_py_array *handle, struct tsi_py_session *home)
 struct tsi_py_session *
 tsi_py_current_session(void)
 {
+    if (tsi_py_current == NULL) {
+        PyErr_SetString(PyExc_RuntimeError, "import tessera.array before you create an array");
+        return NULL;
+    }
     PyObject *session = PyObject_CallNoArgs(tsi_py_current);
     if (session != NULL && Py_TYPE(session) != tsi_py_session_type) {
         PyErr_SetString(PyExc_TypeError, "the current session is none");

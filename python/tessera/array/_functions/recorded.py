@@ -117,10 +117,10 @@ class Call:
 
     def replay(self, arrays: Sequence[Any]) -> None:
         """Make the arrays that the placeholders stand for."""
-        try:
-            found = dry_run(partial(self.run, arrays))
-        except ComputeNeeded:
-            found = None
+        found = None
+        if not all(x._is_counted for x in arrays):
+            with contextlib.suppress(ComputeNeeded):
+                found = dry_run(partial(self.run, arrays))
         found = found or self.run(list(map(_counted, arrays)))
         sized = [x.compute_chunk_sizes() if has_grid(x) else x for x in found]
         outputs = zip(sized, self.layouts, strict=True)
