@@ -24,7 +24,6 @@ from numpy.testing import assert_array_equal as same
 from tessera._distributed.client import graphs
 from tessera._graph import evaluation, feeds, holds, inlined, staging
 from tessera._graph.explicit import Lazy, get
-from tessera._graph.inlined import inlined
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.tasks import chunk_task, task
 from tessera._runtime.errors import UndeclaredTypeError
@@ -346,5 +345,5 @@ def test_a_compute_has_one_progress_bar(anywhere):
 def test_a_new_process_can_run_the_task_of_a_chunk():
     x = da.arange(6, chunks=2)
     code = "import pickle, sys; print(pickle.load(sys.stdin.buffer)((slice(2, 4),), ()))"
-    task = pickle.dumps(inlined(x, Scheduling(x.session)))
+    task = pickle.dumps(inlined.inlined(x, Scheduling(x.session)))
     assert subprocess.check_output([sys.executable, "-c", code], input=task) == b"[2 3]\n"
