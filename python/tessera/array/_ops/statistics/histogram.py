@@ -311,7 +311,7 @@ def bincount(
     if minlength > 0 and length is None:
         # If all elements are below `minlength`, one pass is enough.
         plain, weighted = (make.bincount(labels, one, minlength) for one in (None, each))
-        plain, weighted = persist(plain, weighted)
+        plain, weighted = persist(plain) * 2 if each is None else persist(plain, weighted)
         if plain.sum().compute() == labels.size:
             return asarray(weighted)
     counts = make.bincount(labels, each, -1 if length is None else length)
