@@ -48,7 +48,8 @@ def test_declarations_have_the_parameters_of_their_functions():
             continue
         assert parameters(declared.__call__)[1:] == parameters(function), name
         members = {one for one in dir(declared) if one[0] != "_"}
-        assert members | {"nin"} == {one for one in vars(function) if one[0] != "_"}, name
+        attributes = {"nin", "nout", "nargs", "identity"}
+        assert members | attributes == {one for one in vars(function) if one[0] != "_"}, name
         for member in members:
             ours = parameters(getattr(function, member))
             assert parameters(getattr(declared, member))[1:] == ours, name

@@ -160,9 +160,10 @@ def ufunc(name: str, arity: int, apply: Function) -> Function:
     function = by_arity[arity]
     function.__name__ = function.__qualname__ = name
     function.__module__ = "tessera.array"
-    vars(function).update(_methods(name, function) if arity == 2 else {}, nin=arity)
-    if isinstance(theirs := vars(np).get(name), np.ufunc):
-        vars(function).update({key: getattr(theirs, key) for key in ("identity", "nargs", "nout")})
+    vars(function).update(_methods(name, function) if arity == 2 else {})
+    theirs = vars(np).get(name)
+    nout, identity = getattr(theirs, "nout", 1), getattr(theirs, "identity", None)
+    vars(function).update(nin=arity, nout=nout, nargs=arity + nout, identity=identity)
     return function
 
 

@@ -28,6 +28,9 @@ class Unary(Protocol[Result]):
 
     __name__: str
     nin: int
+    nout: int
+    nargs: int
+    identity: Any
 
     def __call__(
         self, x: Any, /, out: Any = None, *, where: Any = True, dtype: DTypeLike | None = None
@@ -39,6 +42,9 @@ class Binary(Protocol[Result]):
 
     __name__: str
     nin: int
+    nout: int
+    nargs: int
+    identity: Any
 
     def __call__(
         self,
