@@ -10,10 +10,9 @@ enum {
     TSI_PROGRAM_OPS_MAX = 65535,
     // Inputs of one chunk operation: an input is named by 8 bits in a tile instruction.
     TSI_OP_INPUTS_MAX = 64,
-    // Instructions and registers of one tile program: registers of 2,048 doubles fill the
-    // second-level
-    // cache at about 64 of them, and a longer chain gains nothing from fusion.
-    TSI_TILE_INSTRUCTIONS_MAX = 256,
+    // Instructions and registers of one tile program. A longer program gains nothing from fusion,
+    // and 64 registers of 2,048 doubles fill the second-level cache.
+    TSI_TILE_INSTRUCTIONS_MAX = 1024,
     TSI_TILE_REGISTERS_MAX = 64,
     // Elements of one tile: 16 KiB of doubles, so that a handful of registers stays in 64 KiB of
     // first-level cache or close to it.
