@@ -24,6 +24,7 @@ option(TESSERA_BENCH "Build tessera-bench" ${builds_all})
 option(TESSERA_EXAMPLES "Build the examples" ${builds_all})
 option(TESSERA_PYTHON "Build the extension of the Python package" OFF)
 option(TESSERA_BUNDLE "Give the Python package private libraries (scripts/wheel.sh)" OFF)
+option(TESSERA_CODEGEN "Generate machine code at run time, if Xbyak is installed" ON)
 option(TESSERA_FUZZ "Build the fuzz targets with libFuzzer (clang only)" OFF)
 set(TESSERA_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them")
 
@@ -45,12 +46,14 @@ set_source_files_properties(${PROJECT_SOURCE_DIR}/engine/kernel/isa_random.c
     ${PROJECT_SOURCE_DIR}/engine/kernel/isa_fold_drawn.c PROPERTIES
     COMPILE_OPTIONS "$<$<C_COMPILER_ID:GNU>:-fschedule-insns>")
 tess_layer(kernel engine/kernel DEPENDS base LIBRARIES tess_openblas_header PkgConfig::sleef)
+tess_layer(codegen engine/codegen DEPENDS base kernel)
+include(cmake/TessXbyak.cmake)
 tess_layer(program engine/program DEPENDS base)
 tess_layer(storage engine/storage DEPENDS base kernel
            LIBRARIES ${CMAKE_DL_LIBS} PkgConfig::jansson)
 target_link_libraries(tess_storage PRIVATE tess_store_headers)
 tess_layer(function engine/function KERNELS engine/ops DEPENDS base kernel storage)
-tess_layer(exec engine/exec DEPENDS base kernel program storage function)
+tess_layer(exec engine/exec DEPENDS base kernel codegen program storage function)
 tess_layer(graph engine/graph DEPENDS base storage function)
 tess_layer(optimize engine/optimize DEPENDS base kernel function graph)
 tess_layer(plan engine/plan DEPENDS base program graph optimize)

@@ -13,7 +13,7 @@
 
 set -eu
 
-# g++ and gfortran are there for the tests of headers and bindings.
+# Generated code needs g++ and Xbyak. The tests of headers and bindings need g++ and gfortran.
 packages_of()
 {
     case $1 in
@@ -22,6 +22,7 @@ packages_of()
             libopenblas-dev liblapacke-dev libsleef-dev libjansson-dev libxxhash-dev libmicrohttpd-dev
         echo libzstd-dev libblosc-dev liblz4-dev libdeflate-dev libbz2-dev liblzma-dev zlib1g-dev \
             liblzf-dev libcurl4-openssl-dev libhdf5-dev libzip-dev
+        [ "$(uname -m)" != x86_64 ] || echo g++ libxbyak-dev
         ;;
     python)
         packages_of build

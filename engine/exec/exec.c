@@ -11,6 +11,7 @@
 #include "engine/base/check.h"
 #include "engine/base/reads.h"
 #include "engine/base/text.h"
+#include "engine/codegen/codegen.h"
 #include "engine/exec/files.h"
 #include "engine/exec/operand.h"
 #include "engine/exec/run.h"
@@ -226,5 +227,6 @@ tsi_exec_run(const struct tsi_exec_task *task, struct tsi_error *error)
     open_run(&run, task, error, &scratch);
     const tess_status status = close_run(&run, run_work(&run));
     tsi_scratch_close(&scratch);
+    tsi_codegen_release();
     return status;
 }

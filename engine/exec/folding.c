@@ -94,12 +94,11 @@ begin_tiles(struct tsi_folding *folding, void *memory)
                                     : tsi_tile_drawn_fold(run, &folding->fold, &folding->is_over);
     }
     if (status == TESS_OK && !folding->is_over) {
-        status = tsi_pipeline_make(run, &folding->tiling, views, false, &folding->pipeline);
+        status = tsi_pipeline_make_open(run, &folding->tiling, views, &folding->pipeline);
     }
     if (status != TESS_OK || folding->is_over) {
         return status;
     }
-    tsi_pipeline_open(run, &folding->pipeline);
     tsi_pipeline_ready(&folding->pipeline);
     if (folding->pipeline.is_open) {
         tsi_pipeline_begin_terms(&folding->pipeline, &folding->terms);

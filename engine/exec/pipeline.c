@@ -5,16 +5,17 @@
 // elsewhere than in its register:
 //
 // - A load whose elements are one aligned span does not copy; its value is where they are.
-// - Constants, and loads and sources that some sweep over tiles repeats, have a register of their
-// own
-//   that nothing overwrites. Constants are filled once, the others when what they show has changed.
+// - Constants, and loads and sources that some sweep over tiles repeats, have their own registers.
+//   Constants are filled once, the others when what they show has changed.
 // - The last step may write straight to the sink's memory.
-// - A step may do the work of others, which are then left out (pipeline_combine.c).
-// - A load may leave several rows where they are, and a fold may do the last step
-//   (pipeline_open.c). What else loads do is in pipeline_load.c.
+// - Generated code keeps most values in the processor's registers (pipeline_compile.c).
+// - A load may leave several rows where they are (pipeline_calls.c, pipeline_load.c).
+// - A fold may do the last steps (pipeline_open.c).
 // - A value that does not vary along a short last axis is computed once (pipeline_thin.c).
 //
 // All other steps use the register that the planner gave them.
+
+#include <string.h>
 
 #include "engine/exec/pipeline_step.h"
 
@@ -46,7 +47,6 @@ place_piece(struct tsi_run *run, const struct tsi_tiling *tiling, const struct t
             const struct tsi_tile_instruction *instruction, struct tsi_step *step)
 {
     void *memory = NULL;
-    step->piece = NULL;
     if (instruction->code == TSI_TILE_JOIN) {
         return tsi_pipeline_join_begin(run, tiling, views, instruction, step);
     }
@@ -110,72 +110,101 @@ prepare_step(const struct tsi_run *run, const struct tsi_tiling *tiling,
     }
 }
 
-// A register of the step's own, or the planner's.
-static tess_status
-place_value(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_step *step,
-            void **planned)
-{
-    void **const place = step->is_kept ? &step->buffer : planned;
-    if (*place == NULL && !step->is_direct) {
-        const tess_status status = tsi_run_take(run, (size_t)tiling->elements * 8, place);
-        if (status != TESS_OK) {
-            return status;
-        }
-    }
-    step->buffer = *place;
-    if (step->code == TSI_TILE_CONST && step->is_kept) {
-        tsi_kernel_fill(tiling->elements, step->buffer, step->bytes, step->constant);
-        step->value = step->buffer;
-    }
-    return TESS_OK;
-}
-
-// Makes the step of instruction `i`. `writer` has the step that last wrote each register.
+// Makes the step of instruction `i`. `writer` has the step whose value is in each register.
 static tess_status
 make_step(struct tsi_run *run, struct tsi_pipeline *pipeline, const struct tsi_operand *views,
-          int i, const int *writer, void **registers)
+          int i, const int *writer)
 {
     const struct tsi_tile_instruction *const instruction = &run->op->tile.instructions[i];
     struct tsi_step *const step = &pipeline->steps[i];
     const int arity = tsi_tile_arity(instruction);
     step->code = instruction->code;
-    step->bytes = (uint8_t)tess_dtype_bytes(tsi_pipeline_dtype(&run->op->tile, i));
+    step->dtype = (uint8_t)tsi_pipeline_dtype(&run->op->tile, i);
+    step->bytes = (uint8_t)tess_dtype_bytes((tess_dtype)step->dtype);
     step->is_thin = pipeline->thin != NULL && (pipeline->thin->steps >> i & 1) != 0;
-    step->is_kept = false;
-    step->is_filled = false;
-    step->is_absorbed = false;
-    step->is_rows = false;
-    step->in_rows = false;
     step->widened = -1;
-    step->ahead = 0;
-    step->map = NULL;
-    step->combine = NULL;
-    step->cast = NULL;
-    step->buffer = NULL;
+    step->overwritten_at = pipeline->count;
     for (int k = 0; k < 3; k++) {
         step->in[k] = k < arity ? writer[instruction->in[k]] : -1;
+        if (k < arity) {
+            pipeline->steps[step->in[k]].use_count++;
+            pipeline->steps[step->in[k]].last_use = i;
+        }
     }
     const struct tsi_tiling *const tiling =
         step->is_thin ? &pipeline->thin->tiling : pipeline->tiling;
     const tess_status status = place_piece(run, tiling, views, instruction, step);
-    if (status != TESS_OK) {
+    if (status != TESS_OK || prepare_step(run, tiling, views, instruction, step)) {
         return status;
     }
-    return prepare_step(run, tiling, views, instruction, step)
-               ? place_value(run, pipeline->tiling, step, &registers[instruction->out])
-               : tsi_run_internal(run, "there is no such kernel");
+    return tsi_run_internal(run, "there is no such kernel");
 }
 
-tess_status
-tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tiling,
-                  const struct tsi_operand *views, bool is_direct, struct tsi_pipeline *pipeline)
+// Returns the step whose value stands for that of step `i`. A long program names the same constant
+// many times, and `first_of` has the first such step for each.
+static int
+share_constant(const struct tsi_tile *tile, int i, int16_t *first_of)
+{
+    const struct tsi_tile_instruction *const instruction = &tile->instructions[i];
+    if (instruction->code != TSI_TILE_CONST) {
+        return i;
+    }
+    int16_t *const first = &first_of[instruction->operand];
+    if (*first < 0 || tile->instructions[*first].dtype != instruction->dtype) {
+        *first = (int16_t)i;
+    }
+    return *first;
+}
+
+static tess_status
+make_steps(struct tsi_run *run, struct tsi_pipeline *pipeline, const struct tsi_operand *views,
+           bool is_direct)
+{
+    const struct tsi_tile *const tile = &run->op->tile;
+    int writer[TSI_TILE_REGISTERS_MAX] = {0};
+    int holder[TSI_TILE_REGISTERS_MAX]; // like `writer`, without steps that have their own register
+    int16_t first_of[UINT8_MAX + 1];
+    tess_status status = TESS_OK;
+    memset(holder, -1, sizeof holder);
+    memset(first_of, -1, sizeof first_of);
+    for (int i = 0; i < pipeline->count && status == TESS_OK; i++) {
+        struct tsi_step *const step = &pipeline->steps[i];
+        const int out = tile->instructions[i].out;
+        memset(step, 0, offsetof(struct tsi_step, reach));
+        step->is_direct = is_direct && i == pipeline->count - 1;
+        status = make_step(run, pipeline, views, i, writer);
+        writer[out] = share_constant(tile, i, first_of);
+        if (!step->is_kept && holder[out] >= 0) {
+            pipeline->steps[holder[out]].overwritten_at = i;
+        }
+        holder[out] = step->is_kept ? holder[out] : i;
+    }
+    return status;
+}
+
+// The sink reads the last value, and may read any cast whose register is not written again.
+static void
+mark_results(const struct tsi_tile *tile, struct tsi_pipeline *pipeline)
+{
+    for (int i = 0; i < pipeline->count; i++) {
+        struct tsi_step *const step = &pipeline->steps[i];
+        const bool is_tap = step->code == TSI_TILE_CAST &&
+                            step->overwritten_at == pipeline->count &&
+                            (step->cast == NULL || tile->tap_count > 0);
+        if (is_tap || i == pipeline->count - 1) {
+            step->last_use = pipeline->count;
+        }
+    }
+}
+
+static tess_status
+begin_pipeline(struct tsi_run *run, const struct tsi_tiling *tiling,
+               const struct tsi_operand *views, bool is_direct, struct tsi_pipeline *pipeline)
 {
     const struct tsi_tile *const tile = &run->op->tile;
     const size_t count = (size_t)tile->instruction_count +
                          (tsi_chunk_op_may_be_thin(run->op) ? TSI_TILE_WIDENED_MAX : 0);
     void *memory = NULL;
-    void *registers[TSI_TILE_REGISTERS_MAX];
-    int writer[TSI_TILE_REGISTERS_MAX];
     tess_status status =
         tsi_run_take(run, count * (sizeof *pipeline->calls + sizeof *pipeline->steps), &memory);
     if (status != TESS_OK) {
@@ -189,200 +218,85 @@ tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tiling,
         .step_count = tile->instruction_count,
         .dtype = tsi_pipeline_dtype(tile, tile->instruction_count - 1),
         .split = -1,
-        .square = {-1, -1},
+        .product = {-1, -1},
     };
-    for (int i = 0; i < tile->register_count; i++) {
-        registers[i] = NULL;
-        writer[i] = -1;
-    }
     status = tsi_pipeline_find_thin(run, views, pipeline);
-    for (int i = 0; i < tile->instruction_count && status == TESS_OK; i++) {
-        pipeline->steps[i].is_direct = is_direct && i == tile->instruction_count - 1;
-        status = make_step(run, pipeline, views, i, writer, registers);
-        writer[tile->instructions[i].out] = i;
-    }
-    if (status == TESS_OK && pipeline->thin != NULL) {
-        status = tsi_pipeline_add_widening(run, pipeline);
-    }
     if (status == TESS_OK) {
-        tsi_pipeline_combine(run, pipeline);
+        status = make_steps(run, pipeline, views, is_direct);
+    }
+    if (status != TESS_OK) {
+        return status;
+    }
+    mark_results(tile, pipeline);
+    return pipeline->thin != NULL ? tsi_pipeline_add_widening(run, pipeline) : TESS_OK;
+}
+
+// Marks the values that kernels or the sink need in memory. Segments have marked their own.
+static void
+mark_stored(struct tsi_pipeline *pipeline)
+{
+    for (int i = 0; i < pipeline->count; i++) {
+        struct tsi_step *const step = &pipeline->steps[i];
+        step->is_stored = step->is_stored || step->last_use == pipeline->count;
+        for (int k = 0; k < 3 && step->in[k] >= 0 && !step->is_compiled; k++) {
+            step->is_stored = true;
+            pipeline->steps[step->in[k]].is_stored = true;
+        }
+    }
+}
+
+// Gives a step a register of its own, or the planner's.
+static tess_status
+place_value(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_step *step,
+            void **planned)
+{
+    void **const place = step->is_kept || step->is_apart ? &step->buffer : planned;
+    if (*place == NULL) {
+        const tess_status status = tsi_run_take(run, (size_t)tiling->elements * 8, place);
+        if (status != TESS_OK) {
+            return status;
+        }
+    }
+    step->buffer = *place;
+    if (step->code == TSI_TILE_CONST) {
+        tsi_kernel_fill(tiling->elements, step->buffer, step->bytes, step->constant);
+    }
+    return TESS_OK;
+}
+
+static tess_status
+finish_pipeline(struct tsi_run *run, struct tsi_pipeline *pipeline)
+{
+    void *registers[TSI_TILE_REGISTERS_MAX] = {NULL};
+    tsi_pipeline_keep_rows(pipeline);
+    tess_status status = tsi_pipeline_compile(run, pipeline);
+    mark_stored(pipeline);
+    for (int i = 0; i < pipeline->count && status == TESS_OK; i++) {
+        struct tsi_step *const step = &pipeline->steps[i];
+        if (step->is_stored && !step->is_direct && step->buffer == NULL) {
+            status = place_value(run, pipeline->tiling, step,
+                                 &registers[run->op->tile.instructions[i].out]);
+        }
     }
     return status;
 }
 
-// Makes a tile of a source with several axes: a span for each place on the outer ones.
-static __attribute__((noinline)) void
-make_spans(const struct tsi_tiling *tiling, const struct tsi_tile_at *at,
-           const struct tsi_step *step, int64_t first, void *out)
+tess_status
+tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tiling,
+                  const struct tsi_operand *views, bool is_direct, struct tsi_pipeline *pipeline)
 {
-    const struct tsi_reach *const reach = &step->reach;
-    const int inner = reach->ndim - 1;
-    const int64_t stride = reach->step[inner];
-    const int64_t columns = tsi_reach_size(tiling, reach, at, inner);
-    int64_t size[TESS_NDIM_MAX] = {0};
-    int64_t place[TESS_NDIM_MAX] = {0};
-    for (int i = 0; i < inner; i++) {
-        size[i] = tsi_reach_size(tiling, reach, at, i);
-    }
-    unsigned char *to = out;
-    for (;;) {
-        step->source(columns, to, (struct tsi_kernel_index){first, stride}, step->params);
-        to += columns * step->bytes;
-        int i = inner - 1;
-        for (; i >= 0; i--) {
-            first += reach->step[i];
-            if (++place[i] < size[i]) {
-                break;
-            }
-            first -= reach->step[i] * size[i];
-            place[i] = 0;
-        }
-        if (i < 0) {
-            return;
-        }
-    }
+    const tess_status status = begin_pipeline(run, tiling, views, is_direct, pipeline);
+    return status == TESS_OK ? finish_pipeline(run, pipeline) : status;
 }
 
-static void
-source_tile(const struct tsi_tiling *tiling, const struct tsi_tile_at *at, struct tsi_step *step,
-            void *out)
+tess_status
+tsi_pipeline_make_open(struct tsi_run *run, const struct tsi_tiling *tiling,
+                       const struct tsi_operand *views, struct tsi_pipeline *pipeline)
 {
-    const int64_t first = step->first + tsi_tiling_offset(tiling, at, step->step);
-    if (step->is_kept) {
-        if (step->is_filled && step->filled == first && step->shape == at->shape) {
-            return;
-        }
-        step->is_filled = true;
-        step->filled = first;
-        step->shape = at->shape;
+    const tess_status status = begin_pipeline(run, tiling, views, false, pipeline);
+    if (status != TESS_OK) {
+        return status;
     }
-    step->value = out;
-    if (step->reach.ndim > 1) {
-        make_spans(tiling, at, step, first, out);
-        return;
-    }
-    const int64_t stride = step->reach.ndim == 0 ? 0 : step->reach.step[0];
-    step->source(at->elements, out, (struct tsi_kernel_index){first, stride}, step->params);
-}
-
-// The distance of a value's rows.
-static int64_t
-row_step(const struct tsi_step *step, int64_t columns)
-{
-    return step->in_rows ? step->reach.step[0] : columns * step->bytes;
-}
-
-static bool
-has_rows(const struct tsi_pipeline *pipeline, const struct tsi_step *step)
-{
-    bool has = false;
-    for (int k = 0; k < 3; k++) {
-        has = has || (step->in[k] >= 0 && pipeline->steps[step->in[k]].in_rows);
-    }
-    return has;
-}
-
-static inline void
-map_span(const struct tsi_step *step, int64_t count, void *out, const void *a, const void *b,
-         const void *c)
-{
-    if (step->map != NULL && step->combine == NULL) {
-        step->map(count, out, a, b, c);
-    } else if (step->combine != NULL) {
-        step->combine(count, out, a, step->scale[0], b, step->scale[1]);
-    } else if (step->cast != NULL) {
-        step->cast(count, out, a);
-    } else {
-        const int64_t bytes = step->bytes;
-        tsi_kernel_copy(1, count, step->bytes, out, 0, bytes, a, 0, bytes);
-    }
-}
-
-// A map or cast of operands of which some lie in rows with a step.
-static __attribute__((noinline)) void
-map_rows(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, struct tsi_step *step,
-         unsigned char *out)
-{
-    const int64_t rows = tsi_pipeline_rows(pipeline, at);
-    const int64_t columns = at->elements / rows;
-    const void *in[3] = {NULL};
-    for (int64_t i = 0; i < rows; i++) {
-        for (int k = 0; k < 3 && step->in[k] >= 0; k++) {
-            const struct tsi_step *const from = &pipeline->steps[step->in[k]];
-            in[k] = (const unsigned char *)from->value + i * row_step(from, columns);
-            if (from->in_rows && from->ahead != 0 && (i == 0 || from->reach.step[0] != 0)) {
-                tsi_kernel_prefetch(in[k], from->ahead, columns * from->bytes);
-            }
-        }
-        map_span(step, columns, out + i * columns * step->bytes, in[0], in[1], in[2]);
-    }
-}
-
-static const void *
-operand(const struct tsi_pipeline *pipeline, const struct tsi_step *step, int k)
-{
-    return step->in[k] < 0 ? NULL : pipeline->steps[step->in[k]].value;
-}
-
-static void
-map_tile(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, struct tsi_step *step,
-         void *out)
-{
-    if (pipeline->split >= 0 && has_rows(pipeline, step)) {
-        map_rows(pipeline, at, step, out);
-    } else {
-        map_span(step, at->elements, out, operand(pipeline, step, 0), operand(pipeline, step, 1),
-                 operand(pipeline, step, 2));
-    }
-    step->value = out;
-}
-
-void
-tsi_pipeline_step(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,
-                  struct tsi_step *step, void *out)
-{
-    void *const to = step->is_direct ? out : step->buffer;
-    switch (step->code) {
-    case TSI_TILE_LOAD:
-        tsi_pipeline_load(pipeline, at, step, to);
-        break;
-    case TSI_TILE_CONST:
-        if (step->is_direct) {
-            tsi_kernel_fill(at->elements, to, step->bytes, step->constant);
-        }
-        break;
-    case TSI_TILE_SOURCE:
-        source_tile(pipeline->tiling, at, step, to);
-        break;
-    case TSI_TILE_JOIN:
-        tsi_pipeline_join(pipeline->tiling, at, step, to);
-        break;
-    case TSI_STEP_WIDEN:
-    case TSI_STEP_INTERLEAVE:
-        tsi_pipeline_widen(pipeline, step, to);
-        break;
-    default:
-        map_tile(pipeline, at, step, to);
-        break;
-    }
-}
-
-const void *
-tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, void *out)
-{
-    const struct tsi_pipeline_call *const end = pipeline->calls + pipeline->call_count;
-    if (pipeline->thin != NULL) {
-        tsi_pipeline_follow(pipeline->thin, at);
-    }
-    if (pipeline->streams.count > 0) {
-        tsi_pipeline_run_prefetching(pipeline, at, out);
-    } else {
-        for (const struct tsi_pipeline_call *call = pipeline->calls; call != end; call++) {
-            tsi_pipeline_do(pipeline, call, at, out);
-        }
-    }
-    if (pipeline->count == 0 || pipeline->is_open) {
-        return NULL;
-    }
-    return pipeline->steps[pipeline->count - 1].value;
+    tsi_pipeline_open(run, pipeline);
+    return finish_pipeline(run, pipeline);
 }

@@ -35,11 +35,13 @@ struct tsi_pipeline {
     // columns; −1 if there are none.
     int split;
     // An open pipeline leaves its last step, a sum of multiples of the values of `term`, to a fold;
-    // −1: only one. Or a sum of their squares, with the steps `square` that would have made them.
+    // −1: only one. The terms may be squared instead. `product` has the steps that would have
+    // multiplied them, or −1.
     bool is_open;
+    bool has_squares;
     int term[2];
     double scale[2];
-    int square[2];
+    int product[2];
     struct tsi_pipeline_streams streams;
 };
 
@@ -52,14 +54,14 @@ tess_status tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tili
                               const struct tsi_operand *views, bool is_direct,
                               struct tsi_pipeline *pipeline);
 
-// Lets a sum or mean at the end of the program do its last step, if it can: see pipeline_open.c.
-void tsi_pipeline_open(const struct tsi_run *run, struct tsi_pipeline *pipeline);
+// The same for a reduction, which does the last steps itself if it can: see pipeline_open.c.
+tess_status tsi_pipeline_make_open(struct tsi_run *run, const struct tsi_tiling *tiling,
+                                   const struct tsi_operand *views, struct tsi_pipeline *pipeline);
 
 // Omits the copies of values that no later step overwrites. Call it before tsi_pipeline_ready().
 void tsi_pipeline_omit_copies(struct tsi_pipeline *pipeline);
 
-// To be called once, when no more steps are left to others: lets loads of rows that other steps or
-// a fold use leave these where they are, and finds out what each tile needs.
+// Lists the calls that each tile needs. Call it once, before the first tile.
 void tsi_pipeline_ready(struct tsi_pipeline *pipeline);
 
 // Lets a pipeline that is ready prefetch its inputs, if that is faster. `later_parts` is the work

@@ -20,11 +20,16 @@ enum {
 struct tsi_step {
     _Alignas(TSI_BUF_ALIGN) uint8_t code;
     uint8_t bytes; // of one element of the value
+    uint8_t dtype;
+    uint8_t term; // its place in the formula that is being drafted
     bool is_direct;
     bool is_thin;     // it has one element for all indices of the last axis
     bool is_kept;     // in a register of its own that may still hold the value of an earlier tile
     bool is_filled;   // it does
     bool is_absorbed; // a later step does its work
+    bool is_compiled; // a segment does its work
+    bool is_stored;   // its value is needed as a tile in memory
+    bool is_apart;    // it must not use the planner's register
     bool is_rows;     // a load that may leave the rows of a tile where they are
     bool in_rows;     // it did: `value` is rows with the step of the reach
     uint32_t shape;   // of the tile that filled it
@@ -32,21 +37,23 @@ struct tsi_step {
     int widened;      // the step that repeats a thin value; −1 if none does
     void *buffer;
     const void *value;
-    tsi_kernel_map *map;         // NULL for all but maps
-    tsi_kernel_combine *combine; // instead of `map` where not NULL, with these scales
-    tsi_kernel_cast *cast;       // NULL for a cast that changes nothing
+    tsi_kernel_map *map;               // NULL for all but maps
+    const struct tsi_segment *segment; // the generated code that ends with this step, or NULL
+    tsi_kernel_cast *cast;             // NULL for a cast that changes nothing
     tsi_kernel_source *source;
     const struct tsi_source_params *params;
     const int64_t *step; // along the loop axes: bytes of a view, indices of a source
     int64_t first;       // index of a source at the first element of the loop chunk
     int64_t filled;      // what the value shows: its address or its first index
     int64_t ahead; // where rows of the next tile are, from those of this one; 0 if memory knows
-    double scale[2];
+    int use_count;
+    int last_use; // the last step that reads the value; the number of instructions if the sink does
+    int overwritten_at; // the next step that writes its register, or the number of instructions
     const struct tsi_operand *view;
     struct tsi_piece *piece; // instead of `view` for what lies in several chunks
     struct tsi_join *join;
-    struct tsi_reach reach;
     struct tsi_scalar constant;
+    struct tsi_reach reach; // the only field that is not cleared at first
 };
 
 // What each tile needs done, in the order of the steps. What that takes is in one line of the
@@ -155,15 +162,25 @@ void tsi_pipeline_widen(const struct tsi_pipeline *pipeline, struct tsi_step *st
 void tsi_pipeline_copy(const struct tsi_tiling *tiling, const struct tsi_tile_at *at,
                        const struct tsi_step *step, const unsigned char *data, void *out);
 
-// Whether the work of step `index` may be left to `user`, a later one: nobody else needs its value,
-// and the operand that it has at `side` is still there then.
-bool tsi_pipeline_may_absorb(const struct tsi_pipeline *pipeline, int index, int side, int user);
+// Leaves the last steps to the sum or mean that follows, if that can do them.
+void tsi_pipeline_open(const struct tsi_run *run, struct tsi_pipeline *pipeline);
 
-// The value of a constant of a float.
-double tsi_pipeline_constant(const struct tsi_step *step);
+// Chooses the split, and the loads that leave their rows where they are.
+void tsi_pipeline_keep_rows(struct tsi_pipeline *pipeline);
 
-// Lets single steps do the work of several where the bits are the same: a sum or difference of
-// floats does the multiplications of its operands by constants.
-void tsi_pipeline_combine(const struct tsi_run *run, struct tsi_pipeline *pipeline);
+// Whether all tiles of `step` are spans of a load that stay where they are.
+bool tsi_pipeline_is_span(const struct tsi_tiling *tiling, const struct tsi_step *step);
+
+// Whether the value of a step is at one place in all tiles.
+static inline bool
+tsi_pipeline_is_settled(const struct tsi_step *step)
+{
+    return step->code != TSI_TILE_LOAD && step->code != TSI_TILE_JOIN && !step->is_direct;
+}
+
+// Replaces runs of steps by generated code where that pays. Registers are placed afterwards.
+tess_status tsi_pipeline_compile(struct tsi_run *run, struct tsi_pipeline *pipeline);
+void tsi_pipeline_run_segment(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,
+                              const struct tsi_segment *segment, void *out);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "engine/exec/pipeline_step.h"
 
-// Sets of instructions, one bit each.
+// Sets of instructions, one bit each. Longer programs have no thin steps.
 struct roles {
     uint64_t invariant; // along the last axis
     uint64_t constant;
@@ -82,7 +82,7 @@ tsi_pipeline_find_thin(struct tsi_run *run, const struct tsi_operand *views,
     const struct tsi_tiling *const tiling = pipeline->tiling;
     const int axis = run->op->loop.ndim - 1;
     if (tiling->box_ndim < 2 || run->size[axis] < 2 || run->size[axis] > TSI_TILE_THIN_MAX ||
-        !tsi_chunk_op_may_be_thin(run->op)) {
+        pipeline->count > 64 || !tsi_chunk_op_may_be_thin(run->op)) {
         return TESS_OK;
     }
     const struct roles roles = find_roles(run, views, axis);
@@ -125,10 +125,15 @@ tsi_pipeline_add_widening(struct tsi_run *run, struct tsi_pipeline *pipeline)
                 step->in[k] = widened >= 0 ? widened : step->in[k];
             }
         } else if ((pipeline->thin->widened >> i & 1) != 0) {
+            step->last_use = pipeline->count;
             step->widened = pipeline->step_count++;
             struct tsi_step *const wide = &pipeline->steps[step->widened];
-            *wide = (struct tsi_step){
-                .code = TSI_STEP_WIDEN, .bytes = step->bytes, .in = {i, -1, -1}, .widened = -1};
+            *wide = (struct tsi_step){.code = TSI_STEP_WIDEN,
+                                      .bytes = step->bytes,
+                                      .dtype = step->dtype,
+                                      .in = {i, -1, -1},
+                                      .widened = -1,
+                                      .overwritten_at = pipeline->count};
             status = tsi_run_take(run, register_bytes, &wide->buffer);
         }
     }

@@ -117,7 +117,7 @@ tsi_tiling_choose(const struct tsi_run *run, struct tsi_tiling *tiling)
         }
     }
     choose_spans(tiling, tsi_sweep_tile_elements(run->op));
-    for (int i = 0; i < run->op->input_count; i++) {
+    for (int i = 0; i < run->op->input_count && !tsi_sweep_is(run->op); i++) {
         const int dense = dense_axis(run, tiling, &run->op->inputs[i]);
         if (dense >= 0 && dense != tiling->ndim - 1 &&
             tiling->block[dense] < tsi_number_smaller(DENSE_MIN, tiling->size[dense])) {

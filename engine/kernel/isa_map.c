@@ -44,12 +44,47 @@
 #define SIGNED(NAME, suffix, T, U) TSI_LOOP(abs, suffix, T, T, x < 0 ? (U)0 - (U)x : (U)x)
 #define UNSIGNED(NAME, suffix, T, U) TSI_LOOP(abs, suffix, T, T, x)
 
+// If both operands are NaN, x86 returns the first. The compiler would be free to exchange those of
+// a sum or a product, but generated code has to give the same bits, so the instruction is spelled
+// out.
+#if defined(__AVX2__)
+#define COMMUTATIVE(name, suffix, T, expression, instruction)                                      \
+    static void name##_##suffix(int64_t count, void *out, const void *a, const void *b,            \
+                                const void *c)                                                     \
+    {                                                                                              \
+        typedef T vector __attribute__((vector_size(TSI_VECTOR_BYTES), aligned(1), may_alias));    \
+        const int64_t lanes = TSI_VECTOR_BYTES / sizeof(T);                                        \
+        T *r = out;                                                                                \
+        const T *xs = a;                                                                           \
+        const T *ys = b == NULL ? xs : b;                                                          \
+        int64_t i = 0;                                                                             \
+        (void)c;                                                                                   \
+        for (; i <= count - lanes; i += lanes) {                                                   \
+            const vector x = *(const vector *)(xs + i);                                            \
+            const vector y = *(const vector *)(ys + i);                                            \
+            vector z;                                                                              \
+            __asm__(instruction "p" LETTER_##suffix " %2, %1, %0" : "=v"(z) : "v"(x), "v"(y));     \
+            *(vector *)(r + i) = z;                                                                \
+        }                                                                                          \
+        for (; i < count; i++) {                                                                   \
+            __asm__(instruction "s" LETTER_##suffix " %2, %1, %0"                                  \
+                    : "=v"(r[i])                                                                   \
+                    : "v"(xs[i]), "v"(ys[i]));                                                     \
+        }                                                                                          \
+    }
+#define LETTER_f32 "s"
+#define LETTER_f64 "d"
+#else
+#define COMMUTATIVE(name, suffix, T, expression, instruction)                                      \
+    TSI_LOOP(name, suffix, T, T, expression)
+#endif
+
 // An unordered pair is neither below nor above, so NaN is asked for by itself; of equals, which are
 // −0 and +0 at most, the first is taken.
 #define FLOAT(NAME, suffix, T, U)                                                                  \
-    TSI_LOOP(add, suffix, T, T, x + y)                                                             \
+    COMMUTATIVE(add, suffix, T, x + y, "vadd")                                                     \
     TSI_LOOP(subtract, suffix, T, T, x - y)                                                        \
-    TSI_LOOP(multiply, suffix, T, T, x *y)                                                         \
+    COMMUTATIVE(multiply, suffix, T, x *y, "vmul")                                                 \
     TSI_LOOP(divide, suffix, T, T, x / y)                                                          \
     TSI_LOOP(minimum, suffix, T, T, ((y < x) | (y != y)) ? y : x)                                  \
     TSI_LOOP(maximum, suffix, T, T, ((y > x) | (y != y)) ? y : x)                                  \

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which operations are compiled. Arithmetic on integers of 1 or 2 bytes is left to the kernels,
+// which fit many more of them in a vector.
+
+#include "engine/codegen/formula.h"
+
+bool
+tsi_formula_has_map(enum tsi_op op, tess_dtype dtype)
+{
+    const bool is_wide = tess_dtype_bytes(dtype) >= 4;
+    switch (op) {
+    case TSI_OP_ADD:
+    case TSI_OP_MULTIPLY:
+    case TSI_OP_MINIMUM:
+    case TSI_OP_MAXIMUM:
+    case TSI_OP_EQUAL:
+    case TSI_OP_NOT_EQUAL:
+    case TSI_OP_LOGICAL_AND:
+    case TSI_OP_LOGICAL_OR:
+    case TSI_OP_LOGICAL_XOR:
+    case TSI_OP_LOGICAL_NOT:
+    case TSI_OP_BITWISE_AND:
+    case TSI_OP_BITWISE_OR:
+    case TSI_OP_BITWISE_XOR:
+    case TSI_OP_BITWISE_INVERT:
+        return is_wide || dtype == TESS_BOOL;
+    case TSI_OP_SUBTRACT:
+    case TSI_OP_SQUARE:
+    case TSI_OP_NEGATIVE:
+    case TSI_OP_POSITIVE:
+    case TSI_OP_ABS:
+    case TSI_OP_CLIP:
+    case TSI_OP_WHERE:
+    case TSI_OP_LESS:
+    case TSI_OP_LESS_EQUAL:
+    case TSI_OP_GREATER:
+    case TSI_OP_GREATER_EQUAL:
+    case TSI_OP_BITWISE_LEFT_SHIFT:
+    case TSI_OP_BITWISE_RIGHT_SHIFT:
+        return is_wide;
+    case TSI_OP_DIVIDE:
+    case TSI_OP_RECIPROCAL:
+    case TSI_OP_SQRT:
+    case TSI_OP_FMIN:
+    case TSI_OP_FMAX:
+    case TSI_OP_FLOOR:
+    case TSI_OP_CEIL:
+    case TSI_OP_TRUNC:
+    case TSI_OP_ROUND:
+    case TSI_OP_COPYSIGN:
+    case TSI_OP_ISNAN:
+    case TSI_OP_ISINF:
+    case TSI_OP_ISFINITE:
+        return dtype == TESS_F32 || dtype == TESS_F64;
+    default:
+        return false;
+    }
+}
+
+bool
+tsi_formula_has_cast(tess_dtype from, tess_dtype to)
+{
+    switch (to) {
+    case TESS_BOOL:
+        return tess_dtype_bytes(from) >= 4;
+    case TESS_F64:
+        return true;
+    case TESS_F32:
+        return from != TESS_U32 && from != TESS_I64 && from != TESS_U64;
+    case TESS_I32:
+        return from != TESS_F32;
+    default:
+        return tess_dtype_bytes(to) >= 4 && tsi_dtype_kind(from) != TSI_KIND_FLOAT;
+    }
+}
+
+int
+tsi_formula_lane_bytes(const struct tsi_formula *formula)
+{
+    for (int i = 0; i < formula->count; i++) {
+        if (tess_dtype_bytes((tess_dtype)formula->terms[i].dtype) == 8) {
+            return 8;
+        }
+    }
+    return 4;
+}
+
+// The unit of `gain` is a quarter of a kernel's pass over a tile. Booleans count against the loop,
+// in which each takes a whole lane and has to be converted from or to a byte.
+bool
+tsi_formula_is_profitable(const struct tsi_formula *formula)
+{
+    int gain = -4;
+    for (int i = 0; i < formula->count; i++) {
+        const struct tsi_formula_term *const term = &formula->terms[i];
+        const bool is_bool = term->dtype == TESS_BOOL;
+        if (term->kind == TSI_FORMULA_SCALAR) {
+            gain += 1;
+        } else if (term->kind < TSI_FORMULA_SCALAR) {
+            gain -= is_bool ? 1 : 0;
+        } else {
+            gain += is_bool && term->from == TESS_BOOL ? -1 : 4;
+            gain -= is_bool && term->is_output ? 5 : 0;
+        }
+    }
+    return gain > 0;
+}

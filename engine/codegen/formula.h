@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A formula is a list of element-wise operations for which one loop is generated. It contains no
+// constants, sizes or addresses, so all tasks with the same operations share its code.
+
+#ifndef TSI_CODEGEN_FORMULA_H
+#define TSI_CODEGEN_FORMULA_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "engine/base/dtype.h"
+#include "engine/base/op.h"
+
+// The loop of a longer formula would not fit in the processor's cache of decoded instructions.
+enum { TSI_FORMULA_TERMS_MAX = 256 };
+
+enum tsi_formula_kind {
+    TSI_FORMULA_SPAN,   // an input with a value for each element
+    TSI_FORMULA_STREAM, // a span that is probably not in the cache
+    TSI_FORMULA_SCALAR, // an input of 4 or 8 bytes with one value for all elements
+    TSI_FORMULA_MAP,
+    TSI_FORMULA_CAST,
+};
+
+// Terms are compared as bytes, so unused fields must be zero.
+struct tsi_formula_term {
+    uint8_t kind;
+    uint8_t dtype; // of the result
+    uint8_t from;  // the type that a map computes in, or that a cast converts
+    uint8_t op;
+    uint8_t in[3]; // earlier terms
+    bool is_output;
+};
+
+// Each input and each output has one argument, its address, in the order of the terms. An output
+// may have the address of an input that no later term reads, unless its elements are larger.
+struct tsi_formula {
+    int count;
+    struct tsi_formula_term terms[TSI_FORMULA_TERMS_MAX];
+};
+
+// Whether a formula may contain this map, which must have a kernel, or this cast.
+bool tsi_formula_has_map(enum tsi_op op, tess_dtype dtype);
+bool tsi_formula_has_cast(tess_dtype from, tess_dtype to);
+
+// The bytes that each element has in a vector register: 8 if any type is that large, otherwise 4.
+int tsi_formula_lane_bytes(const struct tsi_formula *formula);
+
+// Whether one loop is expected to be faster than a kernel for each operation.
+bool tsi_formula_is_profitable(const struct tsi_formula *formula);
+
+#endif

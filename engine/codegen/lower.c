@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Selects the instructions for inputs, outputs and casts. Integers of 1 or 2 bytes occur only as
+// inputs, and are extended to int32 when they are loaded.
+
+#include "engine/codegen/lower.h"
+
+#include "engine/base/check.h"
+
+// The immediate of a shuffle that moves elements 0 and 2 to the front.
+enum { EVEN_ELEMENTS = 0x08 };
+
+struct tsi_lower
+tsi_lower_for(struct tsi_body *body, tess_dtype dtype)
+{
+    const bool is_wide = dtype == TESS_BOOL ? body->lanes == 4 : tess_dtype_bytes(dtype) == 8;
+    return (struct tsi_lower){body, dtype, is_wide ? 1 : 0, !is_wide && body->lanes == 4};
+}
+
+static int
+append(struct tsi_body *body, struct tsi_body_value value)
+{
+    if (body->count == TSI_BODY_VALUES_MAX) {
+        body->is_too_long = true;
+        return 0;
+    }
+    body->values[body->count] = value;
+    return body->count++;
+}
+
+int
+tsi_lower_emit(struct tsi_lower to, int code, int a, int b, int c, int immediate)
+{
+    const struct tsi_body_value *const values = to.body->values;
+    const struct tsi_body_value value = {
+        .code = (uint8_t)code,
+        .immediate = (uint8_t)immediate,
+        .is_half = to.is_half,
+        .is_uniform = values[a].is_uniform && values[b].is_uniform && values[c].is_uniform,
+        .in = {(int16_t)a, (int16_t)b, (int16_t)c},
+    };
+    return append(to.body, value);
+}
+
+int
+tsi_lower_literal(struct tsi_lower to, uint64_t bits)
+{
+    struct tsi_body *const body = to.body;
+    const uint64_t repeated = to.wide != 0 ? bits : bits << 32 | (uint32_t)bits;
+    int i = 0;
+    while (i < body->literal_count && body->literals[i] != repeated) {
+        i++;
+    }
+    if (i == body->literal_count) {
+        TSI_CHECK(i < TSI_BODY_LITERALS_MAX);
+        body->literals[body->literal_count++] = repeated;
+    }
+    const struct tsi_body_value value = {
+        .code = TSI_X86_LOAD,
+        .immediate = 8,
+        .is_uniform = true,
+        .place = {.space = TSI_X86_LITERALS, .offset_bytes = 8 * i},
+    };
+    return append(body, value);
+}
+
+int
+tsi_lower_number(struct tsi_lower to, double number)
+{
+    return tsi_lower_literal(to, tsi_scalar_from_f64(to.dtype, number).bits);
+}
+
+int
+tsi_lower_low_halves(struct tsi_body *body, int x)
+{
+    const struct tsi_lower to = tsi_lower_for(body, TESS_I64);
+    const int pairs = tsi_lower_emit(to, TSI_X86_SHUFFLE, 0, x, 0, EVEN_ELEMENTS);
+    return tsi_lower_emit(to, TSI_X86_PERMUTE, 0, pairs, 0, EVEN_ELEMENTS);
+}
+
+static int
+access_argument(struct tsi_body *body, int code, const struct tsi_formula_term *term, int argument,
+                int stored)
+{
+    const uint8_t bytes = (uint8_t)tess_dtype_bytes((tess_dtype)term->dtype);
+    const bool is_scalar = term->kind == TSI_FORMULA_SCALAR;
+    const struct tsi_body_value value = {
+        .code = (uint8_t)code,
+        .immediate = bytes,
+        .is_uniform = is_scalar,
+        .in = {(int16_t)stored},
+        .place = {TSI_X86_ARGUMENT, (uint8_t)argument, is_scalar ? 0 : bytes, 0},
+    };
+    return append(body, value);
+}
+
+static int
+lower_input(struct tsi_body *body, const struct tsi_formula_term *term, int argument)
+{
+    const struct tsi_lower to = tsi_lower_for(body, (tess_dtype)term->dtype);
+    if (term->kind == TSI_FORMULA_STREAM) {
+        access_argument(body, TSI_X86_PREFETCH, term, argument, 0);
+    }
+    int x = access_argument(body, TSI_X86_LOAD, term, argument, 0);
+    switch (term->dtype) {
+    case TESS_BOOL:
+        x = tsi_lower_unary(to, TSI_X86_FROM_U8_32 + to.wide, x);
+        return tsi_lower_binary(to, TSI_X86_GREATER_32 + to.wide, x, tsi_lower_literal(to, 0));
+    case TESS_I8:
+        return tsi_lower_unary(to, TSI_X86_I8_TO_I32, x);
+    case TESS_U8:
+        return tsi_lower_unary(to, TSI_X86_FROM_U8_32, x);
+    case TESS_I16:
+        return tsi_lower_unary(to, TSI_X86_I16_TO_I32, x);
+    case TESS_U16:
+        return tsi_lower_unary(to, TSI_X86_U16_TO_I32, x);
+    default:
+        return x;
+    }
+}
+
+// Converts a mask to bytes that are 0 or 1.
+static int
+pack_mask(struct tsi_body *body, int mask)
+{
+    const struct tsi_lower to = tsi_lower_for(body, TESS_BOOL);
+    int x = tsi_lower_binary(to, TSI_X86_AND, mask, tsi_lower_literal(to, 1));
+    x = tsi_lower_binary(to, TSI_X86_PACK_TO_I16, x, x);
+    x = tsi_lower_emit(to, TSI_X86_PERMUTE, 0, x, 0, EVEN_ELEMENTS);
+    x = to.wide != 0 ? tsi_lower_binary(to, TSI_X86_PACK_TO_I16, x, x) : x;
+    return tsi_lower_binary(to, TSI_X86_PACK_TO_I8, x, x);
+}
+
+// AVX2 cannot convert integers of 64 bits. Their halves are placed in the mantissas of 2^84 and
+// 2^52. Subtracting those powers is exact, so only the final addition rounds.
+static int
+convert_long(struct tsi_lower to, int x, bool is_signed)
+{
+    const uint64_t upper = UINT64_C(0x4530000000000000) | (is_signed ? UINT64_C(1) << 31 : 0);
+    int high = tsi_lower_binary(to, TSI_X86_RIGHT_64, x, tsi_lower_literal(to, 32));
+    high = tsi_lower_binary(to, TSI_X86_XOR, high, tsi_lower_literal(to, upper));
+    high = tsi_lower_binary(to, TSI_X86_FSUB_64, high, tsi_lower_literal(to, upper | 1 << 20));
+    int low = tsi_lower_binary(to, TSI_X86_AND, x, tsi_lower_literal(to, UINT32_MAX));
+    low = tsi_lower_binary(to, TSI_X86_OR, low, tsi_lower_number(to, 0x1p52));
+    return tsi_lower_binary(to, TSI_X86_FADD_64, high, low);
+}
+
+static int
+cast_to_double(struct tsi_lower to, tess_dtype from, int x)
+{
+    switch (from) {
+    case TESS_F32:
+        return tsi_lower_unary(to, TSI_X86_F32_TO_F64, x);
+    case TESS_U32:
+        return convert_long(to, tsi_lower_unary(to, TSI_X86_U32_TO_I64, x), false);
+    case TESS_I64:
+    case TESS_U64:
+        return convert_long(to, x, from == TESS_I64);
+    default:
+        return tsi_lower_unary(to, TSI_X86_I32_TO_F64, x);
+    }
+}
+
+// NaN becomes 0, and numbers out of range become the nearest int32.
+static int
+truncate_double(struct tsi_lower from, int x)
+{
+    x = tsi_lower_binary(from, TSI_X86_AND_NOT, tsi_lower_map(from, TSI_OP_ISNAN, x, 0, 0), x);
+    x = tsi_lower_binary(from, TSI_X86_FMIN_64, x, tsi_lower_number(from, INT32_MAX));
+    return tsi_lower_unary(from, TSI_X86_F64_TO_I32, x); // gives INT32_MIN on overflow
+}
+
+static int
+lower_cast(struct tsi_lower from, struct tsi_lower to, int x)
+{
+    if (from.dtype == to.dtype) {
+        return tsi_lower_map(to, TSI_OP_POSITIVE, x, 0, 0);
+    }
+    if (to.dtype == TESS_BOOL) {
+        return tsi_lower_map(from, TSI_OP_NOT_EQUAL, x, tsi_lower_literal(from, 0), 0);
+    }
+    if (from.dtype == TESS_BOOL) {
+        x = to.is_half ? tsi_lower_low_halves(to.body, x) : x;
+        return tsi_lower_binary(to, TSI_X86_AND, tsi_lower_number(to, 1), x);
+    }
+    if (to.dtype == TESS_F64) {
+        return cast_to_double(to, from.dtype, x);
+    }
+    if (from.dtype == TESS_F64) {
+        return to.dtype == TESS_F32 ? tsi_lower_unary(from, TSI_X86_F64_TO_F32, x)
+                                    : truncate_double(from, x);
+    }
+    if (to.dtype == TESS_F32) {
+        return tsi_lower_unary(to, TSI_X86_I32_TO_F32, x);
+    }
+    if (to.wide > from.wide) {
+        return tsi_lower_unary(to, from.dtype == TESS_U32 ? TSI_X86_U32_TO_I64 : TSI_X86_I32_TO_I64,
+                               x);
+    }
+    return to.wide < from.wide ? tsi_lower_low_halves(to.body, x)
+                               : tsi_lower_map(to, TSI_OP_POSITIVE, x, 0, 0);
+}
+
+bool
+tsi_lower_formula(const struct tsi_formula *formula, struct tsi_body *body)
+{
+    int value_of[TSI_FORMULA_TERMS_MAX] = {0};
+    int arguments = 0;
+    body->lanes = TSI_X86_VECTOR_BYTES / tsi_formula_lane_bytes(formula);
+    body->values[0] = (struct tsi_body_value){.is_uniform = true};
+    body->count = 1;
+    body->literal_count = 0;
+    body->is_too_long = false;
+    for (int i = 0; i < formula->count; i++) {
+        const struct tsi_formula_term *const term = &formula->terms[i];
+        if (term->kind < TSI_FORMULA_MAP) {
+            value_of[i] = lower_input(body, term, arguments++);
+            continue;
+        }
+        const struct tsi_lower from = tsi_lower_for(body, (tess_dtype)term->from);
+        const int x = value_of[term->in[0]];
+        value_of[i] = term->kind == TSI_FORMULA_CAST
+                          ? lower_cast(from, tsi_lower_for(body, (tess_dtype)term->dtype), x)
+                          : tsi_lower_map(from, (enum tsi_op)term->op, x, value_of[term->in[1]],
+                                          value_of[term->in[2]]);
+        if (term->is_output) {
+            const int stored =
+                term->dtype == TESS_BOOL ? pack_mask(body, value_of[i]) : value_of[i];
+            access_argument(body, TSI_X86_STORE, term, arguments++, stored);
+        }
+    }
+    return !body->is_too_long;
+}

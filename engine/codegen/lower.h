@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The body of a loop: machine instructions for one vector, before registers are allocated.
+
+#ifndef TSI_CODEGEN_LOWER_H
+#define TSI_CODEGEN_LOWER_H
+
+#include "engine/codegen/formula.h"
+#include "engine/codegen/x86.h"
+
+enum { TSI_BODY_VALUES_MAX = 6 * TSI_FORMULA_TERMS_MAX, TSI_BODY_LITERALS_MAX = 32 };
+
+// An instruction and its result. A LOAD only says where a value is; it is loaded when it is needed.
+struct tsi_body_value {
+    uint8_t code;
+    uint8_t immediate; // for a LOAD, a STORE or a PREFETCH, the bytes of an element
+    bool is_half;
+    bool is_uniform;            // it is the same for all elements
+    int16_t in[3];              // the operands a, b and c; 0 if unused
+    struct tsi_x86_place place; // of a LOAD, a STORE or a PREFETCH
+};
+
+// Value 0 stands for an unused operand.
+struct tsi_body {
+    int lanes; // the elements in a vector
+    int count;
+    int literal_count;
+    bool is_too_long;
+    uint64_t literals[TSI_BODY_LITERALS_MAX];
+    struct tsi_body_value values[TSI_BODY_VALUES_MAX];
+};
+
+// Selects the instructions for a formula. Returns false if there are too many.
+bool tsi_lower_formula(const struct tsi_formula *formula, struct tsi_body *body);
+
+// The remaining declarations are shared by lower.c and lower_map.c.
+
+// Appends instructions for values of one type. Elements of 4 bytes fill half a register if a vector
+// has four lanes. A boolean is a mask that fills its lane.
+struct tsi_lower {
+    struct tsi_body *body;
+    tess_dtype dtype;
+    int wide; // 1 for elements of 8 bytes, otherwise 0; adding it to a NAME_32 gives the right code
+    bool is_half;
+};
+
+struct tsi_lower tsi_lower_for(struct tsi_body *body, tess_dtype dtype);
+
+// These return the number of the resulting value.
+int tsi_lower_emit(struct tsi_lower to, int code, int a, int b, int c, int immediate);
+int tsi_lower_literal(struct tsi_lower to, uint64_t bits);
+int tsi_lower_number(struct tsi_lower to, double number);
+int tsi_lower_low_halves(struct tsi_body *body, int x); // of four lanes of 8 bytes
+int tsi_lower_map(struct tsi_lower to, enum tsi_op op, int x, int y, int z);
+
+static inline int
+tsi_lower_binary(struct tsi_lower to, int code, int x, int y)
+{
+    return tsi_lower_emit(to, code, x, y, 0, 0);
+}
+
+static inline int
+tsi_lower_unary(struct tsi_lower to, int code, int x)
+{
+    return tsi_lower_emit(to, code, 0, x, 0, 0);
+}
+
+#endif

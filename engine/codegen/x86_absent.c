@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes the place of x86.cpp in builds without Xbyak.
+
+#include "engine/codegen/x86.h"
+
+#ifndef TSI_WITH_XBYAK
+
+size_t
+tsi_x86_assemble(void *memory, size_t bytes, bool (*write)(struct tsi_x86 *, void *), void *context)
+{
+    (void)memory;
+    (void)bytes;
+    (void)write;
+    (void)context;
+    return 0;
+}
+
+size_t
+tsi_x86_emit(struct tsi_x86 *x86, const struct tsi_x86_instruction *instruction)
+{
+    (void)x86;
+    (void)instruction;
+    return 0;
+}
+
+#endif
