@@ -242,6 +242,10 @@ tsi_complex_map(enum tsi_op op, struct tess_array *const *operands)
     if (op == TSI_OP_POSITIVE) {
         return operands[0];
     }
+    if (op == TSI_OP_WHERE && tsi_complex_is(operands[0])) {
+        struct tess_array *condition = tsi_complex_cast(operands[0], TESS_BOOL);
+        return tsi_complex_apply(op, (struct tess_array *[]){condition, operands[1], operands[2]});
+    }
     const int first = op == TSI_OP_WHERE ? 1 : 0;
     const tess_dtype met = meet(operands + first, row->arity - first);
     struct tess_array *truth[2];

@@ -190,19 +190,20 @@ struct tess_array *
 tsi_node_too_large(struct tess_session *session, const struct tsi_grid *grid, tess_dtype dtype,
                    const char *name)
 {
+    const bool has_few_bytes = fits_bytes(grid, dtype);
+    if (has_few_bytes && tsi_grid_chunk_count(grid) >= 0) {
+        return NULL;
+    }
     char text[TSI_SHAPE_TEXT_MAX];
     const struct tess_shape shape = tsi_grid_shape(grid);
     tsi_text_shape(text, shape.ndim, shape.size);
-    if (!fits_bytes(grid, dtype)) {
+    if (!has_few_bytes) {
         return tsi_node_fail(session, TESS_EOVERFLOW, name,
                              "%s: the bytes in %s do not fit in 64 bits", text,
                              tess_dtype_name(dtype));
     }
-    if (tsi_grid_chunk_count(grid) < 0) {
-        return tsi_node_fail(session, TESS_EOVERFLOW, name,
-                             "%s: the number of chunks does not fit in 64 bits", text);
-    }
-    return NULL;
+    return tsi_node_fail(session, TESS_EOVERFLOW, name,
+                         "%s: the number of chunks does not fit in 64 bits", text);
 }
 
 // Takes the boundaries from the axes of a node below `ndim`.

@@ -125,27 +125,17 @@ struct tsi_node_burden {
 
 #define TSI_NODE_OPERANDS_MAX (TSI_OP_INPUTS_MAX + 1)
 
+// A node spans many cache lines, and a long expression does not fit in the cache. The fields that
+// every traversal reads therefore come last, next to the operands that follow the node.
 struct tess_array {
-    struct tess_session *session; // NULL for the two arrays that stand for NULL and for no memory
-    tess_status status;
     const char *error; // "" unless failed; then it lies behind the node
     const char *site;  // "file:line", or ""
     const char *name;  // what the user called: "mean", "add", "random_normal"
-    uint64_t id;       // 0, 1, … in the order of making
-    enum tsi_node_kind kind;
-    tess_dtype dtype;
-    bool weak; // a scalar that takes the type of what it meets
-    // A VIEW of a VIEW, or made of one: the optimizer merges such views.
-    bool winds;
-    // It is made of memory, a file or a function, which may give other elements the next time.
-    bool may_change;
     // MEMORY, FILE and a CALL without inputs: the session's when it was made. What is known by its
     // address or its path alone is another array once something was persisted, for the contents may
     // be others.
     uint64_t epoch;
     struct tsi_grid grid;
-    int operand_count;
-    struct tess_array *const *operand; // behind the node; of a draft, anywhere
     union {
         struct tsi_scalar constant; // CONST
         struct tsi_node_source source;
@@ -165,30 +155,44 @@ struct tess_array {
             const struct tsi_selection_rules *rules;
         } selection;
     };
-    // Set while its chunks are kept by a backend: the job that made them and its task of chunk 0.
-    bool kept;
+    // While it is `kept`: the job that made its chunks, and the task of chunk 0.
     uint64_t kept_job;
     uint32_t kept_base;
-    uint64_t kept_token;          // by which other sessions know that job
     bool is_borrowed;             // it came as a value, and is given back when nobody has it
+    uint64_t kept_token;          // by which other sessions know that job
     struct tess_array *kept_next; // in the ring of the nodes whose chunks that job keeps
     struct tsi_node_lineage lineage;
 
     // Of owner.c and intern.c.
-    uint64_t owners;    // calls that returned it and were not made up for
-    uint64_t users;     // nodes that it is an operand of, and computes that read it
-    size_t scope_entry; // of scope.c, the last of its; 0: there is none
-    uint64_t takers;    // of these nodes, those that would be computed from it
-    bool takes;         // it is one of the takers of its operands
-    bool is_fresh;      // made by the call that is under way
-    bool is_listed;     // among those that changed
-    uint32_t steps;     // kept nodes on the longest way down, itself among them
     struct tsi_node_burden burden;
+    size_t scope_entry;              // of scope.c, the last of its; 0: there is none
     struct tess_array *next;         // in the session's list, the one made before
     struct tess_array *previous;     // the one made after
     struct tess_array *next_changed; // of those that changed
     uint64_t hash;                   // of its contents
     struct tess_array *next_equal;   // another one with that hash
+    uint64_t owners;                 // calls that returned it and were not made up for
+    uint64_t users;                  // nodes that it is an operand of, and computes that read it
+    uint64_t takers;                 // of these nodes, those that would be computed from it
+    bool takes;                      // it is one of the takers of its operands
+    bool is_fresh;                   // made by the call that is under way
+    bool is_listed;                  // among those that changed
+    uint32_t steps;                  // kept nodes on the longest way down, itself among them
+
+    struct tess_session *session; // NULL for the two arrays that stand for NULL and for no memory
+    uint64_t id;                  // 0, 1, … in the order of making
+    tess_status status;
+    enum tsi_node_kind kind;
+    tess_dtype dtype;
+    bool weak; // a scalar that takes the type of what it meets
+    // A VIEW of a VIEW, or made of one: the optimizer merges such views.
+    bool winds;
+    // It is made of memory, a file or a function, which may give other elements the next time.
+    bool may_change;
+    bool kept;            // a backend keeps its chunks
+    uint32_t order_index; // in the order that listed it last (order.h)
+    int operand_count;
+    struct tess_array *const *operand; // behind the node; of a draft, anywhere
 };
 
 // Whether `x` is read where it is: memory, a file, or persisted chunks.

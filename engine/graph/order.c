@@ -4,6 +4,8 @@
 
 #include "engine/graph/order.h"
 
+#include "engine/base/check.h"
+
 struct visit {
     struct tess_array *array;
     int next; // input to look at
@@ -15,10 +17,19 @@ struct visits {
     size_t capacity;
 };
 
+// A node that is not in this order has any index, at which there is another node or none.
+static bool
+is_listed(const struct tsi_order *order, const struct tess_array *array)
+{
+    return array->order_index < order->entries.count &&
+           order->entries.items[array->order_index].array == array;
+}
+
 size_t
 tsi_order_index(const struct tsi_order *order, const struct tess_array *array)
 {
-    return (size_t)*tsi_map_get(&order->indices, (uint64_t)(uintptr_t)array);
+    TSI_CHECK(is_listed(order, array));
+    return array->order_index;
 }
 
 const struct tess_array *
@@ -38,16 +49,15 @@ append(struct tsi_order *order, struct tess_array *array)
         input->user = array;
     }
     const struct tsi_order_entry entry = {.array = array};
-    return tsi_map_put(&order->indices, (uint64_t)(uintptr_t)array, order->entries.count) &&
-           tsi_vec_push(&order->entries, entry);
+    array->order_index = (uint32_t)order->entries.count;
+    return order->entries.count < UINT32_MAX && tsi_vec_push(&order->entries, entry);
 }
 
 static bool
 push_unlisted(const struct tsi_order *order, struct visits *stack, struct tess_array *array)
 {
     const struct visit visit = {array, 0};
-    return tsi_map_get(&order->indices, (uint64_t)(uintptr_t)array) != NULL ||
-           tsi_vec_push(stack, visit);
+    return is_listed(order, array) || tsi_vec_push(stack, visit);
 }
 
 static bool
@@ -72,7 +82,6 @@ tsi_order_list(struct tsi_order *order, struct tess_array *const *roots, int cou
     struct visits stack = {0};
     bool has_memory = true;
     tsi_vec_clear(&order->entries);
-    tsi_map_clear(&order->indices);
     for (int i = 0; i < count && has_memory; i++) {
         has_memory = list_from(order, &stack, roots[i]);
     }
@@ -84,5 +93,4 @@ void
 tsi_order_fini(struct tsi_order *order)
 {
     tsi_vec_fini(&order->entries);
-    tsi_map_fini(&order->indices);
 }

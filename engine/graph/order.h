@@ -15,10 +15,10 @@ struct tsi_order_entry {
     const struct tess_array *user; // the last node that reads it; NULL if none does
 };
 
-// All zero is an empty order.
+// All zero is an empty order. A node records its own index, so listing it in a second order makes
+// the first one unusable until that is listed again.
 struct tsi_order {
     TSI_VEC(struct tsi_order_entry) entries; // inputs before their users
-    struct tsi_map indices;                  // address of a node → its index in `entries`
 };
 
 // Replaces the contents of `order` by the nodes that `roots` need. False when memory is out.

@@ -136,15 +136,6 @@ fill_draft(struct tess_array *const *operand, const struct tsi_node_view *view,
     const struct tess_array *base = *operand;
     const int ndim = base->grid.ndim;
     const bool is_source = base->kind == TSI_NODE_SOURCE;
-    *draft = (struct tess_array){
-        .name = name,
-        .kind = TSI_NODE_VIEW,
-        .dtype = base->dtype,
-        .grid = *grid,
-        .operand_count = 1,
-        .operand = operand,
-        .view = *view,
-    };
     if (base->kind == TSI_NODE_CONST) {
         *draft = *base;
         draft->grid = *grid;
@@ -153,6 +144,14 @@ fill_draft(struct tess_array *const *operand, const struct tsi_node_view *view,
         *draft = *base;
         draft->grid = *grid;
         draft->source = view_source(&base->source, view, ndim, grid);
+    } else {
+        *draft = (struct tess_array){.name = name,
+                                     .kind = TSI_NODE_VIEW,
+                                     .dtype = base->dtype,
+                                     .operand_count = 1,
+                                     .operand = operand};
+        draft->grid = *grid;
+        draft->view = *view;
     }
 }
 
@@ -202,6 +201,9 @@ tsi_view_merged(const struct tess_array *origin, struct tess_array *x,
 struct tess_array *
 tsi_view_repeat(struct tess_array *x, const struct tsi_grid *grid, const char *name)
 {
+    if (tsi_grid_equal(&x->grid, grid)) {
+        return x;
+    }
     const int missing = grid->ndim - x->grid.ndim;
     struct tsi_node_view view = tsi_view_identity(x->grid.ndim);
     for (int a = 0; a < x->grid.ndim; a++) {

@@ -12,6 +12,7 @@
 enum {
     WEIGHT_MAX = 60, // each value has a register in the worst case
     DEPTH_MAX = 240, // views need no instructions, but they deepen the planner's recursion
+    VALUES_MAX = TSI_TILE_REGISTERS_MAX,
     FLOPS_MAX = 1 << 20,
     SEARCHED_MAX = 48,   // nodes among which a cut is looked for, nearest first
     SOLE_USER_COST = 12, // in values: the other users of a node save as much from a cut there
@@ -50,6 +51,53 @@ estimate(struct tsi_plan_builder *builder, struct tsi_plan_node *node)
     node->flops = node->flops < FLOPS_MAX ? node->flops : FLOPS_MAX;
     node->depth = deepest != NULL ? deepest->depth + 1 : 1;
     return deepest;
+}
+
+// Distinct nodes, in the order in which they were found.
+struct census {
+    uint32_t count;
+    int32_t places[VALUES_MAX + TSI_OP_INPUTS_MAX];
+    uint16_t slots[4 * VALUES_MAX]; // a hash table of 1 + their positions in `places`
+};
+
+static void
+add_to_census(struct census *census, int32_t place)
+{
+    const size_t slot_count = sizeof census->slots / sizeof census->slots[0];
+    size_t slot = (size_t)place % slot_count;
+    while (census->slots[slot] != 0 && census->places[census->slots[slot] - 1] != place) {
+        slot = (slot + 1) % slot_count;
+    }
+    if (census->slots[slot] == 0) {
+        census->places[census->count++] = place;
+        census->slots[slot] = (uint16_t)census->count;
+    }
+}
+
+// Counts the values of a tile program. If it applies only element-wise operations to constants,
+// arrays and views of arrays, each node is one value, and no index maps have to be compared.
+static tess_status
+count_values(struct tsi_plan_builder *builder, const struct tsi_plan_node *root, uint32_t *count)
+{
+    const struct tsi_plan_node *nodes = builder->nodes.items;
+    struct census census = {.count = 0};
+    add_to_census(&census, (int32_t)(root - nodes));
+    for (uint32_t next = 0; next < census.count && census.count <= VALUES_MAX; next++) {
+        const struct tsi_plan_node *node = &nodes[census.places[next]];
+        const enum tsi_node_kind kind = node->array->kind;
+        if ((node->chosen && node != root) ||
+            (kind == TSI_NODE_VIEW && nodes[node->operand[0]].chosen)) {
+            continue;
+        }
+        if (kind != TSI_NODE_MAP && kind != TSI_NODE_CAST && kind != TSI_NODE_CONST) {
+            return tsi_plan_count_values(builder, root->array, count);
+        }
+        for (int i = 0; i < node->operand_count; i++) {
+            add_to_census(&census, node->operand[i]);
+        }
+    }
+    *count = census.count <= VALUES_MAX ? census.count : TSI_PLAN_TOO_MANY;
+    return TESS_OK;
 }
 
 struct search {
@@ -95,7 +143,7 @@ find_cut(struct tsi_plan_builder *builder, const struct tsi_plan_node *node,
         }
         uint32_t left = 0;
         candidate->chosen = true;
-        status = tsi_plan_count_values(builder, node->array, &left);
+        status = count_values(builder, node, &left);
         candidate->chosen = false;
         left += is_shared ? 0 : SOLE_USER_COST;
         if (left < least) {
@@ -117,7 +165,7 @@ tsi_plan_weigh(struct tsi_plan_builder *builder, struct tsi_plan_node *node)
         const bool is_shallow = node->depth <= DEPTH_MAX;
         tess_status status = TESS_OK;
         if (is_fused && is_shallow && node->weight > WEIGHT_MAX) {
-            status = tsi_plan_count_values(builder, node->array, &node->weight);
+            status = count_values(builder, node, &node->weight);
         }
         if (status != TESS_OK || !is_fused || cut == NULL ||
             (is_shallow && node->weight <= WEIGHT_MAX)) {

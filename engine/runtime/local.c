@@ -91,7 +91,7 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     tsi_local_sched_event(local, &event);
     tsi_local_move(local);
     tsi_local_help(local, future);
-    tsi_local_wake(local);
+    tsi_local_wake(local, false);
     if (!local->joined && future->backend_data != NULL) {
         tsi_local_fail_job(local, job, "compute: out of memory");
         tsi_local_pump(local);

@@ -85,8 +85,9 @@ void tsi_local_fit(struct tsi_local *local);
 
 // local_pump.c: moves actions between the cores until both have none. The lock is held.
 void tsi_local_move(struct tsi_local *local);
-// Wakes as many threads as have something to do.
-void tsi_local_wake(struct tsi_local *local);
+// Wakes as many threads as have something to do. With `takes_part`, the caller is one of the
+// threads and looks for work next, so a chain of tasks stays on it and in its cache.
+void tsi_local_wake(struct tsi_local *local, bool takes_part);
 // Both.
 void tsi_local_pump(struct tsi_local *local);
 // Whether what waits in the ring is so little that one thread alone is done with it sooner.

@@ -94,7 +94,10 @@ tsi_local_end_job(struct tsi_local *local, struct tsi_local_job *job, tess_statu
 {
     if (!job->ends) {
         job->ends = true;
-        tsi_error_set(&job->ending, status, "%s", text != NULL ? text : "");
+        job->ending.status = status;
+        if (text != NULL && text[0] != '\0') {
+            tsi_error_set(&job->ending, status, "%s", text);
+        }
     }
     tsi_local_settle_job(local, job);
 }
@@ -444,20 +447,22 @@ tsi_local_is_little(const struct tsi_local *local)
 
 // One that is awake comes to it by itself.
 void
-tsi_local_wake(struct tsi_local *local)
+tsi_local_wake(struct tsi_local *local, bool takes_part)
 {
     const size_t tasks = tsi_ring_count(&local->attempts.ring);
-    const size_t work = tasks + local->deliveries.count;
+    const size_t all = tasks + local->deliveries.count;
+    const size_t work = takes_part && all > 0 ? all - 1 : all;
     const size_t idle = (size_t)atomic_load_explicit(&local->idle, memory_order_relaxed);
     size_t wanted = work;
-    if (tasks > 0 && tsi_local_is_little(local)) {
+    const bool is_little = tasks > 0 && tsi_local_is_little(local);
+    if (is_little) {
         wanted = local->deliveries.count + (tsi_local_awake(local) == 0 ? 1 : 0);
     }
     for (size_t i = 0; i < wanted && i < idle; i++) {
         pthread_cond_signal(&local->work);
     }
     // Who waits for no time, or a later one, has to wait anew.
-    if (work == 0 && idle > 0 && tsi_sched_deadline(local->sched) < local->armed_ns) {
+    if (work == 0 && !is_little && idle > 0 && tsi_sched_deadline(local->sched) < local->armed_ns) {
         pthread_cond_signal(&local->work);
     }
 }
@@ -496,5 +501,5 @@ void
 tsi_local_pump(struct tsi_local *local)
 {
     tsi_local_move(local);
-    tsi_local_wake(local);
+    tsi_local_wake(local, false);
 }

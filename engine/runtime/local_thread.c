@@ -224,7 +224,8 @@ tsi_local_thread(void *argument)
     pthread_mutex_lock(&local->lock);
     while (!local->closing) {
         if (do_some(local)) {
-            tsi_local_pump(local);
+            tsi_local_move(local);
+            tsi_local_wake(local, true);
         } else {
             wait_for_work(local);
         }
@@ -239,7 +240,7 @@ is_tiny(const struct tsi_program *program)
     const double tiny_ns = 200000;
     const double task_ns = 1000; // beside its work
     double cost_ns = 0;
-    for (int i = 0; i < program->op_count; i++) {
+    for (int i = 0; i < program->op_count && cost_ns < tiny_ns; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
         cost_ns += (double)op->task_count * (task_ns + (double)tsi_chunk_op_cost_ns(program, op));
     }
@@ -264,6 +265,14 @@ may_help(const struct tess_future *future, const struct tsi_program *program)
            tsi_program_library_bytes(program) == 0;
 }
 
+// Whether other threads would not finish the waiting tasks sooner. They cannot share a single one.
+static bool
+is_best_done_alone(const struct tsi_local *local, const struct tsi_local_job *job)
+{
+    return tsi_local_is_little(local) ||
+           (tsi_ring_count(&local->attempts.ring) == 1 && is_tiny(job->plan.program));
+}
+
 void
 tsi_local_help(struct tsi_local *local, const struct tess_future *future)
 {
@@ -276,7 +285,7 @@ tsi_local_help(struct tsi_local *local, const struct tess_future *future)
     (void)fesetenv(FE_DFL_ENV);
     local->is_helped = true;
     while (future->backend_data != NULL && tsi_local_awake(local) == 1 &&
-           tsi_local_is_little(local) && do_some(local)) {
+           is_best_done_alone(local, job) && do_some(local)) {
         tsi_local_move(local);
     }
     local->is_helped = false;

@@ -69,6 +69,7 @@ extern PyMethodDef tsi_py_lend_methods[];
 extern PyMethodDef tsi_py_array_methods[];
 extern PyMethodDef tsi_py_create_methods[];
 extern PyMethodDef tsi_py_operation_methods[];
+extern PyMethodDef tsi_py_shortcut_methods[];
 extern PyMethodDef tsi_py_value_methods[];
 extern PyMethodDef tsi_py_call_methods[];
 extern PyMethodDef tsi_py_serve_methods[];
@@ -154,6 +155,15 @@ PyObject *tsi_py_wrap(struct tsi_py_session *home, tess_array *array);
 
 // Sets the exception that stands for `status`, unless one is set; returns NULL.
 PyObject *tsi_py_raise(tess_status status, const char *text);
+
+// The name of an attribute that is read often. Its string is made at the first use, and kept.
+struct tsi_py_name {
+    const char *text;
+    PyObject *string;
+};
+
+// A new reference to the attribute, or NULL with an exception set.
+PyObject *tsi_py_attribute(PyObject *object, struct tsi_py_name *name);
 
 // Calls a function of the package; takes the reference to `args`, which is NULL after a failure.
 PyObject *tsi_py_call_back(const char *module_name, const char *name, PyObject *args);

@@ -198,7 +198,9 @@ persist_handles(struct tsi_py_session *home, struct tsi_py_array *const *handles
     const tess_status status = (tess_persisted)(arrays, arrays + count, count);
     PyEval_RestoreThread(thread);
     const tess_report report = tess_session_report(home->session);
-    snprintf(text, sizeof text, "%s", status != TESS_OK ? tess_session_error(home->session) : "");
+    if (status != TESS_OK) {
+        snprintf(text, sizeof text, "%s", tess_session_error(home->session));
+    }
     tsi_py_leave(home);
     if (status != TESS_OK) {
         return tsi_py_raise(status, text);

@@ -46,6 +46,15 @@ tsi_py_raise(tess_status status, const char *text)
     return NULL;
 }
 
+PyObject *
+tsi_py_attribute(PyObject *object, struct tsi_py_name *name)
+{
+    if (name->string == NULL) {
+        name->string = PyUnicode_InternFromString(name->text);
+    }
+    return name->string != NULL ? PyObject_GetAttr(object, name->string) : NULL;
+}
+
 static PyMethodDef setup_methods[] = {
     {"setup", setup, METH_VARARGS,
      "setup(array_type, current, folder)\n--\n\n"
@@ -67,7 +76,7 @@ add_all(PyObject *module)
         tsi_py_value_methods,   tsi_py_call_methods,
         tsi_py_serve_methods,   tsi_py_worker_methods,
         tsi_py_profile_methods, tsi_py_result_methods,
-        tsi_py_netcdf3_methods,
+        tsi_py_netcdf3_methods, tsi_py_shortcut_methods,
     };
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (PyModule_AddFunctions(module, methods[i]) < 0) {

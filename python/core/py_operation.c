@@ -4,9 +4,7 @@
 // here, and the Python part makes a function for each name that it finds in ELEMENTWISE and
 // REDUCTIONS.
 
-#include "python/core/py.h"
-
-enum { OPERANDS_MAX = 3 };
+#include "python/core/py_operation.h"
 
 typedef tess_array *map_one(tess_array *x);
 typedef tess_array *map_two(tess_array *x, tess_array *y);
@@ -66,30 +64,47 @@ static const struct reduction reductions[] = {
 
 enum { REDUCTION_COUNT = sizeof reductions / sizeof reductions[0] };
 
-// An operand as Python gave it: an array, or a number of Python's, which is weak.
-struct operand {
-    enum { ARRAY, WHOLE, REAL, TRUTH, COMPLEX } kind;
-    struct tsi_py_array *array;
-    int64_t whole;
-    double real;
-    double imaginary;
-};
+int
+tsi_py_operation_arity(int row)
+{
+    return operations[row].arity;
+}
 
-static bool
-read_operand(PyObject *object, struct operand *operand)
+int
+tsi_py_operation_find(const char *name)
+{
+    int row = OPERATION_COUNT - 1;
+    while (row >= 0 && strcmp(operations[row].name, name) != 0) {
+        row--;
+    }
+    return row;
+}
+
+int
+tsi_py_reduction_find(const char *name)
+{
+    int row = REDUCTION_COUNT - 1;
+    while (row >= 0 && strcmp(reductions[row].name, name) != 0) {
+        row--;
+    }
+    return row;
+}
+
+bool
+tsi_py_operand_read(PyObject *object, struct tsi_py_operand *operand)
 {
     if (PyObject_TypeCheck(object, tsi_py_array_type)) {
-        operand->kind = ARRAY;
+        operand->kind = TSI_PY_ARRAY;
         return tsi_py_handle(object, &operand->array) != 0;
     }
     if (PyFloat_Check(object)) {
-        *operand = (struct operand){.kind = REAL, .real = PyFloat_AsDouble(object)};
+        *operand = (struct tsi_py_operand){.kind = TSI_PY_REAL, .real = PyFloat_AsDouble(object)};
         return true;
     }
     if (PyComplex_Check(object)) {
-        *operand = (struct operand){.kind = COMPLEX,
-                                    .real = PyComplex_RealAsDouble(object),
-                                    .imaginary = PyComplex_ImagAsDouble(object)};
+        *operand = (struct tsi_py_operand){.kind = TSI_PY_COMPLEX,
+                                           .real = PyComplex_RealAsDouble(object),
+                                           .imaginary = PyComplex_ImagAsDouble(object)};
         return true;
     }
     if (!PyLong_Check(object)) {
@@ -98,7 +113,8 @@ read_operand(PyObject *object, struct operand *operand)
         return false;
     }
     int overflow = 0;
-    operand->kind = PyBool_Check(object) ? TRUTH : WHOLE;
+    operand->kind = TSI_PY_WHOLE;
+    operand->dtype = PyBool_Check(object) ? TESS_BOOL : TESS_NONE;
     operand->whole = PyLong_AsLongLongAndOverflow(object, &overflow);
     if (overflow != 0) {
         PyErr_Format(PyExc_OverflowError, "the integer %S does not fit int64", object);
@@ -116,22 +132,26 @@ complex_of(tess_session *session, double real, double imaginary)
     return made;
 }
 
-static tess_array *
-array_of(const struct operand *operand, tess_session *session)
+tess_array *
+tsi_py_operand_array(const struct tsi_py_operand *operand, tess_session *session)
 {
     switch (operand->kind) {
-    case ARRAY:
+    case TSI_PY_ARRAY:
         return operand->array->array;
-    case REAL:
-        return (tess_scalar)(session, operand->real);
-    case WHOLE:
-        return (tess_scalar_int)(session, operand->whole);
-    case COMPLEX:
+    case TSI_PY_REAL:
+        return operand->dtype == TESS_NONE
+                   ? (tess_scalar)(session, operand->real)
+                   : (tess_full)(session, TESS_SCALAR_SHAPE, TESS_CHUNKS_NONE, operand->dtype,
+                                 operand->real);
+    case TSI_PY_COMPLEX:
         return complex_of(session, operand->real, operand->imaginary);
-    case TRUTH:
+    case TSI_PY_WHOLE:
         break;
     }
-    return (tess_full_int)(session, TESS_SCALAR_SHAPE, TESS_CHUNKS_NONE, TESS_BOOL, operand->whole);
+    return operand->dtype == TESS_NONE
+               ? (tess_scalar_int)(session, operand->whole)
+               : (tess_full_int)(session, TESS_SCALAR_SHAPE, TESS_CHUNKS_NONE, operand->dtype,
+                                 operand->whole);
 }
 
 // Lets go of the GIL if there is a selection among the arrays, which the next call may count.
@@ -154,14 +174,14 @@ return_to_python(PyThreadState *state)
     }
 }
 
-// Makes the operation in a session that is entered. The numbers serve it alone.
-static tess_array *
-apply(const struct operation *operation, const struct operand *operands, tess_session *session)
+tess_array *
+tsi_py_operation_apply(int row, const struct tsi_py_operand *operands, tess_session *session)
 {
-    tess_array *array[OPERANDS_MAX] = {NULL};
+    const struct operation *operation = &operations[row];
+    tess_array *array[TSI_PY_OPERANDS_MAX] = {NULL};
     tess_array *made = NULL;
     for (int i = 0; i < operation->arity; i++) {
-        array[i] = array_of(&operands[i], session);
+        array[i] = tsi_py_operand_array(&operands[i], session);
     }
     PyThreadState *state = leave_python(array, operation->arity);
     switch (operation->arity) {
@@ -177,7 +197,7 @@ apply(const struct operation *operation, const struct operand *operands, tess_se
     }
     return_to_python(state);
     for (int i = 0; i < operation->arity; i++) {
-        if (operands[i].kind != ARRAY) {
+        if (operands[i].kind != TSI_PY_ARRAY) {
             tess_array_free(array[i]);
         }
     }
@@ -187,8 +207,8 @@ apply(const struct operation *operation, const struct operand *operands, tess_se
 static PyObject *
 map(PyObject *module, PyObject *const *args, Py_ssize_t count)
 {
-    struct operand operands[OPERANDS_MAX];
-    struct tsi_py_array *arrays[OPERANDS_MAX];
+    struct tsi_py_operand operands[TSI_PY_OPERANDS_MAX];
+    struct tsi_py_array *arrays[TSI_PY_OPERANDS_MAX];
     int array_count = 0;
     const long index = count > 0 ? PyLong_AsLong(args[0]) : -1;
     (void)module;
@@ -200,10 +220,10 @@ map(PyObject *module, PyObject *const *args, Py_ssize_t count)
         return tsi_py_dispatch("elementwise", operations[index].name, args + 1, count - 1);
     }
     for (int i = 0; i < operations[index].arity; i++) {
-        if (!read_operand(args[i + 1], &operands[i])) {
+        if (!tsi_py_operand_read(args[i + 1], &operands[i])) {
             return NULL;
         }
-        if (operands[i].kind == ARRAY) {
+        if (operands[i].kind == TSI_PY_ARRAY) {
             arrays[array_count++] = operands[i].array;
         }
     }
@@ -212,8 +232,9 @@ map(PyObject *module, PyObject *const *args, Py_ssize_t count)
         return NULL;
     }
     struct tsi_py_session *home = tsi_py_join_unsettled(arrays, array_count);
-    return home != NULL ? tsi_py_made(home, apply(&operations[index], operands, home->session))
-                        : NULL;
+    return home != NULL
+               ? tsi_py_made(home, tsi_py_operation_apply((int)index, operands, home->session))
+               : NULL;
 }
 
 // The set of axes that None, or a tuple of axes, stands for.
@@ -234,6 +255,14 @@ convert_axes(PyObject *object, void *axes)
         *result |= TESS_AXIS(axis);
     }
     return 1;
+}
+
+tess_array *
+tsi_py_reduction_apply(int row, tess_array *x, tess_axes axes, double ddof)
+{
+    const struct reduction *reduction = &reductions[row];
+    return reduction->call != NULL ? reduction->call(x, axes)
+                                   : reduction->call_with_ddof(x, axes, ddof);
 }
 
 static PyObject *
@@ -263,12 +292,10 @@ reduce(PyObject *module, PyObject *args)
     if (home == NULL) {
         return NULL;
     }
-    const struct reduction *reduction = &reductions[index];
     axes |= keepdims != 0 ? TESS_KEEPDIMS : 0;
     tess_array *array = x->array;
     PyThreadState *state = leave_python(&array, 1);
-    tess_array *made = reduction->call != NULL ? reduction->call(array, axes)
-                                               : reduction->call_with_ddof(array, axes, ddof);
+    tess_array *made = tsi_py_reduction_apply(index, array, axes, ddof);
     return_to_python(state);
     return tsi_py_made(home, made);
 }

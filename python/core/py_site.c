@@ -4,16 +4,31 @@
 // package. The C library keeps the text by its address, so each text is kept once, in a dict that
 // never shrinks; a program has as many as it has lines that make arrays.
 
+#include "engine/base/hash.h"
 #include "python/core/py.h"
 
 static PyObject *texts;   // text → the same text
 static PyObject *package; // the folder of the package, from this module's file
 
-// Whether `frame` runs code of the package.
+static struct tsi_py_name co_filename = {.text = "co_filename"};
+static struct tsi_py_name f_back = {.text = "f_back"};
+static struct tsi_py_name f_lasti = {.text = "f_lasti"};
+
+// The texts of recent instructions, since finding and formatting a line takes longer than building
+// an operation. An entry holds a reference to its code, so that no other code gets that address.
+enum { RECENT_COUNT = 2048 };
+
+static struct recent {
+    PyObject *code;
+    long instruction;
+    const char *site;
+} recents[RECENT_COUNT];
+
+// Whether `code` belongs to the package.
 static bool
 is_ours(PyObject *code)
 {
-    PyObject *name = PyObject_GetAttrString(code, "co_filename");
+    PyObject *name = tsi_py_attribute(code, &co_filename);
     const bool ours = name != NULL && PyUnicode_Check(name) &&
                       PyUnicode_Tailmatch(name, package, 0, PY_SSIZE_T_MAX, -1) == 1;
     Py_XDECREF(name);
@@ -33,7 +48,7 @@ find_frame(void)
         if (!ours) {
             return frame;
         }
-        PyObject *back = PyObject_GetAttrString(frame, "f_back");
+        PyObject *back = tsi_py_attribute(frame, &f_back);
         Py_DECREF(frame);
         frame = back;
     }
@@ -45,7 +60,7 @@ static PyObject *
 text_of(PyObject *frame)
 {
     PyObject *code = (PyObject *)PyFrame_GetCode((PyFrameObject *)frame);
-    PyObject *name = PyObject_GetAttrString(code, "co_filename");
+    PyObject *name = tsi_py_attribute(code, &co_filename);
     PyObject *text =
         name == NULL
             ? NULL
@@ -55,17 +70,45 @@ text_of(PyObject *frame)
     return text;
 }
 
-const char *
-tsi_py_site(void)
+static const char *
+keep_text(PyObject *frame)
 {
-    PyObject *frame = package != NULL ? find_frame() : NULL;
-    PyObject *text = frame != NULL ? text_of(frame) : NULL;
+    PyObject *text = text_of(frame);
     PyObject *kept = text != NULL ? PyDict_GetItemWithError(texts, text) : NULL;
     if (kept == NULL && text != NULL && PyDict_SetItem(texts, text, text) == 0) {
         kept = text;
     }
     const char *site = kept != NULL ? PyUnicode_AsUTF8AndSize(kept, NULL) : NULL;
     Py_XDECREF(text);
+    return site;
+}
+
+static const char *
+site_of(PyObject *frame)
+{
+    PyObject *number = tsi_py_attribute(frame, &f_lasti);
+    if (number == NULL) {
+        return NULL;
+    }
+    const long instruction = PyLong_AsLong(number);
+    Py_DECREF(number);
+    PyObject *code = (PyObject *)PyFrame_GetCode((PyFrameObject *)frame);
+    const uint64_t hash = tsi_hash_add(0, (uintptr_t)code) + (uint64_t)instruction / 2;
+    struct recent *recent = &recents[hash % RECENT_COUNT];
+    const bool is_known =
+        recent->code == code && recent->instruction == instruction && recent->site != NULL;
+    const char *site = is_known ? recent->site : keep_text(frame);
+    PyObject *before = recent->code;
+    *recent = (struct recent){code, instruction, site};
+    Py_XDECREF(before);
+    return site;
+}
+
+const char *
+tsi_py_site(void)
+{
+    PyObject *frame = package != NULL ? find_frame() : NULL;
+    const char *site = frame != NULL ? site_of(frame) : NULL;
     Py_XDECREF(frame);
     PyErr_Clear();
     return site != NULL ? site : "Python";

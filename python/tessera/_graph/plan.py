@@ -16,12 +16,14 @@ from typing import Any, cast
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import tasks_of
 from tessera._graph.expressions import handles_of, with_origin
 from tessera._graph.results import Results
 from tessera._graph.scheduling import (
     CallingThread,
     Gate,
     Scheduling,
+    default_session,
     disabled_passes,
     limited,
     run_through,
@@ -219,6 +221,32 @@ def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = 
     for handle in handles:
         handle.calls.let_go_of_arrays()
     return list(made)
+
+
+def _direct_session(x: Any) -> _core.Session | None:
+    """Return the session for a compute of `x` without options, if the engine needs no help."""
+    if not _core.is_plain(x) or x._is_fortran or (x._alternative is not None and tasks_of(x)):
+        return None
+    if (session := default_session()) and (kernels := hooks.loaded("function_runner")):
+        for lender in _core.lenders(session, (x,)):
+            if isinstance(lender, kernels.FunctionHandle):
+                return None
+    return session
+
+
+def computed_directly(x: Any) -> Any:
+    """Return the elements of a plain array, or None if it needs the general path."""
+    if (session := _direct_session(x)) is None:
+        return None
+    out = _empty_result(x)
+    _core.compute(session, (x,), (out,), _progress.current())
+    return out if out.ndim > 0 else out[()]
+
+
+def persisted_directly(x: Any) -> Any:
+    """Return a plain array as a persisted one, or None if it needs the general path."""
+    session = _direct_session(x)
+    return None if session is None else _core.persist(session, (x,), _progress.current())[0]
 
 
 def run_plan(

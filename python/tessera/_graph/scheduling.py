@@ -93,6 +93,16 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
     return how
 
 
+def default_session() -> _core.Session | None:
+    """Return the session of a compute without options, or None if more than that applies to it."""
+    check_may_compute()
+    if _thread.inherited or config.has_scheduling():
+        return None
+    if mode.is_dask and scheduling_of({}).observer is not None:
+        return None
+    return sessions.current()
+
+
 def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduling:
     if not options and not config.has_scheduling():
         return Scheduling(sessions.current())

@@ -18,6 +18,7 @@ from tessera import _core
 from tessera._graph.collections import Masked as Masked
 from tessera._util import hooks
 from tessera._util.nested import SCALARS
+from tessera.array._base import shortcuts
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 
 # Where Dask calls the first parameters otherwise than NumPy, or takes them by name.
@@ -119,6 +120,11 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
 
     @functools.wraps(function)
     def call(*args: Any, **options: Any) -> Any:
+        if (
+            name in shortcuts.BY_NAME
+            and (made := shortcuts.BY_NAME[name](*args, **options)) is not None
+        ):
+            return made
         while len(args) < len(names) and names[len(args)] in options:
             args = (*args, options.pop(names[len(args)]))
         if joins and args and isinstance(args[0], Iterator):

@@ -14,7 +14,7 @@ from tessera import _core
 from tessera._graph import compute as _compute
 from tessera._graph.collections import has_grid, tasks_of
 from tessera._graph.order import ordered
-from tessera._graph.plan import elements, explained
+from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import scheduling_of
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import hooks, mode
@@ -276,6 +276,8 @@ def compute(self: Array, **options: Any) -> Any:
     >>> (da.arange(4, chunks=2) ** 2).compute()
     array([0, 1, 4, 9])
     """
+    if not options and (made := computed_directly(self)) is not None:
+        return made
     if self._is_fortran or self._backing is not None or tasks_of(self):
         return _compute.compute(self, **options)[0]
     return elements((self,), scheduling_of(options))[0]
@@ -309,7 +311,8 @@ def persist(self: Array, **options: Any) -> Array:
     >>> float(x.min()), float(x.max())
     (0.0, 4.0)
     """
-    return _compute.persist(self, **options)[0]  # type: ignore[no-any-return]
+    made = None if options else persisted_directly(self)
+    return _compute.persist(self, **options)[0] if made is None else made  # type: ignore[no-any-return]
 
 
 def explain(self: Array, optimize_graph: bool = True) -> str:

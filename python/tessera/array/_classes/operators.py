@@ -10,6 +10,7 @@ import numpy as np
 
 from tessera._graph.collections import has_grid
 from tessera._util import hooks
+from tessera.array._base import shortcuts
 from tessera.array._base.adapt import MASKS, dispatch, dispatching, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._classes.protocol import has_own_way
@@ -53,7 +54,16 @@ def _are_unlike(x: Array, other: Any) -> bool:
 
 
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
+    name = function.__name__
+
     def operate(self: Array, other: Any) -> Any:
+        made = (
+            shortcuts.BY_NAME[name](other, self)
+            if swapped
+            else shortcuts.BY_NAME[name](self, other)
+        )
+        if made is not None:
+            return made
         if self._backing is not None and has_grid(self):
             if has_own_way(other, self):
                 return NotImplemented
@@ -63,16 +73,14 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
                 return NotImplemented
         operands = (other, self) if swapped else (self, other)
         if (need := need_of(operands)) == MASKS:
-            return hooks.masked.operate(function.__name__, *operands)
+            return hooks.masked.operate(name, *operands)
         try:
-            return (
-                dispatch(function.__name__, function, operands, {}) if need else function(*operands)
-            )
+            return dispatch(name, function, operands, {}) if need else function(*operands)
         except TypeError:
-            if function.__name__ not in ("equal", "not_equal") or not _are_unlike(self, other):
+            if name not in ("equal", "not_equal") or not _are_unlike(self, other):
                 raise
         shape = np.broadcast_shapes(self.shape, np.shape(other))
-        return _shape.broadcast_to(function.__name__ == "not_equal", shape)
+        return _shape.broadcast_to(name == "not_equal", shape)
 
     return operate
 

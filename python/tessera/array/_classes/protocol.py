@@ -14,17 +14,26 @@ from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves
+from tessera.array._base import shortcuts
 from tessera.array._base.adapt import dispatch
 from tessera.array._base.chunk_types import is_operand_type
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.missing import NEAREST
 from tessera.array._ops.apply.foreign_ufuncs import apply_foreign, is_foreign
 from tessera.array._ops.convert import is_operand, without_mask
+from tessera.array._ops.elementwise.table import ALIASES
 
 if TYPE_CHECKING:
     from types import ModuleType
 
 API_VERSION = "2025.12"
+
+# The names of the shortcuts of NumPy's functions and ufuncs.
+SHORTCUT_NAMES = {
+    vars(np)[name]: own
+    for name in (*shortcuts.BY_NAME, *ALIASES)
+    if name in vars(np) and (own := ALIASES.get(name, name)) in shortcuts.BY_NAME
+}
 
 
 def namespace(api_version: str | None) -> ModuleType:
@@ -59,9 +68,16 @@ def has_own_way(value: Any, others: Any) -> bool:
     return is_unknown and not isinstance(value, _chunk_types(others))
 
 
+def _by_shortcut(function: Any, args: Any, options: dict[str, Any]) -> Any:
+    name = SHORTCUT_NAMES.get(function)
+    return None if name is None else shortcuts.BY_NAME[name](*args, **options)
+
+
 def apply_ufunc(ufunc: np.ufunc, method: str, inputs: Any, options: dict[str, Any]) -> Any:
     """`ufunc` on arrays of which one is of Tessera. One of NumPy's is the operation of that name
     here; one of another library, such as SciPy or Numba, runs as a function on chunks."""
+    if method == "__call__" and (made := _by_shortcut(ufunc, inputs, options)) is not None:
+        return made
     if any(has_own_way(x, inputs) for x in (*inputs, *options.get("out", ()))):
         return NotImplemented
     if is_foreign(ufunc):
@@ -79,6 +95,8 @@ def apply_ufunc(ufunc: np.ufunc, method: str, inputs: Any, options: dict[str, An
 
 def apply_function(function: Callable[..., Any], types: Any, args: Any, options: Any) -> Any:
     """A function of NumPy's on arrays of which one is of Tessera: the one of that name here."""
+    if (made := _by_shortcut(function, args, options)) is not None:
+        return made
     others = [x for x in types if not issubclass(x, (_core.Array, np.ndarray))]
     if not all(is_operand_type(kind) or issubclass(kind, _chunk_types(args)) for kind in others):
         return NotImplemented

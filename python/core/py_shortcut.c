@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Shortcuts build the common operations on plain arrays without running the package's Python code.
+//
+// A shortcut takes the arguments of a public function, and returns its result or None. None means
+// that nothing has changed, and that the Python code has to handle the call. That includes all
+// invalid calls, so errors are raised in one place only.
+
+#include "python/core/py_plain.h"
+
+struct call {
+    PyObject *const *args;
+    Py_ssize_t count;   // of positional arguments; the values of the keywords follow them
+    PyObject *keywords; // a tuple of names, or NULL
+    Py_ssize_t unread;  // arguments
+    PyObject *scalars;
+    int row; // of the operation or reduction
+
+    int operand_count;
+    struct tsi_py_operand operands[TSI_PY_OPERANDS_MAX];
+    tess_axes axes;
+    int axis;
+    int64_t shift;
+    tess_indices *key;
+};
+
+// Returns the argument that has this position or name, or else `otherwise`. Position −1 means that
+// only the name is accepted.
+static PyObject *
+take_argument(struct call *call, Py_ssize_t position, const char *name, PyObject *otherwise)
+{
+    if (position >= 0 && position < call->count) {
+        call->unread--;
+        return call->args[position];
+    }
+    const bool has_names = name != NULL && call->keywords != NULL;
+    for (Py_ssize_t i = 0; has_names && i < PyTuple_Size(call->keywords); i++) {
+        if (PyUnicode_CompareWithASCIIString(PyTuple_GetItem(call->keywords, i), name) == 0) {
+            call->unread--;
+            return call->args[call->count + i];
+        }
+    }
+    return otherwise;
+}
+
+static bool
+take_operand(struct call *call, Py_ssize_t position)
+{
+    return tsi_py_plain_operand(take_argument(call, position, NULL, Py_None), call->scalars,
+                                &call->operands[call->operand_count++]);
+}
+
+static bool
+take_array(struct call *call, Py_ssize_t position)
+{
+    return tsi_py_plain_array(take_argument(call, position, NULL, Py_None),
+                              &call->operands[call->operand_count++]);
+}
+
+static tess_array *
+array_at(const struct call *call, int operand)
+{
+    return call->operands[operand].array->array;
+}
+
+static bool
+read_map(struct call *call)
+{
+    const int arity = tsi_py_operation_arity(call->row);
+    bool is_plain = arity == 2 ? take_operand(call, 0) : take_array(call, 0);
+    for (int i = 1; i < arity && is_plain; i++) {
+        is_plain = take_operand(call, i);
+    }
+    return is_plain;
+}
+
+static tess_array *
+build_map(const struct call *call, tess_session *session)
+{
+    return tsi_py_operation_apply(call->row, call->operands, session);
+}
+
+static bool
+read_reduction(struct call *call)
+{
+    PyObject *axis = take_argument(call, 1, "axis", Py_None);
+    const PyObject *keepdims = take_argument(call, -1, "keepdims", Py_False);
+    if (!take_array(call, 0) ||
+        !tsi_py_plain_axes(axis, tess_array_ndim(array_at(call, 0)), &call->axes)) {
+        return false;
+    }
+    call->axes |= keepdims == Py_True ? TESS_KEEPDIMS : 0;
+    return keepdims == Py_True || keepdims == Py_False;
+}
+
+static tess_array *
+build_reduction(const struct call *call, tess_session *session)
+{
+    (void)session;
+    return tsi_py_reduction_apply(call->row, array_at(call, 0), call->axes, 0);
+}
+
+static bool
+read_slice(struct call *call)
+{
+    PyObject *key = take_argument(call, 1, NULL, NULL);
+    return key != NULL && take_array(call, 0) &&
+           tsi_py_plain_key(key, tess_array_ndim(array_at(call, 0)), call->key);
+}
+
+static tess_array *
+build_slice(const struct call *call, tess_session *session)
+{
+    (void)session;
+    return (tess_slice)(array_at(call, 0), *call->key);
+}
+
+static bool
+read_assignment(struct call *call)
+{
+    return read_slice(call) && take_operand(call, 2) &&
+           tsi_py_plain_assigned(&call->operands[1], tess_array_dtype(array_at(call, 0)));
+}
+
+static tess_array *
+build_assignment(const struct call *call, tess_session *session)
+{
+    tess_array *values = tsi_py_operand_array(&call->operands[1], session);
+    tess_array *made = (tess_assign)(array_at(call, 0), *call->key, values);
+    if (call->operands[1].kind != TSI_PY_ARRAY) {
+        tess_array_free(values);
+    }
+    return made;
+}
+
+static bool
+read_product(struct call *call)
+{
+    return take_array(call, 0) && take_array(call, 1);
+}
+
+static tess_array *
+build_matmul(const struct call *call, tess_session *session)
+{
+    (void)session;
+    return (tess_matmul)(array_at(call, 0), array_at(call, 1));
+}
+
+static tess_array *
+build_dot(const struct call *call, tess_session *session)
+{
+    (void)session;
+    return (tess_dot)(array_at(call, 0), array_at(call, 1));
+}
+
+static bool
+read_roll(struct call *call)
+{
+    PyObject *axis = take_argument(call, 2, "axis", Py_None);
+    if (!take_array(call, 0) ||
+        !tsi_py_plain_integer(take_argument(call, 1, "shift", Py_None), &call->shift)) {
+        return false;
+    }
+    const int ndim = tess_array_ndim(array_at(call, 0));
+    return axis == Py_None ? ndim == 1 : tsi_py_plain_axis(axis, ndim, &call->axis);
+}
+
+static tess_array *
+build_roll(const struct call *call, tess_session *session)
+{
+    (void)session;
+    return (tess_roll)(array_at(call, 0), call->shift, call->axis);
+}
+
+// A kind of shortcut is either one routine with a name, or a table in which names are found.
+static const struct kind {
+    const char *name;
+    int (*find)(const char *name);
+    bool (*read)(struct call *call);
+    tess_array *(*build)(const struct call *call, tess_session *session);
+} kinds[] = {
+    {NULL, tsi_py_operation_find, read_map, build_map},
+    {NULL, tsi_py_reduction_find, read_reduction, build_reduction},
+    {"slice", NULL, read_slice, build_slice},
+    {"assign", NULL, read_assignment, build_assignment},
+    {"matmul", NULL, read_product, build_matmul},
+    {"dot", NULL, read_product, build_dot},
+    {"roll", NULL, read_roll, build_roll},
+};
+
+enum { KIND_COUNT = sizeof kinds / sizeof kinds[0] };
+
+// Routines run in the current session, as in py_routine.c, and the rows of tables in that of their
+// operands. Returns NULL with an exception set if the session cannot be entered.
+static struct tsi_py_session *
+enter(const struct kind *kind, struct tsi_py_array *const *arrays, int count)
+{
+    if (kind->name == NULL) {
+        return tsi_py_join_unsettled(arrays, count);
+    }
+    struct tsi_py_session *home = tsi_py_current_session();
+    const bool has_entered = home != NULL && tsi_py_join_in(home, arrays, count);
+    Py_XDECREF((PyObject *)home);
+    return has_entered ? home : NULL;
+}
+
+static PyObject *
+build(const struct kind *kind, const struct call *call)
+{
+    struct tsi_py_array *arrays[TSI_PY_OPERANDS_MAX];
+    int count = 0;
+    for (int i = 0; i < call->operand_count; i++) {
+        if (call->operands[i].kind == TSI_PY_ARRAY) {
+            arrays[count++] = call->operands[i].array;
+        }
+    }
+    if (count == 0) {
+        Py_RETURN_NONE;
+    }
+    struct tsi_py_session *home = enter(kind, arrays, count);
+    if (home == NULL) {
+        return NULL;
+    }
+    tess_array *made = kind->build(call, home->session);
+    if (tess_array_status(made) == TESS_OK) {
+        return tsi_py_made(home, made);
+    }
+    tess_array_free(made);
+    tsi_py_leave(home);
+    Py_RETURN_NONE;
+}
+
+// `self` is the tuple (kind, row, scalars).
+static PyObject *
+attempt(PyObject *self, PyObject *const *args, Py_ssize_t count, PyObject *keywords)
+{
+    const struct kind *kind = &kinds[PyLong_AsLong(PyTuple_GetItem(self, 0))];
+    tess_indices key;
+    struct call call = {.args = args,
+                        .count = count,
+                        .keywords = keywords,
+                        .unread = count + (keywords != NULL ? PyTuple_Size(keywords) : 0),
+                        .row = (int)PyLong_AsLong(PyTuple_GetItem(self, 1)),
+                        .scalars = PyTuple_GetItem(self, 2),
+                        .key = &key};
+    return kind->read(&call) && call.unread == 0 ? build(kind, &call) : Py_NewRef(Py_None);
+}
+
+static PyObject *
+shortcut(PyObject *module, PyObject *args)
+{
+    static PyMethodDef method = {"shortcut", (PyCFunction)(void (*)(void))attempt,
+                                 METH_FASTCALL | METH_KEYWORDS,
+                                 "The result of an operation on plain arguments, or None."};
+    const char *name = NULL;
+    PyObject *scalars = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "sO!:shortcut", &name, &PyDict_Type, &scalars)) {
+        return NULL;
+    }
+    for (int i = 0; i < KIND_COUNT; i++) {
+        const int row = kinds[i].name == NULL              ? kinds[i].find(name)
+                        : strcmp(kinds[i].name, name) == 0 ? 0
+                                                           : -1;
+        if (row >= 0) {
+            PyObject *self = Py_BuildValue("iiO", i, row, scalars);
+            PyObject *function = self != NULL ? PyCFunction_New(&method, self) : NULL;
+            Py_XDECREF(self);
+            return function;
+        }
+    }
+    return PyErr_Format(PyExc_ValueError, "shortcut: there is none for %s", name);
+}
+
+static PyObject *
+is_plain(PyObject *module, PyObject *object)
+{
+    struct tsi_py_operand operand;
+    (void)module;
+    return PyBool_FromLong(tsi_py_plain_array(object, &operand));
+}
+
+PyMethodDef tsi_py_shortcut_methods[] = {
+    {"is_plain", is_plain, METH_O,
+     "is_plain(x, /)\n--\n\nWhether `x` is nothing but an expression of numbers, of known size."},
+    {"shortcut", shortcut, METH_VARARGS,
+     "shortcut(name, scalars, /)\n--\n\n"
+     "The shortcut of an operation. `scalars` maps types of real scalars to the names of dtypes."},
+    {NULL, NULL, 0, NULL},
+};
