@@ -155,7 +155,8 @@ struct tess_array {
             const struct tsi_selection_rules *rules;
         } selection;
     };
-    // While it is `kept`: the job that made its chunks, and the task of chunk 0.
+    // While it is `kept`: the job that made its chunks, and the task of chunk 0. transport.c relies
+    // on the first one following the union.
     uint64_t kept_job;
     uint32_t kept_base;
     bool is_borrowed;             // it came as a value, and is given back when nobody has it

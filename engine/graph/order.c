@@ -48,7 +48,8 @@ append(struct tsi_order *order, struct tess_array *array)
         input->uses++;
         input->user = array;
     }
-    const struct tsi_order_entry entry = {.array = array};
+    const struct tsi_order_entry entry = {
+        .array = array, .kind = tsi_node_is_leaf(array) ? 0 : UINT32_C(1) << array->kind};
     array->order_index = (uint32_t)order->entries.count;
     return order->entries.count < UINT32_MAX && tsi_vec_push(&order->entries, entry);
 }
@@ -56,8 +57,15 @@ append(struct tsi_order *order, struct tess_array *array)
 static bool
 push_unlisted(const struct tsi_order *order, struct visits *stack, struct tess_array *array)
 {
+    if (is_listed(order, array)) {
+        return true;
+    }
+    for (int i = 0; i < array->operand_count; i++) {
+        __builtin_prefetch(&array->operand[i]->order_index);
+        __builtin_prefetch(array->operand[i] + 1);
+    }
     const struct visit visit = {array, 0};
-    return is_listed(order, array) || tsi_vec_push(stack, visit);
+    return tsi_vec_push(stack, visit);
 }
 
 static bool

@@ -121,15 +121,23 @@ struct slicing {
     char shape[TSI_SHAPE_TEXT_MAX]; // of `x`
 };
 
+static const char *
+shape_text(struct slicing *slicing)
+{
+    const struct tess_shape shape = tsi_grid_shape(&slicing->x->grid);
+    return tsi_text_shape(slicing->shape, shape.ndim, shape.size);
+}
+
 // Fills `*failed` and returns false if the result has too many axes already.
 static bool
-has_room(const struct slicing *slicing, struct tess_array **failed)
+has_room(struct slicing *slicing, struct tess_array **failed)
 {
     if (slicing->grid.ndim < TESS_NDIM_MAX) {
         return true;
     }
-    *failed = tsi_node_fail(slicing->x->session, TESS_ESHAPE, "slice",
-                            "%s: the result has more than %d axes", slicing->shape, TESS_NDIM_MAX);
+    *failed =
+        tsi_node_fail(slicing->x->session, TESS_ESHAPE, "slice",
+                      "%s: the result has more than %d axes", shape_text(slicing), TESS_NDIM_MAX);
     return false;
 }
 
@@ -149,8 +157,8 @@ take_at(struct slicing *slicing, int64_t index)
     const int64_t size = slicing->x->grid.axis[slicing->axis].size;
     if (index >= size || index < -size) {
         return tsi_node_fail(slicing->x->session, TESS_EINDEX, "slice",
-                             "%s: index %" PRId64 " on axis %d of size %" PRId64, slicing->shape,
-                             index, slicing->axis, size);
+                             "%s: index %" PRId64 " on axis %d of size %" PRId64,
+                             shape_text(slicing), index, slicing->axis, size);
     }
     slicing->view.axis[slicing->axis] = -1;
     slicing->view.offset[slicing->axis] = index < 0 ? index + size : index;
@@ -178,7 +186,7 @@ take_range(struct slicing *slicing, const struct tess_index *index)
     struct tess_array *failed = NULL;
     if (index->step == 0) {
         return tsi_node_fail(slicing->x->session, TESS_EINDEX, "slice",
-                             "%s: a step of 0 on axis %d", slicing->shape, slicing->axis);
+                             "%s: a step of 0 on axis %d", shape_text(slicing), slicing->axis);
     }
     if (!has_room(slicing, &failed)) {
         return failed;
@@ -196,7 +204,7 @@ take_range(struct slicing *slicing, const struct tess_index *index)
     const tess_status status =
         tsi_slice_axis(&slicing->scratch, axis, start, count, step, cut, &error);
     if (status != TESS_OK) {
-        return tsi_node_fail(slicing->x->session, status, "slice", "%s: %s", slicing->shape,
+        return tsi_node_fail(slicing->x->session, status, "slice", "%s: %s", shape_text(slicing),
                              error.text);
     }
     slicing->view.axis[slicing->axis] = slicing->grid.ndim++;
@@ -214,11 +222,12 @@ take(struct slicing *slicing, const struct tess_index *index)
     }
     if (index->kind != TESS_INDEX_AT && index->kind != TESS_INDEX_RANGE) {
         return tsi_node_fail(slicing->x->session, TESS_EINVAL, "slice",
-                             "%s: %d is not a valid kind of index", slicing->shape, index->kind);
+                             "%s: %d is not a valid kind of index", shape_text(slicing),
+                             index->kind);
     }
     if (slicing->axis >= slicing->x->grid.ndim) {
         return tsi_node_fail(slicing->x->session, TESS_EAXIS, "slice",
-                             "%s: too many indices for an array of %d axes", slicing->shape,
+                             "%s: too many indices for an array of %d axes", shape_text(slicing),
                              slicing->x->grid.ndim);
     }
     return index->kind == TESS_INDEX_AT ? take_at(slicing, index->start)
@@ -248,12 +257,10 @@ tsi_slice_of(struct tess_array *x, const struct tess_indices *indices, struct ts
         return bad;
     }
     struct slicing slicing = {.x = x};
-    const struct tess_shape shape = tsi_grid_shape(&x->grid);
-    tsi_text_shape(slicing.shape, shape.ndim, shape.size);
     if (indices->count < 0 || indices->count > 2 * TESS_NDIM_MAX) {
         return tsi_node_fail(x->session, TESS_EINVAL, "slice",
-                             "%s: %d indices were given; the limit is 0 to %d", slicing.shape,
-                             indices->count, 2 * TESS_NDIM_MAX);
+                             "%s: %d indices were given; the limit is 0 to %d",
+                             shape_text(&slicing), indices->count, 2 * TESS_NDIM_MAX);
     }
     tsi_arena_init(&slicing.scratch);
     struct tess_array *array = slice(&slicing, indices);

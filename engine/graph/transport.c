@@ -22,7 +22,7 @@
 enum { LAYOUT = 1 };
 
 #define PARAMETERS_AT offsetof(struct tess_array, constant)
-#define PARAMETERS_BYTES (offsetof(struct tess_array, kept) - PARAMETERS_AT)
+#define PARAMETERS_BYTES (offsetof(struct tess_array, kept_job) - PARAMETERS_AT)
 
 struct record {
     int64_t is_source;

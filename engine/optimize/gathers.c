@@ -339,7 +339,8 @@ tsi_pass_gathers(struct tsi_rewrite *rewrite)
     const size_t count = rewrite->order->entries.count;
     bool has_take = false;
     for (size_t i = 0; i < count && !has_take; i++) {
-        has_take = tsi_takes_read(rewrite, entries[i].array, &(tess_arguments){0}) >= 0;
+        has_take = entries[i].kind == TSI_HAS(CALL) &&
+                   tsi_takes_read(rewrite, entries[i].array, &(tess_arguments){0}) >= 0;
     }
     const struct pushdown pushdown = {
         rewrite, has_take ? tsi_rewrite_alloc(rewrite, count, sizeof(struct demand)) : NULL};

@@ -9,8 +9,6 @@
 #include "engine/graph/session.h"
 #include "engine/optimize/slices.h"
 
-#define TSI_HAS(kind) (UINT32_C(1) << TSI_NODE_##kind)
-
 static const struct pass {
     const char *name;
     void (*run)(struct tsi_rewrite *rewrite);
@@ -36,8 +34,7 @@ list(struct tsi_rewrite *rewrite)
     uint32_t kinds = 0;
     rewrite->failed = !tsi_order_list(rewrite->order, rewrite->roots, rewrite->root_count);
     for (size_t i = 0; i < order->entries.count; i++) {
-        const struct tess_array *x = order->entries.items[i].array;
-        kinds |= tsi_node_is_leaf(x) ? 0 : UINT32_C(1) << x->kind;
+        kinds |= order->entries.items[i].kind;
     }
     return kinds;
 }

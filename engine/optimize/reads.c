@@ -277,5 +277,5 @@ read_less(struct tsi_rewrite *rewrite, struct tess_array *seen)
 void
 tsi_pass_reads(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply(rewrite, read_less);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(VIEW), read_less);
 }

@@ -169,5 +169,5 @@ reshape_memory(struct tsi_rewrite *rewrite, struct tess_array *x)
 void
 tsi_pass_reshapes(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply(rewrite, reshape_memory);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(CALL), reshape_memory);
 }

@@ -47,12 +47,16 @@ rebuild(struct tsi_rewrite *rewrite, struct tess_array *x)
 }
 
 void
-tsi_rewrite_apply(struct tsi_rewrite *rewrite, tsi_rule *rule)
+tsi_rewrite_apply_to(struct tsi_rewrite *rewrite, uint32_t kinds, tsi_rule *rule)
 {
     const size_t count = rewrite->order->entries.count;
     for (size_t i = 0; i < count && !rewrite->failed; i++) {
-        struct tess_array *x = rewrite->order->entries.items[i].array;
-        struct tess_array *made = tsi_node_is_leaf(x) ? x : rule(rewrite, x);
+        const bool applies = (rewrite->order->entries.items[i].kind & kinds) != 0;
+        if (!applies && !rewrite->changed) {
+            continue;
+        }
+        struct tess_array *x = tsi_order_at(rewrite->order, i);
+        struct tess_array *made = applies ? rule(rewrite, x) : NULL;
         made = made != NULL ? made : rewrite->changed ? rebuild(rewrite, x) : x;
         if (made != x && rewrite->replacements == NULL) {
             rewrite->replacements = tsi_rewrite_alloc(rewrite, count, sizeof(struct tess_array *));
@@ -66,6 +70,12 @@ tsi_rewrite_apply(struct tsi_rewrite *rewrite, tsi_rule *rule)
         rewrite->roots[i] = tsi_rewrite_result(rewrite, rewrite->roots[i]);
     }
     rewrite->replacements = NULL;
+}
+
+void
+tsi_rewrite_apply(struct tsi_rewrite *rewrite, tsi_rule *rule)
+{
+    tsi_rewrite_apply_to(rewrite, UINT32_MAX, rule);
 }
 
 struct tsi_axis

@@ -40,6 +40,9 @@ typedef struct tess_array *tsi_rule(struct tsi_rewrite *rewrite, struct tess_arr
 // Applies `rule` to all nodes, inputs first, and replaces the roots.
 void tsi_rewrite_apply(struct tsi_rewrite *rewrite, tsi_rule *rule);
 
+// The same for a rule that applies only to some kinds of nodes, such as TSI_HAS(CALL).
+void tsi_rewrite_apply_to(struct tsi_rewrite *rewrite, uint32_t kinds, tsi_rule *rule);
+
 // What has replaced `x`, a node that the rule has already seen; `x` if nothing has.
 struct tess_array *tsi_rewrite_result(const struct tsi_rewrite *rewrite, struct tess_array *x);
 

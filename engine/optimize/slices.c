@@ -274,7 +274,7 @@ has_slice(struct tsi_rewrite *rewrite)
 {
     const struct tsi_order *order = rewrite->order;
     for (size_t i = 0; i < order->entries.count; i++) {
-        const struct tess_array *x = order->entries.items[i].array;
+        const struct tess_array *x = tsi_order_at(order, i);
         if (x->kind == TSI_NODE_VIEW && may_be_crossed(rewrite, x) &&
             may_be_crossed(rewrite, x->operand[0])) {
             const struct tsi_region whole = tsi_region_whole(&x->grid);
@@ -307,7 +307,7 @@ tsi_pass_slices(struct tsi_rewrite *rewrite)
         pass_on(&pushdown, order->entries.items[i].array);
     }
     for (size_t i = 0; i < count && !rewrite->failed; i++) {
-        build(&pushdown, order->entries.items[i].array);
+        build(&pushdown, tsi_order_at(order, i));
     }
     for (int i = 0; i < rewrite->root_count && !rewrite->failed; i++) {
         struct tess_array *root = demand_of(&pushdown, rewrite->roots[i])->whole;

@@ -203,7 +203,7 @@ tsi_slices_narrow_sources(struct tsi_rewrite *rewrite)
     const struct tsi_order *order = rewrite->order;
     bool applies = false;
     for (size_t i = 0; i < order->entries.count && !applies; i++) {
-        const struct tess_array *x = order->entries.items[i].array;
+        const struct tess_array *x = tsi_order_at(order, i);
         applies = x->kind == TSI_NODE_VIEW && !tsi_node_is_leaf(x) &&
                   read_source(rewrite, x->operand[0]) != NULL;
     }

@@ -237,7 +237,7 @@ reduce_short_axes(struct tsi_rewrite *rewrite, const struct tess_array *x,
 static struct tess_array *
 reduce_layers(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
-    if (x->kind != TSI_NODE_REDUCE || tsi_node_count(x->operand[0]) == 0) {
+    if (tsi_node_count(x->operand[0]) == 0) {
         return NULL;
     }
     struct tess_array *stack = tsi_rewrite_result(rewrite, x->operand[0]);
@@ -265,5 +265,5 @@ reduce_layers(struct tsi_rewrite *rewrite, struct tess_array *x)
 void
 tsi_pass_stacks(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply(rewrite, reduce_layers);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(REDUCE), reduce_layers);
 }

@@ -97,5 +97,5 @@ join_slices(struct tsi_rewrite *rewrite, struct tess_array *x)
 void
 tsi_pass_takes(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply(rewrite, join_slices);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(CALL), join_slices);
 }

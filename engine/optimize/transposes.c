@@ -110,7 +110,7 @@ reduce_in_order(struct tsi_rewrite *rewrite, const struct tess_array *x, const i
 static struct tess_array *
 reorder(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
-    if (x->kind != TSI_NODE_REDUCE || !may_reorder(&x->reduce)) {
+    if (!may_reorder(&x->reduce)) {
         return NULL;
     }
     const struct tess_array *operand = tsi_rewrite_result(rewrite, x->operand[0]);
@@ -124,5 +124,5 @@ reorder(struct tsi_rewrite *rewrite, struct tess_array *x)
 void
 tsi_pass_transposes(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply(rewrite, reorder);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(REDUCE), reorder);
 }

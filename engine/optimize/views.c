@@ -10,7 +10,7 @@
 static struct tess_array *
 merge(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
-    if (x->kind != TSI_NODE_VIEW || !x->winds) {
+    if (!x->winds) {
         return NULL;
     }
     return tsi_rewrite_view(rewrite, x, tsi_rewrite_result(rewrite, x->operand[0]), &x->view,
@@ -25,6 +25,6 @@ tsi_pass_views(struct tsi_rewrite *rewrite)
         applies = applies || rewrite->roots[i]->winds;
     }
     if (applies) {
-        tsi_rewrite_apply(rewrite, merge);
+        tsi_rewrite_apply_to(rewrite, TSI_HAS(VIEW), merge);
     }
 }

@@ -242,8 +242,7 @@ static struct tess_array *
 reduce_windows(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
     struct combining how;
-    if (x->kind != TSI_NODE_REDUCE || !find_combining(x, &how) ||
-        tsi_node_count(x->operand[0]) == 0) {
+    if (!find_combining(x, &how) || tsi_node_count(x->operand[0]) == 0) {
         return NULL;
     }
     struct tess_array *operand = tsi_rewrite_result(rewrite, x->operand[0]);
@@ -275,5 +274,5 @@ reduce_windows(struct tsi_rewrite *rewrite, struct tess_array *x)
 void
 tsi_pass_windows(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply(rewrite, reduce_windows);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(REDUCE), reduce_windows);
 }

@@ -18,7 +18,7 @@ tsi_plan_order(struct tsi_plan_builder *builder, const struct tsi_plan_target *t
         return tsi_plan_nomem(builder);
     }
     for (size_t n = 0; n < order->entries.count; n++) {
-        struct tess_array *array = order->entries.items[n].array;
+        struct tess_array *array = tsi_order_at(order, n);
         struct tsi_plan_node *node = &builder->nodes.items[builder->nodes.count++];
         *node = (struct tsi_plan_node){
             .array = array, .operand_count = tsi_node_input_count(array), .op = -1};

@@ -237,7 +237,7 @@ tsi_local_thread(void *argument)
 static bool
 is_tiny(const struct tsi_program *program)
 {
-    const double tiny_ns = 200000;
+    const double tiny_ns = 1000000;
     const double task_ns = 1000; // beside its work
     double cost_ns = 0;
     for (int i = 0; i < program->op_count && cost_ns < tiny_ns; i++) {

@@ -227,10 +227,10 @@ def _direct_session(x: Any) -> _core.Session | None:
     """Return the session for a compute of `x` without options, if the engine needs no help."""
     if not _core.is_plain(x) or x._is_fortran or (x._alternative is not None and tasks_of(x)):
         return None
-    if (session := default_session()) and (kernels := hooks.loaded("function_runner")):
-        for lender in _core.lenders(session, (x,)):
-            if isinstance(lender, kernels.FunctionHandle):
-                return None
+    session, kernels = default_session(), hooks.loaded("function_runner")
+    # Functions on chunks need help only with delayed calls and with context variables.
+    if session and kernels and (kernels.with_delayed_calls or contextvars.copy_context()):
+        return None if handles_of((x,), Scheduling(session)) else session
     return session
 
 
