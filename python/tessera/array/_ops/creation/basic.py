@@ -28,6 +28,7 @@ from tessera.array._ops.creation.ranges import (
     meshgrid,
 )
 from tessera.array._ops.creation.ranges import coordinates as coordinates
+from tessera.array._ops.creation.slice_grids import mgrid, ogrid
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -46,6 +47,8 @@ __all__ = [
     "indices",
     "linspace",
     "meshgrid",
+    "mgrid",
+    "ogrid",
     "ones",
     "ones_like",
     "tri",
