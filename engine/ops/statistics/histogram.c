@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A histogram is a group-by whose labels are the bins of the elements, counted in C order.
-// Unless the bins are very many, each task instead counts its elements in one pass
-// (tally_kernel.c), and the counts of the tasks are summed.
+// Usually each task instead counts its elements in one pass (tally_kernel.c), and the counts of the
+// tasks are summed. Very many bins are divided into ranges, whose tasks read the same elements.
 
 #include <inttypes.h>
 
@@ -11,8 +11,15 @@
 #include "engine/ops/builder.h"
 #include "engine/ops/sort/search_kernel.h"
 
-// The most bins that one task counts, and the most weights that it adds in sequence.
+// The most bins that are not divided, and the most elements that are gathered for a task.
 #define ONE_PASS_MAX (1 << 21)
+
+// The most bins that are divided into ranges, and the usual limit of one range.
+#define RANGED_MAX (INT64_C(1) << 32)
+#define RANGE_MAX (1 << 22)
+
+// For divided bins, a segment of so many times ONE_PASS_MAX elements is added in sequence.
+#define SEGMENT_PARTS 8
 
 // Elements for each bin in the tasks into which a large chunk is split.
 #define ELEMENTS_A_BIN 4
@@ -96,7 +103,7 @@ suits_one_pass(const struct space *space, tess_array *weights, int64_t bins)
     return bins > 0 && tsi_node_count(x) > 0 && x->grid.ndim > 0 &&
            2 * space->count < TESS_INPUTS_MAX &&
            (space->edges != NULL || tsi_dtype_kind(tsi_dtype_part(x->dtype)) != TSI_KIND_FLOAT) &&
-           bins <= ONE_PASS_MAX;
+           bins <= RANGED_MAX;
 }
 
 // Each task clears and returns all bins, so it should have an element for each bin.
@@ -108,8 +115,56 @@ choose_task_elements(const tess_array *x, int64_t bins)
     return tsi_number_larger(tsi_chunking_elements(x, 0, 1), tsi_number_larger(unsplit, bins));
 }
 
+// The inputs and parameters of the tasks that count.
+struct counting {
+    struct tsi_call_input inputs[TESS_INPUTS_MAX];
+    int count;
+    tsi_tally_parameters parameters;
+    tess_dtype dtype;
+};
+
+static void
+cut_inputs(struct counting *counting, const struct space *space, tess_array *weights,
+           const struct tsi_grid *grid)
+{
+    struct tsi_call_input *inputs = counting->inputs;
+    int count = 0;
+    int64_t edges_max = 0;
+    for (int c = 0; c < space->count; c++) {
+        tess_array *x = space->coordinates[c];
+        const tess_dtype dtype =
+            space->edges != NULL ? tess_dtype_promote(x->dtype, space->edges[c]->dtype) : x->dtype;
+        // The kernel converts to float64 itself, which saves a copy that may be much larger.
+        x = dtype == TESS_F64 ? x : tess_cast(x, dtype);
+        inputs[count++] = tsi_step_cut(grid->ndim < x->grid.ndim ? tess_ravel(x) : x, grid);
+        if (space->edges != NULL) {
+            inputs[count++] =
+                tsi_call_whole(tess_rechunk(tess_cast(space->edges[c], dtype), TESS_CHUNKS_NONE));
+            edges_max = tsi_number_larger(edges_max, tsi_node_count(space->edges[c]));
+        }
+    }
+    if (weights != NULL) {
+        inputs[count++] =
+            tsi_step_cut(grid->ndim < weights->grid.ndim ? tess_ravel(weights) : weights, grid);
+    }
+    const bool is_real = weights != NULL && tsi_dtype_kind(weights->dtype) == TSI_KIND_FLOAT;
+    counting->count = count;
+    counting->parameters =
+        (tsi_tally_parameters){space->edges != NULL ? space->count : 0, edges_max};
+    counting->dtype = is_real ? TESS_F64 : TESS_I64;
+}
+
 static tess_array *
-count_in_one_pass(const struct space *space, tess_array *weights, int64_t bins)
+count_into(const struct counting *counting, const struct tsi_grid *loop,
+           const struct tsi_grid *sums)
+{
+    const struct tsi_step step = {&tsi_tally_descriptor, &counting->parameters,
+                                  .dtype = counting->dtype, .grid = sums, .loop = loop};
+    return tsi_step_make(step, counting->inputs, counting->count);
+}
+
+static tess_array *
+count_all_bins(const struct space *space, tess_array *weights, int64_t bins)
 {
     const tess_array *first = space->coordinates[0];
     struct tsi_grid grid = first->grid;
@@ -120,34 +175,68 @@ count_in_one_pass(const struct space *space, tess_array *weights, int64_t bins)
         tsi_grid_chunk_count(&grid) < TSI_STEP_FANIN) {
         tsi_chunking_fit(&grid, UINT32_MAX, elements);
     }
-    struct tsi_call_input inputs[TESS_INPUTS_MAX];
-    int count = 0;
-    int64_t edges_max = 0;
-    for (int c = 0; c < space->count; c++) {
-        tess_array *x = space->coordinates[c];
-        const tess_dtype dtype =
-            space->edges != NULL ? tess_dtype_promote(x->dtype, space->edges[c]->dtype) : x->dtype;
-        // The kernel converts to float64 itself, which saves a copy that may be much larger.
-        x = dtype == TESS_F64 ? x : tess_cast(x, dtype);
-        inputs[count++] = tsi_step_cut(x, &grid);
-        if (space->edges != NULL) {
-            inputs[count++] =
-                tsi_call_whole(tess_rechunk(tess_cast(space->edges[c], dtype), TESS_CHUNKS_NONE));
-            edges_max = tsi_number_larger(edges_max, tsi_node_count(space->edges[c]));
-        }
-    }
-    if (weights != NULL) {
-        inputs[count++] = tsi_step_cut(weights, &grid);
-    }
-    const bool is_real = weights != NULL && tsi_dtype_kind(weights->dtype) == TSI_KIND_FLOAT;
-    const struct tsi_grid loop = tsi_call_units(&grid);
+    struct counting counting;
+    cut_inputs(&counting, space, weights, &grid);
     const struct tsi_grid rows = {2,
                                   {tsi_axis_regular(tsi_grid_chunk_count(&grid), 1),
                                    tsi_axis_regular(bins, TESS_WHOLE_AXIS)}};
-    const struct tsi_step step = {
-        TSI_RUN(tally, space->edges != NULL ? space->count : 0, edges_max),
-        .dtype = is_real ? TESS_F64 : TESS_I64, .grid = &rows, .loop = &loop};
-    tess_array *sums = tess_sum(tsi_step_make(step, inputs, count), TESS_AXIS(0));
+    return tess_sum(count_into(&counting, &grid, &rows), TESS_AXIS(0));
+}
+
+// Whether a task can read any number of the elements without a copy.
+static bool
+is_in_place(const tess_array *x)
+{
+    return x->kind == TSI_NODE_MEMORY && !x->kept && x->session->is_local && x->grid.ndim == 1 &&
+           x->memory.stride[0] == (int64_t)tess_dtype_bytes(x->dtype) &&
+           (uintptr_t)x->memory.data % tess_dtype_bytes(x->dtype) == 0;
+}
+
+// Lets the tasks of a loop over segments read one of their `parts` chunks of `grid`.
+static void
+select_part(struct counting *counting, const struct tsi_grid *grid, int64_t part, int64_t parts)
+{
+    for (int i = 0; i < counting->count; i++) {
+        struct tsi_call_input *input = &counting->inputs[i];
+        if (input->axis[0].axis == 0 && parts > 1) {
+            *input = tsi_call_chunks(tsi_array_rechunk(input->array, grid));
+            input->axis[0].offset = part;
+            input->axis[0].stride = parts;
+        }
+    }
+}
+
+// One task counts a segment that is in place. Otherwise each part of the segment has a task that
+// continues the sums of the part before, which gives the same bits with little memory.
+static tess_array *
+count_ranges(const struct space *space, tess_array *weights, int64_t bins)
+{
+    const int64_t size = tsi_node_count(space->coordinates[0]);
+    const int64_t segment = (int64_t)SEGMENT_PARTS * ONE_PASS_MAX;
+    const bool is_whole = space->edges == NULL && is_in_place(space->coordinates[0]) &&
+                          (weights == NULL || is_in_place(weights));
+    const struct tsi_grid grid = {1, {tsi_axis_regular(size, is_whole ? segment : ONE_PASS_MAX)}};
+    const int64_t parts = is_whole ? 1 : tsi_number_smaller(grid.axis[0].count, SEGMENT_PARTS);
+    const int64_t ranges = 2 * ((bins - 1) / (2 * (int64_t)RANGE_MAX) + 1);
+    const struct tsi_grid line = {1, {tsi_axis_regular(bins, (bins - 1) / ranges + 1)}};
+    const struct tsi_grid rows = {2, {tsi_axis_regular((size - 1) / segment + 1, 1), line.axis[0]}};
+    tess_array *sums = NULL;
+    for (int64_t part = 0; part < parts; part++) {
+        struct counting counting;
+        cut_inputs(&counting, space, weights, &grid);
+        select_part(&counting, &grid, part, parts);
+        if (sums != NULL) {
+            counting.inputs[counting.count++] = tsi_call_chunks(sums);
+        }
+        sums = count_into(&counting, &rows, size <= segment && part == parts - 1 ? &line : &rows);
+    }
+    return size <= segment ? sums : tess_sum(sums, TESS_AXIS(0));
+}
+
+static tess_array *
+count_in_one_pass(const struct space *space, tess_array *weights, int64_t bins)
+{
+    tess_array *sums = (bins <= ONE_PASS_MAX ? count_all_bins : count_ranges)(space, weights, bins);
     return weights == NULL ? sums
                            : tess_cast(sums, tess_array_dtype(tess_sum(weights, TESS_AXES_NONE)));
 }

@@ -49,10 +49,16 @@ find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates,
     }
 }
 
+// The bins that a task counts.
+struct range {
+    uint64_t first;
+    uint64_t count;
+};
+
 // A label that is outside adds to a spare sum, which avoids a branch.
 #define ADD_TILE(name, type, weight)                                                               \
     static void name(const uint64_t *labels, const type *weights, int64_t count, type sums[],      \
-                     uint64_t bins)                                                                \
+                     struct range range)                                                           \
     {                                                                                              \
         type spare = 0;                                                                            \
         int64_t i = 0;                                                                             \
@@ -61,11 +67,11 @@ find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates,
             __builtin_prefetch((const char *)(weights + i) + AHEAD_BYTES);                         \
             _Pragma("GCC unroll 8") for (int k = 0; k < LINE_WORDS; k++, i++)                      \
             {                                                                                      \
-                *(labels[i] < bins ? sums + labels[i] : &spare) += (weight);                       \
+                *(labels[i] < range.count ? sums + labels[i] : &spare) += (weight);                \
             }                                                                                      \
         }                                                                                          \
         for (; i < count; i++) {                                                                   \
-            *(labels[i] < bins ? sums + labels[i] : &spare) += (weight);                           \
+            *(labels[i] < range.count ? sums + labels[i] : &spare) += (weight);                    \
         }                                                                                          \
     }
 #define LINE_WORDS 8
@@ -73,6 +79,44 @@ find_bins(const tess_task *task, const struct tsi_edges *edges, int coordinates,
 ADD_TILE(add_ones, uint64_t, 1)
 ADD_TILE(add_integers, uint64_t, weights[i])
 ADD_TILE(add_reals, double, weights[i])
+
+// With many bins, nearly every addition misses the cache. The elements in the task's range of bins
+// are therefore listed first, so that their sums can be prefetched.
+#define ADD_SCATTERED(name, type, weight)                                                          \
+    static void name(const uint64_t *labels, const type *weights, int64_t count, type sums[],      \
+                     struct range range)                                                           \
+    {                                                                                              \
+        uint16_t inside[TSI_ORDINAL_TILE];                                                         \
+        const int64_t found = list_inside(labels, count, range, inside);                           \
+        for (int64_t k = 0; k < found + AHEAD_SUMS; k++) {                                         \
+            if (k < found) {                                                                       \
+                __builtin_prefetch(sums + (labels[inside[k]] - range.first), 1);                   \
+                __builtin_prefetch((const char *)(weights + inside[k]) + 2 * AHEAD_BYTES);         \
+            }                                                                                      \
+            if (k >= AHEAD_SUMS) {                                                                 \
+                const int64_t i = inside[k - AHEAD_SUMS];                                          \
+                sums[labels[i] - range.first] += (weight);                                         \
+            }                                                                                      \
+        }                                                                                          \
+    }
+#define AHEAD_SUMS 32
+#define CACHED_BINS_MAX (1 << 20)
+
+static int64_t
+list_inside(const uint64_t *labels, int64_t count, struct range range, uint16_t *inside)
+{
+    int64_t found = 0;
+#pragma GCC unroll 8
+    for (int64_t i = 0; i < count; i++) {
+        inside[found] = (uint16_t)i;
+        found += labels[i] - range.first < range.count;
+    }
+    return found;
+}
+
+ADD_SCATTERED(scatter_ones, uint64_t, 1)
+ADD_SCATTERED(scatter_integers, uint64_t, weights[i])
+ADD_SCATTERED(scatter_reals, double, weights[i])
 
 static void
 add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t at,
@@ -82,30 +126,37 @@ add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t
         uint64_t integers[TSI_ORDINAL_TILE];
         double reals[TSI_ORDINAL_TILE];
     } room;
-    const uint64_t bins = (uint64_t)out->count;
+    const struct range bins = {(uint64_t)out->start[out->ndim - 1], (uint64_t)out->count};
+    const bool are_few = bins.first == 0 && out->shape[out->ndim - 1] <= CACHED_BINS_MAX;
     if (weights == NULL) {
-        add_ones(labels, labels, count, out->data, bins);
+        (are_few ? add_ones : scatter_ones)(labels, labels, count, out->data, bins);
     } else if (out->dtype == TESS_I64) {
-        add_integers(labels, view_tile(weights, at, TESS_I64, &room), count, out->data, bins);
+        (are_few ? add_integers : scatter_integers)(labels, view_tile(weights, at, TESS_I64, &room),
+                                                    count, out->data, bins);
     } else {
-        add_reals(labels, view_tile(weights, at, TESS_F64, &room), count, out->data, bins);
+        (are_few ? add_reals : scatter_reals)(labels, view_tile(weights, at, TESS_F64, &room),
+                                              count, out->data, bins);
     }
 }
 
 // Inputs: each coordinate followed by its edges, or the labels if there are no coordinates; and
-// then the weights, if there are any.
+// then the weights, if there are any. A last input with more axes than the first has sums to
+// continue from.
 tess_status
 tsi_function_tally(tess_task *task)
 {
     const int coordinates = TSI_PARAMETERS(tally, task)->coordinates;
     const tess_box *first = &task->inputs[0];
     const tess_box *out = &task->results[0];
-    if (coordinates < 0 || coordinates > task->input_count / 2) {
+    if (coordinates < 0 || coordinates > task->input_count / 2 || out->ndim < 1) {
         return tsi_function_refuse(task);
     }
     const int used = coordinates > 0 ? 2 * coordinates : 1;
-    const tess_box *weights = task->input_count > used ? &task->inputs[used] : NULL;
+    const tess_box *last = &task->inputs[task->input_count - 1];
+    const bool continues = task->input_count > used && last->ndim > first->ndim;
+    const tess_box *weights = task->input_count - continues > used ? &task->inputs[used] : NULL;
     if (!tsi_dtype_is_real((int)first->dtype) ||
+        (continues && (last->dtype != out->dtype || last->count != out->count)) ||
         (out->dtype != TESS_I64 && (out->dtype != TESS_F64 || weights == NULL)) ||
         (weights != NULL &&
          (!tsi_dtype_is_real((int)weights->dtype) || weights->count != first->count))) {
@@ -122,7 +173,11 @@ tsi_function_tally(tess_task *task)
             return status;
         }
     }
-    memset(out->data, 0, (size_t)out->count * sizeof(uint64_t));
+    if (continues && out->count > 0) {
+        memcpy(out->data, last->data, (size_t)out->count * sizeof(uint64_t));
+    } else {
+        memset(out->data, 0, (size_t)out->count * sizeof(uint64_t));
+    }
     for (int64_t at = 0; at < first->count; at += TSI_ORDINAL_TILE) {
         int64_t room[TSI_ORDINAL_TILE];
         if (coordinates > 0) {

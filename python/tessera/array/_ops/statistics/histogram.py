@@ -308,8 +308,9 @@ def bincount(
         )
     if min(minlength, length or 0) < 0:
         raise ValueError("bincount: a length cannot be negative")
-    if minlength > 0 and length is None:
-        # If all elements are below `minlength`, one pass is enough.
+    if 0 < minlength <= 2**20 and length is None:
+        # If all elements are below `minlength`, one pass is enough. With more bins, a pass that
+        # finds the largest element costs less than keeping and checking the counts.
         plain, weighted = (make.bincount(labels, one, minlength) for one in (None, each))
         plain, weighted = persist(plain) * 2 if each is None else persist(plain, weighted)
         if plain.sum().compute() == labels.size:

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Counts and histograms with so many bins that tasks share them out."""
+
+import numpy as np
+import pytest
+import tessera.array as da
+from tessera.distributed import Client
+
+BINS = 2**21 + 3
+
+
+def sample(size):
+    rng = np.random.default_rng(0)
+    return rng.integers(0, BINS, size, "i4"), rng.random(size)
+
+
+@pytest.mark.parametrize("size", [2**21 + 5, 2**24 + 5])
+def test_arrays_in_memory_and_computed_ones_give_the_same_bits(size):
+    labels, weights = sample(size)
+    x = da.from_array(labels, 700_001)
+    for each in (None, weights):
+        first, second = (da.bincount(y, each, length=BINS - 1).compute() for y in (x, abs(x)))
+        assert np.array_equal(first, second)
+        assert np.allclose(first, np.bincount(labels, each, BINS)[:-1], 1e-14, 0)
+
+
+def test_a_cluster_adds_in_the_same_order():
+    labels, weights = sample(2**21 + 5)
+    with Client(n_workers=2, threads_per_worker=1, dashboard_address=None):
+        found = da.bincount(da.from_array(labels, 700_001), weights, BINS + 9).compute()
+    assert np.array_equal(found, np.bincount(labels, weights, BINS + 9))
+
+
+def test_histograms_skip_what_is_outside():
+    a, b = np.random.default_rng(0).normal(size=(2, 60, 50))
+    x, y = da.from_array(a, 17), da.from_array(b, 23)
+    found, _ = da.histogram(x, BINS, (-1, 1), weights=y)
+    assert np.allclose(found.compute(), np.histogram(a, BINS, (-1, 1), weights=b)[0])
+    bins = {"bins": 1500, "range": [(-1, 1)] * 2}
+    found = da.histogram2d(x.ravel(), y.ravel(), **bins)[0]
+    assert np.array_equal(found.compute(), np.histogram2d(a.ravel(), b.ravel(), **bins)[0])
+
+
+def test_a_negative_label_is_refused():
+    with pytest.raises(ValueError, match="negative element -1"):
+        da.bincount(da.asarray([3, -1]), minlength=BINS).compute()
