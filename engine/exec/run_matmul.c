@@ -8,10 +8,11 @@
 // is neither, such as a slice with a step, a big-endian file or memory that repeats its rows, is
 // packed first.
 
+#include "engine/exec/run_matmul.h"
+
 #include <string.h>
 
 #include "engine/exec/box.h"
-#include "engine/exec/operand.h"
 #include "engine/kernel/matmul.h"
 
 // Whether every element of the view is at a whole number of elements from the first.
@@ -135,6 +136,28 @@ is_turned(const struct tsi_run *run, const struct factor *factor)
            is_inner_first != tsi_operand_is_inner_first(run, factor->input);
 }
 
+static bool
+has_vector(const struct tsi_run *run)
+{
+    return run->size[inner_axis(run) - 2] == 1 || run->size[inner_axis(run) - 1] == 1;
+}
+
+static tess_status
+find_or_pack(struct tsi_run *run, struct factor *factor)
+{
+    if (find_matrix(run, &factor->part, factor->rows, factor->columns, &factor->matrix) &&
+        (has_vector(run) || !is_turned(run, factor))) {
+        return TESS_OK;
+    }
+    tess_status status =
+        tsi_operand_pack(run, factor->input, factor->rows, factor->columns, &factor->part);
+    if (status == TESS_OK &&
+        !find_matrix(run, &factor->part, factor->rows, factor->columns, &factor->matrix)) {
+        status = tsi_run_internal(run, "an operand does not vary along its own axes");
+    }
+    return status;
+}
+
 // The matrix of the part that the run's loop chunk is cut to at present.
 static tess_status
 take_part(struct tsi_run *run, struct factor *factor)
@@ -153,16 +176,7 @@ take_part(struct tsi_run *run, struct factor *factor)
         return status;
     }
     factor->part.data += (run->start[inner] - factor->viewed) * factor->part.stride[inner];
-    if (find_matrix(run, &factor->part, factor->rows, factor->columns, &factor->matrix) &&
-        !is_turned(run, factor)) {
-        return TESS_OK;
-    }
-    status = tsi_operand_pack(run, factor->input, factor->rows, factor->columns, &factor->part);
-    if (status == TESS_OK &&
-        !find_matrix(run, &factor->part, factor->rows, factor->columns, &factor->matrix)) {
-        status = tsi_run_internal(run, "an operand does not vary along its own axes");
-    }
-    return status;
+    return find_or_pack(run, factor);
 }
 
 // Whether the right operand is the transpose of the left one, and the block is on the diagonal.
@@ -225,6 +239,7 @@ multiply(struct tsi_run *run, const struct factor factors[2], bool add, void *ou
         .b_stride_bytes = batch > 0 ? b->stride[batch - 1] : 0,
         .add = add,
         .is_symmetric = is_symmetric(run),
+        .is_mirrored = is_turned(run, &factors[0]) || is_turned(run, &factors[1]),
         .c = out,
     };
     int64_t place[TESS_NDIM_MAX] = {0};
@@ -245,6 +260,26 @@ multiply(struct tsi_run *run, const struct factor factors[2], bool add, void *ou
             return status;
         }
     }
+}
+
+tess_status
+tsi_run_matmul_views(struct tsi_run *run, const struct tsi_operand views[2], bool add, void *out)
+{
+    const int i = run->op->loop.ndim - 3;
+    struct factor factors[2] = {
+        {.input = 0, .rows = i, .columns = i + 2, .part = views[0]},
+        {.input = 1, .rows = i + 2, .columns = i + 1, .part = views[1]},
+    };
+    const struct tsi_scratch_mark mark = tsi_scratch_mark(run->scratch);
+    tess_status status = find_or_pack(run, &factors[0]);
+    if (status == TESS_OK) {
+        status = find_or_pack(run, &factors[1]);
+    }
+    if (status == TESS_OK) {
+        status = multiply(run, factors, add, out);
+    }
+    tsi_scratch_rewind(run->scratch, mark);
+    return status;
 }
 
 // Adds up the products of the parts in their order, whatever the chunks of the inner axis are

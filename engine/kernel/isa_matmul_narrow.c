@@ -10,12 +10,8 @@
 #include <string.h>
 
 #include "engine/base/number.h"
-#include "engine/kernel/isa.h"
+#include "engine/kernel/isa_matmul_fused.h"
 #include "engine/kernel/matmul.h"
-
-#if defined(TSI_ISA_avx512) || defined(TSI_ISA_avx2)
-#include <immintrin.h>
-#endif
 
 enum {
     BLOCK = TSI_MATMUL_NARROW_MAX,
@@ -24,28 +20,6 @@ enum {
     ROWS = TSI_VECTOR_BYTES == 64 ? 8 : 4,
     LINE_BYTES = 64,
 };
-
-typedef float lanes_float __attribute__((vector_size(TSI_VECTOR_BYTES)));
-typedef double lanes_double __attribute__((vector_size(TSI_VECTOR_BYTES)));
-
-#if defined(TSI_ISA_avx512)
-#define fuse_float _mm512_fmadd_ps
-#define fuse_double _mm512_fmadd_pd
-#elif defined(TSI_ISA_avx2)
-#define fuse_float _mm256_fmadd_ps
-#define fuse_double _mm256_fmadd_pd
-#else
-#define FUSE(T, FMA)                                                                               \
-    static inline lanes_##T fuse_##T(lanes_##T x, lanes_##T y, lanes_##T z)                        \
-    {                                                                                              \
-        for (size_t i = 0; i < sizeof(z) / sizeof(T); i++) {                                       \
-            z[i] = FMA(x[i], y[i], z[i]);                                                          \
-        }                                                                                          \
-        return z;                                                                                  \
-    }
-FUSE(float, __builtin_fmaf)
-FUSE(double, __builtin_fma)
-#endif
 
 // The addresses that are prefetched, one after the other. They may lie beyond the matrix.
 struct ahead {
@@ -58,7 +32,8 @@ struct block {
     int64_t depth;
     int64_t row_step; // of a, in elements
     int64_t inner_step;
-    int64_t width; // of the packed b and of the sums, in registers
+    int64_t b_step; // in elements
+    int64_t width;  // of the packed b and of the sums, in registers
     bool is_first;
     bool is_symmetric;
     struct ahead ahead[2];
@@ -66,7 +41,7 @@ struct block {
 
 // A block of the left operand times a packed one of the right, added to `sums`.
 #define MULTIPLY_BLOCK(T)                                                                          \
-    static inline void tile_##T(struct block *block, const T *a, int64_t rows, const lanes_##T *b, \
+    static inline void tile_##T(struct block *block, const T *a, int64_t rows, const T *b,         \
                                 lanes_##T *sums)                                                   \
     {                                                                                              \
         const struct block own = *block;                                                           \
@@ -76,7 +51,8 @@ struct block {
             offsets[r] = (r < rows ? r : 0) * own.row_step;                                        \
         }                                                                                          \
         uintptr_t next[2] = {own.ahead[0].at, own.ahead[1].at};                                    \
-        for (int64_t l = 0; l < own.depth; l++, a += own.inner_step, b += own.width) {             \
+        for (int64_t l = 0; l < own.depth; l++, a += own.inner_step, b += own.b_step) {            \
+            const lanes_##T y[] = {((const loose_##T *)b)[0], ((const loose_##T *)b)[1]};          \
             for (int i = 0; i < 2; i++) {                                                          \
                 __builtin_prefetch((const void *)next[i], 0, 2); /* NOLINT */                      \
                 next[i] += own.ahead[i].step;                                                      \
@@ -84,8 +60,8 @@ struct block {
             TSI_UNROLL                                                                             \
             for (int r = 0; r < ROWS; r++) {                                                       \
                 const lanes_##T x = a[offsets[r]] - (lanes_##T){0};                                \
-                z[r][0] = fuse_##T(x, b[0], z[r][0]);                                              \
-                z[r][1] = fuse_##T(x, b[1], z[r][1]);                                              \
+                z[r][0] = fuse_##T(x, y[0], z[r][0]);                                              \
+                z[r][1] = fuse_##T(x, y[1], z[r][1]);                                              \
             }                                                                                      \
         }                                                                                          \
         TSI_UNROLL                                                                                 \
@@ -103,7 +79,7 @@ struct block {
             for (int64_t j = 0;                                                                    \
                  j < block->width && (!block->is_symmetric || j * lanes < i + ROWS); j += 2) {     \
                 tile_##T(block, (const T *)a + i * block->row_step, block->rows - i,               \
-                         (const lanes_##T *)b + j, (lanes_##T *)sums + i * block->width + j);      \
+                         (const T *)b + j * lanes, (lanes_##T *)sums + i * block->width + j);      \
             }                                                                                      \
         }                                                                                          \
     }                                                                                              \
@@ -113,6 +89,12 @@ struct block {
         const int64_t step = block->width * (int64_t)(sizeof(lanes_##T) / sizeof(T));              \
         const T *restrict sums = from;                                                             \
         T *restrict c = to;                                                                        \
+        if (step == n && !add && !block->is_symmetric) {                                           \
+            for (int64_t j = 0; j < block->rows * n; j++) {                                        \
+                c[j] = 0 + sums[j];                                                                \
+            }                                                                                      \
+            return;                                                                                \
+        }                                                                                          \
         for (int64_t i = 0; i < block->rows; i++, c += n) {                                        \
             const int64_t end = block->is_symmetric ? i + 1 : n;                                   \
             for (int64_t j = 0; j < end; j++) {                                                    \
@@ -154,6 +136,10 @@ multiply(const struct tsi_kernel_stack *one, struct block block, char *packed, c
     const int64_t b_step = (one->b.transposed ? 1 : one->b.step) * bytes;
     const int64_t a_step = (one->k > BLOCK ? block.inner_step : block.row_step) * bytes;
     const bool is_narrow = one->dtype == TESS_F32;
+    // Rows of whole registers are read in place, unless many tiles would read them unaligned.
+    const bool packs =
+        one->b.transposed || one->n * bytes != block.width * TSI_VECTOR_BYTES || one->m > 4 * ROWS;
+    block.b_step = packs ? block.width * TSI_VECTOR_BYTES / bytes : one->b.step;
     for (int64_t i = 0; i < one->m; i += BLOCK) {
         block.rows = tsi_number_smaller(one->m - i, BLOCK);
         for (int64_t l = 0; l < one->k; l += BLOCK) {
@@ -164,10 +150,10 @@ multiply(const struct tsi_kernel_stack *one, struct block block, char *packed, c
             block.is_first = l % GROUP == 0;
             block.ahead[0] = spread(&block, a, BLOCK * a_step);
             block.ahead[1] = spread(&block, b, one->k > BLOCK && a != b ? BLOCK * b_step : 0);
-            if (i == 0 || one->k > BLOCK) {
+            if (packs && (i == 0 || one->k > BLOCK)) {
                 pack(one, &block, b, packed);
             }
-            (is_narrow ? block_float : block_double)(&block, a, packed, sums);
+            (is_narrow ? block_float : block_double)(&block, a, packs ? packed : b, sums);
             if (l + BLOCK >= one->k || (l + BLOCK) % GROUP == 0) {
                 (is_narrow ? write_float : write_double)(&block, sums, one->n,
                                                          one->add || l >= GROUP,

@@ -63,10 +63,20 @@ is_small(const struct tsi_kernel_stack *stack)
 static bool
 is_narrow(const struct tsi_kernel_stack *stack)
 {
-    enum { LONG_MIN_SIZE = 1024 };
+    enum { LONG_MIN_SIZE = 256 };
     return is_float(stack->dtype) && can_fuse() && stack->n <= TSI_MATMUL_NARROW_MAX &&
            stack->k > 0 && tsi_number_smaller(stack->m, stack->k) <= TSI_MATMUL_NARROW_MAX &&
            tsi_number_larger(stack->m, stack->k) >= LONG_MIN_SIZE;
+}
+
+static bool
+is_wide(const struct tsi_kernel_stack *stack)
+{
+    enum { LENGTH_MIN = 256, DEPTH_MIN = 32 };
+    return is_float(stack->dtype) && can_fuse() && stack->k >= DEPTH_MIN &&
+           tsi_number_smaller(stack->m, stack->n) <= TSI_MATMUL_FEW_MAX &&
+           tsi_number_larger(stack->m, stack->n) >= LENGTH_MIN &&
+           (stack->m > stack->n ? stack->a.transposed : !stack->b.transposed);
 }
 
 static void
@@ -84,6 +94,8 @@ multiply_each(struct tsi_kernel_stack one)
         one.c = c + i * c_bytes;
         if (is_narrow(&one)) {
             TSI_CHOSEN(tsi_isa_matmul_narrow)(&one);
+        } else if (is_wide(&one)) {
+            TSI_CHOSEN(tsi_isa_matmul_wide)(&one);
         } else if (!is_float(one.dtype) || one.k == 0 || !tsi_blas_multiply(&one)) {
             tsi_kernel()->product[one.dtype](one.m, one.n, one.k, &one.a, &one.b, one.add, one.c);
         }
@@ -96,10 +108,14 @@ tsi_kernel_matmul_stack(const struct tsi_kernel_stack *stack)
     if (stack->m <= 0 || stack->n <= 0) {
         return;
     }
-    if (is_small(stack)) {
+    // The last rows of a longer product with a vector are added like the earlier ones.
+    const bool has_vector = is_float(stack->dtype) && (stack->m == 1 || stack->n == 1);
+    if (is_small(stack) && !(has_vector && stack->add)) {
         TSI_CHOSEN(tsi_isa_matmul_small)(stack);
-    } else if (is_float(stack->dtype) && (stack->m == 1 || stack->n == 1)) {
-        TSI_CHOSEN(tsi_isa_matmul_vector)(stack);
+    } else if (has_vector && stack->dtype == TESS_F32) {
+        TSI_CHOSEN(tsi_isa_matmul_vector_f32)(stack);
+    } else if (has_vector) {
+        TSI_CHOSEN(tsi_isa_matmul_vector_f64)(stack);
     } else {
         multiply_each(*stack);
     }

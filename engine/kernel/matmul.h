@@ -27,6 +27,7 @@ struct tsi_kernel_stack {
     int64_t b_stride_bytes;
     bool add;
     bool is_symmetric; // b is the transpose of a, and what is added to is symmetric
+    bool is_mirrored;  // the matrix beside a vector is summed as if it had the other layout
     void *c;
 };
 
@@ -34,8 +35,10 @@ typedef void tsi_kernel_stack_loop(const struct tsi_kernel_stack *stack);
 tsi_kernel_stack_loop tsi_kernel_matmul_stack;
 
 // For floats, where m or n is 1.
-tsi_kernel_stack_loop tsi_isa_matmul_vector_baseline, tsi_isa_matmul_vector_avx2,
-    tsi_isa_matmul_vector_avx512;
+tsi_kernel_stack_loop tsi_isa_matmul_vector_f32_baseline, tsi_isa_matmul_vector_f32_avx2,
+    tsi_isa_matmul_vector_f32_avx512;
+tsi_kernel_stack_loop tsi_isa_matmul_vector_f64_baseline, tsi_isa_matmul_vector_f64_avx2,
+    tsi_isa_matmul_vector_f64_avx512;
 
 // For elements of 4 or 8 bytes, where n and k are from 1 to TSI_MATMUL_SMALL_MAX.
 enum { TSI_MATMUL_SMALL_MAX = 4 };
@@ -46,5 +49,11 @@ tsi_kernel_stack_loop tsi_isa_matmul_small_baseline, tsi_isa_matmul_small_avx2,
 enum { TSI_MATMUL_NARROW_MAX = 64 };
 tsi_kernel_stack_loop tsi_isa_matmul_narrow_baseline, tsi_isa_matmul_narrow_avx2,
     tsi_isa_matmul_narrow_avx512;
+
+// For one product of floats, where m or n is at most TSI_MATMUL_FEW_MAX, and the other is above
+// TSI_MATMUL_NARROW_MAX and is the dense axis of its matrix.
+enum { TSI_MATMUL_FEW_MAX = 12 };
+tsi_kernel_stack_loop tsi_isa_matmul_wide_baseline, tsi_isa_matmul_wide_avx2,
+    tsi_isa_matmul_wide_avx512;
 
 #endif

@@ -109,6 +109,28 @@ cut_inner_axis(struct tsi_grid *loop, const struct tess_array *array,
     }
 }
 
+// In a weighted sum of the rows of a matrix, each chunk of the matrix is one block, which can share
+// a task with other readers of that chunk. Returns false for other products, and for chunks that
+// are so small that their partial sums would matter.
+static bool
+follow_rows(struct tsi_grid *loop, const struct tess_array *array, const struct tsi_input inputs[2])
+{
+    enum { ROWS_MIN = 32, ELEMENTS_MIN = 1 << 14 };
+    if (loop->ndim != 3 || (loop->axis[0].size == 1) == (loop->axis[1].size == 1)) {
+        return false;
+    }
+    const int side = loop->axis[0].size == 1;
+    const struct tsi_grid *matrix = &array->operand[side]->grid;
+    const struct tsi_axis *rows = &matrix->axis[matrix->ndim - 1 - side];
+    if (inputs[side].map.ndim == 0 || inputs[side].map.axis[0].axis != 2 ||
+        tsi_axis_chunk_size_max(rows) < ROWS_MIN ||
+        tsi_grid_chunk_elements_max(matrix) < ELEMENTS_MIN || rows->count < loop->axis[2].count) {
+        return false;
+    }
+    loop->axis[2] = *rows;
+    return true;
+}
+
 // Whether a block meets no two chunks of the operand but along the inner axis. One that does is
 // copied together before it is multiplied, and is not made longer.
 static bool
@@ -193,7 +215,8 @@ tsi_plan_matmul(struct tsi_plan_builder *builder, const struct tess_array *array
     struct tsi_input inputs[2];
     find_matrices(builder, array, &product, inputs);
     cut_inner_axis(&product.loop, array, inputs);
-    if (is_cut_alike(builder, &product.loop, &inputs[0]) &&
+    if (!follow_rows(&product.loop, array, inputs) &&
+        is_cut_alike(builder, &product.loop, &inputs[0]) &&
         is_cut_alike(builder, &product.loop, &inputs[1])) {
         group_inner_axis(&product.loop.axis[k], choose_group(&product.loop, array->dtype));
     }

@@ -13,7 +13,7 @@ from places import Source
 from tessera.distributed import Client
 
 PASSES = {"views", "constants", "assignments", "appends", "takes", "slices", "windows"}
-PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes"}
+PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes", "products"}
 SEEDS = int(os.environ.get("TESSERA_TEST_SEEDS", "300"))
 
 
@@ -147,6 +147,8 @@ class Program:
 
     def product(self, a, x, axis):
         b, y = self.source([a.shape[-1], self.rng.integers(1, 9)])
+        if a.ndim > 1 and axis == 0:  # as a stack of vectors
+            return (a[..., None, :] @ b)[..., 0, :], (x[..., None, :] @ y)[..., 0, :]
         return a @ b, x @ y
 
     def join(self, a, x, axis):

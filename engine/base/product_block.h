@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The order of additions in a vector times a matrix, which the kernels and the planner both need.
+
+#ifndef TSI_BASE_PRODUCT_BLOCK_H
+#define TSI_BASE_PRODUCT_BLOCK_H
+
+#include <stdint.h>
+
+// Rows of `row_bytes` are added to the result in independent blocks of this many, which is a power
+// of two. A block fits in the second-level cache unless its rows are very long.
+static inline int64_t
+tsi_product_block_rows(int64_t row_bytes)
+{
+    enum { BLOCK_BYTES = 1 << 18, ROWS_MAX = 4096, ROWS_MIN = 32, LONG_ROWS = 8 };
+    for (int64_t rows = ROWS_MAX; rows >= ROWS_MIN; rows /= 2) {
+        if (row_bytes <= BLOCK_BYTES / rows) {
+            return rows;
+        }
+    }
+    return LONG_ROWS;
+}
+
+#endif

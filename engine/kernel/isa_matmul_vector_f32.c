@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A matrix times a vector in float32.
+
+#define TSI_MATMUL_SINGLE
+#include "engine/kernel/isa_matmul_vector.h"
+
+void
+TSI_ISA_NAME(tsi_isa_matmul_vector_f32)(const struct tsi_kernel_stack *stack)
+{
+    multiply_by_vectors(stack);
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Only products of a matrix and a vector are divided, since the size of a band could select another
+// kernel for the others (engine/kernel/matmul.c).
+
+#include "engine/program/product.h"
+
+#include "engine/base/product_block.h"
+#include "engine/base/saturate.h"
+
+enum {
+    INNER = 2,
+    STREAMS = 8,   // rows that the kernel reads side by side
+    SMALL_MAX = 4, // the longest axes of a right operand that has a kernel of its own
+};
+
+int64_t
+tsi_product_band_rows(const struct tsi_chunk_op *op, int axis)
+{
+    const struct tsi_axis *axes = op->loop.axis;
+    if (op->loop.ndim != 3 || (op->dtype != TESS_F32 && op->dtype != TESS_F64) ||
+        (axes[0].size != 1 && axes[1].size != 1)) {
+        return 0;
+    }
+    if (axis != INNER) {
+        return axis == 0 || tsi_axis_chunk_size_min(&axes[INNER]) > SMALL_MAX ? STREAMS : 0;
+    }
+    const int64_t width = tsi_axis_chunk_size_min(&axes[axes[0].size == 1]);
+    return tsi_product_block_rows(
+        tsi_saturate_multiply_i64(width, (int64_t)tess_dtype_bytes((tess_dtype)op->dtype)));
+}
