@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Folds each tile several times while it is in the nearest cache. Tiles come in C order, in which
-// every accumulator gets its own as it would alone, whichever axes are folded.
+// Folds or stores several values of each tile while it is in the nearest cache. Tiles come in C
+// order, in which every accumulator gets its own as it would alone, whichever axes are folded.
 
 #include <string.h>
 
@@ -9,7 +9,7 @@
 #include "engine/exec/pipeline_step.h"
 #include "engine/program/sweep.h"
 
-// One reduction, as if it were a task by itself.
+// One result, as if it were a task by itself.
 struct member {
     struct tsi_chunk_op op;
     struct tsi_exec_task task;
@@ -26,12 +26,35 @@ begin_member(const struct tsi_run *run, const struct tsi_tiling *tiling, int res
     member->task = *run->task;
     member->task.out = (unsigned char *)run->task->out +
                        tsi_chunk_op_result_offset(run->op, result, run->task->chunk);
+    // The padding of a result travels too, so it is cleared.
+    const bool is_stored = run->op->tile.taps[result].is_stored;
+    unsigned char *const end = (unsigned char *)run->task->out +
+                               tsi_chunk_op_result_offset(run->op, result + 1, run->task->chunk);
+    unsigned char *const rest = (unsigned char *)member->task.out +
+                                (is_stored ? tsi_chunk_op_bytes(&member->op, run->task->chunk) : 0);
+    memset(rest, 0, (size_t)(end - rest));
+    if (is_stored) {
+        return TESS_OK;
+    }
     member->run = *run;
     member->run.op = &member->op;
     member->run.task = &member->task;
     const tess_status status = tsi_folding_place(&member->run, &memory);
     return status != TESS_OK ? status
                              : tsi_tile_fold_make(&member->run, tiling, memory, &member->fold);
+}
+
+// The tiles of a sweep are consecutive spans of its chunk.
+static void
+take_tile(struct member *member, const struct tsi_tile_at *at, const void *elements)
+{
+    if (member->op.tile.sink == TSI_SINK_REDUCE) {
+        tsi_tile_fold_take(&member->fold, at, elements);
+        return;
+    }
+    const size_t bytes = (size_t)at->elements * tess_dtype_bytes((tess_dtype)member->op.dtype);
+    memcpy(member->task.out, elements, bytes);
+    member->task.out = (unsigned char *)member->task.out + bytes;
 }
 
 static tess_status
@@ -55,7 +78,7 @@ fold_tiles(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *
     do {
         (void)tsi_pipeline_run(&pipeline, &at, NULL);
         for (int i = 0; i < tile->tap_count; i++) {
-            tsi_tile_fold_take(&members[i].fold, &at, pipeline.steps[tile->taps[i].value].value);
+            take_tile(&members[i], &at, pipeline.steps[tile->taps[i].value].value);
         }
         status = tsi_run_check(run);
     } while (status == TESS_OK && tsi_tiling_next(tiling, &at));
@@ -73,7 +96,6 @@ tsi_run_sweep(struct tsi_run *run)
     if (bytes == 0) {
         return TESS_OK;
     }
-    memset(run->task->out, 0, bytes); // what lies between results travels too
     if (has_tiles) {
         tsi_tiling_choose(run, &tiling);
     }
@@ -86,7 +108,9 @@ tsi_run_sweep(struct tsi_run *run)
         status = fold_tiles(run, &tiling, members);
     }
     for (int i = 0; i < count && status == TESS_OK; i++) {
-        status = tsi_folding_finish(&members[i].run, &members[i].fold);
+        if (!run->op->tile.taps[i].is_stored) {
+            status = tsi_folding_finish(&members[i].run, &members[i].fold);
+        }
     }
     return status;
 }

@@ -15,15 +15,9 @@ static const struct pass {
     uint32_t kinds;
 } passes[] = {
 #define TSI_PASS(name, kinds) {#name, tsi_pass_##name, kinds},
+#define TSI_PLANNER_PASS(name) {#name, NULL, 0},
 #include "engine/optimize/passes.def"
 #undef TSI_PASS
-};
-
-enum {
-#define TSI_PASS(name, kinds) PASS_##name,
-#include "engine/optimize/passes.def"
-#undef TSI_PASS
-    PASS_COUNT
 };
 
 // Lists the expression again, and returns the kinds of its nodes.
@@ -47,8 +41,8 @@ tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint
     uint32_t kinds = list(&rewrite);
     *applied = 0;
     // Step −1 is the part of `slices` that has to see the views before they are merged.
-    for (int step = -1; step < PASS_COUNT && !rewrite.failed; step++) {
-        const int i = step < 0 ? PASS_slices : step;
+    for (int step = -1; step < TSI_PASS_COUNT && !rewrite.failed; step++) {
+        const int i = step < 0 ? TSI_PASS_slices : step;
         rewrite.changed = false;
         if ((disabled >> i & 1) == 0 && (kinds & passes[i].kinds) != 0) {
             (step < 0 ? tsi_slices_narrow_sources : passes[i].run)(&rewrite);
@@ -66,7 +60,7 @@ void
 tsi_optimize_name(uint32_t set, struct tsi_text *text)
 {
     const char *separator = "";
-    for (int i = 0; i < PASS_COUNT; i++) {
+    for (int i = 0; i < TSI_PASS_COUNT; i++) {
         if ((set >> i & 1) != 0) {
             tsi_text_add(text, "%s%s", separator, passes[i].name);
             separator = ", ";
@@ -92,7 +86,7 @@ tess_session_optimize(tess_session *session, const char *pass, int enabled)
         return session == NULL ? TESS_EINVAL : session->status;
     }
     uint32_t set = pass == NULL ? UINT32_MAX : 0;
-    for (int i = 0; i < PASS_COUNT && set == 0; i++) {
+    for (int i = 0; i < TSI_PASS_COUNT && set == 0; i++) {
         set = strcmp(passes[i].name, pass) == 0 ? UINT32_C(1) << i : 0;
     }
     if (set == 0) {

@@ -9,6 +9,14 @@
 #include "engine/base/text.h"
 #include "engine/graph/order.h"
 
+enum {
+#define TSI_PASS(name, kinds) TSI_PASS_##name,
+#define TSI_PLANNER_PASS(name) TSI_PASS_##name,
+#include "engine/optimize/passes.def"
+#undef TSI_PASS
+    TSI_PASS_COUNT
+};
+
 // Replaces each of the `count` roots, which have real dtypes and one session, by a node with the
 // same elements, dtype and chunks. The new nodes are fresh (owner.h). Fills `order` with what the
 // new roots need, and `*applied` with the passes that changed something. False when memory is out.

@@ -233,9 +233,35 @@ finish_program(struct tsi_plan_builder *builder)
     return status != TESS_OK ? status : tsi_program_validate(program, builder->error);
 }
 
+// Runs the planner's passes, and adds those that changed something to `*applied`.
+static tess_status
+fuse(struct tsi_plan_builder *builder, const struct tess_session *session, uint16_t *target_ops,
+     int count, uint32_t *applied)
+{
+    static const struct {
+        int number;
+        tess_status (*run)(struct tsi_plan_builder *, uint64_t, uint16_t *, int, bool *);
+    } passes[] = {
+#define TSI_PASS(name, kinds)
+#define TSI_PLANNER_PASS(name) {TSI_PASS_##name, tsi_plan_##name},
+#include "engine/optimize/passes.def"
+#undef TSI_PASS
+    };
+    tess_status status = TESS_OK;
+    for (size_t i = 0; i < sizeof passes / sizeof *passes && status == TESS_OK; i++) {
+        const size_t computed = builder->ops.count - builder->foreign.count - builder->kept.count;
+        bool has_changed = false;
+        if (computed > 1 && (session->disabled_passes >> passes[i].number & 1) == 0) {
+            status = passes[i].run(builder, session->whole_bytes, target_ops, count, &has_changed);
+        }
+        *applied |= (uint32_t)has_changed << passes[i].number;
+    }
+    return status;
+}
+
 static tess_status
 build(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, int count,
-      uint16_t *target_ops)
+      uint16_t *target_ops, uint32_t *passes)
 {
     tess_status status = tsi_plan_order(builder, targets, count);
     if (status == TESS_OK) {
@@ -249,6 +275,9 @@ build(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, i
     }
     if (status == TESS_OK) {
         status = emit_targets(builder, targets, count, target_ops);
+    }
+    if (status == TESS_OK && count > 0) {
+        status = fuse(builder, targets[0].array->session, target_ops, count, passes);
     }
     if (status == TESS_OK && count > 0) {
         const struct tess_session *const session = targets[0].array->session;
@@ -279,7 +308,7 @@ build_optimized(struct tsi_plan_builder *builder, const struct tsi_plan_target *
         optimized[i].array = roots[i];
     }
     const tess_status status =
-        has_memory ? build(builder, optimized, count, target_ops) : tsi_plan_nomem(builder);
+        has_memory ? build(builder, optimized, count, target_ops, passes) : tsi_plan_nomem(builder);
     tsi_free(roots);
     tsi_free(optimized);
     return status;

@@ -7,8 +7,8 @@
 // own; all others are computed inside the tile program of whoever needs them. plan.c then emits
 // operations for the chosen nodes in order: regions (plan_region.c), reductions (plan_reduce.c),
 // matrix products (plan_matmul.c), calls (plan_call.c), files (plan_write.c, plan_cut.c). At last
-// plan_sweep.c joins reductions of the same elements, and plan_part.c puts moves where chunks would
-// be read in part.
+// plan_sweep.c joins reductions of the same elements, plan_chains.c and plan_bands.c fuse
+// operations, and plan_part.c puts moves where chunks would be read in part.
 
 #ifndef TSI_PLAN_BUILD_H
 #define TSI_PLAN_BUILD_H
@@ -101,6 +101,15 @@ bool tsi_plan_is_in_order(const struct tsi_plan_builder *builder, const struct t
 // plan_sweep.c: makes one sweep of reductions that make or read the same elements, where a task
 // then has no more than `room_bytes`. Operations get other numbers by that; those of nodes follow.
 tess_status tsi_plan_sweep(struct tsi_plan_builder *builder, uint64_t room_bytes);
+
+// The passes of passes.def that fuse operations, where a task then has no more than `room_bytes`.
+// Operations get other numbers by that; those of the targets and the `count` in `ops` follow.
+#define TSI_PASS(name, kinds)
+#define TSI_PLANNER_PASS(name)                                                                     \
+    tess_status tsi_plan_##name(struct tsi_plan_builder *builder, uint64_t room_bytes,             \
+                                uint16_t *ops, int count, bool *has_changed);
+#include "engine/optimize/passes.def"
+#undef TSI_PASS
 
 // plan_cut.c: whether the TILE `op` for `array` reads only memory of the caller's that is in this
 // process, so that a task may read any number of chunks at no cost.

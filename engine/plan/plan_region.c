@@ -16,6 +16,7 @@
 
 #include "engine/base/check.h"
 #include "engine/plan/plan_build.h"
+#include "engine/plan/plan_registers.h"
 
 // A tile program never exceeds these, because plan_choose.c cuts it off before.
 #define VALUES_MAX TSI_TILE_REGISTERS_MAX
@@ -24,10 +25,8 @@
 #define LABEL_MAX 80
 
 struct value {
-    const struct tess_array *array;          // what it is the value of
-    struct tsi_index_map frame;              // for which loop
-    struct tsi_tile_instruction instruction; // `out` and `in` are values here, registers later
-    int last_use;
+    const struct tess_array *array; // what it is the value of
+    struct tsi_index_map frame;     // for which loop
 };
 
 struct region {
@@ -36,6 +35,7 @@ struct region {
     const struct tsi_grid *loop;
     int value_count;
     struct value values[VALUES_MAX];
+    struct tsi_plan_value instructions[VALUES_MAX];
     int input_count;
     struct tsi_input inputs[VALUES_MAX];
     uint64_t joined; // inputs, one bit each
@@ -108,15 +108,17 @@ find_value(const struct region *region, const struct tess_array *array,
 
 static int
 add_value(struct region *region, const struct tess_array *array, const struct tsi_index_map *frame,
-          struct tsi_tile_instruction instruction)
+          struct tsi_plan_value instruction)
 {
     if (region->value_count == VALUES_MAX) {
         region->overflow = true;
         return 0;
     }
-    instruction.out = (uint8_t)region->value_count;
-    region->values[region->value_count] =
-        (struct value){.array = array, .frame = *frame, .instruction = instruction};
+    struct value *value = &region->values[region->value_count];
+    value->array = array;
+    value->frame.ndim = frame->ndim;
+    memcpy(value->frame.axis, frame->axis, (size_t)frame->ndim * sizeof *frame->axis);
+    region->instructions[region->value_count] = instruction;
     return region->value_count++;
 }
 
@@ -139,9 +141,9 @@ add_load(struct region *region, const struct tess_array *array, const struct tsi
             (struct tsi_input){.op = (uint16_t)op, .map = *frame};
     }
     return add_value(region, array, frame,
-                     (struct tsi_tile_instruction){.code = TSI_TILE_LOAD,
-                                                   .dtype = (uint8_t)array->dtype,
-                                                   .operand = (uint8_t)input});
+                     (struct tsi_plan_value){.code = TSI_TILE_LOAD,
+                                             .dtype = (uint8_t)array->dtype,
+                                             .operand = (uint8_t)input});
 }
 
 static int
@@ -154,9 +156,9 @@ add_constant(struct region *region, const struct tess_array *array,
     }
     region->constants[region->constant_count] = array->constant;
     return add_value(region, array, frame,
-                     (struct tsi_tile_instruction){.code = TSI_TILE_CONST,
-                                                   .dtype = (uint8_t)array->dtype,
-                                                   .operand = (uint8_t)region->constant_count++});
+                     (struct tsi_plan_value){.code = TSI_TILE_CONST,
+                                             .dtype = (uint8_t)array->dtype,
+                                             .operand = (uint8_t)region->constant_count++});
 }
 
 static int
@@ -167,11 +169,11 @@ add_join(struct region *region, const struct tess_array *array, const struct tsi
         region->overflow = true;
         return 0;
     }
-    const struct tsi_tile_instruction instruction = {.code = TSI_TILE_JOIN,
-                                                     .dtype = (uint8_t)array->dtype,
-                                                     .from = (uint8_t)array->operand_count,
-                                                     .in = {(uint8_t)region->constant_count},
-                                                     .operand = (uint8_t)region->input_count};
+    const struct tsi_plan_value instruction = {.code = TSI_TILE_JOIN,
+                                               .dtype = (uint8_t)array->dtype,
+                                               .from = (uint8_t)array->operand_count,
+                                               .in = {(uint8_t)region->constant_count},
+                                               .operand = (uint8_t)region->input_count};
     region->constants[region->constant_count++] = array->join.constant;
     for (int i = 0; i < array->operand_count; i++) {
         const struct tess_array *view = array->operand[i];
@@ -210,15 +212,15 @@ add_source(struct region *region, const struct tess_array *array, const struct t
         }
     }
     return add_value(region, array, frame,
-                     (struct tsi_tile_instruction){.code = TSI_TILE_SOURCE,
-                                                   .dtype = (uint8_t)array->dtype,
-                                                   .operand = (uint8_t)region->source_count++});
+                     (struct tsi_plan_value){.code = TSI_TILE_SOURCE,
+                                             .dtype = (uint8_t)array->dtype,
+                                             .operand = (uint8_t)region->source_count++});
 }
 
 static int
 add_map(struct region *region, const struct tess_array *array, const struct tsi_index_map *frame)
 {
-    struct tsi_tile_instruction instruction = {.code = TSI_TILE_MAP, .operand = (uint8_t)array->op};
+    struct tsi_plan_value instruction = {.code = TSI_TILE_MAP, .operand = (uint8_t)array->op};
     for (int i = 0; i < array->operand_count; i++) {
         instruction.in[i] = (uint8_t)visit(region, array->operand[i], frame);
     }
@@ -230,9 +232,9 @@ add_map(struct region *region, const struct tess_array *array, const struct tsi_
 static int
 add_cast(struct region *region, const struct tess_array *array, const struct tsi_index_map *frame)
 {
-    struct tsi_tile_instruction instruction = {.code = TSI_TILE_CAST,
-                                               .dtype = (uint8_t)array->dtype,
-                                               .from = (uint8_t)array->operand[0]->dtype};
+    struct tsi_plan_value instruction = {.code = TSI_TILE_CAST,
+                                         .dtype = (uint8_t)array->dtype,
+                                         .from = (uint8_t)array->operand[0]->dtype};
     instruction.in[0] = (uint8_t)visit(region, array->operand[0], frame);
     return add_value(region, array, frame, instruction);
 }
@@ -296,71 +298,6 @@ visit(struct region *region, const struct tess_array *array, const struct tsi_in
     return 0;
 }
 
-static void
-find_last_uses(struct region *region)
-{
-    for (int i = 0; i < region->value_count; i++) {
-        const struct tsi_tile_instruction *instruction = &region->values[i].instruction;
-        region->values[i].last_use = i;
-        for (int k = 0; k < tsi_tile_arity(instruction); k++) {
-            region->values[instruction->in[k]].last_use = i;
-        }
-    }
-}
-
-struct registers {
-    int of[VALUES_MAX]; // the register of each value
-    int free_list[VALUES_MAX];
-    int free_count;
-    int count;
-};
-
-// Gives back the registers of the operands of value `i` that it is the last to use: those whose
-// elements are as wide as its own if `same_width`, else the others. Constants keep theirs.
-static void
-release_operands(const struct region *region, int i, bool same_width, struct registers *registers)
-{
-    const struct value *user = &region->values[i];
-    for (int k = 0; k < tsi_tile_arity(&user->instruction); k++) {
-        const int in = user->instruction.in[k];
-        const struct value *operand = &region->values[in];
-        bool seen = false;
-        for (int m = 0; m < k; m++) {
-            seen = seen || user->instruction.in[m] == in;
-        }
-        const bool fits =
-            tess_dtype_bytes(operand->array->dtype) == tess_dtype_bytes(user->array->dtype);
-        if (!seen && fits == same_width && operand->last_use == i &&
-            operand->instruction.code != TSI_TILE_CONST) {
-            registers->free_list[registers->free_count++] = registers->of[in];
-        }
-    }
-}
-
-// Constants are filled once, so they get registers that nothing else takes. Every other value gives
-// its register back at its last use; if its elements are as wide as those of the result, the result
-// may take it at once, so that chains work in place. Returns how many registers there are.
-static int
-deal_registers(const struct region *region, struct tsi_tile_instruction *instructions)
-{
-    struct registers registers = {0};
-    for (int i = 0; i < region->value_count; i++) {
-        struct tsi_tile_instruction *instruction = &instructions[i];
-        *instruction = region->values[i].instruction;
-        const bool reuses = instruction->code != TSI_TILE_CONST;
-        release_operands(region, i, true, &registers);
-        registers.of[i] = reuses && registers.free_count > 0
-                              ? registers.free_list[--registers.free_count]
-                              : registers.count++;
-        release_operands(region, i, false, &registers);
-        for (int k = 0; k < tsi_tile_arity(instruction); k++) {
-            instruction->in[k] = (uint8_t)registers.of[instruction->in[k]];
-        }
-        instruction->out = (uint8_t)registers.of[i];
-    }
-    return registers.count;
-}
-
 // "random_normal+mean": what the program computes, in order, as far as it fits.
 static char *
 make_label(const struct region *region, struct tsi_arena *arena)
@@ -370,7 +307,7 @@ make_label(const struct region *region, struct tsi_arena *arena)
     for (int i = 0; i < region->value_count; i++) {
         const struct tess_array *array = region->values[i].array;
         const size_t length = strlen(array->name);
-        const bool loaded = region->values[i].instruction.code == TSI_TILE_LOAD;
+        const bool loaded = region->instructions[i].code == TSI_TILE_LOAD;
         if (loaded || array == region->root || array->kind == TSI_NODE_CONST ||
             array->kind == TSI_NODE_CAST || used + length + 2 > sizeof label) {
             continue;
@@ -392,7 +329,6 @@ finish_region(struct region *region, int op)
     struct tsi_tile *tile = &target->tile;
     const size_t count = (size_t)region->value_count;
 
-    find_last_uses(region);
     tile->sink = TSI_SINK_STORE;
     tile->instruction_count = region->value_count;
     tile->constant_count = region->constant_count;
@@ -407,7 +343,8 @@ finish_region(struct region *region, int op)
         (tile->sources == NULL && tile->source_count > 0) || target->label == NULL) {
         return tsi_plan_nomem(builder);
     }
-    tile->register_count = deal_registers(region, tile->instructions);
+    tile->register_count = tsi_plan_registers(region->instructions, region->value_count,
+                                              region->value_count, tile->instructions);
     return tsi_plan_set_inputs(builder, op, region->inputs, region->input_count);
 }
 

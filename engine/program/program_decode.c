@@ -261,7 +261,7 @@ take_work(struct decoder *decoder, struct tsi_chunk_op *op)
         take_file(decoder, &op->file);
         break;
     case TSI_WORK_TILE:
-        tsi_tile_take(in, &decoder->budget, op->loop.ndim, &op->tile);
+        tsi_tile_take(in, &decoder->budget, decoder->format, op->loop.ndim, &op->tile);
         if (op->tile.sink == TSI_SINK_SWEEP) {
             take_results(decoder, op);
         }

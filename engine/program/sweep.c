@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// All rules and costs of a sweep are those of its members, which are plain reductions.
+// All rules and costs of a sweep are those of its members, which are plain tile programs.
 
 #include "engine/program/sweep.h"
 
@@ -15,10 +15,10 @@ tsi_sweep_member(const struct tsi_chunk_op *op, int result, struct tsi_chunk_op 
     member->dtype = op->results[result].dtype;
     member->array = op->results[result].grid;
     member->result_count = 0;
-    member->is_planes = !tap->reduce.finish;
+    member->is_planes = !tap->is_stored && !tap->reduce.finish;
     member->plane_reduction = (enum tsi_reduction)tap->reduce.reduction;
     member->tile.instruction_count = tap->value + 1;
-    member->tile.sink = TSI_SINK_REDUCE;
+    member->tile.sink = tap->is_stored ? TSI_SINK_STORE : TSI_SINK_REDUCE;
     member->tile.reduce = tap->reduce;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sweeps: several reductions in one tile program, so that what they share is made or read once.
+// Sweeps: several results of one tile program, so that what they share is made or read once.
 // Each has the bits that it would have alone, since it gets the same tiles in the same order.
 
 #ifndef TSI_PROGRAM_SWEEP_H
@@ -18,8 +18,8 @@ tsi_sweep_is(const struct tsi_chunk_op *op)
 static inline const struct tsi_tile_reduce *
 tsi_sweep_planes(const struct tsi_chunk_op *op, int result)
 {
-    return tsi_sweep_is(op) && !op->tile.taps[result].reduce.finish ? &op->tile.taps[result].reduce
-                                                                    : NULL;
+    const struct tsi_tile_tap *tap = tsi_sweep_is(op) ? &op->tile.taps[result] : NULL;
+    return tap != NULL && !tap->is_stored && !tap->reduce.finish ? &tap->reduce : NULL;
 }
 
 // The operation that would make result `result` of a sweep alone. It shares the sweep's memory.

@@ -74,7 +74,7 @@ enum tsi_tile_sink {
     TSI_SINK_STORE,  // the chunk, in C order
     TSI_SINK_REDUCE, // accumulators, or, if `finish`, their results
     TSI_SINK_WRITE,  // the chunk's place in a file; the task's output is empty
-    TSI_SINK_SWEEP,  // several registers, each reduced to a result of its own (sweep.h)
+    TSI_SINK_SWEEP,  // several registers, each reduced or stored to its own result (sweep.h)
     TSI_SINK_COUNT
 };
 
@@ -91,11 +91,12 @@ struct tsi_tile_reduce {
     int64_t order[TESS_NDIM_MAX];
 };
 
-// One reduction of a sweep. It folds what instruction `value` makes: the last one, or a CAST whose
-// register is not written again.
+// One result of a sweep. It folds or stores what instruction `value` makes: the last one, or a CAST
+// whose register is not written again.
 struct tsi_tile_tap {
-    uint8_t value;
-    struct tsi_tile_reduce reduce;
+    uint16_t value;
+    bool is_stored;
+    struct tsi_tile_reduce reduce; // unless it is stored
 };
 
 struct tsi_tile {

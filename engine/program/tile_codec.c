@@ -5,6 +5,8 @@
 
 #include "engine/program/tile_codec.h"
 
+#include "engine/program/codec.h"
+
 static void
 put_instruction(struct tsi_packer *out, const struct tsi_tile_instruction *step)
 {
@@ -81,8 +83,11 @@ tsi_tile_put(struct tsi_packer *out, const struct tsi_tile *tile, int ndim)
         tsi_packer_put_uint(out, (uint64_t)tile->sweep_elements);
         tsi_packer_put_uint(out, (uint64_t)tile->tap_count);
         for (int i = 0; i < tile->tap_count; i++) {
-            tsi_packer_put_byte(out, tile->taps[i].value);
-            put_reduce(out, &tile->taps[i].reduce, ndim);
+            tsi_packer_put_uint(out, tile->taps[i].value);
+            tsi_packer_put_byte(out, tile->taps[i].is_stored);
+            if (!tile->taps[i].is_stored) {
+                put_reduce(out, &tile->taps[i].reduce, ndim);
+            }
         }
     }
 }
@@ -147,6 +152,20 @@ take_reduce(struct tsi_unpacker *in, struct tsi_tile_reduce *reduce, int ndim)
     }
 }
 
+static void
+take_tap(struct tsi_unpacker *in, uint64_t format, struct tsi_tile_tap *tap, int ndim)
+{
+    if (format < TSI_PROGRAM_FORMAT_FUSED) {
+        tap->value = tsi_unpacker_take_byte(in);
+    } else {
+        tap->value = (uint16_t)tsi_unpacker_take_up_to(in, TSI_TILE_INSTRUCTIONS_MAX);
+        tap->is_stored = tsi_unpacker_take_bool(in);
+    }
+    if (!tap->is_stored) {
+        take_reduce(in, &tap->reduce, ndim);
+    }
+}
+
 // How many follow, at most TSI_TILE_INSTRUCTIONS_MAX.
 static int
 take_few(struct tsi_unpacker *in)
@@ -171,7 +190,8 @@ take_memory(struct tsi_unpacker *in, struct tsi_budget *budget, int count, size_
 }
 
 void
-tsi_tile_take(struct tsi_unpacker *in, struct tsi_budget *budget, int ndim, struct tsi_tile *tile)
+tsi_tile_take(struct tsi_unpacker *in, struct tsi_budget *budget, uint64_t format, int ndim,
+              struct tsi_tile *tile)
 {
     tile->register_count = (int)tsi_unpacker_take_up_to(in, TSI_TILE_REGISTERS_MAX);
     tile->instruction_count = take_few(in);
@@ -198,8 +218,7 @@ tsi_tile_take(struct tsi_unpacker *in, struct tsi_budget *budget, int ndim, stru
         tile->tap_count = take_few(in);
         tile->taps = take_memory(in, budget, tile->tap_count, sizeof *tile->taps);
         for (int i = 0; i < tile->tap_count && !in->failed; i++) {
-            tile->taps[i].value = tsi_unpacker_take_byte(in);
-            take_reduce(in, &tile->taps[i].reduce, ndim);
+            take_tap(in, format, &tile->taps[i], ndim);
         }
     }
 }

@@ -14,7 +14,7 @@ void tsi_tile_put(struct tsi_packer *out, const struct tsi_tile *tile, int ndim)
 
 // Reads one into `*tile`, which is zero before. Malformed bytes, or no memory left in `budget`,
 // fail `in`. The result is bounded but not valid yet.
-void tsi_tile_take(struct tsi_unpacker *in, struct tsi_budget *budget, int ndim,
+void tsi_tile_take(struct tsi_unpacker *in, struct tsi_budget *budget, uint64_t format, int ndim,
                    struct tsi_tile *tile);
 
 #endif

@@ -274,6 +274,17 @@ validate_reduce(const struct walk *walk, uint8_t dtype)
     return TESS_OK;
 }
 
+static tess_status
+validate_store(const struct walk *walk, uint8_t dtype)
+{
+    const struct tsi_chunk_op *op = walk->op;
+    if (op->is_planes || op->dtype != dtype) {
+        return broken(walk, "it stores elements of another type");
+    }
+    return tsi_grid_equal(&op->loop, &op->array) ? TESS_OK
+                                                 : broken(walk, "its loop is not its array");
+}
+
 // Whether what instruction `value` makes is one run, and still there after the last instruction.
 static bool
 may_be_tapped(const struct tsi_tile *tile, int value)
@@ -302,8 +313,9 @@ validate_sweep(const struct walk *walk)
         }
         tsi_sweep_member(walk->op, i, &member);
         const struct walk alone = {.op = &member, .tile = &member.tile, .error = walk->error};
-        const tess_status status =
-            validate_reduce(&alone, walk->dtype[tile->instructions[tile->taps[i].value].out]);
+        const uint8_t dtype = walk->dtype[tile->instructions[tile->taps[i].value].out];
+        const tess_status status = tile->taps[i].is_stored ? validate_store(&alone, dtype)
+                                                           : validate_reduce(&alone, dtype);
         if (status != TESS_OK) {
             return status;
         }
@@ -316,7 +328,6 @@ validate_sweep(const struct walk *walk)
 static tess_status
 validate_sink(const struct walk *walk, uint8_t dtype)
 {
-    const struct tsi_chunk_op *op = walk->op;
     switch (walk->tile->sink) {
     case TSI_SINK_REDUCE:
         return validate_reduce(walk, dtype);
@@ -324,11 +335,7 @@ validate_sink(const struct walk *walk, uint8_t dtype)
         return validate_sweep(walk);
     case TSI_SINK_STORE:
     case TSI_SINK_WRITE:
-        if (op->is_planes || op->dtype != dtype) {
-            return broken(walk, "it stores elements of another type");
-        }
-        return tsi_grid_equal(&op->loop, &op->array) ? TESS_OK
-                                                     : broken(walk, "its loop is not its array");
+        return validate_store(walk, dtype);
     default:
         return broken(walk, "its sink is unknown");
     }

@@ -14,6 +14,7 @@ from tessera.distributed import Client
 
 PASSES = {"views", "constants", "assignments", "appends", "takes", "slices", "windows"}
 PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes", "products"}
+PASSES |= {"chains"}
 SEEDS = int(os.environ.get("TESSERA_TEST_SEEDS", "300"))
 
 
@@ -212,13 +213,26 @@ class Program:
             a, x = function(a), x.map_blocks(function, dtype=function(a).dtype)
         return a, x
 
+    def iterate(self, a, x, axis):
+        """Many element-wise steps on two arrays, whose values stay small."""
+        steps, ending = self.pick([12, 30, 300]), self.pick(["add", "sum", "both"])
+        results = []
+        for xp, u, v in zip((np, da), (a, x), self.source(a.shape, a.dtype), strict=True):
+            p, q = (u.real > 0.7).astype("i4"), v.real.astype("f4")
+            for step in range(steps):
+                p, q = (3 * p + (q > 1)) % 7, xp.where(p > step % 5, 2 - q, q * q % 3)
+            results.append((p, {"add": p + q, "sum": (p * q).sum(axis), "both": q}[ending]))
+        first, second = zip(*results, strict=True)
+        self.values.append(first)
+        return second
+
     def persist(self, a, x, axis):
         return a, x.persist()
 
     STEPS = (
         *(index, index, index, take, transpose, transpose, rechunk, reshape, combine, combine),
         *(by_constant, reduce, reduce, product, join, stack, roll, pad, scan, windows, assign),
-        *(select, map_blocks, persist, take_many),
+        *(select, map_blocks, persist, take_many, iterate),
     )
 
     def build(self):
