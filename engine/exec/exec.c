@@ -15,18 +15,32 @@
 #include "engine/exec/files.h"
 #include "engine/exec/operand.h"
 #include "engine/exec/run.h"
+#include "engine/program/fused.h"
 #include "engine/program/user.h"
 
-tess_status
-tsi_run_take(struct tsi_run *run, size_t bytes, void **memory)
+static tess_status
+check_taken(const struct tsi_run *run, size_t bytes, const void *memory)
 {
-    *memory = tsi_scratch_take(run->scratch, bytes);
-    if (*memory == NULL) {
+    if (memory == NULL) {
         char text[TSI_BYTES_TEXT_MAX];
         return tsi_error_set(run->error, TESS_ENOMEM, "no memory for %s of workspace",
                              tsi_text_bytes(text, bytes));
     }
     return TESS_OK;
+}
+
+tess_status
+tsi_run_take(struct tsi_run *run, size_t bytes, void **memory)
+{
+    *memory = tsi_scratch_take(run->scratch, bytes);
+    return check_taken(run, bytes, *memory);
+}
+
+tess_status
+tsi_run_take_apart(struct tsi_run *run, size_t bytes, void **memory)
+{
+    *memory = tsi_scratch_take_extra(run->scratch, bytes);
+    return check_taken(run, bytes, *memory);
 }
 
 tess_status
@@ -116,6 +130,8 @@ run_work(struct tsi_run *run)
         return tsi_run_matmul(run);
     case TSI_WORK_CALL:
         return tsi_run_call(run);
+    case TSI_WORK_FUSED:
+        return tsi_run_fused(run);
     default:
         return tsi_run_internal(run, "its chunks are not made by tasks");
     }
@@ -161,6 +177,10 @@ tsi_exec_takes_strides(const struct tsi_program *program, int op)
     const struct tsi_chunk_op *const made = &program->ops[op];
     if (made->work == TSI_WORK_CALL) {
         return tsi_run_call_takes_strides(made);
+    }
+    if (made->work == TSI_WORK_FUSED) {
+        return made->result_count == 0 &&
+               !tsi_fused_accumulates(&made->fused->inner.ops[made->fused->outputs[0]]);
     }
     if (!tsi_run_is_only_load(made)) {
         return made->work == TSI_WORK_TILE && made->tile.sink == TSI_SINK_STORE;

@@ -36,6 +36,14 @@ tess_status tsi_run_part(struct tsi_run *run);
 tess_status tsi_run_matmul(struct tsi_run *run);
 tess_status tsi_run_join(struct tsi_run *run);
 tess_status tsi_run_call(struct tsi_run *run);
+tess_status tsi_run_fused(struct tsi_run *run);
+
+// Runs a tile program on bound inputs, and stores the run's box, which is not empty, at `out`.
+// `strides` are those of the loop axes, or NULL for C order. The stores may bypass the caches only
+// if `is_output`.
+struct tsi_operand;
+tess_status tsi_run_store_views(struct tsi_run *run, const struct tsi_operand *views, void *out,
+                                const int64_t *strides, bool is_output);
 
 // Whether the call `op` can write a result that has gaps.
 bool tsi_run_call_takes_strides(const struct tsi_chunk_op *op);
@@ -45,6 +53,9 @@ bool tsi_run_is_only_load(const struct tsi_chunk_op *op);
 
 // Scratch of `bytes` in `*memory`, or TESS_ENOMEM with its message.
 tess_status tsi_run_take(struct tsi_run *run, size_t bytes, void **memory);
+
+// The same, but the thread's own block is left for the registers that are taken later.
+tess_status tsi_run_take_apart(struct tsi_run *run, size_t bytes, void **memory);
 
 // TESS_ECANCELLED once the task is not wanted any more.
 tess_status tsi_run_check(const struct tsi_run *run);

@@ -30,11 +30,11 @@ tsi_run_is_only_load(const struct tsi_chunk_op *op)
 // non-temporal stores.
 static tess_status
 store_spans(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_pipeline *pipeline,
-            const int64_t *stride, size_t bytes, unsigned char *out)
+            const int64_t *stride, size_t bytes, unsigned char *out, bool is_output)
 {
-    struct tsi_nontemporal stores;
+    struct tsi_nontemporal stores = {0};
     struct tsi_tile_at at;
-    tess_status status = tsi_nontemporal_open(run, &stores);
+    tess_status status = is_output ? tsi_nontemporal_open(run, &stores) : TESS_OK;
     if (status != TESS_OK) {
         return status;
     }
@@ -76,16 +76,10 @@ store_boxes(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_pip
     return TESS_OK;
 }
 
-// Stores all tiles of a chunk that is not empty at `out`. `strides` are those of the loop axes,
-// NULL: C order.
-static tess_status
-store_tiles(struct tsi_run *run, void *out, const int64_t *strides)
+tess_status
+tsi_run_store_views(struct tsi_run *run, const struct tsi_operand *views, void *out,
+                    const int64_t *strides, bool is_output)
 {
-    struct tsi_operand *views = NULL;
-    tess_status status = tsi_pieces_bind(run, &views);
-    if (status != TESS_OK) {
-        return status;
-    }
     struct tsi_tiling tiling;
     struct tsi_reach reach;
     struct tsi_pipeline pipeline;
@@ -100,13 +94,15 @@ store_tiles(struct tsi_run *run, void *out, const int64_t *strides)
     }
     tsi_reach_make(&tiling, stride, 0, &reach);
     const bool is_span = reach.ndim == 0 || (reach.ndim == 1 && reach.step[0] == (int64_t)bytes);
-    status = tsi_pipeline_make(run, &tiling, views, is_span, &pipeline);
+    const tess_status status = tsi_pipeline_make(run, &tiling, views, is_span, &pipeline);
     if (status != TESS_OK) {
         return status;
     }
     tsi_pipeline_ready(&pipeline);
-    tsi_pipeline_find_streams(&pipeline, 0);
-    return is_span ? store_spans(run, &tiling, &pipeline, stride, bytes, out)
+    if (is_output) {
+        tsi_pipeline_find_streams(&pipeline, 0);
+    }
+    return is_span ? store_spans(run, &tiling, &pipeline, stride, bytes, out, is_output)
                    : store_boxes(run, &tiling, &pipeline, &reach, stride, bytes, out);
 }
 
@@ -149,7 +145,12 @@ store_chunk(struct tsi_run *run, void *out)
         return store_source(run, out);
     }
     const int64_t *const strides = out == run->task->out ? run->task->out_strides : NULL;
-    return is_load(run->op) ? tsi_operand_copy(run, 0, out) : store_tiles(run, out, strides);
+    if (is_load(run->op)) {
+        return tsi_operand_copy(run, 0, out);
+    }
+    struct tsi_operand *views = NULL;
+    const tess_status status = tsi_pieces_bind(run, &views);
+    return status != TESS_OK ? status : tsi_run_store_views(run, views, out, strides, true);
 }
 
 // Where a chunk's elements lie already as they are to be written; NULL if they have to be made.

@@ -123,8 +123,8 @@ tsi_scratch_rewind(struct tsi_scratch *scratch, struct tsi_scratch_mark mark)
     free_extra(scratch, mark.extra);
 }
 
-static void *
-take_extra(struct tsi_scratch *scratch, size_t bytes)
+void *
+tsi_scratch_take_extra(struct tsi_scratch *scratch, size_t bytes)
 {
     if (bytes > SIZE_MAX - 2 * TSI_BUF_ALIGN) {
         return NULL;
@@ -165,5 +165,5 @@ tsi_scratch_take(struct tsi_scratch *scratch, size_t bytes)
             return memory;
         }
     }
-    return take_extra(scratch, bytes);
+    return tsi_scratch_take_extra(scratch, bytes);
 }

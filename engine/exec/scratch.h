@@ -30,4 +30,7 @@ void tsi_scratch_rewind(struct tsi_scratch *scratch, struct tsi_scratch_mark mar
 // `bytes` of undefined contents on a boundary of TSI_BUF_ALIGN; NULL when memory is out.
 void *tsi_scratch_take(struct tsi_scratch *scratch, size_t bytes);
 
+// The same, but never from the thread's block.
+void *tsi_scratch_take_extra(struct tsi_scratch *scratch, size_t bytes);
+
 #endif

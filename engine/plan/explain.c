@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#include "engine/program/fused.h"
+
 #define READER TSI_FUNCTION_OWN "read_"
 
 static const char *
@@ -21,6 +23,8 @@ work_name(const struct tsi_chunk_op *op)
         return "file";
     case TSI_WORK_MATMUL:
         return "matmul";
+    case TSI_WORK_FUSED:
+        return "fused";
     case TSI_WORK_CALL:
         return op->call.builtin == TSI_BUILTIN_NONE ? "call"
                                                     : op->call.function + strlen(TSI_FUNCTION_OWN);
@@ -73,6 +77,12 @@ add_op(const struct tsi_program *program, int i, int workers, struct tsi_text *t
     }
     if (op->work == TSI_WORK_TILE) {
         tsi_text_add(text, ", %d instructions", op->tile.instruction_count);
+    }
+    if (op->work == TSI_WORK_FUSED) {
+        tsi_text_add(text, ", %d stages", op->fused->inner.op_count - op->fused->source_count);
+    }
+    if (op->work == TSI_WORK_FUSED && op->fused->band_axis >= 0) {
+        tsi_text_add(text, " in bands of %lld", (long long)op->fused->band_rows);
     }
     if (op->work == TSI_WORK_CALL && strncmp(op->call.function, READER, strlen(READER)) == 0) {
         tsi_text_add(text, "; native reader");

@@ -7,7 +7,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "engine/program/sweep.h"
 #include "engine/program/validate.h"
 
 // Task c takes a result of task c of its input, and has the array of that result.
@@ -22,9 +21,8 @@ is_pick_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
     if (index < 0 || index >= from->result_count) {
         return false;
     }
-    const struct tsi_tile_reduce *planes = tsi_sweep_planes(from, (int)index);
-    return op->is_planes == (planes != NULL) &&
-           (planes == NULL || (int)op->plane_reduction == planes->reduction) &&
+    const int planes = tsi_chunk_op_result_planes(from, (int)index);
+    return op->is_planes == (planes >= 0) && (planes < 0 || (int)op->plane_reduction == planes) &&
            tsi_index_map_is_identity(&op->inputs[0].map) &&
            tsi_grid_equal(&op->loop, &from->array) && op->dtype == from->results[index].dtype &&
            tsi_grid_equal(&op->array, &from->results[index].grid);

@@ -13,6 +13,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/reads.h"
 #include "engine/base/saturate.h"
+#include "engine/program/fused.h"
 #include "engine/program/sweep.h"
 
 struct tsi_program *
@@ -99,15 +100,26 @@ output_bytes(const struct tsi_chunk_op *op, int64_t elements)
     return (size_t)elements * tess_dtype_bytes((tess_dtype)op->dtype);
 }
 
+int
+tsi_chunk_op_result_planes(const struct tsi_chunk_op *op, int result)
+{
+    if (op->work == TSI_WORK_FUSED) {
+        const struct tsi_chunk_op *stage = &op->fused->inner.ops[op->fused->outputs[result]];
+        return stage->is_planes ? (int)stage->plane_reduction : -1;
+    }
+    const struct tsi_tile_tap *tap =
+        tsi_sweep_is(op) && result < op->tile.tap_count ? &op->tile.taps[result] : NULL;
+    return tap != NULL && !tap->is_stored && !tap->reduce.finish ? tap->reduce.reduction : -1;
+}
+
 // Bytes of `elements` elements of a result, up to where the next one begins.
 static size_t
 result_bytes(const struct tsi_chunk_op *op, int result, int64_t elements)
 {
     const tess_dtype dtype = (tess_dtype)op->results[result].dtype;
-    const struct tsi_tile_reduce *planes = tsi_sweep_planes(op, result);
-    return planes != NULL
-               ? accumulator_bytes((enum tsi_reduction)planes->reduction, dtype, elements)
-               : ((size_t)elements * tess_dtype_bytes(dtype) + 63) / 64 * 64;
+    const int planes = tsi_chunk_op_result_planes(op, result);
+    return planes >= 0 ? accumulator_bytes((enum tsi_reduction)planes, dtype, elements)
+                       : ((size_t)elements * tess_dtype_bytes(dtype) + 63) / 64 * 64;
 }
 
 size_t

@@ -18,7 +18,7 @@
 //         has chunks; the others are cut as in the loop
 //     TILE that reduces to results: the loop is one chunk on each folded axis, and the array lacks
 //         the axis or has size 1 there
-//     MATMUL, CALL: see there
+//     MATMUL, CALL, FUSED: see there
 //
 // Where results are told, axes of one element and one chunk may be missing or added in the array.
 //
@@ -50,6 +50,7 @@ enum tsi_work {
     TSI_WORK_TILE,       // a tile program
     TSI_WORK_MATMUL = 5, // one block product
     TSI_WORK_CALL = 7,   // a function, by its name
+    TSI_WORK_FUSED,      // several operations, band by band (fused.h)
 };
 
 // A task reads at most TSI_TASK_READS_MAX chunks, all its inputs together, and the tasks that read
@@ -131,8 +132,8 @@ struct tsi_work_call {
 };
 
 // One of several results of a task. They lie in its output one after the other, each on 64 bytes.
-// The operation's array then has one element a chunk, and TSI_FUNCTION_PICK alone reads it: to the
-// scheduler and the workers there is one chunk a task, as ever.
+// Only TSI_FUNCTION_PICK and FUSED work read them. The operation's array then has one element a
+// chunk, unless it is FUSED: to the scheduler and the workers there is one chunk a task, as ever.
 struct tsi_result {
     uint8_t dtype;
     struct tsi_grid grid;
@@ -159,6 +160,7 @@ struct tsi_chunk_op {
     struct tsi_tile tile;
     struct tsi_work_matmul matmul;
     struct tsi_work_call call;
+    struct tsi_fused *fused;
     const char *temporary; // of a TILE that writes: the name of its file until a join ends it
 };
 
@@ -211,6 +213,9 @@ size_t tsi_chunk_op_bytes_max(const struct tsi_chunk_op *op);
 // Where result `result` of several begins in the output of chunk `chunk`.
 size_t tsi_chunk_op_result_offset(const struct tsi_chunk_op *op, int result, int64_t chunk);
 
+// The reduction whose accumulators are result `result` of `op`; −1 if that has elements.
+int tsi_chunk_op_result_planes(const struct tsi_chunk_op *op, int result);
+
 // Whether `map` goes through the axes of `op` in the order in which its elements lie.
 bool tsi_chunk_op_is_read_in_order(const struct tsi_chunk_op *op, const struct tsi_index_map *map);
 
@@ -234,9 +239,18 @@ size_t tsi_chunk_op_workspace_max(const struct tsi_program *program, const struc
 size_t tsi_chunk_op_finish_bytes(const struct tsi_chunk_op *op, enum tsi_reduction reduction,
                                  tess_dtype dtype);
 
-// Whether tasks of `op`, a TILE that stores, write by non-temporal stores: their output is larger
-// than the caches of a core, the whole array is larger than what the last cache has room for, and
-// memory takes longer than their arithmetic.
+// Of those, what a tile program takes for its registers and notes, with tiles of `elements`.
+size_t tsi_chunk_op_tile_bytes(const struct tsi_chunk_op *op, int64_t elements);
+
+// A guess of the time that a tile program takes for one element, in additions.
+double tsi_chunk_op_flops(const struct tsi_chunk_op *op);
+
+// Whether a chunk of `op` is larger than the caches of a core, and its whole array is larger than
+// what the last cache has room for.
+bool tsi_chunk_op_exceeds_caches(const struct tsi_chunk_op *op);
+
+// Whether tasks of `op`, a TILE that stores, write by non-temporal stores: their output exceeds the
+// caches, and memory takes longer than their arithmetic.
 bool tsi_chunk_op_is_nontemporal(const struct tsi_chunk_op *op);
 
 // Whether the tile program of `op` may compute values once for all indices of its last axis.

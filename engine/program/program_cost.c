@@ -16,6 +16,7 @@
 #include "engine/program/program.h"
 
 #include "engine/base/saturate.h"
+#include "engine/program/bands.h"
 #include "engine/program/call.h"
 #include "engine/program/sweep.h"
 
@@ -154,10 +155,10 @@ tsi_chunk_op_finish_bytes(const struct tsi_chunk_op *op, enum tsi_reduction redu
                             tsi_saturate_multiply(cast, (size_t)count));
 }
 
-// Additions that one element of a tile program takes, guessed.
-static double
-tile_flops(const struct tsi_tile *tile)
+double
+tsi_chunk_op_flops(const struct tsi_chunk_op *op)
 {
+    const struct tsi_tile *tile = &op->tile;
     double flops = tile->sink == TSI_SINK_WRITE ? 4 : 1;
     for (int i = 0; i < tile->instruction_count; i++) {
         const struct tsi_tile_instruction *step = &tile->instructions[i];
@@ -190,15 +191,22 @@ all_bytes(const struct tsi_chunk_op *op)
 }
 
 bool
-tsi_chunk_op_is_nontemporal(const struct tsi_chunk_op *op)
+tsi_chunk_op_exceeds_caches(const struct tsi_chunk_op *op)
 {
-    // What a core's second-level cache has, what the last cache has room for beside other things,
-    // and what hides ordinary stores: a function, or several operations.
+    // What a core's second-level cache has, and what the last cache has room for beside other
+    // things.
     const size_t bytes_min = (size_t)2 << 20;
     const uint64_t all_bytes_min = (size_t)12 << 20;
+    return tsi_chunk_op_bytes_max(op) >= bytes_min && all_bytes(op) >= all_bytes_min;
+}
+
+bool
+tsi_chunk_op_is_nontemporal(const struct tsi_chunk_op *op)
+{
+    // What hides ordinary stores: a function, or several operations.
     const double flops_max = 12;
-    return op->tile.sink == TSI_SINK_STORE && tsi_chunk_op_bytes_max(op) >= bytes_min &&
-           all_bytes(op) >= all_bytes_min && tile_flops(&op->tile) < flops_max;
+    return op->tile.sink == TSI_SINK_STORE && tsi_chunk_op_exceeds_caches(op) &&
+           tsi_chunk_op_flops(op) < flops_max;
 }
 
 bool
@@ -213,13 +221,13 @@ tsi_chunk_op_may_be_thin(const struct tsi_chunk_op *op)
 // Registers and the notes of instructions and inputs. Constants, and loads and sources that several
 // tiles show, get registers beside those of the program, and so does a tile that is turned before
 // it is folded.
-static size_t
-tile_bytes(const struct tsi_chunk_op *op)
+size_t
+tsi_chunk_op_tile_bytes(const struct tsi_chunk_op *op, int64_t elements)
 {
     const size_t note_bytes = 1024;
     const struct tsi_tile *tile = &op->tile;
-    const int64_t chunk = tsi_grid_chunk_elements_max(&op->loop);
-    const size_t tile_elements = (size_t)(chunk < TSI_TILE_ELEMENTS ? chunk : TSI_TILE_ELEMENTS);
+    const size_t tile_elements =
+        (size_t)(elements < TSI_TILE_ELEMENTS ? elements : TSI_TILE_ELEMENTS);
     size_t registers = (size_t)tile->register_count + (tile->sink == TSI_SINK_REDUCE ? 1 : 0);
     for (int i = 0; i < tile->instruction_count; i++) {
         const uint8_t code = tile->instructions[i].code;
@@ -298,7 +306,9 @@ tile_workspace(const struct tsi_program *program, const struct tsi_chunk_op *op)
             source->work == TSI_WORK_FILE && !tsi_chunk_op_is_read_in_order(source, &input->map);
         return is_turned ? file_bytes(program, op) : 0;
     }
-    size_t bytes = tsi_saturate_add(tile_bytes(op), piece_bytes(program, op));
+    size_t bytes =
+        tsi_saturate_add(tsi_chunk_op_tile_bytes(op, tsi_grid_chunk_elements_max(&op->loop)),
+                         piece_bytes(program, op));
     bytes += tsi_chunk_op_is_nontemporal(op) ? TSI_NONTEMPORAL_BLOCK_BYTES : 0;
     bytes = tsi_saturate_add(bytes, tsi_saturate_add(file_bytes(program, op), tap_bytes(op)));
     if (tile->sink == TSI_SINK_REDUCE && tile->reduce.finish) {
@@ -350,6 +360,8 @@ tsi_chunk_op_workspace_max(const struct tsi_program *program, const struct tsi_c
         return matmul_workspace(program, op);
     case TSI_WORK_CALL:
         return tsi_call_workspace(program, op);
+    case TSI_WORK_FUSED:
+        return op->fused->bands->workspace_bytes;
     default:
         return 0;
     }
@@ -383,7 +395,10 @@ tsi_program_library_bytes(const struct tsi_program *program)
         const struct tsi_chunk_op *op = &program->ops[i];
         const bool is_float = op->dtype == TESS_F32 || op->dtype == TESS_F64;
         const bool multiplies = op->work == TSI_WORK_MATMUL && op->loop.ndim >= 3 && is_float;
-        const size_t bytes = multiplies ? library_bytes(op) : tsi_call_library_bytes(program, op);
+        const size_t bytes = multiplies ? library_bytes(op)
+                             : op->work == TSI_WORK_FUSED
+                                 ? tsi_program_library_bytes(&op->fused->inner)
+                                 : tsi_call_library_bytes(program, op);
         most = bytes > most ? bytes : most;
     }
     return most;
@@ -420,10 +435,13 @@ tsi_chunk_op_cost_ns(const struct tsi_program *program, const struct tsi_chunk_o
     double ns = task_ns;
     switch ((enum tsi_work)op->work) {
     case TSI_WORK_TILE:
-        ns += elements * tile_flops(&op->tile) / flops_per_ns;
+        ns += elements * tsi_chunk_op_flops(op) / flops_per_ns;
         break;
     case TSI_WORK_CALL:
         ns += tsi_call_cost_ns(program, op);
+        break;
+    case TSI_WORK_FUSED:
+        ns += (double)op->fused->bands->cost_ns;
         break;
     case TSI_WORK_MATMUL:
         ns += 2 * elements / product_flops_per_ns;

@@ -14,6 +14,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
+#include "engine/program/bands.h"
 #include "engine/program/budget.h"
 #include "engine/program/builtin.h"
 #include "engine/program/call.h"
@@ -32,6 +33,7 @@ struct decoder {
     struct tsi_unpacker in;
     uint64_t format;
     struct tsi_program *program;
+    struct tsi_chunk_op *ops; // that are being read: the program's, or those of an inner program
     struct tsi_error *error;
     struct tsi_budget budget;
     TSI_VEC(struct tsi_axis) axes;
@@ -168,9 +170,8 @@ take_input(struct decoder *decoder, int index, struct tsi_input *input)
         tsi_unpacker_fail(in);
         return;
     }
-    const struct tsi_program *program = decoder->program;
     input->op = (uint16_t)source;
-    tsi_index_map_take(in, &program->ops[source].array, &input->map);
+    tsi_index_map_take(in, &decoder->ops[source].array, &input->map);
 }
 
 static void
@@ -245,6 +246,52 @@ take_old_work(struct decoder *decoder, struct tsi_chunk_op *op)
     }
 }
 
+static void take_op(struct decoder *decoder, int index);
+
+static void
+take_stages(struct decoder *decoder, struct tsi_fused *fused)
+{
+    decoder->ops = fused->inner.ops;
+    for (int i = fused->source_count; i < fused->inner.op_count && !decoder->in.failed; i++) {
+        take_op(decoder, i);
+        if (tsi_unpacker_take_up_to(&decoder->in, fused->output_count < TESS_RESULTS_MAX) == 1) {
+            fused->outputs[fused->output_count++] = (uint8_t)i;
+        }
+    }
+    decoder->ops = decoder->program->ops;
+}
+
+static void
+take_fused(struct decoder *decoder, struct tsi_chunk_op *op)
+{
+    struct tsi_unpacker *in = &decoder->in;
+    struct tsi_fused *fused = op->fused = allocate(decoder, 1, sizeof *fused);
+    if (fused == NULL || decoder->format < TSI_PROGRAM_FORMAT_FUSED ||
+        decoder->ops != decoder->program->ops) {
+        tsi_unpacker_fail(in);
+        return;
+    }
+    fused->band_axis = (int)tsi_unpacker_take_up_to(in, TSI_FUSED_AXES_MAX) - 1;
+    fused->band_rows = (int64_t)tsi_unpacker_take_up_to(in, TSI_FUSED_BAND_MAX - 1) + 1;
+    fused->source_count = (int)tsi_unpacker_take_up_to(in, TSI_OP_INPUTS_MAX);
+    for (int i = 0; i < fused->source_count; i++) {
+        fused->sources[i].input = tsi_unpacker_take_byte(in);
+        fused->sources[i].result = tsi_unpacker_take_byte(in);
+    }
+    fused->inner.op_count =
+        fused->source_count + (int)tsi_unpacker_take_up_to(in, TSI_FUSED_STAGES_MAX);
+    fused->inner.ops = allocate(decoder, (size_t)fused->inner.op_count, sizeof *fused->inner.ops);
+    if (fused->inner.ops != NULL && tsi_fused_describe_sources(decoder->ops, op)) {
+        take_stages(decoder, fused);
+    }
+    op->results = allocate(decoder, (size_t)fused->output_count, sizeof *op->results);
+    if (op->results == NULL || fused->output_count == 0) {
+        tsi_unpacker_fail(in);
+        return;
+    }
+    tsi_fused_describe_outputs(op);
+}
+
 static void
 take_work(struct decoder *decoder, struct tsi_chunk_op *op)
 {
@@ -276,6 +323,9 @@ take_work(struct decoder *decoder, struct tsi_chunk_op *op)
     case TSI_WORK_CALL:
         take_call(decoder, op);
         break;
+    case TSI_WORK_FUSED:
+        take_fused(decoder, op);
+        break;
     default:
         take_old_work(decoder, op);
         break;
@@ -286,7 +336,7 @@ static void
 take_op(struct decoder *decoder, int index)
 {
     struct tsi_unpacker *in = &decoder->in;
-    struct tsi_chunk_op *op = &decoder->program->ops[index];
+    struct tsi_chunk_op *op = &decoder->ops[index];
     op->work = tsi_unpacker_take_byte(in);
     op->dtype = tsi_unpacker_take_byte(in);
     const uint64_t planes = tsi_unpacker_take_up_to(in, TSI_REDUCE_COUNT);
@@ -331,7 +381,8 @@ take_program(struct decoder *decoder)
     if ((size_t)program->op_count > tsi_unpacker_left(in)) {
         tsi_unpacker_fail(in);
     }
-    program->ops = allocate(decoder, (size_t)program->op_count, sizeof *program->ops);
+    decoder->ops = program->ops =
+        allocate(decoder, (size_t)program->op_count, sizeof *program->ops);
     for (int i = 0; i < program->op_count && !in->failed; i++) {
         take_op(decoder, i);
     }
@@ -347,6 +398,23 @@ take_program(struct decoder *decoder)
     if (in->failed || tsi_unpacker_left(in) > 0) {
         return tsi_error_set(decoder->error, TESS_EPROTOCOL, "a program's %s are malformed",
                              has_ops ? "targets" : "operations");
+    }
+    return TESS_OK;
+}
+
+// The schedules are derived, and take about as much memory as their stages do.
+static tess_status
+make_bands(struct tsi_program *program, struct tsi_error *error)
+{
+    for (int i = 0; i < program->op_count; i++) {
+        const struct tsi_chunk_op *op = &program->ops[i];
+        const tess_status status =
+            op->work == TSI_WORK_FUSED ? tsi_bands_make(&program->arena, op) : TESS_OK;
+        if (status != TESS_OK) {
+            return tsi_error_set(error, status, "operation %d: %s", i,
+                                 status == TESS_ENOMEM ? "out of memory"
+                                                       : "its stages do not fit together");
+        }
     }
     return TESS_OK;
 }
@@ -368,7 +436,10 @@ decode(struct decoder *decoder)
     if (status == TESS_OK) {
         status = tsi_program_number(decoder->program, decoder->error);
     }
-    return status != TESS_OK ? status : tsi_program_validate(decoder->program, decoder->error);
+    if (status == TESS_OK) {
+        status = tsi_program_validate(decoder->program, decoder->error);
+    }
+    return status != TESS_OK ? status : make_bands(decoder->program, decoder->error);
 }
 
 tess_status

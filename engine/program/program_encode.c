@@ -20,6 +20,7 @@
 #include "engine/program/builtin.h"
 #include "engine/program/call.h"
 #include "engine/program/codec_format.h"
+#include "engine/program/fused.h"
 #include "engine/program/index_map_codec.h"
 #include "engine/program/packer.h"
 #include "engine/program/tile_codec.h"
@@ -185,6 +186,26 @@ put_call(struct encoder *encoder, const struct tsi_chunk_op *op)
     tsi_call_put_arguments(&encoder->out, &op->call.arguments);
 }
 
+static void put_op(struct encoder *encoder, const struct tsi_chunk_op *op);
+
+static void
+put_fused(struct encoder *encoder, const struct tsi_fused *fused)
+{
+    struct tsi_packer *out = &encoder->out;
+    tsi_packer_put_byte(out, (uint8_t)(fused->band_axis + 1));
+    tsi_packer_put_uint(out, (uint64_t)fused->band_rows - 1);
+    tsi_packer_put_uint(out, (uint64_t)fused->source_count);
+    for (int i = 0; i < fused->source_count; i++) {
+        tsi_packer_put_byte(out, fused->sources[i].input);
+        tsi_packer_put_byte(out, fused->sources[i].result);
+    }
+    tsi_packer_put_uint(out, (uint64_t)(fused->inner.op_count - fused->source_count));
+    for (int i = fused->source_count; i < fused->inner.op_count; i++) {
+        put_op(encoder, &fused->inner.ops[i]);
+        tsi_packer_put_byte(out, memchr(fused->outputs, i, (size_t)fused->output_count) != NULL);
+    }
+}
+
 static void
 put_work(struct encoder *encoder, const struct tsi_chunk_op *op)
 {
@@ -211,6 +232,9 @@ put_work(struct encoder *encoder, const struct tsi_chunk_op *op)
         break;
     case TSI_WORK_CALL:
         put_call(encoder, op);
+        break;
+    case TSI_WORK_FUSED:
+        put_fused(encoder, op->fused);
         break;
     }
 }

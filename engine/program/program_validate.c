@@ -14,6 +14,7 @@
 
 #include "engine/base/dtype.h"
 #include "engine/program/builtin.h"
+#include "engine/program/fused.h"
 #include "engine/program/sweep.h"
 #include "engine/program/validate.h"
 
@@ -57,9 +58,8 @@ is_bounded(const struct tsi_grid *grid)
 }
 
 static tess_status
-validate_bounds(const struct tsi_program *program, struct tsi_error *error)
+validate_bounds(const struct tsi_program *program, int64_t *count, struct tsi_error *error)
 {
-    int64_t count = 0;
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
         if (!is_bounded(&op->loop) || !is_bounded(&op->array)) {
@@ -69,12 +69,12 @@ validate_bounds(const struct tsi_program *program, struct tsi_error *error)
             return tsi_error_set(error, TESS_EPROTOCOL, "operation %d: it has %d inputs", i,
                                  op->input_count);
         }
-        count += count_bounds(&op->loop) + count_bounds(&op->array);
+        *count += count_bounds(&op->loop) + count_bounds(&op->array);
         for (int k = 0; k < op->result_count; k++) {
             if (!is_bounded(&op->results[k].grid)) {
                 return tsi_error_set(error, TESS_EPROTOCOL, "operation %d: a grid is malformed", i);
             }
-            count += count_bounds(&op->results[k].grid);
+            *count += count_bounds(&op->results[k].grid);
         }
         for (int k = 0; k < op->input_count; k++) {
             const int source = op->inputs[k].op;
@@ -83,9 +83,15 @@ validate_bounds(const struct tsi_program *program, struct tsi_error *error)
                                      "operation %d: input %d is operation %d, not an earlier one",
                                      i, k, source);
             }
-            count += count_bounds(&program->ops[source].array);
+            *count += count_bounds(&program->ops[source].array);
         }
-        if (count > BOUNDS_MAX) {
+        const tess_status status = op->work == TSI_WORK_FUSED && op->fused != NULL
+                                       ? validate_bounds(&op->fused->inner, count, error)
+                                       : TESS_OK;
+        if (status != TESS_OK) {
+            return status;
+        }
+        if (*count > BOUNDS_MAX) {
             return tsi_error_set(error, TESS_ELIMIT,
                                  "the program lists too many uneven chunks; use regular ones");
         }
@@ -173,13 +179,15 @@ validate_input(const struct tsi_program *program, const struct tsi_chunk_op *op,
 {
     const struct tsi_input *input = &op->inputs[index];
     const struct tsi_chunk_op *source = &program->ops[input->op];
-    if (!has_elements(source) && tsi_builtin_takes_boxes(op->call.builtin)) {
+    const bool is_fused = op->work == TSI_WORK_FUSED;
+    if (is_fused ? source->work == TSI_WORK_FILE
+                 : !has_elements(source) && tsi_builtin_takes_boxes(op->call.builtin)) {
         return tsi_error_set(error, TESS_EPROTOCOL, "input %d is no array of elements", index);
     }
     const bool is_joined =
         op->work == TSI_WORK_TILE && (tsi_tile_joined(&op->tile) >> index & 1) != 0;
     const tess_status status =
-        op->work == TSI_WORK_CALL
+        op->work == TSI_WORK_CALL || is_fused
             ? tsi_index_map_validate_call(&input->map, &op->loop, &source->array, error)
         : is_joined ? tsi_index_map_validate_join(&input->map, &op->loop, &source->array, error)
                     : tsi_index_map_validate(&input->map, &op->loop, &source->array, error);
@@ -230,13 +238,34 @@ validate_op(const struct tsi_program *program, const struct tsi_chunk_op *op,
     if (status == TESS_OK && tsi_grid_chunk_count(&op->loop) != tsi_grid_chunk_count(&op->array)) {
         status = broken(error, "its loop and its array have different numbers of chunks");
     }
-    if (status == TESS_OK && op->result_count > 0) {
+    if (status == TESS_OK && op->result_count > 0 && op->work != TSI_WORK_FUSED) {
         status = validate_results(op, error);
     }
     for (int i = 0; status == TESS_OK && i < op->input_count; i++) {
         status = validate_input(program, op, i, error);
     }
     return status != TESS_OK ? status : tsi_work_validate(program, op, error);
+}
+
+tess_status
+tsi_fused_validate(const struct tsi_chunk_op *op, struct tsi_error *error)
+{
+    const struct tsi_fused *fused = op->fused;
+    if (fused == NULL) {
+        return broken(error, "it has no stages");
+    }
+    for (int i = fused->source_count; i < fused->inner.op_count; i++) {
+        tess_status status = validate_op(&fused->inner, &fused->inner.ops[i], error);
+        if (status == TESS_OK && !tsi_fused_is_stage(&fused->inner.ops[i])) {
+            status = broken(error, "it cannot be fused");
+        }
+        if (status != TESS_OK) {
+            tsi_error_prefix(error, "stage %d", i - fused->source_count);
+            return status;
+        }
+    }
+    return tsi_chunk_op_bytes_max(op) <= INT64_MAX ? TESS_OK
+                                                   : broken(error, "its results are too large");
 }
 
 static tess_status
@@ -302,7 +331,8 @@ tsi_program_validate(const struct tsi_program *program, struct tsi_error *error)
         program->target_count < 1 || program->target_count > program->op_count) {
         return broken(error, "the program has no operations, no targets, or too many of them");
     }
-    tess_status status = validate_bounds(program, error);
+    int64_t bounds = 0;
+    tess_status status = validate_bounds(program, &bounds, error);
     for (int i = 0; status == TESS_OK && i < program->op_count; i++) {
         status = validate_op(program, &program->ops[i], error);
         if (status != TESS_OK) {

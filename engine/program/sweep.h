@@ -14,14 +14,6 @@ tsi_sweep_is(const struct tsi_chunk_op *op)
     return op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_SWEEP;
 }
 
-// The reduction of which result `result` of `op` is the accumulators; NULL if it has elements.
-static inline const struct tsi_tile_reduce *
-tsi_sweep_planes(const struct tsi_chunk_op *op, int result)
-{
-    const struct tsi_tile_tap *tap = tsi_sweep_is(op) ? &op->tile.taps[result] : NULL;
-    return tap != NULL && !tap->is_stored && !tap->reduce.finish ? &tap->reduce : NULL;
-}
-
 // The operation that would make result `result` of a sweep alone. It shares the sweep's memory.
 void tsi_sweep_member(const struct tsi_chunk_op *op, int result, struct tsi_chunk_op *member);
 

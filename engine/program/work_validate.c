@@ -184,6 +184,8 @@ tsi_work_validate(const struct tsi_program *program, const struct tsi_chunk_op *
         return validate_matmul(program, op, error);
     case TSI_WORK_CALL:
         return tsi_call_validate(program, op, error);
+    case TSI_WORK_FUSED:
+        return tsi_fused_validate(op, error);
     }
     return broken(error, "its kind of work is unknown");
 }

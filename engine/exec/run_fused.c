@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs the rounds of a fused operation, and passes each band of an output stage to its result. A
+// reduction gets the tiles that it would have alone, in the same order, so its bits are the same.
+
+#include <string.h>
+
+#include "engine/base/number.h"
+#include "engine/exec/banding.h"
+#include "engine/exec/box.h"
+#include "engine/exec/folding.h"
+
+// An output stage, as if it were a task by itself.
+struct output {
+    int index;
+    struct tsi_exec_task task;
+    struct tsi_run run;
+    void *memory; // a product before its cast, or one tile of a reduction
+    struct tsi_tiling tiling;
+    struct tsi_tile_fold fold;
+    struct tsi_tile_at at;
+    bool has_tile;
+};
+
+// Lists the task's chunks of one source, or only counts them if the list is NULL.
+static bool
+list_chunks(const struct tsi_run *run, struct tsi_fused_source source, struct tsi_band_source *list)
+{
+    const struct tsi_exec_task *task = run->task;
+    size_t next = 0;
+    list->count = 0;
+    for (int k = 0; k < run->op->input_count; k++) {
+        const struct tsi_input *input = &run->op->inputs[k];
+        const struct tsi_chunk_op *from = &task->program->ops[input->op];
+        struct tsi_chunk_set set =
+            tsi_index_map_deps(&input->map, &run->op->loop, &from->array, task->chunk);
+        for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk); next++) {
+            if (next == task->chunk_count) {
+                return false;
+            }
+            const bool is_own = input->op == run->op->inputs[source.input].op;
+            if (is_own && list->chunks != NULL) {
+                const unsigned char *data = task->chunks[next].data;
+                list->chunks[list->count] = (struct tsi_band_chunk){
+                    chunk, data + tsi_chunk_op_result_offset(from, source.result, chunk),
+                    task->chunks[next].strides};
+            }
+            list->count += is_own;
+        }
+    }
+    return true;
+}
+
+static tess_status
+take_memory(struct tsi_run *run, struct tsi_banding *banding)
+{
+    const struct tsi_fused *fused = banding->fused;
+    tess_status status = TESS_OK;
+    void *memory = NULL;
+    for (int i = 0; i < fused->source_count && status == TESS_OK; i++) {
+        struct tsi_band_source *list = &banding->sources[i];
+        if (!list_chunks(run, fused->sources[i], list)) {
+            return tsi_run_internal(run, "a chunk that it reads is missing");
+        }
+        status = tsi_run_take(run, (list->count + 1) * sizeof *list->chunks, &memory);
+        list->chunks = memory;
+        (void)list_chunks(run, fused->sources[i], list);
+    }
+    for (int i = 0; i < fused->bands->buffer_count && status == TESS_OK; i++) {
+        const struct tsi_band_buffer *buffer = &fused->bands->buffers[i];
+        status = tsi_run_take_apart(run, (size_t)(buffer->rows * buffer->row_bytes), &memory);
+        if (status == TESS_OK) {
+            banding->memory[i] = memory;
+            banding->front[i] = banding->memory[i] + buffer->carry * buffer->row_bytes;
+        }
+    }
+    return status;
+}
+
+static tess_status
+begin_reduction(const struct tsi_banding *banding, struct output *output)
+{
+    const struct tsi_tiling *tiling = &output->tiling;
+    void *accumulators = NULL;
+    tsi_tiling_choose(&output->run, &output->tiling);
+    if (tiling->ndim > 0 && tiling->axis[0] == banding->fused->band_axis &&
+        tiling->block[0] > 1 - banding->bands->stages[output->index].tail) {
+        return tsi_error_set(output->run.error, TESS_EPROTOCOL,
+                             "its tiles do not follow its bands");
+    }
+    tsi_tiling_first(tiling, 0, &output->at);
+    output->has_tile = true;
+    tess_status status =
+        tsi_run_take(&output->run, (size_t)tiling->elements * sizeof(uint64_t), &output->memory);
+    if (status == TESS_OK) {
+        status = tsi_folding_place(&output->run, &accumulators);
+    }
+    return status != TESS_OK
+               ? status
+               : tsi_tile_fold_make(&output->run, tiling, accumulators, &output->fold);
+}
+
+// The type in which a product is stored: its own, or that of its accumulators.
+static tess_dtype
+stored_dtype(const struct tsi_chunk_op *op)
+{
+    const tess_dtype dtype = (tess_dtype)op->dtype;
+    return op->is_planes ? tsi_acc_layout(op->plane_reduction, dtype).dtype[0] : dtype;
+}
+
+static tess_status
+begin_output(const struct tsi_banding *banding, int result, struct output *output)
+{
+    const struct tsi_run *outer = banding->outer;
+    const int64_t chunk = outer->task->chunk;
+    const struct tsi_chunk_op *op = &banding->fused->inner.ops[banding->fused->outputs[result]];
+    struct tsi_run *run = &output->run;
+    unsigned char *out = outer->task->out;
+    const size_t offset = tsi_chunk_op_result_offset(outer->op, result, chunk);
+    output->index = banding->fused->outputs[result];
+    output->task = banding->task;
+    output->memory = output->task.out = out + offset;
+    *run = banding->run;
+    run->task = &output->task;
+    run->op = op;
+    run->elements = tsi_grid_box(&op->loop, chunk, run->start, run->size);
+    if (outer->op->result_count > 0) { // the padding of a result travels too
+        const size_t used = offset + (op->is_planes ? 0 : tsi_chunk_op_bytes(op, chunk));
+        memset(out + used, 0, tsi_chunk_op_result_offset(outer->op, result + 1, chunk) - used);
+    }
+    if (op->work == TSI_WORK_MATMUL && stored_dtype(op) != (tess_dtype)op->dtype) {
+        const size_t count = (size_t)(run->size[0] * run->size[1]);
+        return tsi_run_take(run, count * tess_dtype_bytes((tess_dtype)op->dtype), &output->memory);
+    }
+    return op->tile.sink == TSI_SINK_REDUCE ? begin_reduction(banding, output) : TESS_OK;
+}
+
+static tess_status
+finish_output(struct output *output)
+{
+    struct tsi_run *run = &output->run;
+    if (run->op->tile.sink == TSI_SINK_REDUCE) {
+        return tsi_folding_finish(run, &output->fold);
+    }
+    if (output->memory != output->task.out) {
+        run->kernel->cast[run->op->dtype][stored_dtype(run->op)](run->size[0] * run->size[1],
+                                                                 output->task.out, output->memory);
+    }
+    return TESS_OK;
+}
+
+// Folds the tiles that this round has completed.
+static void
+fold_band(const struct tsi_banding *banding, struct output *output)
+{
+    const struct tsi_tiling *tiling = &output->tiling;
+    const struct tsi_tile_at *at = &output->at;
+    const size_t bytes = (size_t)output->fold.element_bytes;
+    const int band = banding->fused->band_axis;
+    int64_t position[TESS_NDIM_MAX];
+    int64_t stride[TESS_NDIM_MAX];
+    int64_t dense[TESS_NDIM_MAX];
+    memcpy(position, output->run.start, sizeof position);
+    for (; output->has_tile; output->has_tile = tsi_tiling_next(tiling, &output->at)) {
+        bool is_dense = true;
+        tsi_box_strides(tiling->ndim, at->count, bytes, dense);
+        for (int i = 0; i < tiling->ndim; i++) {
+            const int a = tiling->axis[i];
+            position[a] = output->run.start[a] + at->at[i];
+            stride[i] = banding->bands->stages[output->index].stride[a];
+            is_dense = is_dense && (at->count[i] == 1 || stride[i] == dense[i]);
+            if (a == band && position[a] + at->count[i] > banding->band_end) {
+                return;
+            }
+        }
+        const void *tile = tsi_banding_address(banding, output->index, position);
+        if (!is_dense) {
+            tsi_box_copy(tiling->ndim, at->count, bytes, output->memory, dense, tile, stride);
+        }
+        tsi_tile_fold_take(&output->fold, at, is_dense ? tile : output->memory);
+    }
+}
+
+// Copies the rows from the old front to the new one, which the stage's carry includes.
+static void
+store_band(const struct tsi_banding *banding, const struct output *output)
+{
+    const struct tsi_chunk_op *op = output->run.op;
+    const size_t bytes = tess_dtype_bytes((tess_dtype)op->dtype);
+    const int band = banding->fused->band_axis;
+    unsigned char *out = output->task.out;
+    int64_t start[TESS_NDIM_MAX];
+    int64_t size[TESS_NDIM_MAX];
+    int64_t dense[TESS_NDIM_MAX];
+    memcpy(start, output->run.start, sizeof start);
+    memcpy(size, output->run.size, sizeof size);
+    tsi_box_strides(op->array.ndim, size, bytes, dense);
+    const int64_t *stride = output->task.out_strides != NULL ? output->task.out_strides : dense;
+    if (band >= 0) {
+        out += (banding->origin[band] - start[band]) * stride[band];
+        start[band] = banding->origin[band];
+        size[band] = banding->band_end - start[band];
+    }
+    (tsi_chunk_op_exceeds_caches(op) ? tsi_box_copy_nontemporal : tsi_box_copy)(
+        op->array.ndim, size, bytes, out, stride,
+        tsi_banding_address(banding, output->index, start),
+        banding->bands->stages[output->index].stride);
+}
+
+static tess_status
+run_round(struct tsi_banding *banding, struct output *output)
+{
+    const struct tsi_fused *fused = banding->fused;
+    const int band = fused->band_axis;
+    const bool is_in_chunk = band < 0 || banding->origin[band] >= banding->outer->start[band];
+    tess_status status = tsi_run_check(banding->outer);
+    for (int i = fused->source_count; i < fused->inner.op_count && status == TESS_OK; i++) {
+        const struct tsi_band_stage *stage = &banding->bands->stages[i];
+        status = tsi_banding_compute(banding, i, stage->is_output ? output->memory : NULL);
+        if (status == TESS_OK && stage->is_output && stage->buffer >= 0 && is_in_chunk) {
+            if (fused->inner.ops[i].tile.sink == TSI_SINK_REDUCE) {
+                fold_band(banding, output);
+            } else {
+                store_band(banding, output);
+            }
+        }
+        output += stage->is_output;
+    }
+    return status;
+}
+
+static void
+advance_buffers(struct tsi_banding *banding)
+{
+    for (int i = 0; i < banding->bands->buffer_count; i++) {
+        const struct tsi_band_buffer *buffer = &banding->bands->buffers[i];
+        const int64_t band_bytes = banding->fused->band_rows * buffer->row_bytes;
+        const int64_t carry_bytes = buffer->carry * buffer->row_bytes;
+        banding->front[i] += band_bytes;
+        if (banding->front[i] - banding->memory[i] + band_bytes >
+            buffer->rows * buffer->row_bytes) {
+            memmove(banding->memory[i], banding->front[i] - carry_bytes, (size_t)carry_bytes);
+            banding->front[i] = banding->memory[i] + carry_bytes;
+        }
+    }
+}
+
+// The first rounds compute only halos. One round starts exactly at the start of the chunk.
+static tess_status
+run_rounds(struct tsi_banding *banding, struct output *outputs)
+{
+    const struct tsi_fused *fused = banding->fused;
+    const int band = fused->band_axis;
+    if (band < 0) {
+        return run_round(banding, outputs);
+    }
+    const int64_t end = banding->outer->start[band] + banding->outer->size[band];
+    int64_t widest = 0;
+    for (int i = fused->source_count; i < fused->inner.op_count; i++) {
+        const struct tsi_band_stage *stage = &banding->bands->stages[i];
+        widest = tsi_number_larger(widest, stage->high[band] - stage->low[band]);
+    }
+    banding->origin[band] -= (widest + fused->band_rows - 1) / fused->band_rows * fused->band_rows;
+    for (;;) {
+        banding->band_end = tsi_number_smaller(banding->origin[band] + fused->band_rows, end);
+        const tess_status status = run_round(banding, outputs);
+        if (status != TESS_OK || banding->band_end == end) {
+            return status;
+        }
+        advance_buffers(banding);
+        banding->origin[band] = banding->band_end;
+    }
+}
+
+tess_status
+tsi_run_fused(struct tsi_run *run)
+{
+    const struct tsi_fused *fused = run->op->fused;
+    struct tsi_banding banding = {
+        .outer = run, .fused = fused, .bands = fused->bands, .task = *run->task, .run = *run};
+    void *memory = NULL;
+    banding.task.program = &fused->inner;
+    banding.run.task = &banding.task;
+    memcpy(banding.origin, run->start, (size_t)run->op->loop.ndim * sizeof *run->start);
+    tess_status status =
+        tsi_run_take(run, (size_t)fused->output_count * sizeof(struct output), &memory);
+    struct output *outputs = memory;
+    for (int i = 0; i < fused->output_count && status == TESS_OK; i++) {
+        status = begin_output(&banding, i, &outputs[i]);
+    }
+    status = status == TESS_OK ? take_memory(run, &banding) : status;
+    status = status == TESS_OK ? run_rounds(&banding, outputs) : status;
+    for (int i = 0; i < fused->output_count && status == TESS_OK; i++) {
+        status = finish_output(&outputs[i]);
+    }
+    return status;
+}
