@@ -112,6 +112,7 @@ extern const struct bench_suite bench_suite_exchange;
 extern const struct bench_suite bench_suite_stores;
 extern const struct bench_suite bench_suite_workloads;
 extern const struct bench_suite bench_suite_graphs;
+extern const struct bench_suite bench_suite_programs;
 
 // bench_suites.c: all suites, in the order of the list; ends with NULL.
 extern const struct bench_suite *const bench_suites[];

@@ -70,7 +70,9 @@ def as_list(result):
 def load_peer(program, side):
     """Return a function from the arguments to the results, followed by the changed arguments."""
     sys.path.insert(0, str(program.folder))
-    function = getattr(importlib.import_module(program.source(side).stem), program.info["func_name"])
+    function = getattr(
+        importlib.import_module(program.source(side).stem), program.info["func_name"]
+    )
     return lambda given: as_list(function(*given.values())) + [given[x] for x in program.outputs]
 
 
@@ -110,10 +112,16 @@ def summarize(result):
     """Return the shape, the sum of magnitudes and a fixed random sample of the elements."""
     x = np.asarray(result)
     flat = x.reshape(-1)
-    total = sum(float(np.abs(flat[i : i + 2**16]).sum(dtype=float)) for i in range(0, x.size, 2**16))
+    total = sum(
+        float(np.abs(flat[i : i + 2**16]).sum(dtype=float)) for i in range(0, x.size, 2**16)
+    )
     if x.size > SAMPLES:
         flat = flat[np.random.default_rng(0).integers(x.size, size=SAMPLES)]
-    return {"shape": list(x.shape), "total": total, "sample": flat.astype(complex).view(float).tolist()}
+    return {
+        "shape": list(x.shape),
+        "total": total,
+        "sample": flat.astype(complex).view(float).tolist(),
+    }
 
 
 def is_close(found, expected, tolerance):
@@ -123,7 +131,8 @@ def is_close(found, expected, tolerance):
 
 def agree(found, expected, tolerance):
     return len(found) == len(expected) and all(
-        x["shape"] == y["shape"] and all(is_close(x[k], y[k], tolerance) for k in ("total", "sample"))
+        x["shape"] == y["shape"]
+        and all(is_close(x[k], y[k], tolerance) for k in ("total", "sample"))
         for x, y in zip(found, expected, strict=True)
     )
 
@@ -157,7 +166,9 @@ def measure(program, side, arguments, options):
     child.start()
     writer.close()
     try:
-        return reader.recv() if reader.poll(options.limit) else {"failure": f"over {options.limit} s"}
+        return (
+            reader.recv() if reader.poll(options.limit) else {"failure": f"over {options.limit} s"}
+        )
     except EOFError:
         return {"failure": "the process died"}
     finally:
@@ -181,7 +192,9 @@ def compare(name, options):
     for side in sides:
         if "failure" in saved[side] or "failure" in saved["numpy"]:
             failures[side] = saved[side].get("failure", "not checked")
-        elif agree(saved[side]["results"], saved["numpy"]["results"], program.info.get("norm_error", 1e-5)):
+        elif agree(
+            saved[side]["results"], saved["numpy"]["results"], program.info.get("norm_error", 1e-5)
+        ):
             seconds[side] = saved[side]["seconds"]
         else:
             failures[side] = "wrong result"
@@ -209,7 +222,11 @@ def parse_options():
     add("programs", nargs="*", default=PROGRAMS, help="default: those that work on whole arrays")
     add("--preset", default="S", choices=("S", "M", "L", "paper"))
     add("--sides", default=SIDES, type=lambda text: text.split(","), help=f"default: {SIDES}")
-    add("--saved", type=pathlib.Path, help="a directory in which the peers' runs are saved and reused")
+    add(
+        "--saved",
+        type=pathlib.Path,
+        help="a directory in which the peers' runs are saved and reused",
+    )
     add("--repeat", type=int, default=3, help="the most runs, of which the fastest counts")
     add("--limit", type=int, default=300, help="seconds for one side of one program")
     options = parser.parse_intermixed_args()
@@ -239,7 +256,9 @@ def main():
         failed += [name] * ("tessera" in failures)
     print_summary(rows)
     if failed:
-        sys.exit(f"These programs have no valid time, and are not in the means: {', '.join(failed)}")
+        sys.exit(
+            f"These programs have no valid time, and are not in the means: {', '.join(failed)}"
+        )
 
 
 if __name__ == "__main__":

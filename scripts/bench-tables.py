@@ -13,7 +13,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent
 RESULTS = TOP / "bench/results/run.json"
-SOURCE_SUITES = ("expressions", "cluster", "xarray", "workloads")
+SOURCE_SUITES = ("expressions", "cluster", "xarray", "programs", "workloads")
 HEADLINES = ("python-main", "python-main-rng", "python-cluster", "python-cluster-rng",
              "python-chunks", "python-map", "python-tasks")
 SWEEPS = {
@@ -21,6 +21,7 @@ SWEEPS = {
     "Other expressions": lambda row: row["suite"] == "expressions" and not row.get("core"),
     "Core expressions on two workers": lambda row: row["suite"] == "cluster",
     "xarray jobs": lambda row: row["suite"] == "xarray",
+    "Whole programs": lambda row: row["suite"] == "programs",
 }
 COLOURS = {"dask-threads": "#e69f00", "numpy": "#0072b2", "dask-distributed": "#d55e00",
            "frisky": "#009e73", "dask-flox": "#cc79a7", "others": "#666666"}
@@ -133,7 +134,7 @@ def tables(run):
     for row in run["benches"]:
         title = row["topic"] if row["suite"] == "expressions" else f"Suite `{row['suite']}`"
         topics.setdefault(title, []).append(row)
-    order = sorted(topics, key=lambda title: topics[title][0]["suite"] not in SOURCE_SUITES[:3])
+    order = sorted(topics, key=lambda title: topics[title][0]["suite"] not in SOURCE_SUITES[:4])
     return "\n\n".join(f"### {title}\n\n{table(topics[title])}" for title in order)
 
 

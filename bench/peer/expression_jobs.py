@@ -26,6 +26,7 @@ from peer import (
     need,
     serve_sources,
     time_limit,
+    wait_until_idle,
 )
 
 LIBRARY, _, PLACE = JOB.partition("-")
@@ -75,15 +76,6 @@ def repeat(count, step, x):
     for _ in range(count):
         x = step(x)
     return x
-
-
-def wait_until_idle():
-    """OpenBLAS's threads spin for a while after a call, which would slow the next contestant."""
-    for _ in range(100):
-        start = time.process_time()
-        time.sleep(0.005)
-        if time.process_time() - start < 0.001:
-            return
 
 
 class Evaluator:

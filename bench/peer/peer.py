@@ -69,7 +69,8 @@ def find_built_package():
     if not os.path.exists(extension) or not os.path.isdir(sources):
         return
     room = os.path.dirname(scratch_file())
-    package = shutil.copytree(sources, os.path.join(room, "tessera"))
+    built = shutil.ignore_patterns("*.so*", "bin")  # links of a package that is used in place
+    package = shutil.copytree(sources, os.path.join(room, "tessera"), ignore=built)
     for name in os.listdir(os.path.dirname(extension)):
         if ".so" in name:
             os.symlink(os.path.join(os.path.dirname(extension), name), os.path.join(package, name))
@@ -111,6 +112,15 @@ def time_limit(seconds):
         yield
     finally:
         timer.cancel()
+
+
+def wait_until_idle():
+    """OpenBLAS's threads spin for a while after a call, which would slow the next contestant."""
+    for _ in range(100):
+        start = time.process_time()
+        time.sleep(0.005)
+        if time.process_time() - start < 0.001:
+            return
 
 
 def timed(work):

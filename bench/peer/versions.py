@@ -16,7 +16,7 @@ for title, name in (("NumPy", "numpy"), ("Dask", "dask"),
                     ("dask-array", "dask-array"), ("mpi4py", "mpi4py"),
                     ("pyFFTW", "pyfftw"), ("SciPy", "scipy"),
                     ("zarr-python", "zarr"), ("h5py", "h5py"), ("TensorStore", "tensorstore"),
-                    ("xarray", "xarray"), ("flox", "flox"),
+                    ("xarray", "xarray"), ("flox", "flox"), ("JAX", "jax"), ("Numba", "numba"),
                     ("Celery", "celery"), ("redis (Python)", "redis")):
     with contextlib.suppress(importlib.metadata.PackageNotFoundError):
         versions[title] = importlib.metadata.version(name)

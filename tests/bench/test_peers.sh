@@ -28,6 +28,7 @@ runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run expr-add
 says "slow: more than 20 s"
 says "absent: no such function"
 says "of their targets 2 met, 0 missed"
+says "measured with Tessera"
 grep -q '"core": true' run.json || fail "core rows are not marked"
 
 # These rows share their processes, so they have no peak memory.
