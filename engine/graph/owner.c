@@ -11,6 +11,7 @@
 #include "engine/graph/half.h"
 #include "engine/graph/intern.h"
 #include "engine/graph/session.h"
+#include "engine/graph/stand_in.h"
 
 static bool
 is_wanted(const struct tess_array *node)
@@ -131,6 +132,9 @@ free_listed(struct tess_session *session, struct tess_array *gone)
     while (gone != NULL) {
         struct tess_array *node = gone;
         gone = node->next;
+        if (node->has_stand_in) {
+            tsi_stand_in_drop(node);
+        }
         tsi_intern_remove(session, node);
         drop_operands(node, &gone);
         if (node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL) {
@@ -191,15 +195,28 @@ tsi_owner_sweep(struct tess_session *session)
     }
 }
 
-static void
-add_owner(struct tess_array *x)
+void
+tsi_owner_hold(struct tess_array *x)
 {
     const bool was_wanted = is_wanted(x);
     x->owners++;
-    tsi_scope_note(x);
     if (!was_wanted) {
         update(x);
     }
+}
+
+void
+tsi_owner_let_go(struct tess_array *x)
+{
+    x->owners--;
+    lose_reason(x);
+}
+
+static void
+add_owner(struct tess_array *x)
+{
+    tsi_owner_hold(x);
+    tsi_scope_note(x);
 }
 
 struct tess_array *
@@ -281,13 +298,12 @@ tess_array_free(tess_array *x)
     struct tess_session *session = x->session;
     session->frees_kept = session->frees_kept || tsi_half_stored(x)->kept_job != 0;
     tsi_scope_forget(x);
-    x->owners--;
-    lose_reason(x);
+    tsi_owner_let_go(x);
     tell_lenders(session);
 }
 
-static void
-forget_origin(struct tess_array *x)
+void
+tsi_owner_forget_origin(struct tess_array *x)
 {
     struct tess_array *gone = NULL;
     tsi_intern_remove(x->session, x);
@@ -325,7 +341,7 @@ tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base, struct 
     }
     update(x);
     if (x->steps > TSI_OWNER_STEPS_MAX && x->session->frees_kept) {
-        forget_origin(x);
+        tsi_owner_forget_origin(x);
     }
 }
 
@@ -344,13 +360,14 @@ tsi_owner_burden(struct tess_array *x, uint64_t bytes)
     x->burden.bytes += bytes;
     x->burden.steps++;
     if (x->burden.steps > TSI_OWNER_BURDEN_STEPS && x->burden.bytes > TSI_OWNER_BURDEN_BYTES) {
-        forget_origin(x);
+        tsi_owner_forget_origin(x);
     }
 }
 
 void
 tsi_owner_release(struct tess_array *x)
 {
+    tsi_stand_in_drop_all(x->session); // they may have been computed from its chunks
     forget_chunks(x);
     forget_chunks(tsi_half_stored(x));
     update(x);

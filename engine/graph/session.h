@@ -69,6 +69,8 @@ struct tess_session {
     uint64_t chunk_bytes;     // up to which operations let chunks grow; the same on every machine
     bool is_local;            // the caller's memory is read where it is
     uint32_t disabled_passes; // of the optimizer (engine/optimize/optimize.h)
+    uint32_t computes;        // that were looked at for loops; it may wrap around
+    struct tsi_stand_ins *stand_ins; // NULL until there was a loop (stand_in.h)
     struct tsi_backend *backend;
     struct tess_future *futures; // that the user has not freed, of the runtime
     struct tess_report report;
