@@ -155,7 +155,10 @@ is_pure(const struct tess_array *x)
         return x->kept || !tsi_node_is_leaf(x) || x->kind == TSI_NODE_MEMORY;
     }
     const char *function = tsi_call_words_function(x);
-return strncmp(function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) == 0 && strcmp(function, tsi_read_flat_descriptor.name) != 0 && strcmp(function, tsi_read_chunks_descriptor.name) != 0 && strcmp(function, tsi_write_chunks_descriptor.name) != 0;
+    return strncmp(function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) == 0 &&
+           strcmp(function, tsi_read_flat_descriptor.name) != 0 &&
+           strcmp(function, tsi_read_chunks_descriptor.name) != 0 &&
+           strcmp(function, tsi_write_chunks_descriptor.name) != 0;
 }
 
 // Finds the state. Returns false if it cannot be kept, or if that would be much more work than the

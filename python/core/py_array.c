@@ -282,6 +282,19 @@ answer_size(PyObject *self, void *closure)
     return answer(self, closure);
 }
 
+static int
+array_set_shape(PyObject *self, PyObject *shape, void *unused)
+{
+    (void)unused;
+    if (shape == NULL) {
+        PyErr_SetString(PyExc_AttributeError, "the shape of an array cannot be deleted");
+        return -1;
+    }
+    PyObject *done = PyObject_CallMethod(self, "_set_shape", "(O)", shape);
+    Py_XDECREF(done);
+    return done != NULL ? 0 : -1;
+}
+
 #define QUESTION(name, get, doc) name, answer, NULL, doc, (&(struct question){name, get})
 #define SIZE_QUESTION(name, get, doc) name, answer_size, NULL, doc, (&(struct question){name, get})
 
@@ -304,7 +317,8 @@ static PyGetSetDef properties[] = {
     {QUESTION("_node", array_node, "A key that living handles of one expression share.")},
     {QUESTION("_is_counted", array_is_counted, "False for a selection of unknown size.")},
     {QUESTION("ndim", array_ndim, "The number of axes.")},
-    {SIZE_QUESTION("shape", array_shape, "The sizes of the axes.")},
+    {"shape", answer_size, array_set_shape, "The sizes of the axes.",
+     &(struct question){"shape", array_shape}},
     {SIZE_QUESTION("chunks", array_chunks, "The sizes of the chunks on each axis.")},
     {SIZE_QUESTION("numblocks", array_numblocks, "The number of chunks on each axis.")},
     {QUESTION("dtype_name", array_dtype_name,

@@ -46,6 +46,8 @@ class Array:
     @property
     def shape(self) -> _Shape:
         """The sizes of the axes."""
+    @shape.setter
+    def shape(self, shape: int | _Shape) -> None: ...
     @property
     def chunks(self) -> tuple[tuple[int, ...], ...]:
         """The sizes of the chunks on each axis."""

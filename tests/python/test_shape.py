@@ -160,3 +160,14 @@ def test_random_arrays_do_not_depend_on_their_cut():
     y = da.random.integers(3, 6, size=1000, dtype="int8")
     assert y.dtype == "int8" and sorted(set(y.compute())) == [3, 4, 5]
     assert da.random.standard_normal(5, dtype="float32").dtype == "float32"
+
+
+def test_assigning_the_shape_reshapes_in_place():
+    x = da.arange(6, chunks=2)
+    before = x + 0
+    for shape in [(2, 3), (2, 3), (3, -1), 6]:
+        x.shape = shape
+        np.testing.assert_array_equal(x.compute(), np.arange(6).reshape(shape), strict=True)
+        assert before.shape == (6,)
+    with pytest.raises(ValueError, match="reshape"):
+        x.shape = 4

@@ -162,6 +162,10 @@ class Array(_core.Array):
         if tuple(map(tuple, chunks)) != self._chunks:
             self._become(hooks.grid.redeclared(self, chunks, self._meta))
 
+    def _set_shape(self, shape: Any) -> None:
+        """Carry out `x.shape = shape`."""
+        become(self, self.reshape(shape))
+
     def _become(self, made: Array) -> None:
         name = tokens.given_name(self)
         become(self, made)

@@ -13,6 +13,7 @@ from tessera._util import hooks, mode
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import boxed
+from tessera.array._base.shortcuts import SCALARS
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.manipulation.shape import INDEX_MAX
 
@@ -120,12 +121,19 @@ def _read(x: Array, key: Any, order: int) -> Array:
     return make.getitem(x, *_advanced(x, entries, taken, order, lists))
 
 
+def _values(x: Array, value: Any) -> Any:
+    """Convert what is assigned to `x`. A number becomes a constant, which no task has to read."""
+    if type(value) in (bool, int, float) and x.dtype.type in SCALARS and _core.is_plain(x):
+        return _core.full(x.session, (), (), x.dtype_name, np.array(value, x.dtype).item())
+    return value if isinstance(value, _core.Array) else asarray(value, x.dtype)
+
+
 def _write(x: Array, key: Any, order: int, value: Any) -> None:
     entries, taken = _parse(key, x.ndim)
     is_element = sum(type(entry) is int for entry in entries) == len(entries) == x.ndim
     if is_element and x.dtype.kind == "O" and not isinstance(value, (_core.Array, np.ndarray)):
         value = boxed(value)
-    values = value if isinstance(value, _core.Array) else asarray(value, x.dtype)
+    values = _values(x, value)
     if any(map(_is_array, entries)):
         become(x, make.setitem(x, *_advanced(x, entries, taken, order, False), values))
     else:
