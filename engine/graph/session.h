@@ -67,6 +67,7 @@ struct tess_session {
     uint64_t part_bytes;      // that a part of a chunk then has at least, where it can
     uint64_t between_bytes;   // that chunks have at most that stand between those of two cuts
     uint64_t chunk_bytes;     // up to which operations let chunks grow; the same on every machine
+    int threads;              // of the backend, when a compute is planned
     bool is_local;            // the caller's memory is read where it is
     uint32_t disabled_passes; // of the optimizer (engine/optimize/optimize.h)
     uint32_t computes;        // that were looked at for loops; it may wrap around

@@ -240,7 +240,8 @@ fuse(struct tsi_plan_builder *builder, const struct tess_session *session, uint1
 {
     static const struct {
         int number;
-        tess_status (*run)(struct tsi_plan_builder *, uint64_t, uint16_t *, int, bool *);
+        tess_status (*run)(struct tsi_plan_builder *, const struct tess_session *, uint16_t *, int,
+                           bool *);
     } passes[] = {
 #define TSI_PASS(name, kinds)
 #define TSI_PLANNER_PASS(name) {TSI_PASS_##name, tsi_plan_##name},
@@ -252,7 +253,7 @@ fuse(struct tsi_plan_builder *builder, const struct tess_session *session, uint1
         const size_t computed = builder->ops.count - builder->foreign.count - builder->kept.count;
         bool has_changed = false;
         if (computed > 1 && (session->disabled_passes >> passes[i].number & 1) == 0) {
-            status = passes[i].run(builder, session->whole_bytes, target_ops, count, &has_changed);
+            status = passes[i].run(builder, session, target_ops, count, &has_changed);
         }
         *applied |= (uint32_t)has_changed << passes[i].number;
     }

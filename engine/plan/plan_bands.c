@@ -8,6 +8,7 @@
 // A fused operation reads the results of another where they are. They are picked, which copies
 // them, only for targets and for readers that cannot be stages.
 
+#include "engine/graph/session.h"
 #include "engine/plan/plan_stage.h"
 
 enum { BUFFER_BYTES_MAX = 16 << 20, LOOKED_AT_MIN = 32 };
@@ -129,15 +130,32 @@ find_groups(struct fusion *fusion)
     return groups;
 }
 
-// Gives the array of the builder's operation `op` an operation of its own, if it has none.
+// The chunks that the array of the builder's operation `op` has among the new operations.
+static const struct tsi_grid *
+find_grid(const struct fusion *fusion, int op)
+{
+    const struct entry *entry = &fusion->entries[op];
+    const struct tsi_chunk_op *ops = fusion->flow.ops.items;
+    return entry->has_owner ? &ops[entry->owner].results[entry->result].grid
+                            : &ops[fusion->flow.renumbered[op]].array;
+}
+
+// Gives that array an operation of its own with its original chunks, if it has none.
 static bool
 pick(struct fusion *fusion, int op)
 {
+    struct tsi_flow *flow = &fusion->flow;
     struct entry *entry = &fusion->entries[op];
-    const bool had_owner = entry->has_owner;
+    const struct tsi_grid *grid = &flow->builder->ops.items[op].array;
+    if (entry->has_owner && !tsi_flow_pick(flow, flow->position[op], entry->owner, entry->result)) {
+        return false;
+    }
+    struct tsi_chunk_op move;
     entry->has_owner = false;
-    return !had_owner ||
-           tsi_flow_pick(&fusion->flow, fusion->flow.position[op], entry->owner, entry->result);
+    return tsi_grid_equal(find_grid(fusion, op), grid) ||
+           (tsi_plan_move(&flow->builder->program->arena, flow->ops.items, flow->renumbered[op],
+                          grid, &move) &&
+            tsi_flow_append(flow, flow->position[op], &move));
 }
 
 static int
@@ -158,9 +176,12 @@ add_source(const struct fusion *fusion, int stage, int k, struct draft *draft)
     const struct entry *entry = &fusion->entries[origin];
     const int number = find_origin(draft, origin);
     struct tsi_index_map reach;
-    if (number == TSI_OP_INPUTS_MAX ||
-        !tsi_stages_reach(fusion->stages, stage, k, &flow->builder->ops.items[origin].array,
-                          &reach)) {
+    // The bits of a product depend on the chunks of its inputs.
+    const struct tsi_grid *grid = find_grid(fusion, origin);
+    const bool changes_bits = fusion->stages->ops[stage].work == TSI_WORK_MATMUL &&
+                              !tsi_grid_equal(grid, &flow->builder->ops.items[origin].array);
+    if (number == TSI_OP_INPUTS_MAX || changes_bits ||
+        !tsi_stages_reach(fusion->stages, stage, k, grid, &reach)) {
         return false;
     }
     const int source = entry->has_owner ? entry->owner : flow->renumbered[origin];
@@ -275,10 +296,10 @@ append_fused(struct fusion *fusion, int first, int end)
     }
     const int owner = (int)flow->ops.count;
     bool in_memory = tsi_flow_append(flow, end - 1, &draft.op);
-    for (int i = 0; i < draft.op.result_count && in_memory; i++) {
+    for (int i = 0; i < draft.fused.output_count && in_memory; i++) {
         const int op = flow->order[first + draft.fused.outputs[i] - draft.fused.source_count].op;
-        fusion->entries[op] =
-            (struct entry){.has_owner = true, .result = (uint8_t)i, .owner = owner};
+        fusion->entries[op] = (struct entry){
+            .has_owner = draft.op.result_count > 0, .result = (uint8_t)i, .owner = owner};
         in_memory = !fusion->is_picked[op] || pick(fusion, op);
     }
     return in_memory ? TESS_OK : TESS_ENOMEM;
@@ -308,12 +329,16 @@ append(struct fusion *fusion, int first, int end)
 }
 
 static bool
-fuse_groups(struct fusion *fusion, bool *has_changed)
+fuse_groups(struct fusion *fusion, int threads, bool *has_changed)
 {
     const struct tsi_flow *flow = &fusion->flow;
     fusion->stages = tsi_alloc(sizeof *fusion->stages);
-    bool in_memory = fusion->stages != NULL;
-    *has_changed = in_memory && find_groups(fusion) > 0;
+    if (fusion->stages == NULL) {
+        return false;
+    }
+    bool in_memory = true;
+    fusion->stages->threads = threads;
+    *has_changed = find_groups(fusion) > 0;
     for (int first = 0; *has_changed && first < flow->count && in_memory;) {
         const int group_end = fusion->entries[flow->order[first].op].group_end;
         const int end = group_end > 0 ? group_end : first + 1;
@@ -325,17 +350,18 @@ fuse_groups(struct fusion *fusion, bool *has_changed)
 }
 
 tess_status
-tsi_plan_bands(struct tsi_plan_builder *builder, uint64_t room_bytes, uint16_t *ops, int count,
-               bool *has_changed)
+tsi_plan_bands(struct tsi_plan_builder *builder, const struct tess_session *session, uint16_t *ops,
+               int count, bool *has_changed)
 {
-    struct fusion fusion = {.room_bytes = room_bytes,
+    struct fusion fusion = {.room_bytes = session->whole_bytes,
                             .entries = tsi_calloc(builder->ops.count, sizeof *fusion.entries),
                             .is_picked = tsi_calloc(builder->ops.count, sizeof *fusion.is_picked)};
     bool in_memory = fusion.entries != NULL && fusion.is_picked != NULL;
     if (in_memory) {
         classify(&fusion, builder);
         in_memory = tsi_flow_init(&fusion.flow, builder, find_link, &fusion) &&
-                    (fusion.flow.count == 0 || fuse_groups(&fusion, has_changed));
+                    (fusion.flow.count == 0 ||
+                     fuse_groups(&fusion, session->is_local ? session->threads : 1, has_changed));
     }
     if (in_memory && *has_changed) {
         tsi_flow_commit(&fusion.flow, ops, count);

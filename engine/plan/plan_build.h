@@ -102,12 +102,13 @@ bool tsi_plan_is_in_order(const struct tsi_plan_builder *builder, const struct t
 // then has no more than `room_bytes`. Operations get other numbers by that; those of nodes follow.
 tess_status tsi_plan_sweep(struct tsi_plan_builder *builder, uint64_t room_bytes);
 
-// The passes of passes.def that fuse operations, where a task then has no more than `room_bytes`.
+// The passes of passes.def that fuse operations, within the memory that `session` allows a task.
 // Operations get other numbers by that; those of the targets and the `count` in `ops` follow.
 #define TSI_PASS(name, kinds)
 #define TSI_PLANNER_PASS(name)                                                                     \
-    tess_status tsi_plan_##name(struct tsi_plan_builder *builder, uint64_t room_bytes,             \
-                                uint16_t *ops, int count, bool *has_changed);
+    tess_status tsi_plan_##name(struct tsi_plan_builder *builder,                                  \
+                                const struct tess_session *session, uint16_t *ops, int count,      \
+                                bool *has_changed);
 #include "engine/optimize/passes.def"
 #undef TSI_PASS
 
@@ -148,6 +149,11 @@ struct tsi_plan_parts {
     uint64_t between_bytes; // that chunks between those of two cuts may have
     bool is_local;          // the caller's memory is read where it is
 };
+
+// plan_part.c: makes `*move` give the array of ops[source] the chunks of `grid`. False when memory
+// is out.
+bool tsi_plan_move(struct tsi_arena *arena, const struct tsi_chunk_op *ops, int source,
+                   const struct tsi_grid *grid, struct tsi_chunk_op *move);
 
 // plan_part.c: puts moves where operations read chunks in part. Operations get other numbers by
 // that; those of the targets and the `count` in `ops` follow.

@@ -4,6 +4,7 @@
 // the iterations of a loop. A task then takes each tile through all of them, and stores only the
 // arrays that something else needs. No bit changes, so the pass may depend on the workers' memory.
 
+#include "engine/graph/session.h"
 #include "engine/plan/plan_flow.h"
 #include "engine/plan/plan_merger.h"
 
@@ -161,15 +162,15 @@ merge_from(struct chains *chains, int first)
 }
 
 tess_status
-tsi_plan_chains(struct tsi_plan_builder *builder, uint64_t room_bytes, uint16_t *ops, int count,
-                bool *has_changed)
+tsi_plan_chains(struct tsi_plan_builder *builder, const struct tess_session *session, uint16_t *ops,
+                int count, bool *has_changed)
 {
     struct chains *chains = tsi_alloc(sizeof *chains);
     if (chains == NULL) {
         return tsi_plan_nomem(builder);
     }
     struct tsi_flow *flow = &chains->flow;
-    chains->room_bytes = room_bytes;
+    chains->room_bytes = session->whole_bytes;
     chains->appended = 0;
     bool in_memory = tsi_flow_init(flow, builder, find_link, builder);
     for (int i = 0; i + 1 < flow->count && in_memory; i++) {

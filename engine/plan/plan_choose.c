@@ -78,27 +78,29 @@ static void
 choose_parts(struct tsi_plan_builder *builder, const struct tsi_plan_node *join)
 {
     for (int i = 0; i < join->operand_count; i++) {
-        struct tsi_plan_node *view = &builder->nodes.items[join->operand[i]];
+        const struct tsi_plan_node *view = &builder->nodes.items[join->operand[i]];
         builder->nodes.items[view->operand[0]].chosen = true;
-        view->weight = view->depth = view->flops = 1;
     }
 }
 
-// Operands come first in the order, so one pass upward settles what has to be an array.
+// Operands come first in the order, so one pass upward settles what has to be an array. A second
+// one weighs the nodes, knowing all of these.
 static tess_status
 choose_by_need(struct tsi_plan_builder *builder)
 {
-    tess_status status = TESS_OK;
-    for (size_t i = 0; i < builder->nodes.count && status == TESS_OK; i++) {
+    for (size_t i = 0; i < builder->nodes.count; i++) {
         struct tsi_plan_node *node = &builder->nodes.items[i];
         node->chosen = must_be_array(node);
         if (node->array->kind == TSI_NODE_JOIN) {
             choose_parts(builder, node);
         }
-        status = tsi_plan_weigh(builder, node);
         for (int o = 0; o < node->operand_count && node->array->kind == TSI_NODE_MATMUL; o++) {
             choose_matrix(builder, &builder->nodes.items[node->operand[o]]);
         }
+    }
+    tess_status status = TESS_OK;
+    for (size_t i = 0; i < builder->nodes.count && status == TESS_OK; i++) {
+        status = tsi_plan_weigh(builder, &builder->nodes.items[i]);
     }
     return status;
 }

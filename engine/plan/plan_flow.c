@@ -45,17 +45,20 @@ place_early(struct tsi_flow *flow, tsi_flow_link *link, const void *context)
 }
 
 // Moves an operation that starts a component, such as the values of a boundary, to its first
-// reader, if it could be fused with all its readers.
+// reader, if it could be fused with all its readers. A large one that reads computed arrays stays,
+// since these would have to wait in memory.
 static void
 delay_starts(struct tsi_flow *flow)
 {
-    enum { UNREAD = -1, PINNED = -2 };
+    enum { UNREAD = -1, PINNED = -2, SMALL_ELEMENTS = 4096 };
     int *first_reader = flow->position;
     memset(first_reader, UNREAD, (size_t)flow->count * sizeof *first_reader);
     for (int i = flow->count - 1; i >= 0; i--) {
         const struct tsi_chunk_op *op = &flow->builder->ops.items[i];
         struct tsi_flow_op *entry = &flow->order[i];
-        if (entry->level == 0 && first_reader[i] >= 0) {
+        if (entry->level == 0 && first_reader[i] >= 0 &&
+            (entry->phase <= 1 || entry->phase == flow->order[first_reader[i]].phase ||
+             tsi_grid_element_count(&op->loop) <= SMALL_ELEMENTS)) {
             entry->phase = flow->order[first_reader[i]].phase;
             entry->level = flow->order[first_reader[i]].level - 1;
         }
@@ -222,6 +225,7 @@ bool
 tsi_flow_pick(struct tsi_flow *flow, int position, int from, int result)
 {
     struct tsi_chunk_op op = *tsi_flow_at(flow, position);
+    op.array = flow->ops.items[from].results[result].grid;
     return tsi_merger_pick(&flow->builder->program->arena, flow->ops.items, from, result, &op) &&
            tsi_flow_append(flow, position, &op);
 }

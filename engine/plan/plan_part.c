@@ -216,6 +216,28 @@ choose_between(const struct parting *parting, const struct tsi_chunk_op *source,
     return status;
 }
 
+bool
+tsi_plan_move(struct tsi_arena *arena, const struct tsi_chunk_op *ops, int source,
+              const struct tsi_grid *grid, struct tsi_chunk_op *move)
+{
+    const struct tsi_input input = {.op = (uint16_t)source, .map = tsi_index_map_identity(grid)};
+    const struct tsi_tile_instruction load = {.code = TSI_TILE_LOAD, .dtype = ops[source].dtype};
+    *move = (struct tsi_chunk_op){
+        .work = TSI_WORK_TILE,
+        .dtype = ops[source].dtype,
+        .input_count = 1,
+        .inputs = tsi_arena_copy(arena, &input, sizeof input),
+        .label = "move",
+        .site = ops[source].site,
+        .tile = {.instruction_count = 1,
+                 .register_count = 1,
+                 .instructions = tsi_arena_copy(arena, &load, sizeof load),
+                 .sink = TSI_SINK_STORE},
+    };
+    return move->inputs != NULL && move->tile.instructions != NULL &&
+           tsi_grid_copy(arena, grid, &move->loop) && tsi_grid_copy(arena, grid, &move->array);
+}
+
 // An operation with the elements of operation `source` of the new list, cut as `grid` says; one
 // that is there already is taken.
 static tess_status
@@ -233,28 +255,13 @@ add_move(struct parting *parting, int source, const struct tsi_grid *grid, int *
         }
     }
     const struct tsi_chunk_op from = parting->ops.items[source];
-    const struct tsi_input input = {.op = (uint16_t)source,
-                                    .map = tsi_index_map_identity(&from.array)};
-    const struct tsi_tile_instruction load = {.code = TSI_TILE_LOAD, .dtype = from.dtype};
-    struct tsi_chunk_op move = {
-        .work = TSI_WORK_TILE,
-        .dtype = from.dtype,
-        .input_count = 1,
-        .inputs = tsi_arena_copy(arena, &input, sizeof input),
-        .label = "move",
-        .site = from.site,
-        .tile = {.instruction_count = 1,
-                 .register_count = 1,
-                 .instructions = tsi_arena_copy(arena, &load, sizeof load),
-                 .sink = TSI_SINK_STORE},
-    };
+    struct tsi_chunk_op move;
     if (parting->ops.count >= TSI_PROGRAM_OPS_MAX) {
         return tsi_error_set(builder->error, TESS_ELIMIT,
                              "%s: the expression needs more than %d chunk operations", from.label,
                              TSI_PROGRAM_OPS_MAX);
     }
-    if (move.inputs == NULL || move.tile.instructions == NULL ||
-        !tsi_grid_copy(arena, grid, &move.loop) || !tsi_grid_copy(arena, grid, &move.array) ||
+    if (!tsi_plan_move(arena, parting->ops.items, source, grid, &move) ||
         !tsi_vec_push(&parting->ops, move)) {
         return tsi_plan_nomem(builder);
     }

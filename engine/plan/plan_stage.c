@@ -9,9 +9,14 @@
 #include "engine/program/product.h"
 
 enum {
-    PARTS_MAX = 12,          // of a JOIN; each divides the bands further
-    BAND_ELEMENTS = 1 << 14, // so that a few bands stay in the second-level cache
-    BAND_AXIS_MIN = 8,       // indices of a chunk on the band axis, if there is such an axis
+    PARTS_MAX = 12,         // of a JOIN; each divides the bands further
+    BAND_BYTES = 128 << 10, // so that a few bands stay in the second-level cache
+    BAND_AXIS_MIN = 8,      // indices of a chunk on the band axis, if there is such an axis
+    // A single chunk is divided among threads if there are so many stages, and each part has so
+    // many elements and rows.
+    DIVIDED_STAGES_MIN = 8,
+    PART_ELEMENTS_MIN = 1 << 16,
+    PART_ROWS_MIN = 32,
 };
 
 // Where input `k` of an assignment or a concatenation starts on axis `a` of the result; −1 if it is
@@ -191,9 +196,11 @@ choose_bands(struct tsi_stages *stages)
     struct tsi_fused *fused = &stages->fused;
     int64_t elements = 1;
     int64_t multiple = 1;
+    int64_t bytes = 1;
     for (int i = 1; i < fused->inner.op_count; i++) {
         const struct tsi_chunk_op *op = &stages->ops[i];
         elements = tsi_number_larger(elements, tsi_grid_chunk_elements_max(&op->loop));
+        bytes = tsi_number_larger(bytes, (int64_t)tess_dtype_bytes((tess_dtype)op->dtype));
         if (op->work == TSI_WORK_MATMUL) {
             multiple =
                 tsi_number_larger(multiple, tsi_product_band_rows(op, tsi_fused_product_axis(op)));
@@ -204,7 +211,35 @@ choose_bands(struct tsi_stages *stages)
     if (fused->band_axis >= 0) {
         const int64_t row =
             elements / tsi_axis_chunk_size_max(&stages->loop.axis[fused->band_axis]);
-        fused->band_rows = tsi_number_larger(BAND_ELEMENTS / row / multiple, 1) * multiple;
+        fused->band_rows = tsi_number_larger(BAND_BYTES / bytes / row / multiple, 1) * multiple;
+    }
+}
+
+// Only stages that store have the same bits in any chunks.
+static void
+divide_among_threads(struct tsi_stages *stages)
+{
+    const int count = stages->fused.inner.op_count;
+    const int a = stages->fused.band_axis;
+    bool may = a >= 0 && count > DIVIDED_STAGES_MIN && tsi_grid_chunk_count(&stages->loop) == 1;
+    int64_t elements = 0;
+    for (int i = 1; i < count && may; i++) {
+        const struct tsi_chunk_op *op = &stages->ops[i];
+        may = op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_STORE;
+        elements = tsi_number_larger(elements, tsi_grid_element_count(&op->loop));
+    }
+    const int64_t size = may ? stages->loop.axis[a].size : 0;
+    const int64_t parts = tsi_number_smaller(
+        stages->threads, tsi_number_smaller(size / PART_ROWS_MIN, elements / PART_ELEMENTS_MIN));
+    if (parts < 2) {
+        return;
+    }
+    stages->loop.axis[a] = tsi_axis_regular(size, (size - 1) / parts + 1);
+    for (int i = 1; i < count; i++) {
+        struct tsi_chunk_op *op = &stages->ops[i];
+        if (a < op->loop.ndim && op->loop.axis[a].size == size) {
+            op->loop.axis[a] = op->array.axis[a] = stages->loop.axis[a];
+        }
     }
 }
 
@@ -234,5 +269,6 @@ tsi_stages_fill(struct tsi_stages *stages, const struct tsi_flow *flow, int firs
                            .source_count = 1,
                            .bands = &stages->bands};
     choose_bands(stages);
+    divide_among_threads(stages);
     return tsi_bands_find_halos(&stages->loop, &stages->fused, &stages->bands);
 }

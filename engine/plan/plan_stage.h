@@ -16,6 +16,7 @@ enum {
 // Consecutive operations of a flow as a fused operation, without its sources and inputs. Stage i,
 // from 1 on, is the operation at position `first + i − 1`. Inputs from elsewhere read operation 0.
 struct tsi_stages {
+    int threads; // among which the only chunk of a long loop may be divided
     int first;
     struct tsi_grid loop;
     struct tsi_fused fused;

@@ -14,7 +14,7 @@ from tessera.distributed import Client
 
 PASSES = {"views", "constants", "assignments", "appends", "takes", "slices", "windows"}
 PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes", "products"}
-PASSES |= {"chains", "bands"}
+PASSES |= {"pairs", "chains", "bands"}
 SEEDS = int(os.environ.get("TESSERA_TEST_SEEDS", "300"))
 
 
@@ -226,13 +226,24 @@ class Program:
         self.values.append(first)
         return second
 
+    def rotate(self, a, x, axis):
+        """Many complex products, which are exact because their factors are small integers."""
+        dtype, results = self.pick(["c8", "c16"]), []
+        for xp, u, v in zip((np, da), (a, x), self.source(a.shape, a.dtype), strict=True):
+            z = (u.real > 0.7).astype(dtype)
+            for step in range(8):
+                z = xp.where(z.real < 2, z * 1j + v.astype(dtype), z.conj() - z.imag)
+                z = xp.flip(z, axis) if step == 3 else z
+            results.append(z)
+        return results
+
     def persist(self, a, x, axis):
         return a, x.persist()
 
     STEPS = (
         *(index, index, index, take, transpose, transpose, rechunk, reshape, combine, combine),
         *(by_constant, reduce, reduce, product, join, stack, roll, pad, scan, windows, assign),
-        *(select, map_blocks, persist, take_many, iterate),
+        *(select, map_blocks, persist, take_many, iterate, rotate),
     )
 
     def build(self):
