@@ -48,6 +48,26 @@ is_linear_sum(const struct tsi_chunk_op *op)
     return is_linear;
 }
 
+// Whether a reduction broadcasts all its inputs, as one of pairwise distances does. They then stay
+// in the cache, and a long tile lets them be loaded once for many rows.
+static bool
+folds_pairs(const struct tsi_chunk_op *op)
+{
+    bool does = op->loop.ndim >= 3 && op->tile.sink == TSI_SINK_REDUCE;
+    for (int k = 0; k < op->input_count && does; k++) {
+        const struct tsi_index_map *map = &op->inputs[k].map;
+        uint32_t named = 0;
+        for (int a = 0; a < map->ndim; a++) {
+            named |= map->axis[a].axis < 0 ? 0 : UINT32_C(1) << map->axis[a].axis;
+        }
+        does = false;
+        for (int a = 0; a < op->loop.ndim; a++) {
+            does = does || ((named >> a & 1) == 0 && op->loop.axis[a].size > 1);
+        }
+    }
+    return does;
+}
+
 static int64_t
 widest_bytes(const struct tsi_tile *tile)
 {
@@ -73,7 +93,10 @@ tsi_sweep_tile_elements(const struct tsi_chunk_op *op)
     if (is_linear_sum(op)) {
         return elements;
     }
-    while (elements > RUN_MIN && op->input_count > 0 && elements * (streams - 1) > wanted) {
+    const int64_t least = !folds_pairs(op)               ? RUN_MIN
+                          : tsi_chunk_op_may_be_thin(op) ? elements
+                                                         : 2 * RUN_MIN;
+    while (elements > least && op->input_count > 0 && elements * (streams - 1) > wanted) {
         elements /= 2;
     }
     return elements;

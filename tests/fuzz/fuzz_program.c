@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/program/bands.h"
 #include "engine/program/codec.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/program_walk.h"
@@ -35,6 +36,9 @@ may_run(const struct tsi_program *program)
         may = op->work > TSI_WORK_FILE && op->temporary == NULL &&
               op->call.arguments.byte_count == 0 && is_small(&op->loop) && is_small(&op->array) &&
               tsi_chunk_op_bytes_max(op) <= 1 << 16 && op->call.workspace_bytes <= 1 << 20;
+        if (may && op->work == TSI_WORK_FUSED) {
+            may = op->fused->bands->buffer_bytes <= 1 << 20 && op->fused->bands->cost_ns <= 1 << 20;
+        }
     }
     return may;
 }

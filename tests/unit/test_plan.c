@@ -161,6 +161,7 @@ Test(plan, long_chains_are_cut)
     for (int i = 0; i < 1000; i++) {
         sum = tess_add(sum, i % 2 == 0 ? x : tess_scalar_int(&session, i));
     }
+    cr_assert(tess_session_optimize(&session, NULL, 0) == TESS_OK);
     const struct tsi_program *program = plan_one(sum);
     cr_assert(program->op_count > 10 && program->op_count < 60, "%d", program->op_count);
     for (int i = 0; i < program->op_count; i++) {
