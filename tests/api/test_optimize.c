@@ -111,7 +111,7 @@ Test(api_optimize, running_out_of_memory_is_an_error_and_leaves_the_session_usab
         cr_assert(strstr(text, "tasks;") != NULL || strstr(text, "memory") != NULL, "%s", text);
     }
     cr_assert(strstr(text, "views, constants, assignments, appends, takes, slices, windows, "
-                           "transposes, joins\n") != NULL,
+                           "transposes, joins, bands\n") != NULL,
               "%.200s", text);
     double *out = compute(x);
     cr_assert(out[0] == 9.5 && out[1] == 16.75 && out[2] == 17, "%g %g %g", out[0], out[1], out[2]);

@@ -40,7 +40,7 @@ TestSuite(fused, .init = set_up, .fini = tear_down);
 static tess_array *
 iterate(int steps)
 {
-    tess_array *x = tess_eye(session, ROWS, COLUMNS, 0, TESS_F64, TESS_CHUNKS(ROWS / 2, COLUMNS));
+    tess_array *x = tess_eye(session, ROWS, COLUMNS, 0, TESS_CHUNKS(ROWS / 2, COLUMNS), TESS_F64);
     for (int step = 0; step < steps; step++) {
         x = tess_add(x, tess_roll(x, 1, 0));
         tess_array *column = tess_slice(x, TESS_INDEX(TESS_WHOLE, TESS_AT(1)));
