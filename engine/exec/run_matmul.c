@@ -237,6 +237,7 @@ multiply(struct tsi_run *run, const struct factor factors[2], bool add, void *ou
         .b = factors[1].matrix,
         .a_stride_bytes = batch > 0 ? a->stride[batch - 1] : 0,
         .b_stride_bytes = batch > 0 ? b->stride[batch - 1] : 0,
+        .whole_length = run->op->loop.axis[batch + (size[batch] == 1)].size,
         .add = add,
         .is_symmetric = is_symmetric(run),
         .is_mirrored = is_turned(run, &factors[0]) || is_turned(run, &factors[1]),

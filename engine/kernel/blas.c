@@ -338,7 +338,6 @@ at_most(int64_t left)
 static void
 multiply_symmetric(const struct tsi_kernel_stack *one)
 {
-    enum { STRIP = 16 };
     const enum CBLAS_TRANSPOSE turn = one->a.transposed ? CblasTrans : CblasNoTrans;
     const blasint n = (blasint)one->n;
     const blasint k = (blasint)one->k;
@@ -349,16 +348,14 @@ multiply_symmetric(const struct tsi_kernel_stack *one)
         ssyrk(CblasRowMajor, CblasLower, turn, n, k, 1.0F, one->a.data, (blasint)one->a.step,
               one->add ? 1.0F : 0.0F, one->c, n);
     }
-    for (int64_t first = 0; first < n; first += STRIP) {
-        for (int64_t j = first + 1; j < n; j++) {
-            for (int64_t i = first; i < first + STRIP && i < j; i++) {
-                if (one->dtype == TESS_F64) {
-                    ((double *)one->c)[i * n + j] = ((double *)one->c)[j * n + i];
-                } else {
-                    ((float *)one->c)[i * n + j] = ((float *)one->c)[j * n + i];
-                }
-            }
-        }
+    const int64_t bytes = (int64_t)tess_dtype_bytes(one->dtype);
+    const int64_t step = n * bytes;
+    // Each split point of a binary tree over the diagonal mirrors the block between its halves.
+    for (int64_t i = 1; i < n; i++) {
+        const int64_t half = i & -i;
+        char *corner = (char *)one->c + i * (step + bytes);
+        tsi_kernel_copy(half, half < n - i ? half : n - i, (size_t)bytes, corner - half * step,
+                        step, bytes, corner - half * bytes, bytes, step);
     }
 }
 

@@ -306,6 +306,9 @@ add_columns(struct product p)
     lanes *sums = is_shallow ? (lanes *)p.y : room;
     // A stream of few columns goes on in the next block.
     int64_t ahead_bytes = choose_ahead(p.m, p.step);
+    if (is_shallow && p.step == p.m && p.m * (int64_t)sizeof(real) < LONG_RUN_BYTES) {
+        ahead_bytes = p.m * (int64_t)sizeof(real);
+    }
     ahead_bytes *= p.k <= DEPTH ? p.k : 1;
     const int64_t whole = p.m / WIDTH;
     if (ahead_bytes != 0) {

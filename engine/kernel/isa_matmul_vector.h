@@ -129,6 +129,7 @@ INLINE void
 add_blocks_of_rows(struct product p, int64_t block)
 {
     const int64_t apart = (p.m - 1) / QUAD + 1;
+    const int64_t ahead_bytes = p.k > SPAN ? AHEAD_BYTES : p.step * (int64_t)sizeof(real);
     for (int64_t i = 0; i < apart; i++) {
         int64_t rows[QUAD];
         real y[QUAD];
@@ -139,7 +140,11 @@ add_blocks_of_rows(struct product p, int64_t block)
         for (int64_t l = 0; l + block <= p.k; l += block) {
             TSI_UNROLL
             for (int r = 0; r < QUAD; r++) {
-                y[r] = add_row_of_block(y[r], p.a + rows[r] * p.step + l, p.x + l, block);
+                const real *a = p.a + rows[r] * p.step + l;
+                for (int64_t e = 0; e < block; e += LINE) {
+                    prefetch(a + e, ahead_bytes);
+                }
+                y[r] = add_row_of_block(y[r], a, p.x + l, block);
             }
         }
         const int64_t end = p.k - p.k % block;
@@ -187,7 +192,8 @@ multiply_one(const struct tsi_kernel_stack *stack, const void *a, const void *b,
         memset(y, 0, (size_t)p.m * sizeof(real));
     }
     const bool has_dense_rows = matrix->transposed == is_turned;
-    const int64_t block = tsi_product_block_rows(p.m * (int64_t)sizeof(real));
+    const int64_t block =
+        tsi_product_block_rows(tsi_number_larger(p.m, stack->whole_length), sizeof(real));
     if (p.m == 1 || (has_dense_rows && !stack->is_mirrored)) {
         add_rows(p, has_dense_rows ? 1 : p.step);
     } else if (has_dense_rows) {

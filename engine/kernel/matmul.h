@@ -25,6 +25,7 @@ struct tsi_kernel_stack {
     struct tsi_kernel_matrix b;
     int64_t a_stride_bytes; // from one matrix to the next
     int64_t b_stride_bytes;
+    int64_t whole_length; // of a vector result of which this is a chunk; 0 if it is whole
     bool add;
     bool is_symmetric; // b is the transpose of a, and what is added to is symmetric
     bool is_mirrored;  // the matrix beside a vector is summed as if it had the other layout

@@ -3,8 +3,14 @@
 // Gives matrix products blocks that can be computed efficiently. A stack of vectors that all meet
 // the same matrix becomes one matrix, and a large product that is nearly all in one block is
 // divided, so that several threads can share it. Only shapes and chunks decide this.
+//
+// A weighted sum of rows in the caller's memory reads longer rows than its chunks have, because the
+// processor prefetches them better. That changes no bits, so it may depend on the machine.
 
+#include "engine/base/machine.h"
 #include "engine/base/number.h"
+#include "engine/base/product_block.h"
+#include "engine/graph/session.h"
 #include "engine/graph/view.h"
 #include "engine/optimize/rewrite.h"
 
@@ -40,6 +46,16 @@ multiply(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tess_ar
     struct tsi_grid grid = left->grid;
     grid.axis[grid.ndim - 1] = right->grid.axis[grid.ndim - 1];
     return tsi_rewrite_copy(rewrite, x, &grid, (struct tess_array *[]){left, right});
+}
+
+// The product of `operands` in the chunks of `x`.
+static struct tess_array *
+multiply_as(struct tsi_rewrite *rewrite, const struct tess_array *x,
+            struct tess_array *const operands[2])
+{
+    const struct tsi_node_view same = tsi_view_identity(x->grid.ndim);
+    return tsi_rewrite_view(rewrite, x, multiply(rewrite, x, operands[0], operands[1]), &same,
+                            &x->grid);
 }
 
 static struct tess_array *
@@ -155,9 +171,70 @@ divide(struct tsi_rewrite *rewrite, const struct tess_array *x)
                 tsi_rewrite_run(rewrite, x, operands[side], is_inner ? inner : axis, 0, &cut);
         }
     }
-    const struct tsi_node_view same = tsi_view_identity(x->grid.ndim);
-    return tsi_rewrite_view(rewrite, x, multiply(rewrite, x, operands[0], operands[1]), &same,
-                            &x->grid);
+    return multiply_as(rewrite, x, operands);
+}
+
+// The matrix of `v @ a` or `a.T @ v`, if it has dense rows in place and nothing else reads it.
+static struct tess_array *
+find_rows_in_place(const struct tsi_rewrite *rewrite, const struct tess_array *x, int side)
+{
+    struct tess_array *a = x->operand[side];
+    if (side == 0) {
+        bool is_turned = base_of(a) != a && a->operand[0]->grid.ndim == 2;
+        for (int i = 0; is_turned && i < 2; i++) {
+            is_turned = a->view.axis[i] == 1 - i && a->view.stride[i] == 1 &&
+                        tsi_axis_equal(&a->grid.axis[1 - i], &a->operand[0]->grid.axis[i]);
+        }
+        a = is_turned ? a->operand[0] : NULL;
+    }
+    return a != NULL && a->kind == TSI_NODE_MEMORY && !a->kept && a->session->is_local &&
+                   a->memory.stride[1] == (int64_t)tess_dtype_bytes(a->dtype) &&
+                   tsi_order_sole_user(rewrite->order, a) != NULL
+               ? a
+               : NULL;
+}
+
+static struct tess_array *
+lengthen_rows(struct tsi_rewrite *rewrite, const struct tess_array *x)
+{
+    enum { ROW_BYTES = 32768, COLUMNS_MIN = 8 };
+    const int side = x->grid.axis[0].size == 1;
+    struct tess_array *a = x->grid.ndim == 2 && x->grid.axis[1 - side].size == 1
+                               ? find_rows_in_place(rewrite, x, side)
+                               : NULL;
+    if (a == NULL || a->grid.axis[1].count == 1 || longest(a, 0) < TSI_PRODUCT_ROWS_MIN ||
+        tsi_grid_chunk_elements_max(&a->grid) < TSI_PRODUCT_ELEMENTS_MIN ||
+        x->operand[1 - side]->grid.axis[side].count > a->grid.axis[0].count) {
+        return NULL;
+    }
+    const int64_t size = a->grid.axis[1].size;
+    const int64_t tasks = tsi_number_larger(PIECES_MAX, 2 * (int64_t)tsi_machine_processors());
+    const int64_t pieces = tsi_number_larger((tasks - 1) / a->grid.axis[0].count,
+                                             (size * a->memory.stride[1] - 1) / ROW_BYTES) +
+                           1;
+    struct tess_array draft = {
+        .name = a->name,
+        .kind = TSI_NODE_MEMORY,
+        .dtype = a->dtype,
+        .epoch = a->epoch,
+        .grid = {2, {a->grid.axis[0], tsi_axis_regular(size, (size - 1) / pieces + 1)}},
+        .operand_count = 1,
+        .operand = a->operand_count > 0 ? a->operand : &a,
+        .memory = a->memory};
+    draft.memory.lease = NULL; // the operand holds it
+    // Chunks of very few columns have kernels that add in another order.
+    if (pieces >= a->grid.axis[1].count ||
+        tsi_axis_chunk_size_min(&a->grid.axis[1]) < COLUMNS_MIN ||
+        tsi_axis_chunk_size_min(&draft.grid.axis[1]) < COLUMNS_MIN ||
+        longest(&draft, 1) < longest(a, 1) ||
+        (uint64_t)(tsi_grid_chunk_elements_max(&draft.grid) * a->memory.stride[1]) >
+            a->session->whole_bytes) {
+        return NULL;
+    }
+    struct tess_array *operands[2];
+    operands[side] = swap_axes(rewrite, tsi_rewrite_node(rewrite, a, &draft), side, 1);
+    operands[1 - side] = tsi_rewrite_result(rewrite, x->operand[1 - side]);
+    return multiply_as(rewrite, x, operands);
 }
 
 static struct tess_array *
@@ -173,7 +250,8 @@ reblock(struct tsi_rewrite *rewrite, struct tess_array *x)
     }
     struct tess_array *made = join_vectors(rewrite, x, 0);
     made = made != NULL ? made : join_vectors(rewrite, x, 1);
-    return made != NULL ? made : divide(rewrite, x);
+    made = made != NULL ? made : divide(rewrite, x);
+    return made != NULL ? made : lengthen_rows(rewrite, x);
 }
 
 void

@@ -11,6 +11,7 @@
 // loop.
 
 #include "engine/base/number.h"
+#include "engine/base/product_block.h"
 #include "engine/base/saturate.h"
 #include "engine/plan/plan_build.h"
 
@@ -115,7 +116,6 @@ cut_inner_axis(struct tsi_grid *loop, const struct tess_array *array,
 static bool
 follow_rows(struct tsi_grid *loop, const struct tess_array *array, const struct tsi_input inputs[2])
 {
-    enum { ROWS_MIN = 32, ELEMENTS_MIN = 1 << 14 };
     if (loop->ndim != 3 || (loop->axis[0].size == 1) == (loop->axis[1].size == 1)) {
         return false;
     }
@@ -123,8 +123,9 @@ follow_rows(struct tsi_grid *loop, const struct tess_array *array, const struct 
     const struct tsi_grid *matrix = &array->operand[side]->grid;
     const struct tsi_axis *rows = &matrix->axis[matrix->ndim - 1 - side];
     if (inputs[side].map.ndim == 0 || inputs[side].map.axis[0].axis != 2 ||
-        tsi_axis_chunk_size_max(rows) < ROWS_MIN ||
-        tsi_grid_chunk_elements_max(matrix) < ELEMENTS_MIN || rows->count < loop->axis[2].count) {
+        tsi_axis_chunk_size_max(rows) < TSI_PRODUCT_ROWS_MIN ||
+        tsi_grid_chunk_elements_max(matrix) < TSI_PRODUCT_ELEMENTS_MIN ||
+        rows->count < loop->axis[2].count) {
         return false;
     }
     loop->axis[2] = *rows;

@@ -6,7 +6,6 @@
 #include "engine/program/product.h"
 
 #include "engine/base/product_block.h"
-#include "engine/base/saturate.h"
 
 enum {
     INNER = 2,
@@ -25,7 +24,8 @@ tsi_product_band_rows(const struct tsi_chunk_op *op, int axis)
     if (axis != INNER) {
         return axis == 0 || tsi_axis_chunk_size_min(&axes[INNER]) > SMALL_MAX ? STREAMS : 0;
     }
-    const int64_t width = tsi_axis_chunk_size_min(&axes[axes[0].size == 1]);
-    return tsi_product_block_rows(
-        tsi_saturate_multiply_i64(width, (int64_t)tess_dtype_bytes((tess_dtype)op->dtype)));
+    // A chunk of one column is a dot product, which has longer blocks.
+    const struct tsi_axis *row = &axes[axes[0].size == 1];
+    return tsi_product_block_rows(tsi_axis_chunk_size_min(row) > 1 ? row->size : 1,
+                                  (int64_t)tess_dtype_bytes((tess_dtype)op->dtype));
 }

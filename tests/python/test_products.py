@@ -91,3 +91,14 @@ def test_a_divided_gram_matrix_is_exactly_symmetric():
     found = (x.T @ x).compute()
     np.testing.assert_allclose(found, a.T @ a)
     np.testing.assert_array_equal(found, found.T)
+
+
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+@pytest.mark.parametrize("columns", [170, 700, 2100])
+def test_longer_rows_and_bands_do_not_change_the_bits(dtype, columns):
+    a = np.random.default_rng(0).normal(size=(1203, 2101)).astype(dtype)
+    x, v = da.from_array(a, (100, columns)), a[:, 0]
+    for product in (v @ x, x.T @ v, v @ (x + 0)):
+        found = product.compute()
+        np.testing.assert_allclose(found, v @ a, atol=1e-2)
+        np.testing.assert_array_equal(found, product.compute(optimize_graph=False))

@@ -7,6 +7,7 @@ the chunks on the threads of this process, or on a cluster if a `Client` is open
 such as `setdiff1d`, compute when you call them, and their documentation says so.
 
 The submodules are `fft`, `image`, `linalg`, `ma`, `ndimage`, `overlap`, `random` and `stats`.
+The objects `mgrid` and `ogrid` turn slices into lazy grids of coordinates, as in NumPy.
 
 Notes
 -----
