@@ -82,6 +82,21 @@ def test_products_with_one_matrix_read_it_once(dtype):
         np.testing.assert_allclose(got, values, 100 * np.finfo(dtype).eps)
 
 
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+@pytest.mark.parametrize("columns", [2, 3, 8, 16, 17, 300, 2100])
+def test_products_keep_their_bits_in_a_short_last_band(dtype, columns):
+    rng = np.random.default_rng(columns)
+    for extra in (1, 2, 5, 11):
+        rows = 2 ** (18 - columns.bit_length()) + extra
+        a = rng.random((2 * rows, columns)).astype(dtype, order="CF"[extra == 5])
+        x = da.from_array(a, (rows, -1))
+        results = x @ a[0], x.T @ (x @ a[0] - 1)
+        fused = [one.tobytes() for one in da.compute(*results)]
+        with tessera.config.set({"optimization.disable": ["bands"]}):
+            is_same = fused == [one.tobytes() for one in da.compute(*results)]
+        assert is_same, extra
+
+
 def test_a_divided_chunk_is_one_chunk_again_for_its_readers():
     x = heat(da, da.from_array(GRID, -1))
     wanted = heat(np, GRID)
