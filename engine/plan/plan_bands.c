@@ -8,7 +8,6 @@
 // A fused operation reads the results of another where they are. They are picked, which copies
 // them, only for targets and for readers that cannot be stages.
 
-#include "engine/graph/session.h"
 #include "engine/plan/plan_stage.h"
 
 enum { BUFFER_BYTES_MAX = 16 << 20, LOOKED_AT_MIN = 32 };
@@ -84,12 +83,32 @@ find_link(const void *context, int index, int k)
                : TSI_LINK_NONE;
 }
 
+// Whether several tasks of `op` each read a part of one chunk. Workers should exchange only these
+// parts (plan_part.c), but a fused operation takes its inputs whole.
+static bool
+divides_chunks(const struct tsi_plan_builder *builder, const struct tsi_chunk_op *op)
+{
+    bool does = false;
+    for (int k = 0; k < op->input_count && op->work != TSI_WORK_CALL; k++) {
+        const struct tsi_grid *source = &builder->ops.items[op->inputs[k].op].array;
+        const bool is_large = tsi_grid_element_count(source) > TSI_STAGE_UNBANDED_MAX;
+        for (int a = 0; a < source->ndim && is_large && !does; a++) {
+            const int axis = op->inputs[k].map.axis[a].axis;
+            does = axis >= 0 && op->loop.axis[axis].count > 1 &&
+                   tsi_axis_chunk_size_max(&op->loop.axis[axis]) <=
+                       tsi_axis_chunk_size_max(&source->axis[a]) / 2;
+        }
+    }
+    return does;
+}
+
 static void
-classify(struct fusion *fusion, const struct tsi_plan_builder *builder)
+classify(struct fusion *fusion, const struct tsi_plan_builder *builder, bool is_local)
 {
     for (size_t i = 0; i < builder->ops.count; i++) {
         const struct tsi_chunk_op *op = &builder->ops.items[i];
-        const bool may = fusion->entries[i].may_be_stage = tsi_stage_is_possible(builder, op);
+        const bool may = fusion->entries[i].may_be_stage =
+            tsi_stage_is_possible(builder, op) && (is_local || !divides_chunks(builder, op));
         fusion->is_picked[i] = may && tsi_fused_accumulates(op);
         for (int k = 0; k < op->input_count && !may; k++) {
             fusion->is_picked[op->inputs[k].op] = true;
@@ -353,12 +372,12 @@ tess_status
 tsi_plan_bands(struct tsi_plan_builder *builder, const struct tess_session *session, uint16_t *ops,
                int count, bool *has_changed)
 {
-    struct fusion fusion = {.room_bytes = session->whole_bytes,
+    struct fusion fusion = {.room_bytes = tsi_flow_room_bytes(session),
                             .entries = tsi_calloc(builder->ops.count, sizeof *fusion.entries),
                             .is_picked = tsi_calloc(builder->ops.count, sizeof *fusion.is_picked)};
     bool in_memory = fusion.entries != NULL && fusion.is_picked != NULL;
     if (in_memory) {
-        classify(&fusion, builder);
+        classify(&fusion, builder, session->is_local);
         in_memory = tsi_flow_init(&fusion.flow, builder, find_link, &fusion) &&
                     (fusion.flow.count == 0 ||
                      fuse_groups(&fusion, session->is_local ? session->threads : 1, has_changed));

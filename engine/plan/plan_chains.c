@@ -4,7 +4,6 @@
 // the iterations of a loop. A task then takes each tile through all of them, and stores only the
 // arrays that something else needs. No bit changes, so the pass may depend on the workers' memory.
 
-#include "engine/graph/session.h"
 #include "engine/plan/plan_flow.h"
 #include "engine/plan/plan_merger.h"
 
@@ -170,7 +169,7 @@ tsi_plan_chains(struct tsi_plan_builder *builder, const struct tess_session *ses
         return tsi_plan_nomem(builder);
     }
     struct tsi_flow *flow = &chains->flow;
-    chains->room_bytes = session->whole_bytes;
+    chains->room_bytes = tsi_flow_room_bytes(session);
     chains->appended = 0;
     bool in_memory = tsi_flow_init(flow, builder, find_link, builder);
     for (int i = 0; i + 1 < flow->count && in_memory; i++) {

@@ -10,6 +10,7 @@
 #ifndef TSI_PLAN_FLOW_H
 #define TSI_PLAN_FLOW_H
 
+#include "engine/graph/session.h"
 #include "engine/plan/plan_build.h"
 
 enum tsi_link {
@@ -56,6 +57,13 @@ static inline bool
 tsi_flow_outlives(const struct tsi_flow *flow, int position, int end)
 {
     return flow->order[position].is_target || flow->order[position].last_reader >= end;
+}
+
+// The bytes that a task may need after fusion. If no worker is known yet, a small one is assumed.
+static inline uint64_t
+tsi_flow_room_bytes(const struct tess_session *session)
+{
+    return session->whole_bytes != UINT64_MAX ? session->whole_bytes : UINT64_C(64) << 20;
 }
 
 // The bytes that a task of `op` needs with its inputs, which are among `ops`. This is the largest
