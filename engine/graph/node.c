@@ -313,6 +313,7 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     node->id = session->next_id;
     node->kept = false;
     node->has_stand_in = false;
+    node->has_expired = false;
     node->round = 0;
     node->kept_job = 0;
     node->takes = false;

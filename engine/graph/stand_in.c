@@ -10,9 +10,6 @@
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 
-// An iteration of a loop may have this many computes.
-enum { AGE_MAX = 16 };
-
 static struct tsi_stand_in *
 find(const struct tess_array *node)
 {
@@ -71,9 +68,11 @@ tsi_stand_in_trim(struct tsi_stand_ins *table, int count, uint64_t bytes)
             total += tess_array_bytes(table->items[i].keeper);
             oldest = table->items[i].used_at < oldest->used_at ? &table->items[i] : oldest;
         }
-        if (table->count <= count && total <= bytes && table->clock - oldest->used_at <= AGE_MAX) {
+        if (table->count <= count && total <= bytes &&
+            table->clock - oldest->used_at <= UINT64_C(1) << table->patience) {
             return;
         }
+        oldest->node->has_expired = table->count <= count && total <= bytes;
         tsi_stand_in_drop(oldest->node);
     }
 }

@@ -23,6 +23,7 @@ struct tsi_stand_in {
 
 struct tsi_stand_ins {
     uint64_t clock; // counts the computes that made stand-ins
+    int patience;   // an unused stand-in lasts for 2^patience of those
     int count;
     struct tsi_stand_in items[TSI_STAND_INS_MAX];
     struct {

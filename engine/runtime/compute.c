@@ -213,14 +213,14 @@ tsi_compute_start(struct tess_future *future)
     future->backend->submit(future->backend, tsi_future_ref(future));
 }
 
-// Plans and starts. `*future` is set if the result is TESS_OK. With `is_awaited` the caller waits
-// for it at once, so this thread may do the work.
+// Plans and starts. `*future`, which is NULL before, is set if the result is TESS_OK. With
+// `is_awaited` the caller waits for it at once, so this thread may do the work.
 static tess_status
 start(const char *call, const struct tsi_plan_target *targets, int count,
       const struct tsi_future_output *outputs, bool is_awaited, struct tess_future **future)
 {
     const tess_status status = tsi_compute_plan(call, targets, count, future);
-    if (status != TESS_OK) {
+    if (*future == NULL) {
         return status;
     }
     for (int i = 0; i < count && outputs != NULL; i++) {

@@ -21,6 +21,7 @@
 
 enum {
     LOOP_ROUNDS = 6,
+    PATIENCE_MAX = 5,
     STATE_MAX = 64,        // nodes that one compute gives stand-ins
     MEMORY_PART = 32,      // of the session's memory for those, and as much for all earlier ones
     SMALL_COUNT = 1 << 17, // elements that are cheap to read even if the compute needs few of them
@@ -119,6 +120,21 @@ check_sources(struct survey *survey)
     tsi_stand_in_drop_all(survey->session);
     survey->has_stand_ins = survey->extends_loop = false;
     return list(survey);
+}
+
+// Stand-ins expire soon, so that their memory is used again while it is in the cache. If an
+// iteration has several computes, one of them may then miss its state, and they last longer.
+static void
+learn_patience(const struct survey *survey)
+{
+    struct tsi_stand_ins *table = survey->session->stand_ins;
+    bool has_missed = false;
+    for (size_t n = 0; n < survey->order.entries.count; n++) {
+        struct tess_array *x = tsi_order_at(&survey->order, n);
+        has_missed = has_missed || x->has_expired;
+        x->has_expired = false;
+    }
+    table->patience += has_missed && table->patience < PATIENCE_MAX ? 1 : 0;
 }
 
 static bool
@@ -305,6 +321,7 @@ keep_state(struct survey *survey)
     if (session->stand_ins == NULL || !clear_notes(survey)) {
         return fail_for_memory(survey);
     }
+    learn_patience(survey);
     if (find_state(survey) && find_sources(survey)) {
         choose(survey, bytes, &state);
     }

@@ -54,7 +54,7 @@ Test(api_resume, repeats_earlier_steps_only_without_the_optimizer)
     tess_array *x = loop(s, lend(s, data));
 
     cr_assert_eq(first_of(x), 1 + STEPS);
-    cr_assert_lt(tess_session_report(s).tasks, STEPS);
+    cr_assert(tess_session_report(s).tasks < STEPS);
     cr_assert_eq(tess_session_optimize(s, NULL, 0), TESS_OK);
     cr_assert_eq(first_of(x), 1 + STEPS);
     cr_assert_gt(tess_session_report(s).tasks, STEPS);

@@ -87,7 +87,8 @@ def test_functions_and_stores_are_read_again(tmp_path):
     counted_up(x)
     assert len(calls) == 10
 
-    stored = zarr.create_array(tmp_path / "x", data=np.ones(3))
+    stored = zarr.open_array(str(tmp_path / "x"), mode="w", shape=(3,), dtype="f8")
+    stored[:] = 1
     x = counted_up(da.from_zarr(tmp_path / "x"))
     stored[:] = 5
     assert x.compute().tolist() == [15] * 3

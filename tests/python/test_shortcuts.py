@@ -119,7 +119,8 @@ def test_operators_agree(name):
 def test_scalars_of_numpy_keep_their_dtype(operate):
     for dtype, scalar in itertools.product(DTYPES[:-1], SCALARS):
         made = by_both(operate, array(dtype), scalar).compute()
-        np.testing.assert_array_equal(made, operate(VALUES.astype(dtype), scalar), strict=True)
+        expected = operate(VALUES.astype(dtype), np.array([scalar]))
+        np.testing.assert_array_equal(made, expected, strict=True)
 
 
 def test_a_complex_condition_chooses_between_real_values():
