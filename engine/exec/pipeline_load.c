@@ -8,6 +8,22 @@
 #include "engine/exec/box.h"
 #include "engine/exec/pipeline_step.h"
 
+// Copies planes that each repeat one dense row, as pairwise operations on two sets of points have
+// them. Returns false if the kernel does not take their size.
+static bool
+repeat_rows(const struct tsi_step *step, const int64_t *size, const unsigned char *data,
+            unsigned char *out)
+{
+    tsi_kernel_narrow *const narrow = tsi_kernel()->narrow[__builtin_ctz(step->bytes)];
+    const int64_t *const stride = step->reach.step;
+    bool is_done = stride[1] == 0 && stride[2] == step->bytes;
+    for (int64_t i = 0; i < size[0] && is_done; i++) {
+        is_done = narrow(size[1], size[2], out + i * size[1] * size[2] * step->bytes,
+                         data + i * stride[0], 0, 1);
+    }
+    return is_done;
+}
+
 void
 tsi_pipeline_copy(const struct tsi_tiling *tiling, const struct tsi_tile_at *at,
                   const struct tsi_step *step, const unsigned char *data, void *out)
@@ -23,7 +39,7 @@ tsi_pipeline_copy(const struct tsi_tiling *tiling, const struct tsi_tile_at *at,
     } else if (reach->ndim == 2) {
         tsi_kernel_load(size[0], size[1], step->bytes, out, data, reach->step[0], reach->step[1],
                         step->ahead);
-    } else {
+    } else if (reach->ndim != 3 || !repeat_rows(step, size, data, out)) {
         tsi_box_strides(reach->ndim, size, step->bytes, stride);
         tsi_box_copy(reach->ndim, size, step->bytes, out, stride, data, reach->step);
     }
@@ -48,7 +64,7 @@ find_data(const struct tsi_tiling *tiling, const struct tsi_tile_at *at, struct 
 static bool
 is_aligned(const struct tsi_step *step, const unsigned char *data)
 {
-    return (uintptr_t)data % step->bytes == 0;
+    return ((uintptr_t)data & (step->bytes - 1U)) == 0;
 }
 
 // Whether the tile is rows that the users of the step can take from `data` on. The answer was

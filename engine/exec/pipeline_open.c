@@ -50,7 +50,7 @@ open_with(struct tsi_pipeline *pipeline, const struct term *terms)
     struct tsi_step *const last = &pipeline->steps[pipeline->count - 1];
     pipeline->is_open = true;
     pipeline->has_squares = terms[0].is_square;
-    last->is_absorbed = last->code != TSI_TILE_LOAD;
+    last->is_absorbed = terms[0].value != pipeline->count - 1;
     for (int k = 0; k < 2; k++) {
         pipeline->term[k] = terms[k].value;
         pipeline->scale[k] = terms[k].scale;
@@ -78,9 +78,7 @@ open_step(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, int last)
         }
         terms[1].scale *= is_sum ? 1.0 : -1.0;
     }
-    if (terms[0].value != last || step->code == TSI_TILE_LOAD) {
-        open_with(pipeline, terms);
-    }
+    open_with(pipeline, terms);
 }
 
 void

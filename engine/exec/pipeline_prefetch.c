@@ -2,8 +2,8 @@
 //
 // The first kernel that touches a tile waits for memory, and memory is idle while the other kernels
 // work in the cache. To overlap the two, a part of the next tile is prefetched before each kernel.
-// Prefetching it all at once would stall, because only a few requests can be outstanding. A single
-// kernel is left to the processor's own prefetcher.
+// Prefetching it all at once would stall, because only a few requests can be outstanding. A program
+// with fewer than two calls for each input is left to the processor's own prefetcher.
 //
 // The gain was measured on AMD's processors, so it is limited to those.
 
@@ -33,7 +33,7 @@ tsi_pipeline_find_streams(struct tsi_pipeline *pipeline, int later_parts)
             streams.loads[streams.count++] = call->of.step.step;
         }
     }
-    if (streams.parts > 1) {
+    if (streams.parts >= 2 * streams.count) {
         pipeline->streams = streams;
     }
 }

@@ -81,6 +81,7 @@ struct tsi_thin {
     uint64_t steps; // one bit each
     uint64_t widened;
     uint64_t interleaving;
+    int axis;                     // of the tiling: the last, or the one before it
     struct tsi_pipeline pipeline; // has the same steps
     struct tsi_tiling tiling;
     struct tsi_tile_at at;

@@ -98,10 +98,16 @@ tsi_pipeline_find_thin(struct tsi_run *run, const struct tsi_operand *views,
         return status;
     }
     struct tsi_thin *const thin = memory;
-    *thin = (struct tsi_thin){steps, widened, roles.interleaving, *pipeline, *tiling, {.shape = 0}};
+    const int last = tiling->ndim - 1;
+    const int place = tiling->axis[last] == axis ? last : last - 1;
+    *thin = (struct tsi_thin){steps,     widened, roles.interleaving, place,
+                              *pipeline, *tiling, {.shape = 0}};
     thin->pipeline.tiling = &thin->tiling;
-    thin->tiling.size[tiling->ndim - 1] = thin->tiling.block[tiling->ndim - 1] = 1;
+    thin->tiling.size[place] = thin->tiling.block[place] = 1;
     thin->tiling.box_ndim--;
+    if (place != last) {
+        thin->tiling.box[0] = last;
+    }
     thin->tiling.elements /= run->size[axis];
     pipeline->thin = thin;
     return TESS_OK;
@@ -143,15 +149,14 @@ tsi_pipeline_add_widening(struct tsi_run *run, struct tsi_pipeline *pipeline)
 void
 tsi_pipeline_follow(struct tsi_thin *thin, const struct tsi_tile_at *at)
 {
-    const int last = thin->tiling.ndim - 1;
     if (thin->at.elements == 0 || thin->at.shape != at->shape) {
         thin->at = *at;
-        thin->at.elements /= at->count[last];
+        thin->at.elements /= at->count[thin->axis];
     }
-    for (int i = 0; i < last; i++) {
+    for (int i = 0; i < thin->tiling.ndim; i++) {
         thin->at.at[i] = at->at[i];
     }
-    thin->at.count[last] = 1;
+    thin->at.count[thin->axis] = 1;
 }
 
 void
@@ -159,7 +164,7 @@ tsi_pipeline_widen(const struct tsi_pipeline *pipeline, struct tsi_step *step, v
 {
     const struct tsi_step *const steps = pipeline->steps;
     const int64_t bytes = step->bytes;
-    const int64_t width = pipeline->tiling->size[pipeline->tiling->ndim - 1];
+    const int64_t width = pipeline->tiling->size[pipeline->thin->axis];
     const void *first = steps[step->in[0]].value;
     const void *second = first;
     if (step->code == TSI_STEP_INTERLEAVE) {
@@ -167,7 +172,13 @@ tsi_pipeline_widen(const struct tsi_pipeline *pipeline, struct tsi_step *step, v
         first = steps[step->in[selector[0] != 0 ? 1 : 2]].value;
         second = steps[step->in[selector[1] != 0 ? 1 : 2]].value;
     }
-    tsi_kernel_copy(pipeline->thin->at.elements, width, step->bytes, out, width * bytes, bytes,
-                    first, bytes, (int64_t)((uintptr_t)second - (uintptr_t)first));
+    const int64_t count = pipeline->thin->at.elements;
+    const int64_t distance = (int64_t)((uintptr_t)second - (uintptr_t)first);
+    if (pipeline->thin->axis == pipeline->tiling->ndim - 1) {
+        tsi_kernel_copy(count, width, step->bytes, out, width * bytes, bytes, first, bytes,
+                        distance);
+    } else { // such a program has no sources, and so does not interleave
+        tsi_kernel_copy(width, count, step->bytes, out, count * bytes, bytes, first, 0, bytes);
+    }
     step->value = out;
 }

@@ -9,10 +9,26 @@
 
 #include "engine/exec/tile_drawn.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "engine/base/number.h"
 
 // Rows of one call, so that a task that is not wanted any more ends soon.
 #define ROWS 128
+
+// The environment can switch these kernels off, to measure what they gain.
+static bool
+is_enabled(void)
+{
+    enum { UNKNOWN, OFF, ON };
+    static atomic_int state;
+    if (state == UNKNOWN) {
+        const char *const text = getenv("TESSERA_FOLD_DRAWN");
+        state = text != NULL && strcmp(text, "off") == 0 ? OFF : ON;
+    }
+    return state == ON;
+}
 
 // The one source of the program; NULL if there is more to it, or if no kernel adds its numbers.
 static const struct tsi_tile_source *
@@ -54,7 +70,7 @@ tsi_tile_drawn_fold(const struct tsi_run *run, const struct tsi_tile_fold *fold,
     struct tsi_tiling whole;
     struct tsi_reach reach;
     *is_done = false;
-    if (source == NULL) {
+    if (source == NULL || !is_enabled()) {
         return TESS_OK;
     }
     take_whole(fold->tiling, &whole);

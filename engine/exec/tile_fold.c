@@ -22,9 +22,8 @@
 
 // Columns from which rows are folded across.
 #define LONG_ROW 16
-// Columns up to which, and rows from which, columns are transposed rather than folded down.
+// Columns up to which many rows are transposed rather than folded down.
 #define FEW_COLUMNS TSI_TILE_THIN_MAX
-#define MANY_ROWS 64
 
 static bool
 tells_index(const struct tsi_tile_reduce *reduce)
@@ -156,7 +155,7 @@ find_rows(const struct tsi_tile_fold *fold, const struct tsi_tile_at *at,
     if (last > 0 && is_folded(fold, last - 1)) {
         call->rows = tsi_reach_size(fold->tiling, reach, at, last - 1);
         call->row_step = reach->step[last - 1];
-        call->is_turned = call->columns <= FEW_COLUMNS && call->rows >= MANY_ROWS;
+        call->is_turned = call->columns <= FEW_COLUMNS && call->rows >= TSI_TILING_MANY_ROWS;
         call->outer = (uint8_t)(last - 1);
     }
 }

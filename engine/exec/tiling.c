@@ -106,6 +106,45 @@ find_box(struct tsi_tiling *tiling)
     }
 }
 
+// Whether each input is broadcast along some axis, as in pairwise operations on points.
+static bool
+has_only_broadcasts(const struct tsi_run *run, const struct tsi_tiling *tiling)
+{
+    bool has = run->op->tile.source_count == 0;
+    for (int i = 0; i < run->op->input_count && has; i++) {
+        const struct tsi_index_map *const map = &run->op->inputs[i].map;
+        int varying = 0;
+        for (int k = 0; k < map->ndim; k++) {
+            varying += map->axis[k].axis >= 0 && run->size[map->axis[k].axis] > 1 ? 1 : 0;
+        }
+        has = varying < tiling->ndim;
+    }
+    return has;
+}
+
+// A fold transposes tiles that have many rows and few columns. If the inputs have to be expanded
+// anyway, the tile is computed in that layout from the start. The order of additions is the same.
+static void
+turn_short_axis(const struct tsi_run *run, struct tsi_tiling *tiling)
+{
+    const int rows = tiling->ndim - 2;
+    const int columns = rows + 1;
+    const uint32_t folded = run->op->tile.reduce.axes;
+    if (run->op->tile.sink != TSI_SINK_REDUCE || tiling->box_ndim != 2 || tiling->box[0] != rows ||
+        tiling->size[columns] > TSI_TILE_THIN_MAX ||
+        (tiling->size[rows] - 1) % tiling->block[rows] + 1 < TSI_TILING_MANY_ROWS ||
+        (folded >> tiling->axis[rows] & 1) == (folded >> tiling->axis[columns] & 1) ||
+        !has_only_broadcasts(run, tiling)) {
+        return;
+    }
+    const struct tsi_tiling plain = *tiling;
+    for (int i = rows; i <= columns; i++) {
+        tiling->axis[i] = plain.axis[rows + columns - i];
+        tiling->size[i] = plain.size[rows + columns - i];
+        tiling->block[i] = plain.block[rows + columns - i];
+    }
+}
+
 void
 tsi_tiling_choose(const struct tsi_run *run, struct tsi_tiling *tiling)
 {
@@ -126,6 +165,7 @@ tsi_tiling_choose(const struct tsi_run *run, struct tsi_tiling *tiling)
         }
     }
     find_box(tiling);
+    turn_short_axis(run, tiling);
 }
 
 void

@@ -10,8 +10,11 @@
 
 #include "engine/exec/run.h"
 
-// The loop axes with more than one index, in order. A tile is a box of at most block[i] indices on
-// axis i, and lies in a register in C order.
+// Rows from which a tile with few columns is transposed rather than folded down.
+#define TSI_TILING_MANY_ROWS 64
+
+// The loop axes with more than one index, in order, except that a reduction may exchange the last
+// two. A tile is a box of at most block[i] indices on axis i, and lies in a register in C order.
 struct tsi_tiling {
     int ndim;
     int axis[TESS_NDIM_MAX]; // of the loop

@@ -133,7 +133,9 @@ copy_narrow(int64_t rows, int64_t columns, size_t bytes, uint8_t *out, int64_t o
     if (((in_row_step | in_column_step) & ((int64_t)bytes - 1)) != 0) {
         return false;
     }
-    if (columns < SHORT || (in_column_step == 0 && out_row_step == columns << shift)) {
+    const bool repeats =
+        in_column_step == 0 || (in_row_step == 0 && in_column_step == (int64_t)bytes);
+    if (columns < SHORT || (repeats && out_row_step == columns << shift)) {
         return out_row_step == columns << shift &&
                narrow(rows, columns, out, in, in_row_step >> shift, in_column_step >> shift);
     }
@@ -157,7 +159,10 @@ tsi_kernel_copy(int64_t rows, int64_t columns, size_t bytes, void *out, int64_t 
         return;
     }
     if (columns > 1 && out_column_step == step && in_column_step == step) {
-        copy_spans(rows, (size_t)columns * bytes, to, out_row_step, from, in_row_step);
+        if (in_row_step != 0 || rows == 1 ||
+            !copy_narrow(rows, columns, bytes, to, out_row_step, from, 0, step)) {
+            copy_spans(rows, (size_t)columns * bytes, to, out_row_step, from, in_row_step);
+        }
         return;
     }
     if (out_column_step == step &&

@@ -19,20 +19,57 @@
 // For the same reason, a span of at least two pages is prefetched as four streams, unless
 // the processor prefers one.
 #define QUARTERED_BYTES 8192
+// Rows of up to so many elements share the folding of their lanes. If they are adjacent, the end of
+// a row is read together with the start of the next, which is masked.
+#define BRIEF 128
+
+static const int64_t end_masks[2 * LANES] = {-1, -1, -1, -1, -1, -1, -1, -1,
+                                             -1, -1, -1, -1, -1, -1, -1, -1};
 
 #define ALWAYS static inline __attribute__((always_inline))
+
+// The lanes in halves, down to one vector.
+ALWAYS tsi_vector_f64
+fold_vectors(tsi_vector_f64 *acc)
+{
+    TSI_UNROLL
+    for (int k = LANE_VECTORS - 1; k > 0; k--) {
+        const int half = k >= 4 ? 4 : k >= 2 ? 2 : 1;
+        acc[k - half] += acc[k];
+    }
+    return acc[0];
+}
+
+// Folds one vector of each of TSI_VECTOR_F64 rows in halves. Lane k of the result is the sum of
+// x[k].
+ALWAYS tsi_vector_f64
+fold_together(tsi_vector_f64 *x)
+{
+#define PICK(k, half, ...) __builtin_shufflevector(x[k], x[(k) + (half)], __VA_ARGS__)
+#if TSI_VECTOR_F64 == 8
+    for (int k = 0; k < 4; k++) {
+        x[k] = PICK(k, 4, 0, 1, 2, 3, 8, 9, 10, 11) + PICK(k, 4, 4, 5, 6, 7, 12, 13, 14, 15);
+    }
+    for (int k = 0; k < 2; k++) {
+        x[k] = PICK(k, 2, 0, 1, 8, 9, 4, 5, 12, 13) + PICK(k, 2, 2, 3, 10, 11, 6, 7, 14, 15);
+    }
+    return PICK(0, 1, 0, 8, 2, 10, 4, 12, 6, 14) + PICK(0, 1, 1, 9, 3, 11, 5, 13, 7, 15);
+#elif TSI_VECTOR_F64 == 4
+    for (int k = 0; k < 2; k++) {
+        x[k] = PICK(k, 2, 0, 1, 4, 5) + PICK(k, 2, 2, 3, 6, 7);
+    }
+    return PICK(0, 1, 0, 4, 2, 6) + PICK(0, 1, 1, 5, 3, 7);
+#else
+    return PICK(0, 1, 0, 2) + PICK(0, 1, 1, 3);
+#endif
+}
 
 // The lanes in halves, down to one.
 ALWAYS double
 fold_lanes(tsi_vector_f64 *acc)
 {
     double lane[TSI_VECTOR_F64];
-    for (int half = LANE_VECTORS / 2; half > 0; half /= 2) {
-        for (int k = 0; k < half; k++) {
-            acc[k] += acc[k + half];
-        }
-    }
-    tsi_isa_store_f64(lane, acc[0]);
+    tsi_isa_store_f64(lane, fold_vectors(acc));
     for (int half = TSI_VECTOR_F64 / 2; half > 0; half /= 2) {
         for (int l = 0; l < half; l++) {
             lane[l] += lane[l + half];
@@ -194,12 +231,60 @@ form_of(const struct tsi_kernel_term *terms)
         sums[0] = sums[0] + finish_##suffix(first, x, t, count, form);                             \
         sums[1] = sums[1] + finish_##suffix(second, y, t, count, form);                            \
     }                                                                                              \
+    ALWAYS tsi_vector_f64 brief_row_##suffix(int64_t count, struct pair_##suffix x, int64_t ahead, \
+                                             int form)                                             \
+    {                                                                                              \
+        tsi_vector_f64 acc[LANE_VECTORS];                                                          \
+        int64_t t = LANES;                                                                         \
+        for (int64_t at = 0; at < count && (form & PREFETCH) != 0; at += LANES) {                  \
+            prefetch_##suffix(x.a + at, ahead);                                                    \
+        }                                                                                          \
+        for (int k = 0; k < LANE_VECTORS; k++) {                                                   \
+            acc[k] = values_##suffix(x, k * TSI_VECTOR_F64, form);                                 \
+        }                                                                                          \
+        for (; t + LANES <= count; t += LANES) {                                                   \
+            add_lanes_##suffix(acc, x, t, form);                                                   \
+        }                                                                                          \
+        if (t == count) {                                                                          \
+            return fold_vectors(acc);                                                              \
+        }                                                                                          \
+        TSI_UNROLL                                                                                 \
+        for (int k = 0; k < LANE_VECTORS; k++) {                                                   \
+            tsi_vector_i64 mask;                                                                   \
+            __builtin_memcpy(&mask, end_masks + LANES - (count - t) + k * TSI_VECTOR_F64,          \
+                             sizeof mask);                                                         \
+            acc[k] += (tsi_vector_f64)(mask & (tsi_vector_i64)values_##suffix(                     \
+                                                  x, t + k * TSI_VECTOR_F64, form));               \
+        }                                                                                          \
+        return fold_vectors(acc);                                                                  \
+    }                                                                                              \
+    ALWAYS int64_t brief_rows_##suffix(int64_t rows, int64_t columns,                              \
+                                       const struct tsi_kernel_term *terms, double *acc, int form) \
+    {                                                                                              \
+        const struct tsi_kernel_term own[2] = {terms[0], terms[1]};                                \
+        const bool are_adjacent = own[0].step == columns * (int64_t)sizeof(T);                     \
+        const int64_t end = columns % LANES == 0 ? rows : are_adjacent ? rows - 1 : 0;             \
+        int64_t i = 0;                                                                             \
+        for (; i + TSI_VECTOR_F64 <= end; i += TSI_VECTOR_F64) {                                   \
+            tsi_vector_f64 sums[TSI_VECTOR_F64];                                                   \
+            TSI_UNROLL                                                                             \
+            for (int k = 0; k < TSI_VECTOR_F64; k++) {                                             \
+                sums[k] = brief_row_##suffix(columns, pair_of_##suffix(own, i + k, form),          \
+                                             own[0].ahead, form);                                  \
+            }                                                                                      \
+            tsi_isa_store_f64(acc + i, tsi_isa_load_f64(acc + i) + fold_together(sums));           \
+        }                                                                                          \
+        return i;                                                                                  \
+    }                                                                                              \
     ALWAYS void across_of_##suffix(int64_t rows, int64_t columns,                                  \
                                    const struct tsi_kernel_term *terms, double *acc, int form)     \
     {                                                                                              \
         const bool has_twins =                                                                     \
             form == PREFETCH && columns <= BLOCK && columns >= TWIN_BYTES / (int64_t)sizeof(T);    \
         int64_t i = 0;                                                                             \
+        if ((form & TWO) == 0 && columns >= LANES && columns <= BRIEF) {                           \
+            i = brief_rows_##suffix(rows, columns, terms, acc, form);                              \
+        }                                                                                          \
         for (; has_twins && i + 2 <= rows; i += 2) {                                               \
             twins_##suffix(columns, pair_of_##suffix(terms, i, form),                              \
                            pair_of_##suffix(terms, i + 1, form), acc + i, form);                   \

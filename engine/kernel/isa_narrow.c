@@ -8,6 +8,41 @@
 
 #define INLINE static inline __attribute__((always_inline))
 
+// Repeats a dense row. A few short rows are stored from registers, and the last vector of each may
+// overlap the one before. Otherwise each copy doubles what has been written, while that is in the
+// cache.
+static bool
+repeat_row(int64_t rows, int64_t bytes, unsigned char *out, const unsigned char *in)
+{
+    typedef unsigned char vector __attribute__((vector_size(32), aligned(1), may_alias));
+    enum { FEW_ROWS = 32, SHORT_BYTES = 512, CACHED_BYTES = 4096 };
+    const int64_t last = bytes - (int64_t)sizeof(vector);
+    if (rows > FEW_ROWS) {
+        __builtin_memcpy(out, in, (size_t)bytes);
+        for (int64_t done = 1, most = 1; done < rows;) {
+            const int64_t now = rows - done < most ? rows - done : most;
+            __builtin_memcpy(out + done * bytes, out, (size_t)(now * bytes));
+            done += now;
+            most = most * bytes < CACHED_BYTES ? done : most;
+        }
+        return true;
+    }
+    if (last < 0 || bytes > SHORT_BYTES) {
+        return false;
+    }
+    for (int64_t next = 0; next < bytes; next += 2 * (int64_t)sizeof(vector)) {
+        const int64_t first = next < last ? next : last;
+        const int64_t second = next + 32 < last ? next + 32 : last;
+        const vector x = *(const vector *)(in + first);
+        const vector y = *(const vector *)(in + second);
+        for (int64_t i = 0; i < rows; i++) {
+            *(vector *)(out + i * bytes + first) = x;
+            *(vector *)(out + i * bytes + second) = y;
+        }
+    }
+    return true;
+}
+
 // Steps count elements. Rows of `out` follow each other without gaps.
 #define NARROW(bits)                                                                               \
     typedef uint##bits##_t element_##bits __attribute__((aligned(1), may_alias));                  \
@@ -33,6 +68,9 @@
     static bool narrow_##bits(int64_t rows, int64_t columns, void *out, const void *in,            \
                               int64_t row, int64_t column)                                         \
     {                                                                                              \
+        if (row == 0 && column == 1 && columns > 1) {                                              \
+            return repeat_row(rows, columns * (bits / 8), out, in);                                \
+        }                                                                                          \
         return columns == 2   ? arrange_##bits(rows, 2, out, in, row, column)                      \
                : columns == 3 ? arrange_##bits(rows, 3, out, in, row, column)                      \
                : columns == 4 ? arrange_##bits(rows, 4, out, in, row, column)                      \

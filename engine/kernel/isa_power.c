@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // power of floats, as exp(y·log|x|) with a logarithm of about 65 bits. Cubes and fourth powers are
-// products that keep the rounding error of the square.
+// products that keep the rounding error of the square. The exponents −1/2, ±3/2 and ±5/2 take a
+// square root and products that keep their errors.
 //
 // Large exponents, subnormal bases, infinities and results near the limits of float64 are left to
 // the function of SLEEF that gives the same bits on every processor. It overflows a little too
 // early, so its infinite results are computed again.
 
 #include <sleef.h>
+#include <string.h>
 
 #include "engine/kernel/isa_exp.h"
 #include "engine/kernel/isa_log.h"
@@ -111,7 +113,7 @@ small_power(tsi_vector_f64 x, tsi_vector_f64 y, tsi_math_mask *is_hard)
 }
 
 TSI_LANES_INLINE tsi_vector_f64
-easy_power(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+easy_plain(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
 {
     const tsi_math_mask is_general = TSI_UNEQUAL(y, 3.0) & TSI_UNEQUAL(y, 4.0);
     if (!is_short && !tsi_math_any(is_general)) {
@@ -128,7 +130,68 @@ easy_power(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
     return TSI_WHERE(is_small, small, z);
 }
 
-TSI_MATH_KERNELS(power, 2, hard_power)
+// The root of x, multiplied by x or by 1/x up to three times. `error` is the relative error that
+// comes from rounding the root and the reciprocal, and `low` has the rounding errors of the
+// products.
+TSI_LANES_INLINE tsi_vector_f64
+root_power(tsi_vector_f64 x, tsi_vector_f64 y)
+{
+    const tsi_vector_f64 size = tsi_math_abs(y);
+    const tsi_vector_f64 root = tsi_lanes_sqrt(x);
+    const tsi_vector_f64 inverse = 1.0 / x;
+    const tsi_math_mask is_negative = TSI_LESS(y, 0.0);
+    const tsi_vector_f64 factor = TSI_WHERE(is_negative, inverse, x);
+    tsi_vector_f64 error = TSI_FMA(-root, root, x) * (inverse * 0.5);
+    error = TSI_FMA(TSI_FMA(-inverse, x, 1.0), TSI_WHERE(is_negative, size + 0.5, 0.0), error);
+    tsi_vector_f64 high = root * factor;
+    tsi_vector_f64 low = TSI_FMA(root, factor, -high);
+    for (int n = 1; n < 3; n++) {
+        const tsi_vector_f64 next =
+            TSI_WHERE(TSI_LESS((double)n, tsi_math_abs(y - 0.5)), factor, 1.0);
+        const tsi_vector_f64 product = high * next;
+        low = TSI_FMA(low, next, TSI_FMA(high, next, -product));
+        high = product;
+    }
+    return high + TSI_FMA(high, error, low);
+}
+
+TSI_LANES_INLINE tsi_vector_f64
+easy_mixed(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_hard)
+{
+    const tsi_vector_f64 size = tsi_math_abs(y);
+    tsi_math_mask is_root = TSI_EQUAL(y, -0.5) | TSI_EQUAL(size, 1.5) | TSI_EQUAL(size, 2.5);
+    tsi_vector_f64 root = x;
+    if (tsi_math_any(is_root)) {
+        is_root &= TSI_LESS(0x1p-300, x) & TSI_LESS(x, 0x1p300);
+        root = root_power(x, y);
+        if (!tsi_math_any(is_root ^ TSI_EQUAL(0.0, 0.0))) {
+            return root;
+        }
+    }
+    // No lane of `is_root` is hard.
+    return TSI_WHERE(is_root, root, easy_plain(x, y, is_short, is_hard));
+}
+
+TSI_MATH_KERNELS(plain, 2, hard_power)
+TSI_MATH_KERNELS(mixed, 2, hard_power)
+
+// Both kernels give the same bits for a span without roots, but the plain one is faster.
+#define POWER(NAME, suffix, T, U)                                                                  \
+    static void power_##suffix(int64_t count, void *out, const void *a, const void *b,             \
+                               const void *c)                                                      \
+    {                                                                                              \
+        const T *y = b;                                                                            \
+        const bool is_constant = count > 1 && memcmp(b, (const char *)b + sizeof(T),               \
+                                                     (size_t)(count - 1) * sizeof(T)) == 0;        \
+        int has_root = 0;                                                                          \
+        for (int64_t i = 0; i < (is_constant ? 1 : count); i++) {                                  \
+            has_root |=                                                                            \
+                (y[i] == -0.5) | (fabs((double)y[i]) == 1.5) | (fabs((double)y[i]) == 2.5);        \
+        }                                                                                          \
+        (has_root != 0 ? mixed_##suffix : plain_##suffix)(count, out, a, b, c);                    \
+    }
+
+TSI_FOR_FLOAT(POWER)
 
 void
 TSI_ISA_NAME(tsi_isa_fill_power)(struct tsi_kernel_table *table)

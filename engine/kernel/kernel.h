@@ -26,10 +26,6 @@
 // have the type that the kernel was asked for, but the condition of `where`, which is bool.
 typedef void tsi_kernel_map(int64_t count, void *out, const void *a, const void *b, const void *c);
 
-// out[i] = a[i]·scale_a + b[i]·scale_b of floats, each operation rounded to their type.
-typedef void tsi_kernel_combine(int64_t count, void *out, const void *a, double scale_a,
-                                const void *b, double scale_b);
-
 // out[i] = (type of out) in[i]
 typedef void tsi_kernel_cast(int64_t count, void *out, const void *in);
 
@@ -93,7 +89,7 @@ struct tsi_kernel_term {
 
 // Folds sums of terms[0]·scale + terms[1]·scale, or of the first alone if the second has no data,
 // into the accumulators of a sum or mean; either no term is a square, or all are. The bits are
-// those of `combine`, or of products and their sum, and of the sum's fold.
+// those of the products, of their sum, and of the sum's fold.
 typedef void tsi_kernel_fold_linear(int64_t rows, int64_t columns,
                                     const struct tsi_kernel_term *terms, double *acc);
 
@@ -128,9 +124,9 @@ typedef void tsi_kernel_product(int64_t m, int64_t n, int64_t k, const struct ts
 typedef void tsi_kernel_transpose(int64_t rows, int64_t columns, void *out, int64_t out_step,
                                   const void *in, int64_t in_step, int64_t ahead);
 
-// out[i·columns + j] = in[i·row + j·column], for rows that repeat one element or have at most
-// four in one of the common arrangements. Returns false, and does nothing, for any other. The two
-// do not overlap.
+// out[i·columns + j] = in[i·row + j·column], for rows that repeat one element, are all the same, or
+// have at most four elements in one of the common arrangements. Returns false, and does nothing,
+// for any other. The two do not overlap.
 typedef bool tsi_kernel_narrow(int64_t rows, int64_t columns, void *out, const void *in,
                                int64_t row, int64_t column);
 
@@ -138,7 +134,6 @@ struct tsi_kernel_table {
     const char *isa; // "baseline", "avx2", "avx512"
     // By the type that tsi_op_compute_dtype() gives; NULL where the operation is not defined.
     tsi_kernel_map *map[TSI_OP_COUNT][TESS_DTYPE_COUNT];
-    tsi_kernel_combine *combine[TESS_DTYPE_COUNT];             // NULL but for floats
     tsi_kernel_cast *cast[TESS_DTYPE_COUNT][TESS_DTYPE_COUNT]; // [from][to]
     tsi_kernel_source *source[TSI_SOURCE_COUNT][TESS_DTYPE_COUNT];
     struct tsi_kernel_reduction reduction[TSI_REDUCE_COUNT][TESS_DTYPE_COUNT];

@@ -133,6 +133,27 @@ Test(kernel_functions, are_accurate_and_the_same_on_every_instruction_set)
     }
 }
 
+// The last round mixes all exponents in one span.
+Test(kernel_functions, powers_by_halves_are_accurate_and_independent_of_their_neighbours)
+{
+    static const double exponents[] = {-2.5, -1.5, -0.5, 1.5, 2.5, 3, 0.3};
+    static double x[COUNT];
+    static double y[COUNT];
+    struct test_random state = {.state = 2};
+    for (int which = 0; which < 6 * 2 * RANGES; which++) {
+        const tess_dtype dtype = which % 2 == 0 ? TESS_F32 : TESS_F64;
+        const size_t bytes = tess_dtype_bytes(dtype);
+        const int round = which / (2 * RANGES);
+        fill(dtype, x, which / 2 % RANGES, &state);
+        for (size_t i = 0; i < COUNT; i++) {
+            const double exponent =
+                exponents[round < 5 ? round : test_random_between(&state, 0, 6)];
+            tsi_kernel_fill(1, (char *)y + i * bytes, bytes, tsi_scalar_from_f64(dtype, exponent));
+        }
+        check(&(struct function){TSI_OP_POWER, NULL, powl}, dtype, x, y);
+    }
+}
+
 Test(kernel_functions, exact_results_are_exact)
 {
     double power = 1;

@@ -14,7 +14,6 @@
 #define COUNT 9000
 
 static uint64_t memory[2][COUNT];
-static const uint64_t zeros[COUNT];
 static uint64_t row[COUNT];
 static double folded[2][COUNT];
 
@@ -38,17 +37,14 @@ row_at(const struct tsi_kernel_term *term, int64_t i)
     return (const char *)term->data + i * term->step;
 }
 
-// The squares of a row, or the sum of two rows' squares.
+// Stores the squares or multiples of row `i` of a term.
 static void
-store_squares(const struct tsi_kernel_table *table, tess_dtype dtype, int64_t count, const void *a,
-              const void *b)
+store_term(const struct tsi_kernel_table *table, tess_dtype dtype, int64_t count,
+           const struct tsi_kernel_term *term, int64_t i, void *out)
 {
-    static uint64_t other[COUNT];
-    table->map[TSI_OP_MULTIPLY][dtype](count, row, a, a, NULL);
-    if (b != NULL) {
-        table->map[TSI_OP_MULTIPLY][dtype](count, other, b, b, NULL);
-        table->map[TSI_OP_ADD][dtype](count, row, row, other, NULL);
-    }
+    const char *const x = row_at(term, i);
+    tsi_kernel_fill(count, out, tess_dtype_bytes(dtype), tsi_scalar_from_f64(dtype, term->scale));
+    table->map[TSI_OP_MULTIPLY][dtype](count, out, x, term->is_square ? x : out, NULL);
 }
 
 // One row after the other, each combined first and then folded.
@@ -59,13 +55,11 @@ fold_stored(const struct tsi_kernel_table *table, tess_dtype dtype, const struct
     const struct tsi_kernel_reduction *sum = &table->reduction[TSI_REDUCE_SUM][dtype];
     const struct tsi_fold_index index = {0};
     for (int64_t i = 0; i < shape->rows; i++) {
-        const char *a = row_at(&terms[0], i);
-        const void *b = form->two ? row_at(&terms[1], i) : (const void *)zeros;
-        if (form->squares) {
-            store_squares(table, dtype, shape->columns, a, form->two ? b : NULL);
-        } else {
-            table->combine[dtype](shape->columns, row, a, terms[0].scale, b,
-                                  form->two ? terms[1].scale : 1.0);
+        static uint64_t other[COUNT];
+        store_term(table, dtype, shape->columns, &terms[0], i, row);
+        if (form->two) {
+            store_term(table, dtype, shape->columns, &terms[1], i, other);
+            table->map[TSI_OP_ADD][dtype](shape->columns, row, row, other, NULL);
         }
         void *planes[1] = {form->is_down ? acc : acc + i};
         (form->is_down ? sum->down : sum->across)(1, shape->columns, row, planes, &index);
@@ -122,7 +116,8 @@ Test(kernel_linear, folds_have_the_bits_of_a_sum_that_is_stored)
     static const struct shape shapes[] = {{0, 20, 0},   {1, 0, 0},    {1, 1, 0},    {3, 7, 2},
                                           {2, 15, 1},   {5, 16, 3},   {4, 17, 0},   {7, 31, 1},
                                           {33, 64, 5},  {70, 40, 60}, {6, 333, 11}, {1, 2048, 0},
-                                          {2, 2049, 7}, {1, 4500, 0}, {3, 1501, 9}, {4, 752, 3}};
+                                          {2, 2049, 7}, {1, 4500, 0}, {3, 1501, 9}, {4, 752, 3},
+                                          {16, 16, 0},  {16, 17, 0},  {17, 47, 0},  {9, 125, 0}};
     const struct tsi_kernel_table *table;
     for (int t = 0; (table = tsi_kernel_of(t)) != NULL; t++) {
         for (int type = TESS_F32; type <= TESS_F64; type++) {

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Generated code, and the layouts of tiles, do not change results."""
+
+import hashlib
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pytest
+import tessera.array as da
+
+
+def iterate(xp, a):
+    x, y, count = a, a[::-1], 0
+    for _ in range(60):
+        inside = x * x + y * y < 4
+        x, y = xp.where(inside, x * x - y * y + a, x), xp.where(inside, 2 * x * y + a[:, :1], y)
+        count = count + inside
+    return x, count, y.max(axis=1)
+
+
+def smooth(xp, a):
+    for _ in range(4):
+        a = 0.25 * (xp.roll(a, 1, 1) + xp.pad(a[1:-1, 2:], 1) + a[0] + a[3, 3])
+    return (a,)
+
+
+def print_digests():
+    for dtype in ("f4", "f8"):
+        data = np.random.default_rng(0).normal(size=(150, 301)).astype(dtype)
+        data[10, :4] = np.nan, -np.nan, np.inf, -0.0
+        for program in (iterate, smooth):
+            results = da.compute(*program(da, da.from_array(data, (70, 301))))
+            with np.errstate(all="ignore"):
+                for result, expected in zip(results, program(np, data), strict=True):
+                    np.testing.assert_array_equal(result, expected)
+                    print(hashlib.sha256(result.tobytes()).hexdigest())
+    drawn = da.random.default_rng(1).normal(size=(90, 40), chunks=(50, 40))
+    print(drawn.mean(axis=0).compute().tobytes().hex())
+
+
+def run_with(**variables):
+    code = "import test_generated_code as t; t.print_digests()"
+    path = os.pathsep.join([str(Path(__file__).parent), *sys.path])
+    environment = os.environ | variables | {"PYTHONPATH": path}
+    return subprocess.check_output([sys.executable, "-c", code], env=environment).split()
+
+
+def test_the_switches_do_not_change_any_bit():
+    plain = run_with(TESSERA_CODEGEN="off", TESSERA_FOLD_DRAWN="off")
+    assert run_with(TESSERA_CODEGEN="always") == plain
+
+
+@pytest.mark.parametrize("dtype", ["f4", "f8", "i2"])
+@pytest.mark.parametrize(
+    ("count", "width"), [(500, 3), (1300, 2), (700, 4), (8, 16), (5, 21), (70, 9)]
+)
+def test_reductions_over_pairs_of_points(count, width, dtype):
+    rng = np.random.default_rng(count)
+    shapes = [(40, 1, width), (1, count, width), (40, count, 1)]
+    data = [rng.integers(-9, 9, shape).astype(dtype) for shape in shapes]
+
+    def reduce(a, b, weight):
+        pairs = (a - b) * (weight * weight + 1)
+        for axis in (0, 1, 2):
+            yield from (pairs.sum(axis), pairs.argmin(axis), ((a - b) ** 2).sum(axis))
+        yield from (pairs.sum((0, 1)), pairs.max((0, 2)))
+
+    arrays = [da.from_array(values, (25, -1, -1)) for values in data]
+    for result, expected in zip(reduce(*arrays), reduce(*data), strict=True):
+        np.testing.assert_array_equal(result.compute(), expected)
