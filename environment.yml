@@ -8,6 +8,7 @@ channels:
   - conda-forge
 dependencies:
   - c-compiler
+  - cxx-compiler
   - binutils
   - make
   - cmake >=3.25
@@ -30,6 +31,7 @@ dependencies:
   - lz4-c
   - openblas
   - sleef
+  - xbyak  # exists only for x86-64; remove this line on other processors
   - xxhash
   - zeromq
   - zlib

@@ -18,6 +18,11 @@ enable_language(CXX)
 # The C compiler links everything. The C++ compiler may be of another family, so it does not get the
 # options for sanitizers.
 set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES OFF)
+if(TESSERA_BUNDLE)
+    # The wheel must run with an older libstdc++ than its compiler has.
+    list(TRANSFORM CMAKE_CXX_IMPLICIT_LINK_LIBRARIES REPLACE "^stdc[+][+]$" "-l:libstdc++.a")
+    add_link_options(-Wl,--exclude-libs,libstdc++.a)
+endif()
 add_library(tess_assembler OBJECT engine/codegen/x86.cpp)
 set_target_properties(tess_assembler PROPERTIES
     CXX_STANDARD 17 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON

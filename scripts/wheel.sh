@@ -32,8 +32,8 @@ create()
 
 if ! cmp -s scripts/wheel.sh "$work/installed"; then
     rm -rf "$tools" "$work/root" "$work/cmake"
-    create --prefix "$tools" gcc_linux-64=14 sysroot_linux-64=2.28 cmake ninja pkg-config patchelf \
-        python=3.11 pip
+    create --prefix "$tools" gcc_linux-64=14 gxx_linux-64=14 sysroot_linux-64=2.28 cmake ninja \
+        pkg-config patchelf python=3.11 pip
     "$tools/bin/python" -m pip install --quiet --root-user-action ignore \
         auditwheel==6.8.2 scikit-build-core==1.2.1 wheel
     # Later builds of ZeroMQ need a newer libstdc++ than manylinux_2_28 has, and later builds of
@@ -41,13 +41,14 @@ if ! cmp -s scripts/wheel.sh "$work/installed"; then
     create --prefix "$libraries" --relocate-prefix "$prefix" \
         'zeromq=4.3.4=h9c3ff4c_1' 'libcurl=8.21.0=hcf29cc6_*' 'hdf5=1.14.6=nompi*' \
         'openblas=0.3.34=pthreads*' blosc=1.21 bzip2=1.0 jansson=2 libdeflate=1 liblapacke liblzf \
-        liblzma-devel=5 libmicrohttpd=1 libzip=1 lz4-c=1 sleef=3 xxhash=0.8 zlib=1 zstd=1.5
+        liblzma-devel=5 libmicrohttpd=1 libzip=1 lz4-c=1 sleef=3 xbyak=7 xxhash=0.8 zlib=1 zstd=1.5
     cp scripts/wheel.sh "$work/installed"
 fi
 
-unset CFLAGS CPPFLAGS CMAKE_ARGS CPATH LIBRARY_PATH LD_LIBRARY_PATH PKG_CONFIG_PATH PYTHONPATH
+unset CFLAGS CXXFLAGS CPPFLAGS CMAKE_ARGS CPATH LIBRARY_PATH LD_LIBRARY_PATH PKG_CONFIG_PATH PYTHONPATH
 PATH=$tools/bin:$PATH
 export CC="$tools/bin/x86_64-conda-linux-gnu-gcc" LDFLAGS="-Wl,-rpath,$libraries/lib"
+export CXX="$tools/bin/x86_64-conda-linux-gnu-g++"
 export PKG_CONFIG="$tools/bin/pkg-config.bin" PKG_CONFIG_LIBDIR="$libraries/lib/pkgconfig"
 export PKG_CONFIG_SYSROOT_DIR="$work/root"
 

@@ -22,8 +22,8 @@ HEAD = """\
 This wheel contains the following libraries. The text of each licence is in the directory that has
 the library's name. Each project publishes its source at the address given. Except for CZMQ, the
 binaries are those of conda-forge, whose recipes name the exact source and patches of each build.
-CZMQ and OpenBLAS are linked statically. The others are shared libraries in tessera_array.libs,
-which you may replace.
+CZMQ, OpenBLAS and Xbyak are linked statically, as are parts of libstdc++, which has the licence of
+libgcc. The others are shared libraries in tessera_array.libs, which you may replace.
 
 Several licences refer to the GNU GPL 3, whose text is in gnutls/COPYING. libquadmath, a part of
 libgcc, is under the GNU LGPL 2.1, whose text is in gnutls/COPYING.LESSERv2.
@@ -46,6 +46,8 @@ def packages_by_digest(prefix: pathlib.Path) -> dict[str, Package]:
 def bundled_packages(root: pathlib.Path, prefix: pathlib.Path) -> list[Package]:
     known = packages_by_digest(prefix)
     packages = {"libopenblas": next(p for p in known.values() if p["name"] == "libopenblas")}
+    (xbyak,) = (prefix / "conda-meta").glob("xbyak-*.json")
+    packages["xbyak"] = json.loads(xbyak.read_text("utf-8"))
     for library in (root / "tessera_array.libs").iterdir():
         digests = [word for word in re.findall(r"-([0-9a-f]{8})\b", library.name) if word in known]
         if not digests:
