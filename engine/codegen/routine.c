@@ -76,7 +76,7 @@ tsi_routine_run(const struct tsi_routine *routine, int64_t count, const void *co
     _Alignas(TSI_X86_VECTOR_BYTES) unsigned char spills[TSI_LOOP_SPILL_BYTES];
     int64_t done = 0;
     for (int i = 0; i < TSI_ROUTINE_LOOPS && done < count; i++) {
-        const int64_t end = count - (count - done) % routine->elements[i];
+        const int64_t end = count - (int)(count - done) % routine->elements[i];
         if (end > done) {
             routine->loops[i](done, end, arguments, routine->literals, spills);
             done = end;

@@ -24,7 +24,8 @@ struct tsi_routine {
 struct tsi_routine *tsi_routine_new(const struct tsi_formula *formula, bool *is_forbidden);
 void tsi_routine_free(struct tsi_routine *routine);
 
-// Computes `count` elements. It reads and writes nothing beyond them, and requires no alignment.
+// Computes `count` elements, fewer than 2^31. It reads and writes nothing beyond them, and requires
+// no alignment.
 void tsi_routine_run(const struct tsi_routine *routine, int64_t count,
                      const void *const *arguments);
 

@@ -9,6 +9,7 @@
 #include "engine/exec/tile_fold.h"
 #include "engine/exec/tiling.h"
 
+struct tsi_formula_term;
 struct tsi_step;
 struct tsi_pipeline_call;
 
@@ -34,6 +35,7 @@ struct tsi_pipeline {
     // Values that lie in rows with a step have the axes of the box from `split` on in their
     // columns; −1 if there are none.
     int split;
+    bool is_cached; // the caller may set this if the inputs need no prefetching
     // An open pipeline leaves its last step, a sum of multiples of the values of `term`, to a fold;
     // −1: only one. The terms may be squared instead. `product` has the steps that would have
     // multiplied them, or −1.
@@ -47,6 +49,10 @@ struct tsi_pipeline {
 
 // The type of what instruction `index` makes.
 tess_dtype tsi_pipeline_dtype(const struct tsi_tile *tile, int index);
+
+// Sets the operation of a term to that of a map or a cast. Returns false if it cannot be compiled.
+bool tsi_pipeline_make_term(const struct tsi_tile_instruction *instruction,
+                            struct tsi_formula_term *term);
 
 // Readies the tile program of the run; views[i] is input i. If `is_direct`, the last instruction
 // writes where tsi_pipeline_run() tells it, and has no register of its own.

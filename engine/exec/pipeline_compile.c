@@ -28,20 +28,27 @@ struct draft {
     int step_of[TSI_FORMULA_TERMS_MAX]; // for each term
 };
 
+bool
+tsi_pipeline_make_term(const struct tsi_tile_instruction *instruction,
+                       struct tsi_formula_term *term)
+{
+    const tess_dtype dtype = (tess_dtype)instruction->dtype;
+    if (instruction->code == TSI_TILE_CAST) {
+        *term = (struct tsi_formula_term){.kind = TSI_FORMULA_CAST, .from = instruction->from};
+        return tsi_formula_has_cast((tess_dtype)instruction->from, dtype);
+    }
+    *term = (struct tsi_formula_term){
+        .kind = TSI_FORMULA_MAP, .from = instruction->dtype, .op = instruction->operand};
+    return tsi_formula_has_map((enum tsi_op)instruction->operand, dtype);
+}
+
 static bool
 is_compilable(const struct tsi_tile *tile, const struct tsi_pipeline *pipeline, int index)
 {
-    const struct tsi_tile_instruction *const instruction = &tile->instructions[index];
     const struct tsi_step *const step = &pipeline->steps[index];
-    const tess_dtype dtype = (tess_dtype)instruction->dtype;
-    if (step->is_absorbed) {
-        return false;
-    }
-    if (step->code == TSI_TILE_CAST) {
-        return tsi_formula_has_cast((tess_dtype)instruction->from, dtype);
-    }
-    return step->code == TSI_TILE_MAP &&
-           tsi_formula_has_map((enum tsi_op)instruction->operand, dtype);
+    struct tsi_formula_term term;
+    return (step->code == TSI_TILE_MAP || step->code == TSI_TILE_CAST) && !step->is_absorbed &&
+           tsi_pipeline_make_term(&tile->instructions[index], &term);
 }
 
 static bool
@@ -93,11 +100,8 @@ add_step(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, struct draf
 {
     const struct tsi_tile_instruction *const instruction = &tile->instructions[index];
     const struct tsi_step *const step = &pipeline->steps[index];
-    struct tsi_formula_term term = {.kind = TSI_FORMULA_CAST, .from = instruction->from};
-    if (step->code == TSI_TILE_MAP) {
-        term = (struct tsi_formula_term){
-            .kind = TSI_FORMULA_MAP, .from = instruction->dtype, .op = instruction->operand};
-    }
+    struct tsi_formula_term term;
+    (void)tsi_pipeline_make_term(instruction, &term);
     for (int k = 0; k < 3 && step->in[k] >= 0; k++) {
         const struct tsi_step *const from = &pipeline->steps[step->in[k]];
         term.in[k] = find_term(pipeline, draft, step->in[k]);

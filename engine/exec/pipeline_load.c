@@ -109,7 +109,8 @@ tsi_pipeline_load(const struct tsi_pipeline *pipeline, const struct tsi_tile_at 
         step->value = data;
         return;
     }
-    step->ahead = step->is_kept ? 0 : tsi_tiling_ahead(tiling, at, step->step);
+    step->ahead =
+        step->is_kept || pipeline->is_cached ? 0 : tsi_tiling_ahead(tiling, at, step->step);
     if (data != NULL && lies_in_rows(pipeline, step, data)) {
         step->in_rows = true;
         step->value = data;

@@ -11,7 +11,11 @@
 #include "engine/exec/nontemporal.h"
 #include "engine/exec/pieces.h"
 #include "engine/exec/pipeline.h"
+#include "engine/exec/tile_whole.h"
 #include "engine/storage/npy/npy.h"
+
+// An array of up to so many elements probably stays in the second-level cache.
+enum { CACHED_ELEMENTS_MAX = 1 << 16 };
 
 static bool
 is_load(const struct tsi_chunk_op *op)
@@ -88,6 +92,16 @@ tsi_run_store_views(struct tsi_run *run, const struct tsi_operand *views, void *
     const size_t bytes = tess_dtype_bytes(tsi_pipeline_dtype(tile, tile->instruction_count - 1));
     tsi_box_strides(run->op->loop.ndim, run->size, bytes, dense);
     const int64_t *const stride = strides != NULL ? strides : dense;
+    const bool is_cached =
+        !is_output || tsi_grid_element_count(&run->op->loop) <= CACHED_ELEMENTS_MAX;
+    if (is_cached || !tsi_chunk_op_is_nontemporal(run->op)) {
+        bool is_done = false;
+        const tess_status status =
+            tsi_tile_whole_store(run, views, out, stride, is_cached, &is_done);
+        if (is_done) {
+            return status;
+        }
+    }
     tsi_tiling_choose(run, &tiling);
     if (strides != NULL) {
         tsi_tiling_part_rows(&tiling);
@@ -99,7 +113,8 @@ tsi_run_store_views(struct tsi_run *run, const struct tsi_operand *views, void *
         return status;
     }
     tsi_pipeline_ready(&pipeline);
-    if (is_output) {
+    pipeline.is_cached = is_cached;
+    if (!is_cached) {
         tsi_pipeline_find_streams(&pipeline, 0);
     }
     return is_span ? store_spans(run, &tiling, &pipeline, stride, bytes, out, is_output)

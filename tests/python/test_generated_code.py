@@ -27,11 +27,16 @@ def smooth(xp, a):
     return (a,)
 
 
+def slide(xp, a):
+    cube, long = a.reshape(15, 10, 301), a.reshape(5, 9030)
+    return cube[::-1, 1:, 2:] * cube[:, :-1, :1] - 3, long[:, 1:] * 2 + long[0, :-1]
+
+
 def print_digests():
     for dtype in ("f4", "f8"):
         data = np.random.default_rng(0).normal(size=(150, 301)).astype(dtype)
         data[10, :4] = np.nan, -np.nan, np.inf, -0.0
-        for program in (iterate, smooth):
+        for program in (iterate, smooth, slide):
             results = da.compute(*program(da, da.from_array(data, (70, 301))))
             with np.errstate(all="ignore"):
                 for result, expected in zip(results, program(np, data), strict=True):

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tiles exist to keep intermediate values in the cache. A program that is one routine has none, so
+// it runs row by row, straight from its inputs to its output. Each input must be dense or constant
+// along the last axis. This also needs much less set-up than a pipeline, which matters for small
+// boxes.
+
+#include "engine/exec/tile_whole.h"
+
+#include "engine/base/number.h"
+#include "engine/codegen/codegen.h"
+#include "engine/exec/pipeline.h"
+
+enum {
+    // A pipeline is faster for shorter rows, which it gathers, and prefetches if they are not
+    // cached.
+    CACHED_COLUMNS_MIN = 32,
+    COLUMNS_MIN = 256,
+    FEW_ROWS = 64,
+    // The elements between two checks for cancellation.
+    SPAN_MAX = 8192,
+};
+
+struct whole {
+    struct tsi_formula formula;
+    int count; // of the arguments
+    const void *addresses[TSI_FORMULA_TERMS_MAX];
+    const int64_t *strides[TSI_FORMULA_TERMS_MAX];
+};
+
+static void
+add_argument(struct whole *whole, const void *address, const int64_t *stride)
+{
+    whole->addresses[whole->count] = address;
+    whole->strides[whole->count++] = stride;
+}
+
+// Completes the term of a load or a constant. Returns false if a routine cannot read it.
+static bool
+add_input(const struct tsi_run *run, const struct tsi_operand *views,
+          const struct tsi_tile_instruction *instruction, struct whole *whole,
+          struct tsi_formula_term *term)
+{
+    static const int64_t no_strides[TESS_NDIM_MAX];
+    const int64_t bytes = (int64_t)tess_dtype_bytes((tess_dtype)instruction->dtype);
+    const int operand = instruction->operand;
+    if (instruction->code == TSI_TILE_CONST) {
+        add_argument(whole, &run->op->tile.constants[operand], no_strides);
+    } else if (instruction->code == TSI_TILE_LOAD && views[operand].pieces == NULL &&
+               !views[operand].swapped) {
+        add_argument(whole, views[operand].data, views[operand].stride);
+    } else {
+        return false;
+    }
+    const int64_t step = whole->strides[whole->count - 1][run->op->loop.ndim - 1];
+    term->kind = step == 0 ? TSI_FORMULA_SCALAR : term->kind;
+    return step == bytes || (step == 0 && bytes >= 4);
+}
+
+static bool
+draft_formula(const struct tsi_run *run, const struct tsi_operand *views, bool is_cached,
+              struct whole *whole)
+{
+    const struct tsi_tile *const tile = &run->op->tile;
+    uint8_t writer[TSI_TILE_REGISTERS_MAX] = {0};
+    whole->formula.count = tile->instruction_count;
+    whole->count = 0;
+    for (int i = 0; i < tile->instruction_count; i++) {
+        const struct tsi_tile_instruction *const instruction = &tile->instructions[i];
+        const int arity = tsi_tile_arity(instruction);
+        struct tsi_formula_term term = {.kind = is_cached ? TSI_FORMULA_SPAN : TSI_FORMULA_STREAM};
+        const bool is_last = i == tile->instruction_count - 1;
+        if (arity > 0 ? !tsi_pipeline_make_term(instruction, &term)
+                      : is_last || !add_input(run, views, instruction, whole, &term)) {
+            return false;
+        }
+        for (int k = 0; k < arity; k++) {
+            term.in[k] = writer[instruction->in[k]];
+        }
+        term.dtype = (uint8_t)tsi_pipeline_dtype(tile, i);
+        term.is_output = is_last;
+        whole->formula.terms[i] = term;
+        writer[instruction->out] = (uint8_t)i;
+    }
+    return true;
+}
+
+// Joins the last axes into rows of `*columns` elements, and returns the number of the other axes.
+static int
+join_axes(const struct tsi_run *run, const struct whole *whole, int64_t *columns)
+{
+    const int last = run->op->loop.ndim - 1;
+    *columns = run->size[last];
+    for (int axis = last - 1; axis >= 0; axis--) {
+        for (int k = 0; k < whole->count && run->size[axis] > 1; k++) {
+            if (whole->strides[k][axis] != whole->strides[k][last] * *columns) {
+                return axis + 1;
+            }
+        }
+        *columns *= run->size[axis];
+    }
+    return 0;
+}
+
+static void
+advance(struct whole *whole, int axis, int64_t indices)
+{
+    for (int k = 0; k < whole->count && indices != 0; k++) {
+        whole->addresses[k] =
+            (const unsigned char *)whole->addresses[k] + indices * whole->strides[k][axis];
+    }
+}
+
+static tess_status
+run_rows(const struct tsi_run *run, const struct tsi_routine *routine, struct whole *whole,
+         int outer, int64_t columns)
+{
+    const int last = run->op->loop.ndim - 1;
+    int64_t at[TESS_NDIM_MAX] = {0};
+    int64_t column = 0;
+    tess_status status;
+    while ((status = tsi_run_check(run)) == TESS_OK) {
+        tsi_routine_run(routine, tsi_number_smaller(columns - column, SPAN_MAX), whole->addresses);
+        if (columns - column > SPAN_MAX) {
+            column += SPAN_MAX;
+            advance(whole, last, SPAN_MAX);
+            continue;
+        }
+        advance(whole, last, -column);
+        column = 0;
+        int axis = outer - 1;
+        for (; axis >= 0 && ++at[axis] == run->size[axis]; axis--) {
+            advance(whole, axis, 1 - at[axis]);
+            at[axis] = 0;
+        }
+        if (axis < 0) {
+            break;
+        }
+        advance(whole, axis, 1);
+    }
+    return status;
+}
+
+tess_status
+tsi_tile_whole_store(const struct tsi_run *run, const struct tsi_operand *views, void *out,
+                     const int64_t *stride, bool is_cached, bool *is_done)
+{
+    const int count = run->op->tile.instruction_count;
+    const int last = run->op->loop.ndim - 1;
+    // A narrow box at the edge of a band counts as a row, so that it shares the routine of the
+    // band.
+    const int64_t elements =
+        last < 1
+            ? run->elements
+            : tsi_number_larger(run->elements, tsi_axis_chunk_size_max(&run->op->loop.axis[last]));
+    struct whole whole;
+    int64_t columns = 0;
+    *is_done = false;
+    if (last < 0 || count > TSI_FORMULA_TERMS_MAX || !tsi_codegen_is_wanted(elements) ||
+        stride[last] != (int64_t)tess_dtype_bytes(tsi_pipeline_dtype(&run->op->tile, count - 1)) ||
+        !draft_formula(run, views, is_cached, &whole)) {
+        return TESS_OK;
+    }
+    add_argument(&whole, out, stride);
+    const int outer = join_axes(run, &whole, &columns);
+    if (columns < tsi_number_larger(count, is_cached ? CACHED_COLUMNS_MIN : COLUMNS_MIN) &&
+        run->elements > FEW_ROWS * columns) {
+        return TESS_OK;
+    }
+    const struct tsi_routine *const routine = tsi_codegen_find(&whole.formula, elements);
+    *is_done = routine != NULL;
+    return routine != NULL ? run_rows(run, routine, &whole, outer, columns) : TESS_OK;
+}
