@@ -25,6 +25,8 @@ enum {
     STACKED_MIN = 4,
     // With a shorter inner axis, joining the pieces of the result costs what dividing gains.
     INNER_MIN = 16,
+    // A larger result is not divided, because its pieces would need much more memory.
+    RESULT_MAX = 1 << 22,
     PIECES_MAX = 4,
     // A piece has at least this length if there are more than two, since each repeats some packing.
     PIECE_MIN = 384,
@@ -116,7 +118,8 @@ is_one_large_block(const struct tess_array *x)
     const int64_t depth = x->grid.axis[last - 1].size == 1
                               ? tsi_number_smaller(longest(left, last), longest(right, last - 1))
                               : longest(left, last);
-    return inner >= INNER_MIN && (work >= MULTIPLICATIONS_MIN || elements >= ELEMENTS_MIN) &&
+    return inner >= INNER_MIN && tsi_node_count(x) <= RESULT_MAX &&
+           (work >= MULTIPLICATIONS_MIN || elements >= ELEMENTS_MIN) &&
            (double)tsi_grid_chunk_elements_max(&x->grid) * (double)depth > SHARE_MAX * work;
 }
 

@@ -86,7 +86,7 @@ ADD_TILE(add_reals, double, weights[i])
     static void name(const uint64_t *labels, const type *weights, int64_t count, type sums[],      \
                      struct range range)                                                           \
     {                                                                                              \
-        uint16_t inside[TSI_ORDINAL_TILE];                                                         \
+        uint16_t inside[TSI_ORDINAL_TILE] = {0};                                                   \
         const int64_t found = list_inside(labels, count, range, inside);                           \
         for (int64_t k = 0; k < found + AHEAD_SUMS; k++) {                                         \
             if (k < found) {                                                                       \

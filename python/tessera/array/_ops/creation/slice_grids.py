@@ -25,7 +25,9 @@ class _Range:
         if not isinstance(key, slice) or key.stop is None:
             raise TypeError(f"{name}: each index must be a slice with a stop, not {key!r}")
         parts: Any = key.start, key.stop, key.step
-        start, self.stop, step = (x.compute() if isinstance(x, _core.Array) else x for x in parts)
+        start, self.stop, step = (
+            asarray(x).compute() if isinstance(x, _core.Array) else x for x in parts
+        )
         self.start = 0 if start is None else start
         self.is_counted = isinstance(step, (complex, np.complexfloating))
         self.step: Any = 1 if step is None else abs(step) if self.is_counted else step
