@@ -312,9 +312,6 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     node->site = site != NULL ? site : "";
     node->id = session->next_id;
     node->kept = false;
-    node->has_stand_in = false;
-    node->has_expired = false;
-    node->round = 0;
     node->kept_job = 0;
     node->takes = false;
     node->is_listed = false;

@@ -190,12 +190,8 @@ struct tess_array {
     bool winds;
     // It is made of memory, a file or a function, which may give other elements the next time.
     bool may_change;
-    bool kept;              // a backend keeps its chunks
-    bool has_stand_in;      // stand_in.h
-    bool has_expired;       // its stand-in was dropped for not being used
-    uint8_t round;          // 0 until it is computed (engine/runtime/resume.c)
-    uint32_t first_compute; // the session's `computes` then
-    uint32_t order_index;   // in the order that listed it last (order.h)
+    bool kept;            // a backend keeps its chunks
+    uint32_t order_index; // in the order that listed it last (order.h)
     int operand_count;
     struct tess_array *const *operand; // behind the node; of a draft, anywhere
 };

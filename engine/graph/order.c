@@ -42,7 +42,7 @@ tsi_order_sole_user(const struct tsi_order *order, const struct tess_array *arra
 static bool
 append(struct tsi_order *order, struct tess_array *array)
 {
-    for (int i = 0; i < tsi_order_input_count(order, array); i++) {
+    for (int i = 0; i < tsi_node_input_count(array); i++) {
         struct tsi_order_entry *input =
             &order->entries.items[tsi_order_index(order, array->operand[i])];
         input->uses++;
@@ -74,7 +74,7 @@ list_from(struct tsi_order *order, struct visits *stack, struct tess_array *root
     bool has_memory = push_unlisted(order, stack, root);
     while (has_memory && stack->count > 0) {
         struct visit *top = &tsi_vec_last(stack);
-        has_memory = top->next < tsi_order_input_count(order, top->array)
+        has_memory = top->next < tsi_node_input_count(top->array)
                          ? push_unlisted(order, stack, top->array->operand[top->next++])
                          : append(order, tsi_vec_pop(stack).array);
     }

@@ -23,14 +23,7 @@ struct tsi_order_entry {
 // the first one unusable until that is listed again.
 struct tsi_order {
     TSI_VEC(struct tsi_order_entry) entries; // inputs before their users
-    bool ends_at_stand_ins;                  // a node that has one counts as having no inputs
 };
-
-static inline int
-tsi_order_input_count(const struct tsi_order *order, const struct tess_array *array)
-{
-    return order->ends_at_stand_ins && array->has_stand_in ? 0 : tsi_node_input_count(array);
-}
 
 // Replaces the contents of `order` by the nodes that `roots` need. False when memory is out.
 bool tsi_order_list(struct tsi_order *order, struct tess_array *const *roots, int count);

@@ -11,7 +11,6 @@
 #include "engine/graph/half.h"
 #include "engine/graph/intern.h"
 #include "engine/graph/session.h"
-#include "engine/graph/stand_in.h"
 
 static bool
 is_wanted(const struct tess_array *node)
@@ -132,9 +131,6 @@ free_listed(struct tess_session *session, struct tess_array *gone)
     while (gone != NULL) {
         struct tess_array *node = gone;
         gone = node->next;
-        if (node->has_stand_in) {
-            tsi_stand_in_drop(node);
-        }
         tsi_intern_remove(session, node);
         drop_operands(node, &gone);
         if (node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL) {
@@ -195,28 +191,15 @@ tsi_owner_sweep(struct tess_session *session)
     }
 }
 
-void
-tsi_owner_hold(struct tess_array *x)
-{
-    const bool was_wanted = is_wanted(x);
-    x->owners++;
-    if (!was_wanted) {
-        update(x);
-    }
-}
-
-void
-tsi_owner_let_go(struct tess_array *x)
-{
-    x->owners--;
-    lose_reason(x);
-}
-
 static void
 add_owner(struct tess_array *x)
 {
-    tsi_owner_hold(x);
+    const bool was_wanted = is_wanted(x);
+    x->owners++;
     tsi_scope_note(x);
+    if (!was_wanted) {
+        update(x);
+    }
 }
 
 struct tess_array *
@@ -298,12 +281,13 @@ tess_array_free(tess_array *x)
     struct tess_session *session = x->session;
     session->frees_kept = session->frees_kept || tsi_half_stored(x)->kept_job != 0;
     tsi_scope_forget(x);
-    tsi_owner_let_go(x);
+    x->owners--;
+    lose_reason(x);
     tell_lenders(session);
 }
 
-void
-tsi_owner_forget_origin(struct tess_array *x)
+static void
+forget_origin(struct tess_array *x)
 {
     struct tess_array *gone = NULL;
     tsi_intern_remove(x->session, x);
@@ -341,7 +325,7 @@ tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base, struct 
     }
     update(x);
     if (x->steps > TSI_OWNER_STEPS_MAX && x->session->frees_kept) {
-        tsi_owner_forget_origin(x);
+        forget_origin(x);
     }
 }
 
@@ -360,14 +344,13 @@ tsi_owner_burden(struct tess_array *x, uint64_t bytes)
     x->burden.bytes += bytes;
     x->burden.steps++;
     if (x->burden.steps > TSI_OWNER_BURDEN_STEPS && x->burden.bytes > TSI_OWNER_BURDEN_BYTES) {
-        tsi_owner_forget_origin(x);
+        forget_origin(x);
     }
 }
 
 void
 tsi_owner_release(struct tess_array *x)
 {
-    tsi_stand_in_drop_all(x->session); // they may have been computed from its chunks
     forget_chunks(x);
     forget_chunks(tsi_half_stored(x));
     update(x);

@@ -29,13 +29,6 @@ struct tess_array *tsi_owner_give(struct tess_array *x);
 // failed array afterwards, whose status is returned.
 tess_status tsi_owner_give_all(struct tess_array **results, int64_t count);
 
-// The library itself becomes an owner of `x`, outside all scopes, and ends that.
-void tsi_owner_hold(struct tess_array *x);
-void tsi_owner_let_go(struct tess_array *x);
-
-// Forgets what the kept `x` was made of.
-void tsi_owner_forget_origin(struct tess_array *x);
-
 // Frees what was made since the call began and nobody needs.
 void tsi_owner_sweep(struct tess_session *session);
 

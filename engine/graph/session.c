@@ -51,7 +51,6 @@ tsi_session_fini(struct tess_session *session)
     tsi_texts_fini(&session->texts);
     tsi_scope_fini(&session->scopes);
     tsi_free(session->worker_reports);
-    tsi_free(session->stand_ins);
     tsi_free(session->tally);
     tsi_free(session->cluster_json);
 }

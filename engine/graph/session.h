@@ -70,8 +70,6 @@ struct tess_session {
     int threads;              // of the backend, when a compute is planned
     bool is_local;            // the caller's memory is read where it is
     uint32_t disabled_passes; // of the optimizer (engine/optimize/optimize.h)
-    uint32_t computes;        // that were looked at for loops; it may wrap around
-    struct tsi_stand_ins *stand_ins; // NULL until there was a loop (stand_in.h)
     struct tsi_backend *backend;
     struct tess_future *futures; // that the user has not freed, of the runtime
     struct tess_report report;

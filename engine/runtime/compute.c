@@ -23,7 +23,6 @@
 #include "engine/graph/owner.h"
 #include "engine/graph/ship.h"
 #include "engine/runtime/compute.h"
-#include "engine/runtime/resume.h"
 #include "engine/storage/npy/npy_pairs.h"
 #include "tessera/selection.h"
 
@@ -213,14 +212,14 @@ tsi_compute_start(struct tess_future *future)
     future->backend->submit(future->backend, tsi_future_ref(future));
 }
 
-// Plans and starts. `*future`, which is NULL before, is set if the result is TESS_OK. With
-// `is_awaited` the caller waits for it at once, so this thread may do the work.
+// Plans and starts. `*future` is set if the result is TESS_OK. With `is_awaited` the caller waits
+// for it at once, so this thread may do the work.
 static tess_status
 start(const char *call, const struct tsi_plan_target *targets, int count,
       const struct tsi_future_output *outputs, bool is_awaited, struct tess_future **future)
 {
     const tess_status status = tsi_compute_plan(call, targets, count, future);
-    if (*future == NULL) {
+    if (status != TESS_OK) {
         return status;
     }
     for (int i = 0; i < count && outputs != NULL; i++) {
@@ -255,34 +254,6 @@ without_last_rechunk(struct tess_array *x)
     return is_same ? made : x;
 }
 
-// Starts a compute of `targets`, which are replaced by arrays that resume earlier computes.
-static tess_status
-start_resumed(const char *call, struct tsi_plan_target *targets, int count,
-              const struct tsi_future_output *outputs, bool is_awaited, struct tess_future **future)
-{
-    struct tess_session *session = targets[0].array->session;
-    struct tess_array **roots = tsi_calloc((size_t)count, sizeof(struct tess_array *));
-    if (roots == NULL) {
-        return tsi_compute_fail(session, TESS_ENOMEM, call, "out of memory");
-    }
-    for (int i = 0; i < count; i++) {
-        roots[i] = targets[i].array;
-    }
-    // A watch can interrupt the wait.
-    tess_status status = tsi_resume(roots, count, is_awaited || session->watch != NULL);
-    if (status == TESS_OK) {
-        for (int i = 0; i < count; i++) {
-            targets[i].array = roots[i];
-        }
-        status = start(call, targets, count, outputs, is_awaited, future);
-        for (int i = 0; i < count; i++) {
-            tsi_owner_let_go(roots[i]);
-        }
-    }
-    tsi_free(roots);
-    return status;
-}
-
 static tess_status
 start_compute(const char *call, struct tess_array *const *arrays, void *const *outs,
               const size_t *bytes, int count, bool is_awaited, struct tess_future **future)
@@ -309,7 +280,7 @@ start_compute(const char *call, struct tess_array *const *arrays, void *const *o
         status = check_output(call, arrays[i], outs[i], bytes[i]);
     }
     if (status == TESS_OK) {
-        status = start_resumed(call, targets, count, outputs, is_awaited, future);
+        status = start(call, targets, count, outputs, is_awaited, future);
     }
     tsi_free(targets);
     tsi_free(outputs);

@@ -12,7 +12,6 @@
 #include "engine/graph/cast.h"
 #include "engine/graph/half.h"
 #include "engine/graph/owner.h"
-#include "engine/graph/stand_in.h"
 #include "engine/runtime/checkpoint.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/detached.h"
@@ -189,10 +188,6 @@ persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int
             targets[found] = (struct tsi_plan_target){.array = arrays[i], .mode = TSI_TARGET_KEEP};
             waiting[found++].array = keepers[i];
         }
-    }
-    if (found > 0 && keepers == arrays) {
-        // The sources of these arrays may be freed afterwards, and could not be checked any more.
-        tsi_stand_in_drop_all(arrays[0]->session);
     }
     const tess_status status = found > 0 ? run(targets, waiting, found, cover) : TESS_OK;
     tsi_free(targets);

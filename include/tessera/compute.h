@@ -91,7 +91,7 @@ TESS_API void tess_future_free(tess_future *future);
 // also called while tess_open() and the dataset functions wait for a server.
 //
 // So that the callback runs on time, the waiting thread itself runs tasks only for computations
-// that take microseconds. tess_submit() then runs those too, and may wait for the state of a loop.
+// that take microseconds. It also runs those inside tess_submit().
 TESS_API void tess_session_watch(tess_session *session,
                                  int (*watch)(void *user, const tess_progress *progress),
                                  void *user);

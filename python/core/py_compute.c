@@ -116,8 +116,7 @@ run(struct job *job, tess_status *status)
     tess_future *future = NULL;
     Py_BEGIN_ALLOW_THREADS future = (tess_submit)(job->arrays, job->outs, job->bytes, job->count);
     *status = (tess_future_wait)(future, SHORT_MS);
-    Py_END_ALLOW_THREADS const bool ended =
-        PyErr_Occurred() == NULL && (*status != TESS_RUNNING || wait_long(job, future));
+    Py_END_ALLOW_THREADS const bool ended = *status != TESS_RUNNING || wait_long(job, future);
     if (ended && *status == TESS_RUNNING) {
         *status = tess_future_poll(future);
     }
