@@ -191,6 +191,27 @@ tsi_owner_sweep(struct tess_session *session)
     }
 }
 
+void
+tsi_owner_prune(struct tess_array *const *roots, int count)
+{
+    for (int i = 0; i < count; i++) {
+        roots[i]->users++;
+    }
+    struct tess_array *node = roots[0]->session->nodes;
+    while (node != NULL && node->is_fresh) {
+        struct tess_array *next = node->next;
+        next = next != NULL && next->is_fresh ? next : NULL;
+        if (node->users == 0 && node->owners == 0) {
+            node->is_fresh = false;
+            lose_reason(node);
+        }
+        node = next;
+    }
+    for (int i = 0; i < count; i++) {
+        roots[i]->users--;
+    }
+}
+
 static void
 add_owner(struct tess_array *x)
 {

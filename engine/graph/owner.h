@@ -32,6 +32,9 @@ tess_status tsi_owner_give_all(struct tess_array **results, int64_t count);
 // Frees what was made since the call began and nobody needs.
 void tsi_owner_sweep(struct tess_session *session);
 
+// The same while the call goes on, which still needs `roots` and what they are made of.
+void tsi_owner_prune(struct tess_array *const *roots, int count);
+
 // A new node uses its operands.
 void tsi_owner_link(struct tess_array *node);
 

@@ -265,5 +265,5 @@ flatten(struct tsi_rewrite *rewrite, struct tess_array *x)
 void
 tsi_pass_assignments(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply(rewrite, flatten);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(CALL), flatten);
 }

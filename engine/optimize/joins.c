@@ -178,5 +178,5 @@ fuse(struct tsi_rewrite *rewrite, struct tess_array *x)
 void
 tsi_pass_joins(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply(rewrite, fuse);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(CALL), fuse);
 }

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 #include "engine/optimize/slices.h"
 
@@ -48,6 +49,9 @@ tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint
             (step < 0 ? tsi_slices_narrow_sources : passes[i].run)(&rewrite);
         }
         if (rewrite.changed && !rewrite.failed) {
+            if (*applied != 0) { // the nodes of the earlier pass make room for later ones
+                tsi_owner_prune(roots, count);
+            }
             *applied |= UINT32_C(1) << i;
             kinds = list(&rewrite);
         }
