@@ -10,6 +10,7 @@
 #include "engine/graph/complex.h"
 #include "engine/ops/builder.h"
 #include "engine/ops/sort/search_kernel.h"
+#include "engine/runtime/backend.h"
 
 // The most bins that are not divided, and the most elements that are gathered for a task.
 #define ONE_PASS_MAX (1 << 21)
@@ -183,12 +184,15 @@ count_all_bins(const struct space *space, tess_array *weights, int64_t bins)
     return tess_sum(count_into(&counting, &grid, &rows), TESS_AXIS(0));
 }
 
-// Whether a task can read any number of the elements without a copy.
+// Whether a task can read any number of the elements without a copy. The plan reserves memory for
+// one all the same, so the session must have room.
 static bool
 is_in_place(const tess_array *x)
 {
-    return x->kind == TSI_NODE_MEMORY && !x->kept && x->session->is_local && x->grid.ndim == 1 &&
-           x->memory.stride[0] == (int64_t)tess_dtype_bytes(x->dtype) &&
+    const uint64_t room_bytes = UINT64_C(2) << 30;
+    return x->kind == TSI_NODE_MEMORY && !x->kept && x->session->is_local &&
+           x->session->backend->crew(x->session->backend).memory_bytes >= room_bytes &&
+           x->grid.ndim == 1 && x->memory.stride[0] == (int64_t)tess_dtype_bytes(x->dtype) &&
            (uintptr_t)x->memory.data % tess_dtype_bytes(x->dtype) == 0;
 }
 
