@@ -14,7 +14,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parent.parent
 RESULTS = TOP / "bench/results/run.json"
 SOURCE_SUITES = ("expressions", "cluster", "xarray", "programs", "workloads")
-HEADLINES = ("python-main", "python-main-rng", "python-cluster", "python-cluster-rng",
+HEADLINES = ("python-main-rng", "python-cluster-rng", "program-heat", "program-runge-kutta",
              "python-chunks", "python-map", "python-tasks")
 SWEEPS = {
     "Core expressions": lambda row: row["suite"] == "expressions" and row.get("core"),

@@ -383,7 +383,7 @@ take_program(struct decoder *decoder)
     }
     decoder->ops = program->ops =
         allocate(decoder, (size_t)program->op_count, sizeof *program->ops);
-    for (int i = 0; i < program->op_count && !in->failed; i++) {
+    for (int i = 0; i < program->op_count && decoder->ops != NULL && !in->failed; i++) {
         take_op(decoder, i);
     }
     const bool has_ops = !in->failed;
