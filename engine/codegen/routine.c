@@ -83,3 +83,16 @@ tsi_routine_run(const struct tsi_routine *routine, int64_t count, const void *co
         }
     }
 }
+
+void
+tsi_routine_run_apart(const struct tsi_routine *routine, int64_t count,
+                      const void *const *arguments)
+{
+    _Alignas(TSI_X86_VECTOR_BYTES) unsigned char spills[TSI_LOOP_SPILL_BYTES];
+    const int lanes = routine->elements[1];
+    const int64_t rest = count > lanes ? count & (lanes - 1) : 0;
+    tsi_routine_run(routine, count - rest, arguments);
+    if (rest > 0) {
+        routine->loops[1](count - lanes, count, arguments, routine->literals, spills);
+    }
+}

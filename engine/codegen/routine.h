@@ -29,4 +29,9 @@ void tsi_routine_free(struct tsi_routine *routine);
 void tsi_routine_run(const struct tsi_routine *routine, int64_t count,
                      const void *const *arguments);
 
+// The same if no output overlaps an input. The last vector may then repeat some elements, which is
+// faster than computing the rest one by one.
+void tsi_routine_run_apart(const struct tsi_routine *routine, int64_t count,
+                           const void *const *arguments);
+
 #endif

@@ -149,6 +149,17 @@ finish_output(struct output *output)
     return TESS_OK;
 }
 
+// Where the rows end that an output has after this round. It may be longer or shorter than the
+// loop.
+static int64_t
+find_end(const struct tsi_banding *banding, const struct output *output, int band)
+{
+    const int64_t end = output->run.start[band] + output->run.size[band];
+    const bool is_last =
+        banding->band_end == banding->outer->start[band] + banding->outer->size[band];
+    return is_last ? end : tsi_number_smaller(end, banding->band_end);
+}
+
 // Folds the tiles that this round has completed.
 static void
 fold_band(const struct tsi_banding *banding, struct output *output)
@@ -169,7 +180,7 @@ fold_band(const struct tsi_banding *banding, struct output *output)
             position[a] = output->run.start[a] + at->at[i];
             stride[i] = banding->bands->stages[output->index].stride[a];
             is_dense = is_dense && (at->count[i] == 1 || stride[i] == dense[i]);
-            if (a == band && position[a] + at->count[i] > banding->band_end) {
+            if (a == band && position[a] + at->count[i] > find_end(banding, output, band)) {
                 return;
             }
         }
@@ -197,9 +208,12 @@ store_band(const struct tsi_banding *banding, const struct output *output)
     tsi_box_strides(op->array.ndim, size, bytes, dense);
     const int64_t *stride = output->task.out_strides != NULL ? output->task.out_strides : dense;
     if (band >= 0) {
+        size[band] = find_end(banding, output, band) - banding->origin[band];
+        if (size[band] <= 0) {
+            return;
+        }
         out += (banding->origin[band] - start[band]) * stride[band];
         start[band] = banding->origin[band];
-        size[band] = banding->band_end - start[band];
     }
     (tsi_chunk_op_exceeds_caches(op) ? tsi_box_copy_nontemporal : tsi_box_copy)(
         op->array.ndim, size, bytes, out, stride,

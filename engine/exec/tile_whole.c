@@ -120,7 +120,8 @@ run_rows(const struct tsi_run *run, const struct tsi_routine *routine, struct wh
     int64_t column = 0;
     tess_status status;
     while ((status = tsi_run_check(run)) == TESS_OK) {
-        tsi_routine_run(routine, tsi_number_smaller(columns - column, SPAN_MAX), whole->addresses);
+        tsi_routine_run_apart(routine, tsi_number_smaller(columns - column, SPAN_MAX),
+                              whole->addresses);
         if (columns - column > SPAN_MAX) {
             column += SPAN_MAX;
             advance(whole, last, SPAN_MAX);

@@ -204,6 +204,15 @@ add_source(const struct fusion *fusion, int stage, int k, struct draft *draft)
         return false;
     }
     const int source = entry->has_owner ? entry->owner : flow->renumbered[origin];
+    // If a result is longer than the array of its operation, the last chunk has the excess.
+    const struct tsi_grid *outer = &flow->ops.items[source].array;
+    for (int a = 0; a < outer->ndim && a < grid->ndim; a++) {
+        const int64_t excess = grid->axis[a].size - outer->axis[a].size;
+        if (excess > 0 && outer->axis[a].count > 1) {
+            reach.axis[a].offset -= excess;
+            reach.axis[a].extent += excess;
+        }
+    }
     const int input = tsi_stages_cover(fusion->stages, stage, flow, source, &reach, &draft->op);
     draft->origins[number] = origin;
     draft->fused.sources[number] =

@@ -17,6 +17,9 @@ enum {
     WINDOW_BYTES_MAX = 2 << 20,  // of a band with its halo, so that the buffers stay in the caches
     SMALL_ELEMENTS = 4096,       // a task may compute so many of a stage, whatever its chunks are
     PHASES_APART_MAX = 2,        // between the last uses of results, which are freed together
+    // Starting a box or a row of a tile program takes as long as so many of its elements.
+    BOX_ELEMENTS = 2400,
+    ROW_ELEMENTS = 32,
 };
 
 #define RATIO_MAX 0.8
@@ -110,6 +113,49 @@ add_inputs(struct tally *tally, int index)
     return read;
 }
 
+// The loop axes along which a JOIN within a longer program changes from one part to another.
+static uint32_t
+find_joined_axes(const struct tsi_chunk_op *op)
+{
+    uint32_t axes = 0;
+    for (int i = 0; i < op->tile.instruction_count - 1; i++) {
+        const struct tsi_tile_instruction *join = &op->tile.instructions[i];
+        for (int k = 0; join->code == TSI_TILE_JOIN && k < join->from; k++) {
+            const struct tsi_index_map *map = &op->inputs[join->operand + k].map;
+            for (int a = 0; a < map->ndim; a++) {
+                const struct tsi_map_axis *rule = &map->axis[a];
+                axes |= rule->axis >= 0 && rule->offset != 0 ? UINT32_C(1) << rule->axis : 0;
+            }
+        }
+    }
+    return axes;
+}
+
+// The work that a stage has only if it is fused, in elements: its halo, which makes it `repeats`
+// times as large, and the boxes into which its JOINs divide each band (engine/exec/banding.c).
+static double
+count_extra_elements(const struct tsi_stages *stages, const struct tsi_chunk_op *op, double repeats)
+{
+    const uint32_t joined = find_joined_axes(op);
+    const int last = op->loop.ndim - 1;
+    const double elements = (double)tsi_grid_element_count(&op->loop);
+    double rows = elements / (double)op->loop.axis[last].size;
+    double bands = 1;
+    double boxes = 1;
+    for (int a = 0; a <= last; a++) {
+        const struct tsi_axis *axis = &op->loop.axis[a];
+        const bool is_banded = a == stages->fused.band_axis;
+        const double parts = is_banded ? ceil((double)axis->size / (double)stages->fused.band_rows)
+                                       : (double)axis->count;
+        // Both ends of the axis have a box of their own, and so have the halos beyond them.
+        const double edges = (joined >> a & 1) == 0 ? 0 : axis->count > 1 ? 6 : 2;
+        bands *= parts;
+        boxes *= parts + edges;
+        rows *= a == last ? (repeats - 1) * parts + edges : 1;
+    }
+    return (repeats - 1) * elements + (boxes - bands) * BOX_ELEMENTS + rows * ROW_ELEMENTS;
+}
+
 // Adds the cost of the halo of a stage. Returns false if the stage is too large for one task.
 static bool
 add_halo(struct tally *tally, int index)
@@ -133,9 +179,8 @@ add_halo(struct tally *tally, int index)
             repeats *= 1 + (double)borders * (double)width / (double)axis->size;
         }
     }
-    if (repeats > 1) {
-        tally->fused +=
-            (repeats - 1) * (double)tsi_grid_element_count(&op->loop) * tsi_chunk_op_flops(op) / 2;
+    if (op->work == TSI_WORK_TILE && op->loop.ndim > 0) {
+        tally->fused += count_extra_elements(stages, op, repeats) * tsi_chunk_op_flops(op) / 2;
     }
     return window <= WINDOW_BYTES_MAX &&
            box <= 2 * (double)tsi_grid_chunk_elements_max(&op->loop) + SMALL_ELEMENTS;

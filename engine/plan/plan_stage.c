@@ -11,7 +11,7 @@
 enum {
     PARTS_MAX = 12,         // of a JOIN; each divides the bands further
     BAND_BYTES = 128 << 10, // so that a few bands stay in the second-level cache
-    BAND_AXIS_MIN = 8,      // indices of a chunk on the band axis, if there is such an axis
+    BAND_AXIS_MIN = 8,      // indices of a chunk on the band axis
     // A single chunk is divided among threads if there are so many stages, and each part has so
     // many elements and rows.
     DIVIDED_STAGES_MIN = 8,
@@ -175,7 +175,7 @@ add_stage(struct tsi_stages *stages, const struct tsi_flow *flow, int position, 
         .shift = &stages->shifts[used]};
 }
 
-// The outermost axis that is long enough. Bands along the last axis would be transposed.
+// The outermost axis that is long enough, or −1. Bands along the last axis would be transposed.
 static int
 choose_band_axis(const struct tsi_grid *loop)
 {
@@ -187,7 +187,8 @@ choose_band_axis(const struct tsi_grid *loop)
         }
         first = first < 0 && size > 1 ? a : first;
     }
-    return first;
+    const bool is_flat = first >= 0 && tsi_axis_chunk_size_max(&loop->axis[first]) < BAND_AXIS_MIN;
+    return is_flat ? -1 : first;
 }
 
 static void
@@ -237,8 +238,10 @@ divide_among_threads(struct tsi_stages *stages)
     stages->loop.axis[a] = tsi_axis_regular(size, (size - 1) / parts + 1);
     for (int i = 1; i < count; i++) {
         struct tsi_chunk_op *op = &stages->ops[i];
-        if (a < op->loop.ndim && op->loop.axis[a].size == size) {
-            op->loop.axis[a] = op->array.axis[a] = stages->loop.axis[a];
+        const struct tsi_axis own = tsi_axis_regular(a < op->loop.ndim ? op->loop.axis[a].size : 0,
+                                                     stages->loop.axis[a].step);
+        if (tsi_bands_share_borders(&own, &stages->loop.axis[a])) {
+            op->loop.axis[a] = op->array.axis[a] = own;
         }
     }
 }

@@ -76,6 +76,9 @@ tsi_bands_shape(const struct tsi_chunk_op *stage)
     return stage->work == TSI_WORK_MATMUL ? &stage->array : &stage->loop;
 }
 
+// Whether two axes have the same chunks, except that the last ones may differ a little in size.
+bool tsi_bands_share_borders(const struct tsi_axis *a, const struct tsi_axis *b);
+
 // Finds the halos of the stages, from the last one backwards, for as long as they keep the rules.
 // Returns the first stage that it has reached. Of each entry of `bands->stages`, the caller has set
 // `is_output` and `shift`, and zeroed the rest. The sources are not looked at.

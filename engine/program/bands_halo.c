@@ -33,6 +33,16 @@ tie_axes(const struct tsi_grid *loop, const struct tsi_fused *fused, struct tsi_
     return fused->band_axis < loop->ndim && tsi_grid_element_count(loop) > 0;
 }
 
+bool
+tsi_bands_share_borders(const struct tsi_axis *a, const struct tsi_axis *b)
+{
+    if (a->bounds != NULL || b->bounds != NULL) {
+        return tsi_axis_equal(a, b);
+    }
+    return a->count == b->count && llabs(a->size - b->size) <= TSI_FUSED_STAGGER_MAX &&
+           (a->count < 2 || a->first == b->first) && (a->count < 3 || a->step == b->step);
+}
+
 static bool
 is_chunked_as_loop(const struct tsi_grid *loop, const struct tsi_bands *bands, int index,
                    const struct tsi_chunk_op *op)
@@ -41,7 +51,7 @@ is_chunked_as_loop(const struct tsi_grid *loop, const struct tsi_bands *bands, i
     for (int a = 0; a < op->loop.ndim && is; a++) {
         const int tie = tsi_bands_tie(bands, index, a);
         is = tie < 0 ? op->loop.axis[a].count == 1
-                     : tsi_axis_equal(&op->loop.axis[a], &loop->axis[tie]);
+                     : tsi_bands_share_borders(&op->loop.axis[a], &loop->axis[tie]);
     }
     return is;
 }
@@ -126,6 +136,13 @@ tsi_bands_find_halos(const struct tsi_grid *loop, const struct tsi_fused *fused,
         stage->is_needed = stage->is_output;
         stage->last_reader = i;
         stage->row_axis = op->work == TSI_WORK_MATMUL ? tsi_fused_product_axis(op) : 0;
+        for (int a = 0; a < op->loop.ndim && stage->is_output; a++) {
+            const int tie = tsi_bands_tie(bands, i, a);
+            if (tie >= 0) {
+                stage->high[tie] =
+                    tsi_number_larger(op->loop.axis[a].size - loop->axis[tie].size, 0);
+            }
+        }
     }
     while (first > fused->source_count && keeps_rules(loop, fused, bands, first - 1)) {
         const struct tsi_chunk_op *op = &fused->inner.ops[--first];

@@ -16,10 +16,11 @@
 // stride 1. For a product, the only tied axis is that of the rows of its matrix. A task computes
 // all other axes whole.
 //
-// Task c makes chunk c of each *output* stage, which is chunked as the loop is. With one output,
-// the operation has the array of that stage. With several, they are its results, and its array is
-// its loop. Its inputs follow the rules of calls and only say which chunks a task gets. A task
-// fails if it needs another.
+// Task c makes chunk c of each *output* stage, which is chunked as the loop is. Its size may differ
+// by up to TSI_FUSED_STAGGER_MAX, as on a staggered grid. With one output, the operation has the
+// array of that stage. With several, they are its results, and its array is its loop. Its inputs
+// follow the rules of calls and only say which chunks a task gets. A task fails if it needs
+// another.
 //
 // Every element has the bits that its stage would give it as an operation of its own.
 
@@ -32,6 +33,7 @@ enum {
     TSI_FUSED_STAGES_MAX = 128,
     TSI_FUSED_AXES_MAX = 4, // tied axes are among the first so many
     TSI_FUSED_BAND_MAX = 1 << 20,
+    TSI_FUSED_STAGGER_MAX = 8,
 };
 
 struct tsi_fused_source {

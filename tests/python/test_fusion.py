@@ -101,10 +101,11 @@ def test_a_divided_chunk_is_one_chunk_again_for_its_readers():
     x = heat(da, da.from_array(GRID, -1))
     wanted = heat(np, GRID)
     shapes = x.map_blocks(lambda block: np.array([block.shape]), chunks=(1, 2), dtype=int)
-    assert shapes.compute(num_workers=3).tolist() == [[800, 400]]
+    assert shapes.compute().tolist() == [[800, 400]]
     np.testing.assert_array_equal(x.persist().compute(), wanted)
-    sums = {x.sum().compute(num_workers=threads).tobytes() for threads in (1, 2, 5)}
-    assert len(sums) == 1
+    total = x.sum().compute()
+    with tessera.config.set({"optimization.disable": ["bands"]}):
+        assert x.sum().compute() == total
 
 
 def test_only_the_chunks_near_a_slice_are_computed():

@@ -93,6 +93,18 @@ class Loop:
         line = self.pick([line, (self.xp.arange(len(line)) % 2).astype(self.dtype)])
         return self.mix(u, line[(..., *[None] * (u.ndim - 1 - axis))])
 
+    def stagger(self, u, v, axis):
+        """Add a result that is a little longer or shorter, and use it again after a reduction."""
+        before = (slice(None),) * axis
+        shape = list(self.shape)
+        shape[axis] += 2
+        chunks = [-1 if isinstance(sizes, tuple) else sizes for sizes in self.chunks]
+        faces = self.source(shape, chunks)
+        faces[(*before, slice(1, -1))] = u
+        other = self.pick([faces, self.mix(u[(*before, slice(-1))], v[(*before, slice(1, None))])])
+        self.extras.append(self.pick([other, (other != 0).sum(), other * (u != 0).any()]))
+        return self.mix(v, faces[(*before, slice(2, None))], faces[(*before, slice(-2))])
+
     def flip(self, u, v, axis):
         return self.mix(u, self.xp.flip(v, axis))
 
@@ -111,17 +123,8 @@ class Loop:
         return u
 
     STEPS = (
-        stencil,
-        stencil,
-        stencil,
-        boundary,
-        roll,
-        roll,
-        pad,
-        broadcast,
-        flip,
-        reduce,
-        products,
+        *(stencil, stencil, stencil, boundary, roll, roll, pad, stagger),
+        *(broadcast, flip, reduce, products),
     )
 
     def run(self):
