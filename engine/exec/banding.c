@@ -11,14 +11,13 @@
 
 #include "engine/base/number.h"
 #include "engine/exec/box.h"
-#include "engine/exec/run_matmul.h"
 
 struct band {
     struct tsi_banding *banding;
     int index;
     const struct tsi_chunk_op *op;
     const struct tsi_band_stage *stage;
-    void *product;
+    struct tsi_product_sum *product;
     uint64_t joined;  // inputs, one bit each
     uint64_t bounded; // inputs that can end a box: those of joins, and sources
     int64_t first[TESS_NDIM_MAX];
@@ -139,8 +138,8 @@ compute_box(const struct band *band, uint64_t present)
     if (!bind_inputs(band, present)) {
         return tsi_error_set(run->error, TESS_EPROTOCOL, "a stage reads a chunk that is no input");
     }
-    void *out = stage->buffer < 0 ? band->product
-                                  : tsi_banding_address(banding, band->index, band->position);
+    void *out =
+        stage->buffer < 0 ? NULL : tsi_banding_address(banding, band->index, band->position);
     if (stage->body == NULL) {
         if (out != views->data) {
             tsi_box_copy(band->op->loop.ndim, run->size, views->bytes, out, stage->stride,
@@ -154,11 +153,11 @@ compute_box(const struct band *band, uint64_t present)
         run->elements *= run->size[a];
     }
     const struct tsi_scratch_mark mark = tsi_scratch_mark(run->scratch);
-    const bool adds = stage->buffer < 0 && (banding->bands->tied & 1) != 0 &&
-                      run->start[stage->row_axis] > banding->outer->start[0];
-    const tess_status status = band->op->work == TSI_WORK_MATMUL
-                                   ? tsi_run_matmul_views(run, views, adds, out)
-                                   : tsi_run_store_views(run, views, out, stage->stride, false);
+    struct tsi_product_sum rows = {.out = out};
+    const tess_status status =
+        band->op->work == TSI_WORK_MATMUL
+            ? tsi_run_matmul_views(run, views, stage->buffer < 0 ? band->product : &rows)
+            : tsi_run_store_views(run, views, out, stage->stride, false);
     tsi_scratch_rewind(run->scratch, mark);
     return status;
 }
@@ -276,7 +275,7 @@ has_fixed_indices(const struct tsi_fused *fused, const struct tsi_input *input)
 }
 
 tess_status
-tsi_banding_compute(struct tsi_banding *banding, int index, void *product)
+tsi_banding_compute(struct tsi_banding *banding, int index, struct tsi_product_sum *product)
 {
     const struct tsi_fused *fused = banding->fused;
     struct band band = {.banding = banding,

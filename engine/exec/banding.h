@@ -5,7 +5,7 @@
 #ifndef TSI_EXEC_BANDING_H
 #define TSI_EXEC_BANDING_H
 
-#include "engine/exec/operand.h"
+#include "engine/exec/run_matmul.h"
 #include "engine/program/bands.h"
 
 // A chunk of a source that the task has been given.
@@ -46,6 +46,7 @@ tsi_banding_address(const struct tsi_banding *banding, int index, const int64_t 
 }
 
 // Computes this round's band of a stage. A product that accumulates adds to `product`.
-tess_status tsi_banding_compute(struct tsi_banding *banding, int index, void *product);
+tess_status tsi_banding_compute(struct tsi_banding *banding, int index,
+                                struct tsi_product_sum *product);
 
 #endif

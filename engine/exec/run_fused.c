@@ -16,6 +16,7 @@ struct output {
     struct tsi_exec_task task;
     struct tsi_run run;
     void *memory; // a product before its cast, or one tile of a reduction
+    struct tsi_product_sum product;
     struct tsi_tiling tiling;
     struct tsi_tile_fold fold;
     struct tsi_tile_at at;
@@ -109,6 +110,18 @@ stored_dtype(const struct tsi_chunk_op *op)
 }
 
 static tess_status
+begin_product(struct output *output)
+{
+    struct tsi_run *run = &output->run;
+    const tess_dtype dtype = (tess_dtype)run->op->dtype;
+    const size_t bytes = (size_t)(run->size[0] * run->size[1]) * tess_dtype_bytes(dtype);
+    const tess_status status =
+        stored_dtype(run->op) != dtype ? tsi_run_take(run, bytes, &output->memory) : TESS_OK;
+    return status != TESS_OK ? status
+                             : tsi_product_sum_begin(run, output->memory, &output->product);
+}
+
+static tess_status
 begin_output(const struct tsi_banding *banding, int result, struct output *output)
 {
     const struct tsi_run *outer = banding->outer;
@@ -128,9 +141,8 @@ begin_output(const struct tsi_banding *banding, int result, struct output *outpu
         const size_t used = offset + (op->is_planes ? 0 : tsi_chunk_op_bytes(op, chunk));
         memset(out + used, 0, tsi_chunk_op_result_offset(outer->op, result + 1, chunk) - used);
     }
-    if (op->work == TSI_WORK_MATMUL && stored_dtype(op) != (tess_dtype)op->dtype) {
-        const size_t count = (size_t)(run->size[0] * run->size[1]);
-        return tsi_run_take(run, count * tess_dtype_bytes((tess_dtype)op->dtype), &output->memory);
+    if (op->work == TSI_WORK_MATMUL) {
+        return begin_product(output);
     }
     return op->tile.sink == TSI_SINK_REDUCE ? begin_reduction(banding, output) : TESS_OK;
 }
@@ -230,7 +242,7 @@ run_round(struct tsi_banding *banding, struct output *output)
     tess_status status = tsi_run_check(banding->outer);
     for (int i = fused->source_count; i < fused->inner.op_count && status == TESS_OK; i++) {
         const struct tsi_band_stage *stage = &banding->bands->stages[i];
-        status = tsi_banding_compute(banding, i, stage->is_output ? output->memory : NULL);
+        status = tsi_banding_compute(banding, i, stage->is_output ? &output->product : NULL);
         if (status == TESS_OK && stage->is_output && stage->buffer >= 0 && is_in_chunk) {
             if (fused->inner.ops[i].tile.sink == TSI_SINK_REDUCE) {
                 fold_band(banding, output);

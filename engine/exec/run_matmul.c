@@ -12,8 +12,10 @@
 
 #include <string.h>
 
+#include "engine/base/number.h"
 #include "engine/exec/box.h"
 #include "engine/kernel/matmul.h"
+#include "engine/program/product.h"
 
 // Whether every element of the view is at a whole number of elements from the first.
 static bool
@@ -264,7 +266,47 @@ multiply(struct tsi_run *run, const struct factor factors[2], bool add, void *ou
 }
 
 tess_status
-tsi_run_matmul_views(struct tsi_run *run, const struct tsi_operand views[2], bool add, void *out)
+tsi_product_sum_begin(struct tsi_run *run, void *out, struct tsi_product_sum *sum)
+{
+    const int64_t length = run->size[inner_axis(run)];
+    const size_t bytes = tess_dtype_bytes((tess_dtype)run->op->dtype);
+    *sum = (struct tsi_product_sum){.out = out,
+                                    .count = run->elements / length,
+                                    .length = length,
+                                    .group_rows = tsi_product_group_rows(run->op)};
+    return sum->group_rows > 0 ? tsi_run_take(run, (size_t)sum->count * bytes, &sum->group)
+                               : TESS_OK;
+}
+
+// Adds the product of the run's box, dividing it where a group ends.
+static tess_status
+add_part(struct tsi_run *run, struct factor factors[2], struct tsi_product_sum *sum)
+{
+    const int inner = inner_axis(run);
+    const int64_t size = run->size[inner];
+    const int64_t group_rows = sum->group_rows > 0 ? sum->group_rows : INT64_MAX;
+    tess_status status = TESS_OK;
+    for (int64_t left = size; left > 0 && status == TESS_OK; left -= run->size[inner]) {
+        const int64_t within = sum->done % group_rows;
+        void *const to = sum->done < group_rows ? sum->out : sum->group;
+        run->size[inner] = tsi_number_smaller(left, group_rows - within);
+        status = multiply(run, factors, within > 0, to);
+        sum->done += run->size[inner];
+        if (to != sum->out && (sum->done % group_rows == 0 || sum->done == sum->length)) {
+            run->kernel->map[TSI_OP_ADD][run->op->dtype](sum->count, sum->out, sum->out, to, NULL);
+        }
+        for (int k = 0; k < 2 && left > run->size[inner]; k++) {
+            factors[k].part.data += run->size[inner] * factors[k].part.stride[inner];
+            factors[k].matrix.data = factors[k].part.data;
+        }
+    }
+    run->size[inner] = size;
+    return status;
+}
+
+tess_status
+tsi_run_matmul_views(struct tsi_run *run, const struct tsi_operand views[2],
+                     struct tsi_product_sum *sum)
 {
     const int i = run->op->loop.ndim - 3;
     struct factor factors[2] = {
@@ -277,7 +319,7 @@ tsi_run_matmul_views(struct tsi_run *run, const struct tsi_operand views[2], boo
         status = find_or_pack(run, &factors[1]);
     }
     if (status == TESS_OK) {
-        status = multiply(run, factors, add, out);
+        status = add_part(run, factors, sum);
     }
     tsi_scratch_rewind(run->scratch, mark);
     return status;
@@ -292,8 +334,9 @@ multiply_parts(struct tsi_run *run, struct factor factors[2], unsigned char *out
     const int64_t start = run->start[inner];
     const int64_t size = run->size[inner];
     const int64_t end = start + size;
+    struct tsi_product_sum sum;
+    tess_status status = tsi_product_sum_begin(run, out, &sum);
     const struct tsi_scratch_mark mark = tsi_scratch_mark(run->scratch);
-    tess_status status = TESS_OK;
     while (status == TESS_OK && run->start[inner] < end) {
         run->size[inner] = end - run->start[inner];
         advance_factor(run, &factors[0]);
@@ -305,7 +348,7 @@ multiply_parts(struct tsi_run *run, struct factor factors[2], unsigned char *out
             status = take_part(run, &factors[1]);
         }
         if (status == TESS_OK) {
-            status = multiply(run, factors, run->start[inner] > start, out);
+            status = add_part(run, factors, &sum);
         }
         tsi_scratch_rewind(run->scratch, mark);
         run->start[inner] = stop;

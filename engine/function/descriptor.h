@@ -40,7 +40,7 @@ typedef void tsi_shape_rule(const void *parameters, const struct tsi_grid *const
                             struct tsi_grid *result);
 
 // `largest` has the parameters, the dtypes and the largest size on each axis of the first result
-// and the first TSI_RULE_INPUTS_MAX inputs. Its boxes have no data.
+// and the first TSI_RULE_INPUTS_MAX inputs. The result also has its shape. No box has data.
 typedef struct tsi_resources tsi_resource_rule(const tess_task *largest);
 
 enum { TSI_RULE_INPUTS_MAX = 3 };

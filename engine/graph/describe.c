@@ -45,6 +45,7 @@ find_resources(const struct tsi_call *call, const struct tsi_descriptor *descrip
         inputs[i] = tsi_describe_box(&call->inputs[i], &call->loop);
     }
     for (int a = 0; a < call->results->grid.ndim; a++) {
+        result.shape[a] = call->results->grid.axis[a].size;
         add_axis(&result, tsi_axis_chunk_size_max(&call->results->grid.axis[a]));
     }
     const struct tsi_function_task largest = {

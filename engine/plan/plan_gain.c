@@ -24,6 +24,9 @@ enum {
 
 #define RATIO_MAX 0.8
 
+// Fusing all that is left may have a higher ratio, since a short rest would need a pass of its own.
+#define WHOLE_BONUS 1.25
+
 // The costs of the stages that have been added so far, from the last one backwards.
 struct tally {
     const struct tsi_stages *stages;
@@ -239,14 +242,18 @@ tsi_stages_choose(const struct tsi_stages *stages, const struct tsi_flow *flow, 
                           .first_phase = INT_MAX};
     int best = stages->fused.inner.op_count;
     double best_ratio = RATIO_MAX;
+    const bool is_whole = stages->first == 0 || flow->order[stages->first - 1].component !=
+                                                    flow->order[stages->first].component;
     for (int i = best - 1; i >= first && add_halo(&tally, i); i--) {
         add_stage(&tally, i, is_picked);
         if (!is_within_limits(&tally)) {
             break;
         }
         const double cost = tally.fused + (tally.outputs > 1 ? tally.picked : 0);
-        if (cost <= best_ratio * tally.separate &&
-            tally.separate - cost >= SAVED_BYTES_MIN * tasks && are_sources_covered(&tally)) {
+        const double ratio =
+            i == 1 && is_whole ? fmin(WHOLE_BONUS * best_ratio, RATIO_MAX) : best_ratio;
+        if (cost <= ratio * tally.separate && tally.separate - cost >= SAVED_BYTES_MIN * tasks &&
+            are_sources_covered(&tally)) {
             best = i;
             best_ratio = cost / tally.separate;
         }

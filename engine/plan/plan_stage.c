@@ -59,6 +59,7 @@ is_made_of_boxes(const struct tsi_plan_builder *builder, const struct tsi_chunk_
     bool is = (is_assignment || op->call.builtin == TSI_BUILTIN_PASS) && op->result_count == 0 &&
               op->input_count > 1 && op->input_count <= PARTS_MAX &&
               op->loop.ndim <= op->array.ndim;
+    int64_t largest = 0;
     int64_t missing = tsi_grid_element_count(&op->array);
     for (int k = 0; k < op->input_count && is; k++) {
         const struct tsi_chunk_op *part = &builder->ops.items[op->inputs[k].op];
@@ -67,9 +68,11 @@ is_made_of_boxes(const struct tsi_plan_builder *builder, const struct tsi_chunk_
         for (int a = 0; a < op->array.ndim && is; a++) {
             is = find_start(op, k, &part->array, a) >= 0;
         }
+        largest = tsi_number_larger(largest, tsi_grid_element_count(&part->array));
         missing -= is_assignment && k > 0 ? 0 : tsi_grid_element_count(&part->array);
     }
-    return is && missing == 0;
+    // A concatenation of similar parts is cheaper as it is, since it passes on their chunks.
+    return is && missing == 0 && 4 * largest >= 3 * tsi_grid_element_count(&op->array);
 }
 
 // Whether a product has the same bits in bands. It adds up chunk by chunk if a block has several.

@@ -13,4 +13,8 @@
 // be a file in Fortran order.
 int64_t tsi_product_band_rows(const struct tsi_chunk_op *op, int axis);
 
+// A weighted sum of rows adds up groups of this many rows separately, which keeps its chains of
+// additions short. Returns 0 for other products, and if the rows of a task are one group.
+int64_t tsi_product_group_rows(const struct tsi_chunk_op *op);
+
 #endif

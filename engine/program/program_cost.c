@@ -18,6 +18,7 @@
 #include "engine/base/saturate.h"
 #include "engine/program/bands.h"
 #include "engine/program/call.h"
+#include "engine/program/product.h"
 #include "engine/program/sweep.h"
 
 // Elements of the part of `input` that the largest chunk of `op` takes: for each source axis as
@@ -342,7 +343,9 @@ matmul_workspace(const struct tsi_program *program, const struct tsi_chunk_op *o
     const tess_dtype dtype = (tess_dtype)op->dtype;
     const size_t factors = tsi_saturate_add(factor_bytes(program, op, &op->inputs[0]),
                                             factor_bytes(program, op, &op->inputs[1]));
-    const size_t blocks = tsi_saturate_add(factors, file_bytes(program, op));
+    const size_t group = tsi_product_group_rows(op) > 0 ? product_elements(op) : 0;
+    const size_t blocks = tsi_saturate_add(tsi_saturate_add(factors, file_bytes(program, op)),
+                                           tsi_saturate_multiply(group, tess_dtype_bytes(dtype)));
     if (op->matmul.finish || tsi_acc_layout(op->plane_reduction, dtype).dtype[0] == dtype) {
         return blocks;
     }

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counts and histograms with so many bins that tasks share them out."""
 
+import math
+
 import numpy as np
 import pytest
 import tessera.array as da
@@ -28,7 +30,15 @@ def test_a_cluster_adds_in_the_same_order():
     labels, weights = sample(2**21 + 5)
     with Client(n_workers=2, threads_per_worker=1, dashboard_address=None):
         found = da.bincount(da.from_array(labels, 700_001), weights, BINS + 9).compute()
-    assert np.array_equal(found, np.bincount(labels, weights, BINS + 9))
+    assert np.array_equal(found, da.bincount(da.asarray(labels), weights, BINS + 9).compute())
+    assert np.allclose(found, np.bincount(labels, weights, BINS + 9), 1e-15, 0)
+
+
+def test_a_bin_with_many_weights_is_added_accurately():
+    weights = np.append(sample(10**6)[1], [np.inf, 1])
+    labels = np.append(np.zeros(10**6, int), [1, 1])
+    found = da.bincount(da.asarray(labels), weights, BINS).compute()
+    assert found[:3].tolist() == [math.fsum(weights[:-2]), np.inf, 0]
 
 
 def test_histograms_skip_what_is_outside():

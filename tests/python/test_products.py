@@ -102,3 +102,10 @@ def test_longer_rows_and_bands_do_not_change_the_bits(dtype, columns):
         found = product.compute()
         np.testing.assert_allclose(found, v @ a, atol=1e-2)
         np.testing.assert_array_equal(found, product.compute(optimize_graph=False))
+
+
+def test_a_weighted_sum_of_many_long_rows_is_accurate():
+    a = np.random.default_rng(0).random((4000, 2100), "f4")
+    found = (da.from_array(a, -1).T @ a[:, 0]).compute()
+    errors = found / (a[:, 0].astype("f8") @ a) - 1
+    assert errors.std() < 0.6 * np.finfo("f4").eps

@@ -3,6 +3,7 @@
 // The histogram of one box in a single pass. The bins of a tile are found and counted at once, so
 // they are never stored as an array. Weights are added in the order of the elements.
 
+#include <math.h>
 #include <string.h>
 
 #include "engine/base/dtype.h"
@@ -10,13 +11,31 @@
 #include "engine/ops/sort/edges_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
 
+// With more bins than this, a task adds many chunks in sequence, so it keeps the rounding errors.
+// They are added to the sums after as many elements, which is also where a task may end.
+#define COMPENSATED_FROM (1 << 21)
+
+struct compensated {
+    double sum;
+    double error;
+};
+
+static bool
+is_compensated(const tess_box *out)
+{
+    return out->dtype == TESS_F64 && out->ndim > 0 && out->shape[out->ndim - 1] > COMPENSATED_FROM;
+}
+
 struct tsi_resources
 tsi_resources_tally(const tess_task *task)
 {
     const tsi_tally_parameters *given = TSI_PARAMETERS(tally, task);
-    return (struct tsi_resources){
-        .workspace_bytes =
-            tsi_saturate_multiply((uint64_t)given->coordinates, tsi_edges_bytes(given->edges_max))};
+    const tess_box *out = &task->results[0];
+    const uint64_t sums = is_compensated(out) ? (uint64_t)out->size[out->ndim - 1] : 0;
+    return (struct tsi_resources){.workspace_bytes = tsi_saturate_add(
+                                      tsi_saturate_multiply(sums, sizeof(struct compensated)),
+                                      tsi_saturate_multiply((uint64_t)given->coordinates,
+                                                            tsi_edges_bytes(given->edges_max)))};
 }
 
 // The tile at element `at` of a box in `dtype`, which has 8 bytes. It is converted in `room`.
@@ -82,8 +101,8 @@ ADD_TILE(add_reals, double, weights[i])
 
 // With many bins, nearly every addition misses the cache. The elements in the task's range of bins
 // are therefore listed first, so that their sums can be prefetched.
-#define ADD_SCATTERED(name, type, weight)                                                          \
-    static void name(const uint64_t *labels, const type *weights, int64_t count, type sums[],      \
+#define ADD_SCATTERED(name, type, sum_type, add)                                                   \
+    static void name(const uint64_t *labels, const type *weights, int64_t count, sum_type sums[],  \
                      struct range range)                                                           \
     {                                                                                              \
         uint16_t inside[TSI_ORDINAL_TILE] = {0};                                                   \
@@ -95,7 +114,8 @@ ADD_TILE(add_reals, double, weights[i])
             }                                                                                      \
             if (k >= AHEAD_SUMS) {                                                                 \
                 const int64_t i = inside[k - AHEAD_SUMS];                                          \
-                sums[labels[i] - range.first] += (weight);                                         \
+                const uint64_t bin = labels[i] - range.first;                                      \
+                (add);                                                                             \
             }                                                                                      \
         }                                                                                          \
     }
@@ -114,13 +134,30 @@ list_inside(const uint64_t *labels, int64_t count, struct range range, uint16_t 
     return found;
 }
 
-ADD_SCATTERED(scatter_ones, uint64_t, 1)
-ADD_SCATTERED(scatter_integers, uint64_t, weights[i])
-ADD_SCATTERED(scatter_reals, double, weights[i])
+static inline void
+add_exactly(struct compensated *to, double x)
+{
+    const double sum = to->sum + x;
+    const double taken = sum - to->sum;
+    to->error += (to->sum - (sum - taken)) + (x - taken);
+    to->sum = sum;
+}
+
+ADD_SCATTERED(scatter_ones, uint64_t, uint64_t, sums[bin]++)
+ADD_SCATTERED(scatter_integers, uint64_t, uint64_t, sums[bin] += weights[i])
+ADD_SCATTERED(scatter_reals, double, double, sums[bin] += weights[i])
+ADD_SCATTERED(scatter_exactly, double, struct compensated, add_exactly(&sums[bin], weights[i]))
+
+// The error of an infinite sum is NaN.
+static double
+settle(struct compensated x)
+{
+    return isnan(x.error) ? x.sum : x.sum + x.error;
+}
 
 static void
 add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t at,
-         const tess_box *out)
+         const tess_box *out, struct compensated *exact)
 {
     union {
         uint64_t integers[TSI_ORDINAL_TILE];
@@ -130,6 +167,8 @@ add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t
     const bool are_few = bins.first == 0 && out->shape[out->ndim - 1] <= CACHED_BINS_MAX;
     if (weights == NULL) {
         (are_few ? add_ones : scatter_ones)(labels, labels, count, out->data, bins);
+    } else if (exact != NULL) {
+        scatter_exactly(labels, view_tile(weights, at, TESS_F64, &room), count, exact, bins);
     } else if (out->dtype == TESS_I64) {
         (are_few ? add_integers : scatter_integers)(labels, view_tile(weights, at, TESS_I64, &room),
                                                     count, out->data, bins);
@@ -137,6 +176,46 @@ add_tile(const uint64_t *labels, int64_t count, const tess_box *weights, int64_t
         (are_few ? add_reals : scatter_reals)(labels, view_tile(weights, at, TESS_F64, &room),
                                               count, out->data, bins);
     }
+}
+
+// Counts all elements, starting from the sums in `before` unless that is NULL.
+static tess_status
+add_all(tess_task *task, const struct tsi_edges *edges, const tess_box *weights,
+        const double *before)
+{
+    const int coordinates = TSI_PARAMETERS(tally, task)->coordinates;
+    const tess_box *first = &task->inputs[0];
+    const tess_box *out = &task->results[0];
+    const int64_t exact_count = is_compensated(out) ? out->count : 0;
+    struct compensated *exact = NULL;
+    if (exact_count > 0) {
+        exact = task->take(task, (size_t)exact_count * sizeof *exact);
+        if (exact == NULL) {
+            return TESS_ENOMEM;
+        }
+    } else if (before != NULL && out->count > 0) {
+        memcpy(out->data, before, (size_t)out->count * sizeof(uint64_t));
+    } else {
+        memset(out->data, 0, (size_t)out->count * sizeof(uint64_t));
+    }
+    for (int64_t i = 0; i < exact_count; i++) {
+        exact[i] = (struct compensated){before != NULL ? before[i] : 0, 0};
+    }
+    for (int64_t at = 0; at < first->count; at += TSI_ORDINAL_TILE) {
+        int64_t room[TSI_ORDINAL_TILE];
+        for (int64_t i = 0; at > 0 && at % COMPENSATED_FROM == 0 && i < exact_count; i++) {
+            exact[i] = (struct compensated){settle(exact[i]), 0};
+        }
+        if (coordinates > 0) {
+            find_bins(task, edges, coordinates, at, room);
+        }
+        add_tile(coordinates > 0 ? (const void *)room : view_tile(first, at, TESS_I64, room),
+                 tsi_ordinal_tile(first->count - at), weights, at, out, exact);
+    }
+    for (int64_t i = 0; i < exact_count; i++) {
+        ((double *)out->data)[i] = settle(exact[i]);
+    }
+    return TESS_OK;
 }
 
 // Inputs: each coordinate followed by its edges, or the labels if there are no coordinates; and
@@ -173,18 +252,5 @@ tsi_function_tally(tess_task *task)
             return status;
         }
     }
-    if (continues && out->count > 0) {
-        memcpy(out->data, last->data, (size_t)out->count * sizeof(uint64_t));
-    } else {
-        memset(out->data, 0, (size_t)out->count * sizeof(uint64_t));
-    }
-    for (int64_t at = 0; at < first->count; at += TSI_ORDINAL_TILE) {
-        int64_t room[TSI_ORDINAL_TILE];
-        if (coordinates > 0) {
-            find_bins(task, edges, coordinates, at, room);
-        }
-        add_tile(coordinates > 0 ? (const void *)room : view_tile(first, at, TESS_I64, room),
-                 tsi_ordinal_tile(first->count - at), weights, at, out);
-    }
-    return TESS_OK;
+    return add_all(task, edges, weights, continues ? last->data : NULL);
 }
