@@ -86,11 +86,20 @@ tsi_formula_lane_bytes(const struct tsi_formula *formula)
     return 4;
 }
 
+// If it does not, a kernel has twice as many elements in a vector.
+static bool
+fills_lanes(const struct tsi_formula_term *term, size_t lane_bytes)
+{
+    return tess_dtype_bytes((tess_dtype)term->dtype) == lane_bytes ||
+           tess_dtype_bytes((tess_dtype)term->from) == lane_bytes;
+}
+
 // The unit of `gain` is a quarter of a kernel's pass over a tile. Booleans count against the loop,
 // in which each takes a whole lane and has to be converted from or to a byte.
 bool
 tsi_formula_is_profitable(const struct tsi_formula *formula)
 {
+    const size_t lane_bytes = (size_t)tsi_formula_lane_bytes(formula);
     int gain = -4;
     for (int i = 0; i < formula->count; i++) {
         const struct tsi_formula_term *const term = &formula->terms[i];
@@ -100,7 +109,7 @@ tsi_formula_is_profitable(const struct tsi_formula *formula)
         } else if (term->kind < TSI_FORMULA_SCALAR) {
             gain -= is_bool ? 1 : 0;
         } else {
-            gain += is_bool && term->from == TESS_BOOL ? -1 : 4;
+            gain += is_bool && term->from == TESS_BOOL ? -1 : fills_lanes(term, lane_bytes) ? 4 : 2;
             gain -= is_bool && term->is_output ? 5 : 0;
         }
     }

@@ -203,7 +203,8 @@ add_stage(struct tally *tally, int index, const bool *is_picked)
         return;
     }
     tally->outputs++;
-    tally->fused += written;
+    // An output is copied from its buffer. That counts if the whole chunk is in the cache anyway.
+    tally->fused += tally->stages->fused.band_axis < 0 ? 3 * written : written;
     if (is_picked[entry->op]) {
         tally->picked += 2 * written + TASK_BYTES * tally->tasks;
     } else if (entry->last_reader >= 0) {
