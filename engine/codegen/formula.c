@@ -109,7 +109,9 @@ tsi_formula_is_profitable(const struct tsi_formula *formula)
         } else if (term->kind < TSI_FORMULA_SCALAR) {
             gain -= is_bool ? 1 : 0;
         } else {
-            gain += is_bool && term->from == TESS_BOOL ? -1 : fills_lanes(term, lane_bytes) ? 4 : 2;
+            const bool is_copy = term->kind == TSI_FORMULA_CAST && term->from == term->dtype;
+            const int saved = is_copy ? 0 : fills_lanes(term, lane_bytes) ? 4 : 2;
+            gain += is_bool && term->from == TESS_BOOL ? -1 : saved;
             gain -= is_bool && term->is_output ? 5 : 0;
         }
     }
