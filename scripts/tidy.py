@@ -45,10 +45,12 @@ def breach(path, line, text):
 def project_files():
     """The text of every file by its path, without build trees, hidden folders and fuzz inputs."""
     texts = {}
-    for path in sorted(ROOT.rglob("*")):
+    # Folders in build trees come and go while tests run, so those trees are not even listed.
+    tops = [top for top in ROOT.iterdir() if top.name not in ("build", ".git")]
+    for path in sorted(tops + [path for top in tops for path in top.rglob("*")]):
         name = path.relative_to(ROOT).as_posix()
         hidden = any(part.startswith(".") for part in name.split("/")) and name != ".ci/run"
-        foreign = name.startswith(("build/", "tests/fuzz/corpus/")) or "__pycache__" in name
+        foreign = name.startswith("tests/fuzz/corpus/") or "__pycache__" in name
         if hidden or foreign or not path.is_file():
             continue
         try:

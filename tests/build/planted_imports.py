@@ -25,7 +25,8 @@ ALLOWED = {
 }
 
 with tempfile.TemporaryDirectory() as copy:
-    shutil.copytree(ROOT, copy, dirs_exist_ok=True, ignore=lambda folder, _: [".git", "corpus"]
+    shutil.copytree(ROOT, copy, dirs_exist_ok=True, ignore=lambda folder, _:
+                    [".git", ".hypothesis", "__pycache__", "corpus"]
                     + ["build"] * (pathlib.Path(folder) == ROOT))
     for name, text in (UPWARD | ALLOWED | {f"_worker/more{i}.py": "" for i in range(30)}).items():
         with open(f"{copy}/python/tessera/{name}", "a") as file:
