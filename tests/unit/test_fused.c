@@ -14,7 +14,7 @@
 #include "tessera.h"
 #include "tests/support/serial.h"
 
-enum { ROWS = 24, COLUMNS = 6, STEPS = 4, BAND_ROWS = 2 };
+enum { ROWS = 24, COLUMNS = 2000, STEPS = 4, BAND_ROWS = 2 };
 
 static tess_session *session;
 static struct tsi_plan plan;
@@ -68,7 +68,7 @@ make_plan(tess_array *x, tess_array *y)
     return tsi_plan_make(targets, 2, &plan, &error);
 }
 
-// The planner would not divide such small chunks into bands.
+// The planner would choose higher bands.
 static struct tsi_chunk_op *
 plan_in_bands(void)
 {
@@ -106,7 +106,7 @@ Test(fused, bands_of_any_height_give_the_same_elements)
         for (int i = 0; i < ROWS * COLUMNS; i++) {
             cr_assert(x[i] == expected(STEPS, i / COLUMNS, i % COLUMNS));
         }
-        cr_assert(sums[0] == 2 << STEPS && sums[COLUMNS - 1] == 1 << STEPS);
+        cr_assert(sums[0] == 2 << STEPS && sums[ROWS - 1] == 1 << STEPS);
         tsi_free(x);
         tsi_free(sums);
         serial_free(serial);
