@@ -64,7 +64,8 @@ send_news(struct tsi_loop *loop, struct tsi_member *to, const struct tsi_member 
                                            .threads = about->threads,
                                            .memory_bytes = is_there ? about->memory_bytes : 0,
                                            .endpoint = is_there ? about->endpoint : "",
-                                           .host = is_there ? about->host : ""}};
+                                           .host = is_there ? about->host : "",
+                                           .name = is_there ? about->name : ""}};
     tsi_loop_send(loop, to, &message);
 }
 

@@ -93,6 +93,8 @@ enum tsi_message_type {
     TSI_MESSAGE_GONE,  // and back: nothing is left of the job; has the fields of JOB_ENDED
     // worker → scheduler
     TSI_MESSAGE_BLOCKED, // long tasks have all its threads, or no more
+    // member → scheduler → member
+    TSI_MESSAGE_RELAY, // part of a transfer between members that cannot reach each other
     TSI_MESSAGE_TYPE_COUNT
 };
 
@@ -169,6 +171,31 @@ struct tsi_peer_news {
     uint64_t memory_bytes; // that chunks may take there; 0 of a client, or if it is gone
     const char *endpoint;  // "" if it is gone
     const char *host;
+    const char *name;
+};
+
+// The most data that one relayed request may ask for, and the most that its answer has besides.
+#define TSI_WIRE_RELAYED_MAX ((size_t)256 << 10)
+#define TSI_WIRE_RELAYED_HEAD ((size_t)1100)
+
+enum tsi_relayed_kind {
+    TSI_RELAYED_ASK,    // reader → server: the fields of a GET
+    TSI_RELAYED_ANSWER, // server → reader: a SEGMENT with its data, or MISSING
+    TSI_RELAYED_CLOSE,  // reader → server: the circuit is not needed any more
+    TSI_RELAYED_BROKEN, // scheduler → reader: answers may have been lost
+    TSI_RELAYED_KIND_COUNT
+};
+
+// A circuit takes the place of a data connection from a reader to a server.
+struct tsi_relayed {
+    uint8_t kind;               // enum tsi_relayed_kind
+    uint32_t other;             // the member at the other end
+    uint32_t circuit;           // chosen by the reader, and higher than its earlier ones
+    tsi_key key;                // ASK
+    uint64_t offset;            // ASK
+    uint32_t length;            // ASK, and the ANSWER to it
+    const unsigned char *bytes; // ANSWER
+    size_t count;
 };
 
 struct tsi_ready_item {
@@ -189,6 +216,7 @@ struct tsi_message {
         struct tsi_refuse refuse;
         struct tsi_obituary obituary;
         struct tsi_peer_news news;
+        struct tsi_relayed relayed;
         struct tsi_question question;
         struct tsi_body body; // ANSWER, VITALS, QUEUE
         struct {

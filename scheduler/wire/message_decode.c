@@ -58,6 +58,22 @@ take_news(struct tsi_take *take, struct tsi_peer_news *news)
     news->memory_bytes = tsi_take_u64(take);
     news->endpoint = tsi_take_text(take, TSI_WIRE_ENDPOINT_MAX - 1);
     news->host = tsi_take_text(take, TSI_WIRE_NAME_MAX);
+    news->name = tsi_take_text(take, TSI_WIRE_NAME_MAX);
+}
+
+static void
+take_relayed(struct tsi_take *take, struct tsi_relayed *relayed)
+{
+    relayed->kind = tsi_take_u8(take);
+    relayed->other = tsi_take_u32(take);
+    relayed->circuit = tsi_take_u32(take);
+    relayed->key = tsi_take_u64(take);
+    relayed->offset = tsi_take_u64(take);
+    relayed->length = tsi_take_u32(take);
+    relayed->bytes = tsi_take_blob(take, &relayed->count);
+    tsi_take_check(take, relayed->kind < TSI_RELAYED_KIND_COUNT &&
+                             relayed->length <= TSI_WIRE_RELAYED_MAX &&
+                             relayed->count <= relayed->length + TSI_WIRE_RELAYED_HEAD);
 }
 
 // Bytes that follow the records of an array, one span and its checksum for each record that has
@@ -446,6 +462,9 @@ take_body(struct tsi_take *take, struct tsi_message *message)
         break;
     case TSI_MESSAGE_PEER:
         take_news(take, &message->news);
+        break;
+    case TSI_MESSAGE_RELAY:
+        take_relayed(take, &message->relayed);
         break;
     case TSI_MESSAGE_PROGRAM:
         message->program.job = tsi_take_u32(take);

@@ -37,6 +37,19 @@ put_news(struct tsi_put *put, const struct tsi_peer_news *news)
     tsi_put_u64(put, news->memory_bytes);
     tsi_put_text(put, news->endpoint, TSI_WIRE_ENDPOINT_MAX - 1);
     tsi_put_text(put, news->host, TSI_WIRE_NAME_MAX);
+    tsi_put_text(put, news->name, TSI_WIRE_NAME_MAX);
+}
+
+static void
+put_relayed(struct tsi_put *put, const struct tsi_relayed *relayed)
+{
+    tsi_put_u8(put, relayed->kind);
+    tsi_put_u32(put, relayed->other);
+    tsi_put_u32(put, relayed->circuit);
+    tsi_put_u64(put, relayed->key);
+    tsi_put_u64(put, relayed->offset);
+    tsi_put_u32(put, relayed->length);
+    tsi_put_blob(put, relayed->bytes, relayed->count);
 }
 
 // The bytes of a chunk, and their checksum.
@@ -356,6 +369,9 @@ put_body(struct tsi_put *put, const struct tsi_message *message)
         break;
     case TSI_MESSAGE_PEER:
         put_news(put, &message->news);
+        break;
+    case TSI_MESSAGE_RELAY:
+        put_relayed(put, &message->relayed);
         break;
     case TSI_MESSAGE_PROGRAM:
         tsi_put_u32(put, message->program.job);

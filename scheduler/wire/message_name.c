@@ -26,7 +26,7 @@ static const char *const names[TSI_MESSAGE_TYPE_COUNT] = {
     [TSI_MESSAGE_ANSWER] = "ANSWER",       [TSI_MESSAGE_SURVEY] = "SURVEY",
     [TSI_MESSAGE_VITALS] = "VITALS",       [TSI_MESSAGE_QUEUE] = "QUEUE",
     [TSI_MESSAGE_AMEND] = "AMEND",         [TSI_MESSAGE_GONE] = "GONE",
-    [TSI_MESSAGE_BLOCKED] = "BLOCKED",
+    [TSI_MESSAGE_BLOCKED] = "BLOCKED",     [TSI_MESSAGE_RELAY] = "RELAY",
 };
 
 const char *

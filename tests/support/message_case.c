@@ -58,6 +58,19 @@ any_text(struct test_random *random, struct tsi_arena *arena, size_t max)
 }
 
 static void
+fill_relayed(struct test_random *random, struct tsi_arena *arena, struct tsi_relayed *relayed)
+{
+    relayed->kind = (uint8_t)(any32(random) % TSI_RELAYED_KIND_COUNT);
+    relayed->other = any32(random);
+    relayed->circuit = any32(random);
+    relayed->key = any(random);
+    relayed->offset = any(random);
+    relayed->length = (uint32_t)any_count(random, TSI_WIRE_RELAYED_MAX);
+    relayed->count = any_count(random, 300);
+    relayed->bytes = any_bytes(random, arena, relayed->count);
+}
+
+static void
 fill_hello(struct test_random *random, struct tsi_arena *arena, struct tsi_hello *hello)
 {
     hello->role = test_random_one_in(random, 2) ? TSI_ROLE_WORKER : TSI_ROLE_CLIENT;
@@ -82,6 +95,7 @@ fill_news(struct test_random *random, struct tsi_arena *arena, struct tsi_peer_n
     news->memory_bytes = any(random);
     news->endpoint = any_text(random, arena, TSI_WIRE_ENDPOINT_MAX - 1);
     news->host = any_text(random, arena, TSI_WIRE_NAME_MAX);
+    news->name = any_text(random, arena, TSI_WIRE_NAME_MAX);
 }
 
 static const struct tsi_location *
@@ -334,6 +348,9 @@ fill_client(struct test_random *random, struct tsi_arena *arena, struct tsi_mess
     case TSI_MESSAGE_SEGMENT:
     case TSI_MESSAGE_MISSING:
         fill_transfer(random, arena, message);
+        break;
+    case TSI_MESSAGE_RELAY:
+        fill_relayed(random, arena, &message->relayed);
         break;
     default:
         fill_guest(random, arena, message);

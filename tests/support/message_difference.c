@@ -221,6 +221,14 @@ client_difference(const struct tsi_message *a, const struct tsi_message *b)
 }
 
 static bool
+same_relayed(const struct tsi_relayed *a, const struct tsi_relayed *b)
+{
+    return a->kind == b->kind && a->other == b->other && a->circuit == b->circuit &&
+           a->key == b->key && a->offset == b->offset && a->length == b->length &&
+           a->count == b->count && same_bytes(a->bytes, b->bytes, a->count);
+}
+
+static bool
 same_welcome(const struct tsi_welcome *a, const struct tsi_welcome *b)
 {
     return a->peer == b->peer && a->heartbeat_ms == b->heartbeat_ms &&
@@ -256,11 +264,14 @@ test_message_difference(const struct tsi_message *a, const struct tsi_message *b
     case TSI_MESSAGE_OBITUARY:
         same = same_obituary(&a->obituary, &b->obituary);
         break;
+    case TSI_MESSAGE_RELAY:
+        same = same_relayed(&a->relayed, &b->relayed);
+        break;
     case TSI_MESSAGE_PEER:
         same = a->news.peer == b->news.peer && a->news.is_there == b->news.is_there &&
                a->news.threads == b->news.threads && a->news.memory_bytes == b->news.memory_bytes &&
                strcmp(a->news.endpoint, b->news.endpoint) == 0 &&
-               strcmp(a->news.host, b->news.host) == 0;
+               strcmp(a->news.host, b->news.host) == 0 && strcmp(a->news.name, b->news.name) == 0;
         break;
     case TSI_MESSAGE_PROGRAM:
         same = a->program.job == b->program.job && a->program.token == b->program.token &&
