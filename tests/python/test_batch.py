@@ -18,7 +18,8 @@ from tessera._distributed.slurm import commands, control
 from tessera.distributed import Client, SLURMCluster
 from tessera.tasks import TaskError
 
-# A job is queued while the file `hold` exists, and has a file NUMBER.job until it ends.
+# A job is queued while the file `hold` exists, and has a file NUMBER.job until it ends. The file
+# `state` overrides what squeue says of job 1; if it is empty, the job is not listed.
 MOCKS = {
     "sbatch": """
         if [ -e refuse ]; then cat refuse >&2; exit 1; fi
@@ -30,6 +31,8 @@ MOCKS = {
         echo "Submitted batch job $n"
     """,
     "squeue": """
+        echo >>asked
+        if [ -e state ]; then [ -s state ] && echo "1|$(cat state)|0:00|30:00|None"; exit 0; fi
         for job in *.job; do
             [ -e $job ] || continue
             n=${job%.job}; [ -e $n.time ] && time=$(cat $n.time) || time='0:00|30:00'
@@ -129,7 +132,7 @@ def test_values_are_quoted_and_keys_stay_in_their_file(site):
         ({"colour": 1}, "colour"),
         ({"protocol": "ucx://"}, "protocol"),
         ({"worker_command": "dask_cuda.cli"}, "worker_command"),
-        ({"worker_extra_args": ["--resources GPU=1"]}, "--resources"),
+        ({"worker_extra_args": ["--preload x"]}, "--preload"),
         ({"worker_extra_args": ["--allow-path=/a"], "allow_pickle": True}, "--allow-path"),
         ({"scheduler_options": {"preload": "x"}}, "preload"),
     ],
@@ -249,6 +252,48 @@ def test_a_job_that_drains_lets_its_call_end_and_is_not_replaced(site):
         with pytest.raises(TimeoutError, match=r"job 1 has ended.*adapt\(\) replaces"):
             da.ones(4).sum().compute()
         assert not (site / "cancelled").exists()
+
+
+def report(site, state):
+    """Has squeue report a state of job 1, and waits until the cluster has acted on it."""
+    (site / "next").write_text(state)
+    (site / "next").replace(site / "state")
+    asked = (site / "asked").stat().st_size
+    until(lambda: (site / "asked").stat().st_size > asked + 1)
+
+
+def preempt(site, cluster):
+    cluster.wait_for_workers(1, PATIENCE)
+    report(site, "RUNNING")
+    os.kill(int((site / "1.job").read_text()), signal.SIGTERM)
+    until(lambda: not (site / "1.job").exists())
+
+
+def test_work_waits_for_a_preempted_job_that_is_requeued(site, monkeypatch):
+    monkeypatch.setattr(control, "POLL_SECONDS_MAX", 0.02)
+    with cluster_of(1) as cluster, Client(cluster) as client:
+        preempt(site, cluster)
+        future = client.compute(da.arange(10, chunks=3).sum())
+        for state in ("COMPLETING", "PREEMPTED", "STAGE_OUT", "REQUEUED", "REQUEUE_HOLD"):
+            report(site, state)
+        for state in ("SPECIAL_EXIT", "PENDING", "CONFIGURING", "SUSPENDED", "RUNNING"):
+            report(site, state)
+        assert not future.done() and cluster.job_ids == ["1"] and not (site / "cancelled").exists()
+        job = subprocess.Popen(["bash", site / "1.sh"])
+        assert future.result(PATIENCE) == 45
+    job.wait(PATIENCE)
+    assert (site / "count").read_text() == "\n" and (site / "cancelled").read_text() == "1\n"
+
+
+@pytest.mark.parametrize("end", ["NODE_FAIL", ""])
+def test_a_job_that_is_requeued_after_its_end_is_cancelled_on_close(site, monkeypatch, end):
+    monkeypatch.setattr(control, "POLL_SECONDS_MAX", 0.02)
+    with cluster_of(1) as cluster:
+        preempt(site, cluster)
+        report(site, end)
+        until(lambda: not cluster.job_ids)
+        (site / "state").write_text("PENDING")
+    assert (site / "cancelled").read_text() == "1\n"
 
 
 def test_a_killed_program_for_dask_leaves_no_jobs(site):

@@ -10,7 +10,20 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 COMMAND_SECONDS = 120.0
-ENDED = "BOOT_FAIL CANCELLED COMPLETED COMPLETING DEADLINE FAILED NODE_FAIL OUT_OF_MEMORY PREEMPTED TIMEOUT"
+
+# The states and flags of Slurm's page "Job State Codes". A job in any other state still has its
+# nodes, or is about to start on them.
+QUEUED = frozenset(
+    {"PENDING", "REQUEUED", "REQUEUE_FED", "EXPEDITING"}
+    | {"REQUEUE_HOLD", "RESV_DEL_HOLD", "SPECIAL_EXIT"}  # until somebody releases the job
+    | {"REVOKED"}  # another cluster of the federation has taken it
+)
+PAUSED = frozenset({"SUSPENDED", "STOPPED"})
+ENDING = frozenset({"COMPLETING", "PREEMPTED", "STAGE_OUT"})  # it may be requeued next
+ENDED = frozenset(
+    {"BOOT_FAIL", "CANCELLED", "COMPLETED", "DEADLINE", "FAILED"}
+    | {"NODE_FAIL", "OUT_OF_MEMORY", "TIMEOUT"}
+)
 
 
 class CommandError(Exception):
@@ -104,7 +117,7 @@ def reports(
     return {
         row[0]: Report(row[1], _time(row[2]), _time(row[3]), row[4])
         for row in rows
-        if len(row) == 5 and row[1] not in ENDED.split()
+        if len(row) == 5 and row[1] not in ENDED
     }
 
 

@@ -36,6 +36,8 @@ HOPELESS_SECONDS = 60.0  # for which work waits for workers that nobody has aske
 NOTICE_SECONDS, REPEAT_SECONDS = 1.0, 300.0  # before a wait is logged, and logged again
 QUEUED_MAX = 100  # jobs that adapt() has in the queue at once, beyond its minimum
 ERROR_BYTES_MAX = 1000
+REMEMBER_SECONDS = 600.0  # for which a job that has ended is watched, in case it is requeued
+ALREADY_ENDED = ("Invalid job id", "already completing or completed")  # in scancel's errors
 
 log = logging.getLogger("tessera")
 
@@ -49,6 +51,9 @@ class Job:
     workers: list[dict[str, Any]] = dataclasses.field(default_factory=list)
     has_joined: bool = False
     is_leaving: bool = False
+    is_cancelled: bool = False  # by this cluster, so it will not return
+    is_deducted: bool = False  # from the number of jobs that scale() asked for
+    ended_at: float = math.inf
     replace_at: float = math.inf  # a while before its workers drain
 
     @property
@@ -71,6 +76,7 @@ class Control:
         self._wishes = collections.deque[int | demand.Adaptive]()
         self._target: int | demand.Adaptive = 0
         self.jobs: list[Job] = []
+        self._ended: list[Job] = []
         self._numbers = itertools.count()
         self._failures, self._retry_at = 0, 0.0
         self._failure = self._last_end = self._notice = self._trouble = ""
@@ -114,6 +120,8 @@ class Control:
                     )
             self._wake.wait(TURN_SECONDS)
             self._wake.clear()
+        if self._ended:
+            self._poll()
         self._cancel(self.jobs)
         self.jobs = []
         self._fail_work("--all", "SLURMCluster: the cluster was closed")
@@ -124,6 +132,8 @@ class Control:
         while self._wishes:
             self._failures, self._hopeless, self._last_end = 0, "", ""
             self._target = self._wishes.popleft()
+            for job in self.jobs + self._ended:
+                job.is_deducted = False
         status = json.loads(_core.cluster(self._session))
         count, until = self._expected
         is_expected = len(status["workers"]) < count and time.monotonic() < until
@@ -149,8 +159,16 @@ class Control:
             self._last_end = (
                 f"job {job.id.number} has ended, at its wall time or for another reason"
             )
-            if isinstance(self._target, int):
-                self._target = max(0, self._target - 1)
+            if isinstance(self._target, int) and self._target > 0:
+                self._target, job.is_deducted = self._target - 1, True
+
+    def _take_back(self, job: Job) -> None:
+        """Slurm has requeued the job. If it is not wanted any more, _scale() cancels it."""
+        log.warning("tessera: Slurm has requeued job %s", job.id.number)
+        if job.is_deducted and isinstance(self._target, int):
+            self._target += 1
+        job.has_joined = job.is_leaving = job.is_cancelled = job.is_deducted = False
+        job.replace_at = job.ended_at = math.inf
 
     def _follow_workers(self, rows: list[dict[str, Any]]) -> None:
         by_job = collections.defaultdict(list)
@@ -159,10 +177,15 @@ class Control:
         for job in self.jobs:
             if len(by_job[job.name]) != len(job.workers):
                 self._changed_at = time.monotonic()
-            job.workers = by_job[job.name]
-            if job.workers and not job.has_joined:
+            had_workers, job.workers = bool(job.workers), by_job[job.name]
+            if not job.workers:
+                continue
+            is_draining = all(row["state"] == "draining" for row in job.workers)
+            if job.is_leaving and job.has_joined and not had_workers and not is_draining:
+                self._take_back(job)  # it has passed through the queue between two polls
+            if not job.has_joined:
                 job.has_joined, self._failures = True, 0
-            if job.workers and all(row["state"] == "draining" for row in job.workers):
+            if is_draining:
                 self._retire(job)
 
     def _note_failure(self, text: str) -> None:
@@ -175,6 +198,11 @@ class Control:
         if report.state != job.state:
             self._changed_at = time.monotonic()
         job.state, job.reason = report.state, report.reason
+        if job.has_joined and not job.workers:
+            if report.state in commands.QUEUED:
+                self._take_back(job)
+            elif report.state in commands.ENDING:
+                self._retire(job)
         if report.state == "RUNNING" and report.used < math.inf:
             given, limit = self._settings, report.used + report.left
             working = working_seconds(limit, given.drain_time, given.lifetime - given.stagger)
@@ -183,6 +211,8 @@ class Control:
 
     def _forget(self, job: Job) -> None:
         self._set_jobs([one for one in self.jobs if one is not job])
+        job.ended_at = time.monotonic()
+        self._ended.append(job)
         if job.has_joined:
             self._retire(job)
         elif not job.is_leaving:
@@ -196,7 +226,19 @@ class Control:
         if now - self._polled_at < min((now - self._changed_at) / 4 + 0.4, POLL_SECONDS_MAX):
             return
         self._polled_at = now
-        for cluster in {job.id.cluster for job in self.jobs}:
+        self._poll()
+
+    def _revive(self, cluster: str, reports: dict[str, commands.Report]) -> None:
+        for job in [job for job in self._ended if job.id.cluster == cluster]:
+            if job.id.number in reports:
+                self._ended.remove(job)
+                self._take_back(job)
+                self._set_jobs([*self.jobs, job])
+            elif time.monotonic() > job.ended_at + REMEMBER_SECONDS:
+                self._ended.remove(job)
+
+    def _poll(self) -> None:
+        for cluster in {job.id.cluster for job in self.jobs + self._ended}:
             try:
                 reports = commands.reports(cluster)
             except commands.CommandError as error:
@@ -204,6 +246,7 @@ class Control:
                     self._trouble = str(error)
                     log.warning("tessera: %s", error)
                 continue
+            self._revive(cluster, reports)
             for job in [job for job in self.jobs if job.id.cluster == cluster]:
                 if job.id.number in reports:
                     self._take_report(job, reports[job.id.number])
@@ -232,11 +275,12 @@ class Control:
             try:
                 commands.run(words)
             except commands.CommandError as error:
-                if "Invalid job id" not in str(error):  # it has ended meanwhile
+                if not any(text in str(error) for text in ALREADY_ENDED):
                     log.warning("tessera: %s", error)
                     continue
             for job in jobs:
-                job.is_leaving = job.is_leaving or job.id.number in words
+                if job.id.number in words:
+                    job.is_leaving = job.is_cancelled = True
 
     def _shrink(self, jobs: list[Job], count: int) -> None:
         """Queued jobs go first, then those with the least to hand on."""
@@ -272,12 +316,16 @@ class Control:
             commands.run([path_of("tessera"), "cancel", selection, error, self._file])
 
     def _tell_wait(self, coming: list[Job], *, is_waiting: bool) -> None:
-        reasons = {job.reason for job in coming if job.state == "PENDING"} - {"", "None"}
-        queued = sum(job.state == "PENDING" for job in coming)
-        text = f"jobs of Slurm: {queued} queued"
+        queued = [job for job in coming if job.state in commands.QUEUED]
+        reasons = {job.reason if job.state == "PENDING" else job.state for job in queued}
+        reasons -= {"", "None"}
+        text = f"jobs of Slurm: {len(queued)} queued"
         text += f" ({', '.join(sorted(reasons))})" if reasons else ""
-        text += f", {len(coming) - queued} starting"
-        text += "; scale() or adapt() submits some" if self._target == 0 else ""
+        text += f", {len(coming) - len(queued)} starting"
+        for word, states in ("suspended", commands.PAUSED), ("ending", commands.ENDING):
+            count = sum(job.has_joined and job.state in states for job in self.jobs)
+            text += f", {count} {word}" if count else ""
+        text += "; scale() or adapt() submits some" if self._target == 0 and not self.jobs else ""
         now = time.monotonic()
         if not self._lasts("wait", is_waiting, NOTICE_SECONDS):
             self._notice = ""
@@ -289,9 +337,10 @@ class Control:
         """Say what the work waits for, and fail it if that will not come."""
         coming = [job for job in self.jobs if not job.has_joined and not job.is_leaving]
         is_fixed = isinstance(self._target, int)
+        may_return = any(not job.is_cancelled for job in self.jobs)
         if not coming and self._failures >= FAILURES_MAX:
             self._hopeless = f"SLURMCluster: jobs keep failing: {self._failure}"
-        elif is_fixed and self._target == 0 and self._last_end:
+        elif is_fixed and self._target == 0 and self._last_end and not may_return:
             self._hopeless = f"SLURMCluster: {self._last_end}; adapt() replaces such jobs"
         else:
             self._hopeless = ""
