@@ -23,8 +23,11 @@ enum {
     TSI_NONTEMPORAL_BLOCK_BYTES = 64 << 10,
     // Fan-in of one node of a reduction tree.
     TSI_FOLD_FANIN = 16,
-    // Executor threads of one process: OpenBLAS has 128 buffer slots (2 × 64).
-    TSI_THREADS_MAX = 64,
+    // Executor threads of one process: enough for the largest two-socket nodes.
+    TSI_THREADS_MAX = 512,
+    // Threads of one process that are inside OpenBLAS at once. Each needs a buffer, for which a
+    // worker reserves memory. A library that was built for fewer threads lowers the limit.
+    TSI_BLAS_CALLS_MAX = 128,
     // Short tasks that wait in the queue of an executor's threads: enough to keep them busy while
     // the cores are asked for more, few enough that they can still be given to others.
     TSI_RUNS_AHEAD = 192,

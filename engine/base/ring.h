@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { TSI_RING_CAPACITY = 256 };
+enum { TSI_RING_CAPACITY = 1024 };
 
 // All zero is the empty ring. The two ends are on cache lines of their own.
 struct tsi_ring {

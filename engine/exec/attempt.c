@@ -22,7 +22,7 @@
 void
 tsi_attempts_fini(struct tsi_attempts *attempts)
 {
-    for (int i = 0; i < TSI_ATTEMPT_SLOTS; i++) {
+    for (uint32_t i = 0; i < attempts->used_count; i++) {
         tsi_free(attempts->slots[i].inputs);
         tsi_buf_unref(attempts->slots[i].place); // of a run that was never begun
     }
@@ -32,6 +32,9 @@ struct tsi_attempt_slot *
 tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_count)
 {
     struct tsi_attempt_slot *slot = &attempts->slots[run];
+    if (run >= attempts->used_count) {
+        attempts->used_count = run + 1;
+    }
     if (input_count > slot->input_capacity) {
         struct tsi_exec_chunk *inputs = tsi_realloc(slot->inputs, input_count, sizeof *inputs);
         if (inputs == NULL) {
@@ -60,7 +63,7 @@ tsi_attempts_start(struct tsi_attempts *attempts, uint32_t run)
 void
 tsi_attempts_cancel(struct tsi_attempts *attempts)
 {
-    for (int i = 0; i < TSI_ATTEMPT_SLOTS; i++) {
+    for (uint32_t i = 0; i < attempts->used_count; i++) {
         atomic_store(&attempts->slots[i].cancelled, true);
     }
 }

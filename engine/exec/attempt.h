@@ -59,6 +59,7 @@ struct tsi_attempts {
     // While extra threads have runs (waiters.h), every task passes through the gate.
     atomic_int waiting_count;
     struct tsi_gate *gate;
+    uint32_t used_count; // later slots were never prepared, and their pages are left untouched
     struct tsi_attempt_slot slots[TSI_ATTEMPT_SLOTS];
 };
 

@@ -68,6 +68,10 @@ static __typeof__(cblas_sgemm) *sgemm;
 static __typeof__(cblas_dsyrk) *dsyrk;
 static __typeof__(cblas_ssyrk) *ssyrk;
 
+// Calls of tsi_blas_begin() that this thread has not ended. Only the outermost one takes a place,
+// since a thread that waited for a second one could wait for ever.
+static _Thread_local int depth;
+
 // The type of core to ask for, which OpenBLAS chooses itself for the processors of AMD that it has
 // heard of; on others it falls back to code without wide vectors. NULL where its choice is good.
 static const char *
@@ -175,6 +179,10 @@ open_room(void *library)
 {
     void *(*take)(int) = NULL;
     void (*give)(void *) = NULL;
+    const char *(*get_config)(void) = NULL;
+    void *const describing = dlsym(library, "openblas_get_config");
+    memcpy(&get_config, &describing, sizeof(describing));
+    tsi_blas_room_limit(tsi_blas_threads_calls_max(get_config != NULL ? get_config() : NULL));
     void *const taking = dlsym(library, "blas_memory_alloc");
     void *const giving = dlsym(library, "blas_memory_free");
     if (taking != NULL && giving != NULL) {
@@ -265,9 +273,10 @@ tsi_blas_begin(struct tsi_error *error)
     }
     (void)is_ready();
     atomic_store_explicit(&was_tried, true, memory_order_relaxed);
-    if (is_loaded && !tsi_blas_room_enter()) {
+    if (is_loaded && depth == 0 && !tsi_blas_room_enter()) {
         return fail_room(TSI_BLAS_BUFFER_BYTES, error);
     }
+    depth++;
     tsi_blas_threads_limit();
     return TESS_OK;
 }
@@ -276,7 +285,7 @@ void
 tsi_blas_end(void)
 {
     tsi_blas_threads_restore();
-    if (is_loaded) {
+    if (--depth == 0 && is_loaded) {
         tsi_blas_room_leave();
     }
 }
@@ -390,8 +399,12 @@ tsi_blas_multiply(const struct tsi_kernel_stack *one)
         !is_ready()) {
         return false;
     }
+    const bool has_entered = depth == 0 && tsi_blas_room_enter();
     tsi_blas_threads_limit();
     multiply(one);
     tsi_blas_threads_restore();
+    if (has_entered) {
+        tsi_blas_room_leave();
+    }
     return true;
 }

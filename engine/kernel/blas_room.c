@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <sys/mman.h>
 
+#include "engine/base/limits.h"
 #include "engine/base/machine.h"
 #include "engine/base/pages.h"
 #include "engine/base/vec.h"
@@ -22,6 +23,7 @@ static void *(*take_buffer)(int);
 static void (*give_buffer)(void *);
 static TSI_VEC(void *) known;
 static size_t used;
+static size_t used_max = TSI_BLAS_CALLS_MAX;
 
 void
 tsi_blas_room_open(void *(*take)(int), void (*give)(void *))
@@ -29,6 +31,14 @@ tsi_blas_room_open(void *(*take)(int), void (*give)(void *))
     pthread_mutex_lock(&mutex);
     take_buffer = take;
     give_buffer = give;
+    pthread_mutex_unlock(&mutex);
+}
+
+void
+tsi_blas_room_limit(int calls)
+{
+    pthread_mutex_lock(&mutex);
+    used_max = calls < TSI_BLAS_CALLS_MAX ? (size_t)calls : TSI_BLAS_CALLS_MAX;
     pthread_mutex_unlock(&mutex);
 }
 
@@ -118,7 +128,7 @@ bool
 tsi_blas_room_enter(void)
 {
     pthread_mutex_lock(&mutex);
-    while (take_buffer != NULL && used >= known.count && !add_buffer()) {
+    while (used >= used_max || (take_buffer != NULL && used >= known.count && !add_buffer())) {
         if (used == 0) {
             pthread_mutex_unlock(&mutex);
             return false;

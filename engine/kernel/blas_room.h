@@ -3,7 +3,7 @@
 // The buffers that OpenBLAS works in: one for each product under way, mapped when all others are in
 // use and never given back. Where that fails it tries again for ever, or ends the process, by its
 // version. So room is made sure of before it needs some, and products that find none wait for the
-// others' buffers.
+// others' buffers. They also wait if the library's table of buffers would overflow.
 
 #ifndef TSI_KERNEL_BLAS_ROOM_H
 #define TSI_KERNEL_BLAS_ROOM_H
@@ -18,6 +18,9 @@
 
 // What gives OpenBLAS a buffer, and takes it back. Without them every product has room.
 void tsi_blas_room_open(void *(*take)(int), void (*give)(void *));
+
+// Lets at most `calls` threads in at once. The default, and the maximum, is TSI_BLAS_CALLS_MAX.
+void tsi_blas_room_limit(int calls);
 
 // Counts a buffer that OpenBLAS has mapped by itself and does not use. Call it before any product.
 void tsi_blas_room_adopt(void);

@@ -7,7 +7,9 @@
 #include "engine/kernel/blas_threads.h"
 
 #include <dlfcn.h>
+#include <limits.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 
 // What openblas_get_parallel() returns for a build for OpenMP.
@@ -62,6 +64,18 @@ tsi_blas_threads_free_buffer(void *library)
     const char *const config = get_config();
     return strncmp(config, prefix, strlen(prefix)) == 0 &&
            strverscmp(config + strlen(prefix), "0.3.27") >= 0 && stop_pool() == 0;
+}
+
+// OpenBLAS has two buffers for each thread that it was built for, and 50 if it was built without
+// threads. We take half of them, and leave the rest to its own pool and to the program.
+int
+tsi_blas_threads_calls_max(const char *config)
+{
+    enum { UNTHREADED_CALLS = 25 };
+    static const char key[] = "MAX_THREADS=";
+    const char *const found = config != NULL ? strstr(config, key) : NULL;
+    const long threads = found != NULL ? strtol(found + strlen(key), NULL, 10) : 0;
+    return threads > 0 && threads <= INT_MAX ? (int)threads : UNTHREADED_CALLS;
 }
 
 static void

@@ -19,6 +19,10 @@ void tsi_blas_threads_open(void *library);
 // else may be using `library`.
 bool tsi_blas_threads_free_buffer(void *library);
 
+// How many threads may be inside a library at once, by the result of its openblas_get_config(),
+// which may be NULL. At least 1.
+int tsi_blas_threads_calls_max(const char *config);
+
 // Called in pairs by one thread. Pairs may be nested.
 void tsi_blas_threads_limit(void);
 void tsi_blas_threads_restore(void);

@@ -421,7 +421,8 @@ uint64_t
 tsi_program_reserve_bytes(uint64_t library_bytes, int threads)
 {
     const uint64_t code_bytes = (uint64_t)4 << 20;
-    return library_bytes == 0 ? 0 : code_bytes + (uint64_t)threads * library_bytes;
+    const int calls = threads < TSI_BLAS_CALLS_MAX ? threads : TSI_BLAS_CALLS_MAX;
+    return library_bytes == 0 ? 0 : code_bytes + (uint64_t)calls * library_bytes;
 }
 
 uint64_t

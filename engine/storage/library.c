@@ -53,7 +53,9 @@ tsi_library_take(struct tsi_library_spares *spares)
 {
     void *context = NULL;
     for (int i = 0; i < TSI_THREADS_MAX && context == NULL; i++) {
-        context = atomic_exchange(&spares->slot[i], NULL);
+        if (atomic_load_explicit(&spares->slot[i], memory_order_relaxed) != NULL) {
+            context = atomic_exchange(&spares->slot[i], NULL);
+        }
     }
     return context;
 }

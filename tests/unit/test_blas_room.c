@@ -12,6 +12,7 @@
 
 #include "engine/base/machine.h"
 #include "engine/kernel/blas_room.h"
+#include "engine/kernel/blas_threads.h"
 #include "tests/support/sanitizer.h"
 
 enum { THREADS = 6, ROUNDS = 300 };
@@ -122,6 +123,21 @@ Test(blas_room, threads_wait_for_the_buffers_that_there_is_room_for, .timeout = 
     run_threads();
     cr_assert_eq(missed, 0);
     cr_assert(mapped >= 1 && mapped <= 2, "%d buffers", mapped);
+}
+
+Test(blas_room, no_more_threads_enter_than_the_library_was_built_for, .timeout = 60)
+{
+    tsi_blas_room_open(take, give);
+    tsi_blas_room_limit(tsi_blas_threads_calls_max("OpenBLAS 0.3.21 DYNAMIC_ARCH MAX_THREADS=2"));
+    run_threads();
+    cr_assert(mapped >= 1 && mapped <= 2, "%d buffers", mapped);
+}
+
+Test(blas_room, a_library_that_names_no_threads_gets_half_of_the_smallest_table)
+{
+    cr_assert_eq(tsi_blas_threads_calls_max("OpenBLAS 0.3.21 Zen SINGLE_THREADED"), 25);
+    cr_assert_eq(tsi_blas_threads_calls_max("MAX_THREADS=0"), 25);
+    cr_assert_eq(tsi_blas_threads_calls_max(NULL), 25);
 }
 
 Test(blas_room, without_room_for_one_there_is_none)
