@@ -24,7 +24,7 @@ set_source_files_properties(${core_sources} PROPERTIES COMPILE_OPTIONS -Wno-peda
 # whose symbols must not be taken for those of libtessera.so in the same process.
 tess_sources(worker/daemon daemon_sources)
 list(FILTER daemon_sources EXCLUDE REGEX "worker_main\\.c$")
-add_library(python_daemon MODULE daemon/py_daemon.c ${daemon_sources})
+add_library(python_daemon MODULE daemon/py_daemon.c daemon/py_operate.c ${daemon_sources})
 set_target_properties(python_daemon PROPERTIES PREFIX "" OUTPUT_NAME _daemon SUFFIX .abi3.so)
 target_compile_definitions(python_daemon PRIVATE Py_LIMITED_API=0x030B0000)
 target_include_directories(python_daemon SYSTEM PRIVATE ${Python3_INCLUDE_DIRS})

@@ -20,6 +20,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/file_limit.h"
+#include "engine/base/log_ring.h"
 
 // A pipe takes a write of up to 4,096 bytes in one piece.
 enum { LINE_MAX_BYTES = 4096, TAIL_BYTES = 16, TEXT_BYTES = 3072, PIECE_BYTES = 8 };
@@ -221,6 +222,7 @@ tsi_log(enum tsi_log_level level, const char *event, const char *format, ...)
     line.full = false;
     const bool json = atomic_load_explicit(&json_lines, memory_order_relaxed);
     (json ? put_json : put_plain)(&line, level_names[level], event, text);
+    tsi_log_ring_add(level, line.bytes, line.count - 1);
     // A log that cannot be written has nobody to tell, and ends no program: it may be a file that
     // is full.
     struct tsi_file_limit limit;

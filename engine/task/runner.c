@@ -126,6 +126,20 @@ is_cancelled(const tess_request *request)
     return ((const struct tsi_runner_job *)request)->is_cancelled;
 }
 
+static void
+tell_resources(struct tsi_runner *runner)
+{
+    const char *text = getenv(TSI_RUNNER_RESOURCES);
+    char *amounts = NULL;
+    const uint64_t id = text != NULL ? strtoull(text, &amounts, 16) : 0;
+    if (amounts != NULL && *amounts == ' ') {
+        tell(runner, (struct tsi_note){.kind = TSI_NOTE_RESOURCES,
+                                       .id = id,
+                                       .bytes = (const unsigned char *)amounts,
+                                       .count = strlen(amounts)});
+    }
+}
+
 // What the scheduler before had given is given out anew by this one.
 static void
 join(void *context, bool is_first)
@@ -136,6 +150,7 @@ join(void *context, bool is_first)
     runner->is_busy = runner->current != NULL || runner->is_stopping;
     show_busy(runner, runner->is_busy);
     tell(runner, (struct tsi_note){.kind = TSI_NOTE_BUSY, .number = runner->is_busy ? 1 : 0});
+    tell_resources(runner);
     for (size_t i = 0; i < runner->offer_count; i++) {
         const tess_offer *offer = &runner->offers[i];
         tell(runner,

@@ -52,6 +52,10 @@ enum { TSI_RUNNER_STOP_FD = 3 };
 // The variable that is "1" in a worker with --allow-pickle and in its runners.
 #define TSI_RUNNER_ALLOW_PICKLE "TESSERA_ALLOW_PICKLE"
 
+// The variable that gives a runner the resources of its worker: a hexadecimal number that only the
+// runners of that worker have, a space, and the amounts.
+#define TSI_RUNNER_RESOURCES "TESSERA_RUNNER_RESOURCES"
+
 // Makes this process log in the format of its worker.
 void tsi_runner_log_setup(void);
 

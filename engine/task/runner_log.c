@@ -6,13 +6,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "engine/base/log.h"
+#include "engine/base/log_ring.h"
 #include "engine/task/runner.h"
 #include "scheduler/wire/note.h"
 
 void
 tsi_runner_log_setup(void)
 {
+    tsi_log_ring_join();
     if (getenv(TSI_RUNNER_LOG_JSON) != NULL) {
         tsi_log_setup(TSI_LOG_INFO, true);
     }

@@ -5,6 +5,9 @@
 
 #include "python/core/py.h"
 
+#include "engine/base/log_ring.h"
+#include "engine/base/machine.h"
+
 #define SHARED "tessera.shared"
 
 enum { LIST_MAX = 65 }; // one more than the library takes, so that it refuses longer ones
@@ -88,7 +91,33 @@ shared_new(PyObject *module, PyObject *size)
     return Py_BuildValue("NN", owner, PyLong_FromVoidPtr(memory));
 }
 
+static PyObject *
+processors(PyObject *module, PyObject *unused)
+{
+    (void)module;
+    (void)unused;
+    return PyLong_FromLong(tsi_machine_processors());
+}
+
+static PyObject *
+keep_log(PyObject *module, PyObject *args)
+{
+    int level;
+    const char *text;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "iy:keep_log", &level, &text)) {
+        return NULL;
+    }
+    tsi_log_ring_join();
+    tsi_log_ring_add((enum tsi_log_level)level, text, strlen(text));
+    Py_RETURN_NONE;
+}
+
 PyMethodDef tsi_py_worker_methods[] = {
+    {"keep_log", keep_log, METH_VARARGS,
+     "keep_log(level, text, /)\n--\n\nAdds an entry to the log that this process's worker keeps."},
+    {"processors", processors, METH_NOARGS,
+     "The number of processors that a worker in this process would use."},
     {"worker_run", worker_run, METH_VARARGS,
      "tess_worker_run(), given `ask` and then the other options."},
     {"shared_new", shared_new, METH_O,

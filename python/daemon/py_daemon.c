@@ -3,8 +3,8 @@
 // tessera._daemon: tessera-worker inside the interpreter that it started (worker/daemon/python.c).
 // Like the program, it contains the engine; tessera._core hands it the functions that run Python.
 
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
+#include "python/daemon/py_operate.h"
+
 #include <stdatomic.h>
 
 #include "engine/base/reads.h"
@@ -17,9 +17,15 @@ static tess_function pickled;
 static atomic_bool has_unpickled; // since the last rest
 
 static tess_status
+run_python(tess_task *task)
+{
+    return tsi_py_plugins_await(task) ? pickled.run(task) : TESS_ECANCELLED;
+}
+
+static tess_status
 run_pickled(tess_task *task)
 {
-    const tess_status status = pickled.run(task);
+    const tess_status status = run_python(task);
     has_unpickled = true;
     return status;
 }
@@ -61,7 +67,9 @@ register_functions(struct tsi_worker_options *options)
     pickled = (tess_function){TSI_FUNCTION_PICKLED, described->run, "run_pickled"};
     const tess_function noted = {pickled.name, run_pickled, pickled.user};
     options->rest = options->allow_pickle ? rest : NULL;
-    return tess_function_register(described) == TESS_OK &&
+    options->plugins = tsi_py_plugins;
+    const tess_function named = {described->name, run_python, described->user};
+    return tess_function_register(&named) == TESS_OK &&
            (!options->allow_pickle || tess_function_register(&noted) == TESS_OK);
 }
 
@@ -136,5 +144,9 @@ PyMODINIT_FUNC PyInit__daemon(void);
 PyMODINIT_FUNC
 PyInit__daemon(void)
 {
-    return PyModule_Create(&definition);
+    PyObject *module = PyModule_Create(&definition);
+    if (module != NULL && PyModule_AddFunctions(module, tsi_py_operate_methods) < 0) {
+        Py_CLEAR(module);
+    }
+    return module;
 }

@@ -5,7 +5,7 @@ While a `Client` is open, its cluster computes all arrays, including those that 
 earlier. `Client()` starts a cluster on this machine, and `Client(address)` connects to a running
 one.
 
-Actors, resources, plugins and published datasets are not supported. A few defaults differ from
+Actors, scheduler plugins and published datasets are not supported. A few defaults differ from
 Dask's, as the docstrings note. Under `python -m tessera`, those follow Dask.
 """
 
@@ -26,6 +26,7 @@ from tessera import _core
 from tessera._distributed.calls import current_client as _current_client
 from tessera._distributed.calls.current_client import default_client, get_client, worker_client
 from tessera._distributed.calls.dispatch import Dispatcher
+from tessera._distributed.calls.plugins import WorkerPlugin
 from tessera._distributed.calls.threads import get_worker, rejoin, secede
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.coordination import Event, Lock, Queue, Semaphore, Variable
@@ -64,6 +65,7 @@ __all__ = [
     "TimeoutError",
     "Variable",
     "Worker",
+    "WorkerPlugin",
     "as_completed",
     "default_client",
     "fire_and_forget",

@@ -32,6 +32,7 @@ from tessera._distributed.slurm.control import Control
 from tessera._distributed.slurm.demand import Adaptive
 from tessera._distributed.slurm.settings import Settings, with_defaults
 from tessera._runtime import clock as _clock
+from tessera._runtime import machine as _machine
 from tessera._runtime.clock import seconds_of
 from tessera._util.warnings import warn_unknown
 from tessera.utils import parse_bytes
@@ -156,7 +157,7 @@ class SLURMCluster(Cluster):
         self.job_header, self.job_name = script.header(settings), settings.job_name
         flags = _scheduler_flags(options, settings.interface) + log_flags(silence_logs)
         self.allows_pickle = self.pickles_calls = bool(settings.allow_pickle)
-        self.python_modules, self.threads = settings.python_modules, len(os.sched_getaffinity(0))
+        self.python_modules, self.threads = settings.python_modules, _machine.processors()
         self._queued_worker_bytes = int(CHUNK_SHARE * settings.worker_bytes)
         if settings.log_directory is not None:
             os.makedirs(settings.log_directory, exist_ok=True)

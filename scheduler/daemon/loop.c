@@ -156,6 +156,9 @@ start(struct tsi_loop *loop, struct tsi_error *error)
     if (status == TESS_OK) {
         status = tsi_tasks_open(loop, error);
     }
+    if (status == TESS_OK && loop->has_journal) {
+        status = tsi_plugins_open(&loop->operate.plugins, loop->journal.path, error);
+    }
     if (status == TESS_OK) {
         status = tsi_connection_write(loop->connection_path, &loop->connection, error);
     }
@@ -290,6 +293,7 @@ finish(struct tsi_loop *loop)
     tsi_page_close(loop->page);
     tsi_tasks_close(&loop->tasks);
     tsi_watch_fini(&loop->watch);
+    tsi_operate_fini(&loop->operate);
     tsi_net_unwatch(loop->socket, loop->monitor);
     tsi_net_close(loop->socket, 1000);
     tsi_members_free(loop);

@@ -16,6 +16,7 @@
 #include "scheduler/core/sched.h"
 #include "scheduler/daemon/job_log.h"
 #include "scheduler/daemon/journal_file.h"
+#include "scheduler/daemon/operate.h"
 #include "scheduler/daemon/options.h"
 #include "scheduler/daemon/page.h"
 #include "scheduler/daemon/tasks.h"
@@ -43,6 +44,7 @@ struct tsi_member {
     uint32_t pid;
     bool is_watched; // somebody will tell how it died
     bool allows_pickle;
+    char resources[TSI_AMOUNTS_TEXT_MAX];
     uint64_t leaves_ns;    // since when `leaves_by` is known
     const char *leaves_by; // why it leaves in the next probe; NULL: it does not
     uint32_t silences;     // probes since it was heard
@@ -119,6 +121,7 @@ struct tsi_loop {
     struct tsi_job_log job_log;
     struct tsi_tasks tasks;
     struct tsi_watch watch;
+    struct tsi_operate operate;
     struct tsi_page *page;  // NULL: none
     const char *stop_error; // of the question whose jobs are ending; NULL at other times
 

@@ -345,6 +345,8 @@ from_worker(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_m
         return true;
     case TSI_MESSAGE_VITALS:
         return tsi_watch_vitals(&loop->watch, member, message);
+    case TSI_MESSAGE_ANSWER:
+        return tsi_operate_hear(loop, member, &message->body);
     case TSI_MESSAGE_DRAINING:
         event.kind = TSI_SCHED_WORKER_DRAINING;
         tsi_log(TSI_LOG_INFO, "worker drains", "peer=%u name=%s", member->peer, member->name);
@@ -360,6 +362,9 @@ from_worker(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_m
 static bool
 from_guest(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_message *message)
 {
+    if (message->type == TSI_MESSAGE_ASK && message->question.what >= TSI_ASK_SCHEDULER_LOG) {
+        return tsi_operate_ask(loop, member, &message->question);
+    }
     if (message->type == TSI_MESSAGE_ASK && message->question.what >= TSI_ASK_CANCEL_JOB) {
         tsi_stop_ask(loop, member, &message->question);
         return true;

@@ -124,6 +124,7 @@ new_member(struct tsi_loop *loop, const struct tsi_route *route, const struct ts
     snprintf(member->name, sizeof member->name, "%s", hello->name);
     snprintf(member->endpoint, sizeof member->endpoint, "%s", hello->endpoint);
     snprintf(member->host, sizeof member->host, "%s", hello->host);
+    snprintf(member->resources, sizeof member->resources, "%s", hello->resources);
     if (member->outbox == NULL ||
         !tsi_map_put(&loop->by_route, route_key(route), (uint64_t)(uintptr_t)member)) {
         free_member(member);
@@ -211,6 +212,7 @@ tsi_members_confirm(struct tsi_loop *loop, struct tsi_member *member)
     } else if (!member->confirmed) {
         member->confirmed = true;
         tell_everyone(loop, member, true);
+        tsi_operate_welcome(loop, member);
         introduce(loop, member);
         if (member->role == TSI_ROLE_WORKER) {
             tsi_journal_note_workers(loop);
@@ -253,6 +255,7 @@ leave(struct tsi_loop *loop, struct tsi_member *member, bool clean, const char *
     const bool is_worker = member->role == TSI_ROLE_WORKER;
     tsi_tasks_leave(loop, member, clean);
     tsi_watch_excuse(&loop->watch, member);
+    tsi_operate_excuse(loop, member->peer);
     if (!member->confirmed || member->role == TSI_ROLE_GUEST) {
         forget(loop, member);
         free_member(member);
@@ -359,6 +362,7 @@ tsi_members_probe(struct tsi_loop *loop)
 {
     struct tsi_message message = {.type = TSI_MESSAGE_HEARTBEAT};
     size_t i = 0;
+    tsi_operate_expire(loop);
     while (i < loop->members.count) {
         struct tsi_member *member = loop->members.items[i];
         tsi_loop_send(loop, member, &message);

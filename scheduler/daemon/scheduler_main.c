@@ -2,6 +2,7 @@
 //
 // tessera-scheduler: the program.
 
+#include "engine/base/log_ring.h"
 #include "scheduler/daemon/loop.h"
 
 int
@@ -12,5 +13,6 @@ main(int argc, char **argv)
     if (!tsi_scheduler_options_read(argc, argv, &options, &exit_code)) {
         return exit_code;
     }
+    tsi_log_ring_open();
     return tsi_loop_run(&options);
 }

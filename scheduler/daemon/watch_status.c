@@ -71,6 +71,19 @@ write_flows(const struct tsi_vitals *vitals, struct tsi_text *out)
 }
 
 static void
+write_resources(const struct tsi_member *worker, struct tsi_text *out)
+{
+    struct tsi_amounts amounts;
+    (void)tsi_amounts_parse(worker->resources, strlen(worker->resources), &amounts);
+    tsi_json_open(out, "resources", '{');
+    for (int i = 0; i < amounts.count; i++) {
+        tsi_text_add(out, "%s\"%s\": %.17g", i > 0 ? ", " : "", amounts.items[i].name,
+                     amounts.items[i].amount);
+    }
+    tsi_json_close(out, '}');
+}
+
+static void
 write_worker(const struct tsi_loop *loop, const struct tsi_member *worker, struct tsi_text *out)
 {
     const struct tsi_vitals *vitals = &worker->watched.vitals;
@@ -86,6 +99,8 @@ write_worker(const struct tsi_loop *loop, const struct tsi_member *worker, struc
                     : view.is_draining ? "draining"
                                        : "up");
     tsi_json_bool(out, "allows_pickle", worker->allows_pickle);
+    tsi_json_bool(out, "has_nanny", worker->is_watched);
+    write_resources(worker, out);
     tsi_json_number(out, "threads", worker->threads);
     tsi_json_number(out, "threads_busy", vitals->busy);
     tsi_json_string(out, "waits_for",

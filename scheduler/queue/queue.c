@@ -36,9 +36,10 @@ tsi_queue_free(struct tsi_queue *queue)
         tsi_free(task);
     }
     for (size_t cursor = 0; tsi_map_next(&queue->names, &cursor, &key, &record);) {
-        struct tsi_queue_name *name = (void *)(uintptr_t)record;
-        tsi_vec_fini(&name->runners);
-        tsi_free(name);
+        tsi_queue_name_free((void *)(uintptr_t)record);
+    }
+    for (size_t cursor = 0; tsi_map_next(&queue->stocks, &cursor, &key, &record);) {
+        tsi_free((void *)(uintptr_t)record);
     }
     for (size_t cursor = 0; tsi_map_next(&queue->peers, &cursor, &key, &record);) {
         tsi_queue_peer_free((void *)(uintptr_t)record);
@@ -46,6 +47,7 @@ tsi_queue_free(struct tsi_queue *queue)
     tsi_map_fini(&queue->tasks);
     tsi_map_fini(&queue->names);
     tsi_map_fini(&queue->peers);
+    tsi_map_fini(&queue->stocks);
     tsi_map_fini(&queue->kept);
     tsi_free(queue->scratch.bytes);
     tsi_free(queue);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Names are found by their checksum. One goes when nothing refers to it, but a function that has
-// run stays, for its counters.
+// run stays, for its counters. Needs of resources may differ from call to call, so those do not.
 
 #include "engine/base/checksum.h"
 #include "scheduler/queue/queue_state.h"
@@ -18,6 +18,50 @@ tsi_queue_name_wake(struct tsi_queue *queue, struct tsi_queue_name *name)
 }
 
 struct tsi_queue_name *
+tsi_queue_name_find(const struct tsi_queue *queue, const char *text)
+{
+    struct tsi_queue_name *name =
+        tsi_queue_find(&queue->names, tsi_checksum(text, strlen(text) + 1) + TSI_VERB_CALL);
+    return name != NULL && strcmp(name->text, text) == 0 ? name : NULL;
+}
+
+void
+tsi_queue_name_free(struct tsi_queue_name *name)
+{
+    if (name != NULL) {
+        tsi_vec_fini(&name->runners);
+        tsi_free(name->needs);
+        tsi_free(name);
+    }
+}
+
+static struct tsi_queue_name *
+new_name(uint8_t kind, const char *text)
+{
+    const size_t bytes = strlen(text) + 1;
+    struct tsi_queue_name *name = tsi_calloc(1, sizeof *name + bytes);
+    struct tsi_amounts needs;
+    if (name == NULL) {
+        return NULL;
+    }
+    memcpy(name->text, text, bytes);
+    name->verb = kind;
+    name->function =
+        kind == TSI_VERB_CALL ? tsi_queue_resource_parse(name->text, &needs) : name->text;
+    name->is_pickled = strncmp(name->function, PICKLED, strlen(PICKLED)) == 0;
+    if (name->function == name->text) {
+        return name;
+    }
+    name->needs = tsi_alloc(sizeof needs);
+    if (name->needs == NULL) {
+        tsi_free(name);
+        return NULL;
+    }
+    memcpy(name->needs, &needs, sizeof needs);
+    return name;
+}
+
+struct tsi_queue_name *
 tsi_queue_name(struct tsi_queue *queue, uint8_t verb, const char *text)
 {
     const uint8_t kind = verb == TSI_VERB_RECEIVE  ? TSI_VERB_SEND
@@ -30,15 +74,12 @@ tsi_queue_name(struct tsi_queue *queue, uint8_t verb, const char *text)
         // Of two names with the same 64 bits the second finds no room.
         return strcmp(name->text, text) == 0 ? name : NULL;
     }
-    name = tsi_calloc(1, sizeof *name + bytes);
+    name = new_name(kind, text);
     if (name == NULL || !tsi_map_put(&queue->names, key, (uintptr_t)name)) {
-        tsi_free(name);
+        tsi_queue_name_free(name);
         return NULL;
     }
     name->key = key;
-    name->verb = kind;
-    name->is_pickled = strncmp(text, PICKLED, strlen(PICKLED)) == 0;
-    memcpy(name->text, text, bytes);
     if (kind == TSI_VERB_CALL) {
         TAILQ_INSERT_TAIL(&queue->functions, name, of_functions);
     }
@@ -51,20 +92,24 @@ tsi_queue_name_rest(struct tsi_queue *queue, struct tsi_queue_name *name)
 {
     name->is_active = false;
     TAILQ_REMOVE(&queue->active, name, of_active);
-    if (name->open > 0 || name->runners.count > 0 || name->duration_ns > 0 || name->keeps_counts) {
+    if (name->open > 0 || name->runners.count > 0 ||
+        (name->needs == NULL && (name->duration_ns > 0 || name->keeps_counts))) {
         return;
     }
     if (name->verb == TSI_VERB_CALL) {
         TAILQ_REMOVE(&queue->functions, name, of_functions);
     }
     tsi_map_remove(&queue->names, name->key);
-    tsi_vec_fini(&name->runners);
-    tsi_free(name);
+    tsi_queue_name_free(name);
 }
 
 static const char *
 explain_wait(const struct tsi_queue *queue, const struct tsi_queue_name *name)
 {
+    if (name->counts[TESS_TICKET_READY] > 0 && name->needs != NULL) {
+        return tsi_queue_resource_runners(queue, name) == 0 ? "a worker with its resources"
+                                                            : "its resources or a runner";
+    }
     if (name->counts[TESS_TICKET_READY] > 0) {
         return name->runners.count == 0              ? "a worker that offers it"
                : name->next_start_ns > queue->now_ns ? "its rate limit"
@@ -88,7 +133,7 @@ tsi_queue_next_function(const struct tsi_queue *queue, const void **cursor,
     *function =
         (struct tsi_queue_function){.name = name->text,
                                     .waits_for = explain_wait(queue, name),
-                                    .runners = name->runners.count,
+                                    .runners = tsi_queue_resource_runners(queue, name),
                                     .waiting = name->open - name->counts[TESS_TICKET_RUNNING],
                                     .running = name->counts[TESS_TICKET_RUNNING],
                                     .done = name->done,

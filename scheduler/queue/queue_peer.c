@@ -112,6 +112,7 @@ tsi_queue_peer_relieve(struct tsi_queue *queue, struct tsi_queue_task *task)
         task->runner->first_since_ns = queue->now_ns;
     }
     TAILQ_REMOVE(&task->runner->tasks, task, of_runner);
+    tsi_queue_resource_give_back(task);
     task->runner->load_ns -= task->cost_ns;
     task->runner = NULL;
     queue->stats.running--;
@@ -200,6 +201,7 @@ tsi_queue_leave(struct tsi_queue *queue, uint32_t number, bool is_clean, uint64_
     tsi_map_remove(&queue->peers, number);
     take_tasks_back(queue, peer, is_clean);
     withdraw_offers(queue, peer);
+    tsi_queue_resource_leave(queue, peer);
     if (peer->has_taken) {
         drop_takers(queue, number);
     }

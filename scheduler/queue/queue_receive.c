@@ -134,7 +134,7 @@ tell_state(struct tsi_queue *queue, struct tsi_queue_peer *caller, struct tsi_qu
         tsi_note_put(tsi_queue_peer_notes(queue, caller), &progress);
     }
     if (cause->state == TESS_TICKET_READY && cause->verb == TSI_VERB_CALL &&
-        cause->name->runners.count == 0) {
+        tsi_queue_resource_runners(queue, cause->name) == 0) {
         note.number = TESS_TICKET_UNOFFERED;
         note.bytes = (const unsigned char *)cause->name->text;
         note.count = strlen(cause->name->text);
@@ -270,6 +270,8 @@ take_note(struct tsi_queue *queue, struct tsi_queue_peer *peer, const struct tsi
         return watch(queue, peer, note->id);
     case TSI_NOTE_OFFER:
         return offer(queue, peer, note);
+    case TSI_NOTE_RESOURCES:
+        return tsi_queue_resource_join(queue, peer, note);
     case TSI_NOTE_BUSY:
         peer->is_busy = note->number != 0;
         return true;

@@ -20,21 +20,23 @@ static const unsigned char none[] = {TESS_VALUE_NONE};
 static const struct tsi_note no_result = {.bytes = none, .count = sizeof none};
 
 static void
-give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_peer *runner)
+give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name *offered,
+     struct tsi_queue_peer *runner)
 {
-    struct tsi_queue_name *name = task->name;
+    const struct tsi_queue_name *name = task->name;
     struct tsi_put *notes = tsi_queue_peer_notes(queue, runner);
     const size_t start = tsi_note_put(
         notes, &(struct tsi_note){.kind = TSI_NOTE_RUN, .id = task->id, .number = task->retries});
-    tsi_order_put(notes, &(struct tsi_order){task->verb, task->options, name->text});
+    tsi_order_put(notes, &(struct tsi_order){task->verb, task->options, offered->text});
     tsi_queue_value_put(task, notes);
     tsi_note_close(notes, start);
     tsi_queue_task_move(task, TESS_TICKET_RUNNING);
-    // Nothing is put behind a task that may be what killed a runner.
-    task->cost_ns = name->duration_ns == 0 || task->losses > 0
+    // Nothing is put behind a task that may be what killed a runner, or that holds resources.
+    task->cost_ns = name->duration_ns == 0 || task->losses > 0 || name->needs != NULL
                         ? LOAD_NS
                         : name->duration_ns + TASK_NS + BYTE_NS * (notes->count - start);
     task->runner = runner;
+    tsi_queue_resource_take(task);
     task->pins++;
     if (TAILQ_EMPTY(&runner->tasks)) {
         runner->first_since_ns = queue->now_ns;
@@ -42,15 +44,17 @@ give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_peer
     TAILQ_INSERT_TAIL(&runner->tasks, task, of_runner);
     runner->load_ns += task->cost_ns;
     queue->stats.running++;
-    const bool is_in_step = queue->now_ns - name->next_start_ns <= LATE_NS;
-    name->next_start_ns =
-        tsi_saturate_add(is_in_step ? name->next_start_ns : queue->now_ns, name->interval_ns);
+    const bool is_in_step = queue->now_ns - offered->next_start_ns <= LATE_NS;
+    offered->next_start_ns =
+        tsi_saturate_add(is_in_step ? offered->next_start_ns : queue->now_ns, offered->interval_ns);
 }
 
+// A name with needs stays active while its calls wait, because no offer wakes it.
 static bool
 has_work(const struct tsi_queue *queue, const struct tsi_queue_name *name)
 {
-    return name->ready != NULL && name->runners.count > 0 && !queue->is_draining;
+    return name->ready != NULL && (name->runners.count > 0 || name->needs != NULL) &&
+           !queue->is_draining;
 }
 
 // The function whose next task is the most urgent of those that may start.
@@ -69,11 +73,13 @@ pick_function(const struct tsi_queue *queue)
 }
 
 static struct tsi_queue_peer *
-pick_runner(struct tsi_queue_name *name, uint64_t below_ns)
+pick_runner(struct tsi_queue_name *name, const struct tsi_queue_name *offered, uint64_t below_ns)
 {
-    for (size_t i = 0; i < name->runners.count; i++) {
-        struct tsi_queue_peer *runner = name->runners.items[name->turn++ % name->runners.count];
-        if (!runner->is_busy && runner->load_ns < below_ns) {
+    const size_t count = offered != NULL ? offered->runners.count : 0;
+    for (size_t i = 0; i < count; i++) {
+        struct tsi_queue_peer *runner = offered->runners.items[name->turn++ % count];
+        if (!runner->is_busy && runner->load_ns < below_ns &&
+            tsi_queue_resource_fits(runner, name)) {
             return runner;
         }
     }
@@ -88,9 +94,15 @@ fill_runners(struct tsi_queue *queue, uint64_t below_ns)
         name->is_exhausted = false;
     }
     while ((name = pick_function(queue)) != NULL) {
-        struct tsi_queue_peer *runner = pick_runner(name, below_ns);
+        struct tsi_queue_name *offered =
+            name->needs != NULL ? tsi_queue_name_find(queue, name->function) : name;
+        if (offered != NULL && offered->next_start_ns > queue->now_ns) {
+            name->next_start_ns = offered->next_start_ns; // they share a rate limit
+            continue;
+        }
+        struct tsi_queue_peer *runner = pick_runner(name, offered, below_ns);
         if (runner != NULL) {
-            give(queue, tsi_queue_first(name->ready), runner);
+            give(queue, tsi_queue_first(name->ready), offered, runner);
         }
         name->is_exhausted = runner == NULL;
     }

@@ -20,6 +20,7 @@
 #include "engine/base/vec.h"
 #include "scheduler/queue/heap.h"
 #include "scheduler/queue/queue.h"
+#include "scheduler/wire/amounts.h"
 
 struct tsi_queue_task;
 TAILQ_HEAD(tsi_queue_tasks, tsi_queue_task);
@@ -83,8 +84,10 @@ struct tsi_queue_name {
     struct tsi_heap_node *ready;
     struct tsi_heap_node *takers;
     TSI_VEC(struct tsi_queue_peer *) runners;
-    size_t turn;          // of these
-    uint64_t interval_ns; // between two starts
+    struct tsi_amounts *needs; // of each call; NULL: nothing. It then has no runners of its own.
+    const char *function;      // what runners offer: `text` without the needs
+    size_t turn;               // of its runners
+    uint64_t interval_ns;      // between two starts
     uint64_t next_start_ns;
     uint64_t duration_ns; // of its tasks; 0: not known
     uint64_t counts[TESS_TICKET_ENDED];
@@ -93,6 +96,14 @@ struct tsi_queue_name {
     uint64_t failed;
     uint64_t retried;
     char text[];
+};
+
+// The resources of one worker.
+struct tsi_queue_stock {
+    uint64_t id;
+    struct tsi_amounts total;
+    double used[TSI_AMOUNTS_MAX];
+    LIST_HEAD(, tsi_queue_peer) runners;
 };
 
 struct tsi_queue_peer {
@@ -107,7 +118,11 @@ struct tsi_queue_peer {
     TSI_VEC(struct tsi_queue_name *) offers;
     struct tsi_queue_tasks tasks; // that it has, in order
     uint64_t load_ns;
-    uint64_t first_since_ns; // when the first of these became the first
+    uint64_t first_since_ns;       // when the first of these became the first
+    struct tsi_queue_stock *stock; // NULL: none
+    LIST_ENTRY(tsi_queue_peer) of_stock;
+    const struct tsi_queue_task *holder; // the one of its tasks that holds resources, or NULL
+    double held[TSI_AMOUNTS_MAX];        // by that task, in the order of the stock
 };
 
 struct tsi_queue {
@@ -119,6 +134,7 @@ struct tsi_queue {
     struct tsi_map tasks;             // by id
     struct tsi_map names;             // by key
     struct tsi_map peers;             // by number
+    struct tsi_map stocks;            // by id
     struct tsi_map kept;              // by token: how often values have it
     struct tsi_queue_tasks open;      // in the order in which they came
     struct tsi_queue_tasks ended;     // and are not forgotten, the oldest first
@@ -197,6 +213,9 @@ struct tsi_note tsi_queue_task_result(const struct tsi_queue_task *task);
 
 // Finds or makes it; NULL when memory is out.
 struct tsi_queue_name *tsi_queue_name(struct tsi_queue *queue, uint8_t verb, const char *text);
+// The function with this name, or NULL.
+struct tsi_queue_name *tsi_queue_name_find(const struct tsi_queue *queue, const char *text);
+void tsi_queue_name_free(struct tsi_queue_name *name);
 // Has the next run look at it, and free it if it is of no use.
 void tsi_queue_name_wake(struct tsi_queue *queue, struct tsi_queue_name *name);
 // The run is done with it; it may be gone afterwards.
@@ -213,6 +232,23 @@ void tsi_queue_peer_tell(struct tsi_queue *queue, uint32_t number, struct tsi_qu
 // Takes a task from its runner. False if it had ended meanwhile, and may be gone now.
 bool tsi_queue_peer_relieve(struct tsi_queue *queue, struct tsi_queue_task *task);
 void tsi_queue_peer_free(struct tsi_queue_peer *peer);
+
+// queue_resource.c
+
+// Reads the needs at the start of a name, and returns the rest; `text` itself if there are none.
+const char *tsi_queue_resource_parse(const char *text, struct tsi_amounts *needs);
+// Takes a RESOURCES. False if it is malformed or memory is out.
+bool tsi_queue_resource_join(struct tsi_queue *queue, struct tsi_queue_peer *runner,
+                             const struct tsi_note *note);
+void tsi_queue_resource_leave(struct tsi_queue *queue, struct tsi_queue_peer *runner);
+// Whether the runner has what a call of this name needs now.
+bool tsi_queue_resource_fits(const struct tsi_queue_peer *runner,
+                             const struct tsi_queue_name *name);
+// How many runners could take a call of this name if they were idle.
+size_t tsi_queue_resource_runners(const struct tsi_queue *queue, const struct tsi_queue_name *name);
+// Called when a task has got its runner, and before it loses it.
+void tsi_queue_resource_take(const struct tsi_queue_task *task);
+void tsi_queue_resource_give_back(const struct tsi_queue_task *task);
 
 // queue_result.c
 

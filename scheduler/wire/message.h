@@ -21,6 +21,7 @@
 #include "engine/base/arena.h"
 #include "engine/base/error.h"
 #include "engine/program/exchange.h"
+#include "scheduler/wire/amounts.h"
 
 // The version that this library speaks. A peer of another version is refused with a readable text;
 // the layout of the header, HELLO's first fields and REFUSE never change, so that refusals can be
@@ -113,8 +114,21 @@ enum tsi_ask {
     TSI_ASK_CANCEL_FUNCTIONS,
     TSI_ASK_CANCEL_ALL,
     TSI_ASK_PURGE,
+    // The following ones are an operator's, and have bytes too.
+    TSI_ASK_SCHEDULER_LOG, // `task` is the most entries to return
+    TSI_ASK_CHANGE_PLUGIN, // adds `pattern`, unless it exists and `task` is 1; no bytes: removes it
+    TSI_ASK_SET_PLUGINS,   // scheduler → worker, without an answer: the table of version `task`
+    // The scheduler passes the following ones on to the workers whose numbers are the bytes.
+    TSI_ASK_WORKER_LOG,
+    TSI_ASK_NANNY_LOG,
+    TSI_ASK_PLUGIN_REPORT,
+    TSI_ASK_RETIRE,
+    TSI_ASK_RESTART,
     TSI_ASK_COUNT
 };
+
+// Workers that one question may name.
+enum { TSI_ASK_WORKERS_MAX = 64 };
 
 struct tsi_question {
     uint8_t what; // enum tsi_ask
@@ -122,6 +136,8 @@ struct tsi_question {
     uint64_t task;
     const char *pattern; // of the names of functions, for fnmatch()
     const char *error;   // with which the work fails; "": it is cancelled
+    const unsigned char *bytes;
+    size_t count;
 };
 
 // Bytes that their receiver decodes.
@@ -143,6 +159,7 @@ struct tsi_hello {
     uint32_t pid;
     bool is_watched; // somebody will tell how it died
     bool allows_pickle;
+    const char *resources; // of a worker, as amounts.h reads them
 };
 
 struct tsi_welcome {

@@ -44,6 +44,7 @@ take_hello(struct tsi_take *take, struct tsi_hello *hello)
     hello->pid = tsi_take_u32(take);
     hello->is_watched = take_bool(take);
     hello->allows_pickle = take_bool(take);
+    hello->resources = tsi_take_text(take, TSI_AMOUNTS_TEXT_MAX - 1);
     tsi_take_check(take, hello->role >= TSI_ROLE_WORKER && hello->role <= TSI_ROLE_GUEST);
     tsi_take_check(take, hello->role != TSI_ROLE_WORKER ||
                              (hello->threads >= 1 && hello->threads <= THREADS_MAX));
@@ -329,6 +330,9 @@ take_question(struct tsi_take *take, struct tsi_question *question)
         question->task = tsi_take_u64(take);
         question->pattern = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
         question->error = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
+    }
+    if (question->what >= TSI_ASK_SCHEDULER_LOG) {
+        question->bytes = tsi_take_blob(take, &question->count);
     }
 }
 

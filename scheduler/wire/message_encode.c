@@ -26,6 +26,7 @@ put_hello(struct tsi_put *put, const struct tsi_hello *hello)
     tsi_put_u32(put, hello->pid);
     tsi_put_u8(put, hello->is_watched ? 1 : 0);
     tsi_put_u8(put, hello->allows_pickle ? 1 : 0);
+    tsi_put_text(put, hello->resources, TSI_AMOUNTS_TEXT_MAX - 1);
 }
 
 static void
@@ -243,6 +244,9 @@ put_question(struct tsi_put *put, const struct tsi_question *question)
         tsi_put_u64(put, question->task);
         tsi_put_text(put, question->pattern, TSI_ERROR_TEXT_MAX - 1);
         tsi_put_text(put, question->error, TSI_ERROR_TEXT_MAX - 1);
+    }
+    if (question->what >= TSI_ASK_SCHEDULER_LOG) {
+        tsi_put_blob(put, question->bytes, question->count);
     }
 }
 

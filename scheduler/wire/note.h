@@ -28,10 +28,11 @@ enum tsi_note_kind {
     TSI_NOTE_RETRY,  // journal: retries so far, and the time of the next
     TSI_NOTE_STORED, // journal: a RESULT that no SUBMIT comes before; caller: one that it held
                      // alone
-    TSI_NOTE_REFUSED,  // to a caller: as a RESULT, of a SUBMIT that was not accepted
-    TSI_NOTE_HOLD,     // caller: 1 if it relies on the queue for a result, 0 if not any more; to a
-                       // caller: it is asked to hold that result alone
-    TSI_NOTE_PROGRESS, // caller, and to one that asks: a value that an open task carries
+    TSI_NOTE_REFUSED,   // to a caller: as a RESULT, of a SUBMIT that was not accepted
+    TSI_NOTE_HOLD,      // caller: 1 if it relies on the queue for a result, 0 if not any more; to a
+                        // caller: it is asked to hold that result alone
+    TSI_NOTE_PROGRESS,  // caller, and to one that asks: a value that an open task carries
+    TSI_NOTE_RESOURCES, // runner: the amounts that it shares with all runners that give this `id`
 };
 
 // The number of a CANCEL.

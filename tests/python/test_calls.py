@@ -358,7 +358,7 @@ def test_annotations_without_effect_warn():
         da.from_delayed(call + 1, (3,), float)
     with pytest.warns(UserWarning, match="retries apply only"), tessera.annotate(retries=1):
         da.ones(3)
-    for options in ({"resources": {"GPU": 1}}, {"priority": len}):
+    for options in ({"workers": ["a"]}, {"priority": len}):
         with pytest.warns(UserWarning, match="no effect"), tessera.annotate(**options):
             delayed(abs)(-1)
 

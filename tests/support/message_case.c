@@ -84,6 +84,7 @@ fill_hello(struct test_random *random, struct tsi_arena *arena, struct tsi_hello
     hello->pid = any32(random);
     hello->is_watched = test_random_one_in(random, 2);
     hello->allows_pickle = hello->pid % 2 == 0;
+    hello->resources = hello->pid % 3 == 0 ? "GPU=2" : "";
 }
 
 static void
@@ -286,6 +287,10 @@ fill_guest(struct test_random *random, struct tsi_arena *arena, struct tsi_messa
             message->question.task = (uint64_t)any32(random) << 20;
             message->question.pattern = any32(random) % 2 == 0 ? "*" : "tasks.[ab]*";
             message->question.error = any32(random) % 2 == 0 ? "" : "no workers";
+        }
+        if (message->question.what >= TSI_ASK_SCHEDULER_LOG) {
+            message->question.count = any_count(random, 300);
+            message->question.bytes = any_bytes(random, arena, message->question.count);
         }
     } else if (message->type >= TSI_MESSAGE_ANSWER && message->type != TSI_MESSAGE_SURVEY) {
         message->body.status = message->type == TSI_MESSAGE_ANSWER ? any_error(random) : TESS_OK;

@@ -35,7 +35,8 @@ hello_difference(const struct tsi_hello *a, const struct tsi_hello *b)
         return "a number of hello";
     }
     return strcmp(a->name, b->name) != 0 || strcmp(a->library, b->library) != 0 ||
-                   strcmp(a->endpoint, b->endpoint) != 0 || strcmp(a->host, b->host) != 0
+                   strcmp(a->endpoint, b->endpoint) != 0 || strcmp(a->host, b->host) != 0 ||
+                   strcmp(a->resources, b->resources) != 0
                ? "a text of hello"
                : NULL;
 }
@@ -150,7 +151,10 @@ same_of_guest(const struct tsi_message *a, const struct tsi_message *b)
                (a->question.what < TSI_ASK_CANCEL_JOB ||
                 (a->question.task == b->question.task &&
                  strcmp(a->question.pattern, b->question.pattern) == 0 &&
-                 strcmp(a->question.error, b->question.error) == 0));
+                 strcmp(a->question.error, b->question.error) == 0)) &&
+               (a->question.what < TSI_ASK_SCHEDULER_LOG ||
+                (a->question.count == b->question.count &&
+                 same_bytes(a->question.bytes, b->question.bytes, a->question.count)));
     }
     return a->type < TSI_MESSAGE_ANSWER || a->type == TSI_MESSAGE_SURVEY ||
            (a->body.status == b->body.status && a->body.count == b->body.count &&

@@ -195,10 +195,11 @@ Test(message, bytes_of_a_greeting_are_those_of_the_specification)
                                           .endpoint = "ipc://x",
                                           .host = "h",
                                           .pid = 0x4d2,
-                                          .is_watched = true}};
+                                          .is_watched = true,
+                                          .resources = "GPU=2"}};
     check_bytes(&hello, "54530701"
                         "0000000000000000"
-                        "2f000000"
+                        "36000000"
                         "01"
                         "0300312e32"
                         "010077"
@@ -209,7 +210,8 @@ Test(message, bytes_of_a_greeting_are_those_of_the_specification)
                         "010068"
                         "d2040000"
                         "01"
-                        "00");
+                        "00"
+                        "05004750553d32");
 
     struct tsi_message refuse = {
         .type = TSI_MESSAGE_REFUSE, .epoch = 1, .refuse = {.status = TESS_EVERSION, .text = "no"}};

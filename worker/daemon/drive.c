@@ -61,6 +61,7 @@ tsi_drive_worker(const struct tsi_worker_options *options, bool *has_threads)
         [TSI_WORKER_END_BROKEN] = options->is_watched ? TSI_WORKER_EXIT_ANEW : EXIT_FAILURE,
         [TSI_WORKER_END_ALONE] = TSI_WORKER_EXIT_NO_SCHEDULER,
         [TSI_WORKER_END_REFUSED] = TSI_WORKER_EXIT_REFUSED,
+        [TSI_WORKER_END_RESTART] = TSI_WORKER_EXIT_RESTART,
     };
     struct drive drive = {0};
     drive.reactor = tsi_reactor_new(&calls, &drive);

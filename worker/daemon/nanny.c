@@ -141,6 +141,7 @@ struct life {
     pid_t child;
     siginfo_t end;
     uint64_t ns;
+    bool restarts;  // as a client has asked
     char text[256]; // how it died
     struct tsi_last_words words;
 };
@@ -197,6 +198,8 @@ live(char **argv, int signals, struct tsi_marks *marks, int marks_fd, struct lif
     }
     describe(&life->end, count_memory_kills() > kills, life->text, sizeof life->text);
     const bool has_exited = life->end.si_code == CLD_EXITED;
+    life->restarts = has_exited && life->end.si_status == TSI_WORKER_EXIT_RESTART &&
+                     (marks == NULL || marks->restarts);
     if (marks != NULL) {
         tsi_last_words_read(marks, has_exited, &life->words, life->text, sizeof life->text);
     }
@@ -243,6 +246,13 @@ tsi_nanny_run(char **argv, const struct tsi_worker_options *options)
     for (;;) {
         if (!live(argv, signals, marks, marks_fd, &life)) {
             return EXIT_FAILURE;
+        }
+        if (life.restarts && (was_asked_to_end || is_asked_to_end(signals, 0))) {
+            return EXIT_SUCCESS;
+        }
+        if (life.restarts) {
+            tsi_log(TSI_LOG_INFO, "worker starts again", "as a client asked");
+            continue;
         }
         // A function may exit with any status.
         const bool is_own = !life.words.is_of_function;

@@ -28,7 +28,8 @@ static const char help[] =
     "\n"
     "  --scheduler-file FILE     the scheduler's connection file\n"
     "  --insecure                connect over TCP without encryption or authentication\n"
-    "  --nthreads N              tasks to run at once (default or 0: one per available CPU)\n"
+    "  --nthreads N              tasks to run at once, up to 512 (default or 0: one per\n"
+    "                            available CPU)\n"
     "  --memory-limit SIZE       memory for the worker and its runners: a size such as 4GiB, a\n"
     "                            fraction such as 0.5, or 1 or 0 for all that is available\n"
     "                            (default auto: shared equally by the workers of a host)\n"
@@ -53,6 +54,8 @@ static const char help[] =
     "                            combined with --insecure, --allow-path or --allow-url\n"
     "  --runners N               processes that run the tasks of these modules, for each of C\n"
     "                            and Python (default: one per thread; 0: none)\n"
+    "  --resources AMOUNTS       abstract resources that calls can ask for, such as\n"
+    "                            \"GPU=2 MEM=10e9\"\n"
     "  --record FILE             record every event and decision, for debugging\n"
     "  --death-timeout DURATION  exit after this long without a scheduler (default: never)\n"
     "  --no-restart              exit when the worker dies, instead of restarting it\n"
@@ -90,6 +93,7 @@ enum option_id {
     OPTION_MODULE,
     OPTION_PYTHON_MODULE,
     OPTION_RUNNERS,
+    OPTION_RESOURCES,
     OPTION_DEATH,
     OPTION_NO_RESTART,
     OPTION_NO_NANNY,
@@ -114,6 +118,7 @@ static const struct option flags[] = {
     {"module", required_argument, NULL, OPTION_MODULE},
     {"python-module", required_argument, NULL, OPTION_PYTHON_MODULE},
     {"runners", required_argument, NULL, OPTION_RUNNERS},
+    {"resources", required_argument, NULL, OPTION_RESOURCES},
     {"death-timeout", required_argument, NULL, OPTION_DEATH},
     {"no-restart", no_argument, NULL, OPTION_NO_RESTART},
     {"no-nanny", no_argument, NULL, OPTION_NO_NANNY},
@@ -162,6 +167,14 @@ add_path(const char *path, const char *paths[TSI_WORKER_PATHS_MAX], int *count)
 }
 
 static bool
+set_resources(struct tsi_worker_options *options, const char *text)
+{
+    struct tsi_amounts amounts;
+    return tsi_amounts_parse(text, strlen(text), &amounts) &&
+           tsi_command_line_copy(options->resources, sizeof options->resources, text);
+}
+
+static bool
 set_option(void *context, int id, const char *value)
 {
     struct tsi_worker_options *options = context;
@@ -205,6 +218,8 @@ set_option(void *context, int id, const char *value)
         return add_path(value, options->python_modules, &options->python_module_count);
     case OPTION_MODULE:
         return add_path(value, options->modules, &options->module_count);
+    case OPTION_RESOURCES:
+        return set_resources(options, value);
     case OPTION_DEATH:
         return tsi_text_parse_duration(value, &options->death_timeout_ns);
     case OPTION_NO_RESTART:

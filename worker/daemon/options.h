@@ -19,4 +19,7 @@ bool tsi_worker_options_read(int argc, char **argv, struct tsi_worker_options *o
 // EXIT_FAILURE.
 #define TSI_WORKER_EXIT_ANEW 5
 
+// A client has asked for a new worker. Only the nanny sees this, too.
+#define TSI_WORKER_EXIT_RESTART 6
+
 #endif

@@ -6,14 +6,17 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "engine/base/checksum.h"
 #include "engine/base/vec.h"
 #include "engine/function/module.h"
+#include "engine/net/net.h"
 #include "engine/task/runner.h"
 #include "worker/daemon/python.h"
 #include "worker/daemon/runners.h"
@@ -116,6 +119,23 @@ become_python(const struct tsi_worker_options *options, const char *name, struct
     return tsi_error_set(error, TESS_EIO, "%s: %s", words[0], strerror(errno));
 }
 
+// Neither names nor, across containers, process numbers are unique, so both identify the worker.
+static void
+pass_resources(const struct tsi_worker_options *options, const char *name)
+{
+    char host[TSI_WIRE_NAME_MAX + 1];
+    char text[TSI_AMOUNTS_TEXT_MAX + 32];
+    if (options->resources[0] == '\0') {
+        unsetenv(TSI_RUNNER_RESOURCES);
+        return;
+    }
+    tsi_net_host_identity(host, sizeof host);
+    snprintf(text, sizeof text, "%s %s %ld", host, name, (long)getppid());
+    const uint64_t id = tsi_checksum(text, strlen(text));
+    snprintf(text, sizeof text, "%" PRIx64 " %s", id, options->resources);
+    setenv(TSI_RUNNER_RESOURCES, text, 1);
+}
+
 int
 tsi_runner_process_run(const struct tsi_worker_options *options, bool is_python)
 {
@@ -125,6 +145,7 @@ tsi_runner_process_run(const struct tsi_worker_options *options, bool is_python)
     tsi_worker_options_name(options, getppid(), name);
     setenv("TESSERA_SCHEDULER", options->scheduler[0] != '\0' ? options->scheduler : "default", 1);
     setenv("TESSERA_INSECURE", options->insecure ? "1" : "0", 1);
+    pass_resources(options, name);
     const char *place = getenv(TSI_RUNNER_PLACE);
     if (is_python && place != NULL && strcmp(place, TSI_RUNNER_SENTINEL) == 0) {
         await_call(name);

@@ -51,8 +51,9 @@ struct tsi_runners {
     int directory;
     int stop[2];
     pthread_t thread;
+    atomic_bool is_dismissed; // the runners are told to exit, and are not started again
     atomic_bool is_closing;
-    atomic_bool kills;
+    _Atomic uint64_t kill_ns;
     int count;
     int c_count;     // the first children
     bool is_dormant; // the first Python runner is the sentinel, and the others are not started
@@ -145,7 +146,7 @@ reap(struct tsi_runners *runners, struct child *child)
     const bool is_orderly = has_exited && end.si_status == 0;
     const bool was_ended = has_exited && end.si_status == TSI_RUNNER_EXIT_ENDED;
     const bool is_sentinel = runners->is_dormant && child == &runners->children[runners->c_count];
-    if (is_known && !(is_orderly && runners->is_closing)) {
+    if (is_known && !(is_orderly && runners->is_dismissed)) {
         kill(-process, SIGKILL);
     }
     waitpid(process, NULL, WNOHANG);
@@ -153,7 +154,7 @@ reap(struct tsi_runners *runners, struct child *child)
         runners->is_dormant = false;
     } else if (was_ended) {
         tsi_log(TSI_LOG_INFO, "runner ended", "pid=%ld was ended with its task", (long)process);
-    } else if (!runners->is_closing) {
+    } else if (!runners->is_dismissed) {
         tsi_log(TSI_LOG_WARNING, "runner died", "pid=%ld %s=%d", (long)process,
                 has_exited ? "exit_status" : "signal", end.si_status);
     }
@@ -171,7 +172,8 @@ look_after(void *argument)
     struct tsi_runners *runners = argument;
     for (bool goes_on = true; goes_on; poll(NULL, 0, runners->is_closing ? 5 : LOOK_MS)) {
         const bool is_closing = runners->is_closing;
-        const bool kills = is_closing && (runners->kills || tsi_signals_next() != 0);
+        const bool kills =
+            is_closing && (tsi_clock_ns() >= runners->kill_ns || tsi_signals_next() != 0);
         goes_on = !is_closing;
         for (int i = 0; i < runners->count; i++) {
             struct child *child = &runners->children[i];
@@ -184,7 +186,7 @@ look_after(void *argument)
                 reap(runners, child);
             }
             const bool is_needed = !runners->is_dormant || i <= runners->c_count;
-            if (child->process == 0 && is_needed && !runners->is_closing) {
+            if (child->process == 0 && is_needed && !runners->is_dismissed) {
                 start(runners, child);
             }
             goes_on = goes_on || child->process != 0;
@@ -306,6 +308,15 @@ condemn(void *context, size_t runner, pid_t process, uint64_t bytes)
     runners->children[runner].condemned = process;
 }
 
+static void
+dismiss(void *context)
+{
+    struct tsi_runners *runners = context;
+    if (!atomic_exchange(&runners->is_dismissed, true)) {
+        (void)!write(runners->stop[1], "", 1);
+    }
+}
+
 struct tsi_worker_runners
 tsi_runners_for_loop(struct tsi_runners *runners)
 {
@@ -313,16 +324,17 @@ tsi_runners_for_loop(struct tsi_runners *runners)
                                        .count = runners != NULL ? (size_t)runners->count : 0,
                                        .process = process_of,
                                        .are_busy = are_busy,
-                                       .end = condemn};
+                                       .end = condemn,
+                                       .dismiss = dismiss};
 }
 
 void
-tsi_runners_close(struct tsi_runners *runners, bool at_once)
+tsi_runners_close(struct tsi_runners *runners, uint64_t kill_ns)
 {
     if (runners != NULL) {
-        runners->kills = at_once;
+        runners->kill_ns = kill_ns;
+        dismiss(runners);
         runners->is_closing = true;
-        (void)!write(runners->stop[1], "", 1);
         pthread_join(runners->thread, NULL);
         free_runners(runners);
     }

@@ -18,8 +18,8 @@ tess_status tsi_runners_open(char **argv, const struct tsi_worker_options *optio
 // Accepts NULL.
 struct tsi_worker_runners tsi_runners_for_loop(struct tsi_runners *runners);
 
-// Lets them finish the tasks at hand, unless a signal comes or it is `at_once`. Accepts NULL.
-void tsi_runners_close(struct tsi_runners *runners, bool at_once);
+// Lets them finish the tasks at hand, until a signal comes or the time `kill_ns`. Accepts NULL.
+void tsi_runners_close(struct tsi_runners *runners, uint64_t kill_ns);
 
 // runner_process.c
 

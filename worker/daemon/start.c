@@ -11,6 +11,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "engine/base/clock.h"
+#include "engine/base/log_ring.h"
 #include "engine/base/sibling.h"
 #include "engine/storage/backend/url.h"
 #include "engine/task/runner.h"
@@ -19,6 +21,9 @@
 #include "worker/daemon/nanny.h"
 #include "worker/daemon/python.h"
 #include "worker/daemon/runners.h"
+
+// How long the runners of a worker that restarts may take to end by themselves.
+#define RESTART_PATIENCE_NS (2 * TSI_SECOND)
 
 static bool
 load_modules(struct tsi_worker_options *options, tsi_worker_python_load *load_python)
@@ -44,8 +49,13 @@ work(char **argv, struct tsi_worker_options *options)
     }
     options->children = tsi_runners_for_loop(runners);
     bool has_threads = false;
-    const int exit_code = tsi_drive_worker(options, &has_threads);
-    tsi_runners_close(runners, exit_code != 0);
+    int exit_code = tsi_drive_worker(options, &has_threads);
+    if (exit_code == TSI_WORKER_EXIT_RESTART) {
+        tsi_runners_close(runners, tsi_clock_ns() + RESTART_PATIENCE_NS);
+        exit_code = options->is_watched ? exit_code : EXIT_SUCCESS;
+    } else {
+        tsi_runners_close(runners, exit_code == EXIT_SUCCESS ? UINT64_MAX : 0);
+    }
     if (has_threads) {
         _exit(exit_code);
     }
@@ -107,6 +117,7 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
     if (options.allow_pickle) {
         tsi_url_trust();
     }
+    tsi_log_ring_share();
     if (is_python_runner) {
         pass_log_format(argv);
     }
@@ -114,6 +125,7 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
         return tsi_runner_process_run(&options, is_python_runner);
     }
     if (options.nanny && !tsi_nanny_is_parent()) {
+        tsi_log_ring_be_nanny();
         return tsi_nanny_run(argv, &options);
     }
     if (load_python == NULL && (options.python_module_count > 0 || options.allow_pickle)) {

@@ -50,7 +50,8 @@ say_hello(struct tsi_worker_loop *loop)
                                           .host = loop->host,
                                           .pid = (uint32_t)getpid(),
                                           .is_watched = loop->options->is_watched,
-                                          .allows_pickle = loop->options->allow_pickle}};
+                                          .allows_pickle = loop->options->allow_pickle,
+                                          .resources = loop->options->resources}};
     loop->told_bytes = hello.hello.memory_bytes;
     if (tsi_message_encode(&hello, &loop->out)) {
         tsi_net_send(loop->socket, NULL, loop->out.bytes, loop->out.count);

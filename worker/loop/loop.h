@@ -27,6 +27,7 @@ enum tsi_worker_end {
     TSI_WORKER_END_BROKEN, // a new one may do better
     TSI_WORKER_END_ALONE,  // no scheduler came
     TSI_WORKER_END_REFUSED,
+    TSI_WORKER_END_RESTART, // a client has asked for a new one
 };
 
 struct tsi_worker_loop {
@@ -142,6 +143,9 @@ void tsi_worker_loop_event(struct tsi_worker_loop *loop, struct tsi_worker_event
 void tsi_worker_loop_fetched(void *context, tsi_key key, uint32_t peer, struct tsi_buf *chunk,
                              const char *text);
 struct tsi_buf *tsi_worker_loop_lookup(void *context, tsi_key key, const char **text);
+
+// loop_operate.c: carries out an operator's question, and answers it.
+void tsi_worker_loop_operate(struct tsi_worker_loop *loop, const struct tsi_question *question);
 
 // loop_record.c: all that changes the core goes through here, to be recorded on the way.
 tess_status tsi_worker_loop_record(struct tsi_worker_loop *loop,

@@ -271,6 +271,9 @@ take_message(struct tsi_worker_loop *loop, const struct tsi_message *message)
     case TSI_MESSAGE_SURVEY:
         tsi_meter_tell(loop);
         break;
+    case TSI_MESSAGE_ASK:
+        tsi_worker_loop_operate(loop, &message->question);
+        break;
     case TSI_MESSAGE_DRAINED:
         loop->stopping = true;
         break;

@@ -19,6 +19,7 @@ struct tsi_mark {
 
 struct tsi_marks {
     bool is_ending;   // for a reason that has nothing to do with the functions that still run
+    bool restarts;    // because a client has asked for that
     char reason[256]; // why the worker ends because of functions; "" if it does not
     struct tsi_mark runs[TSI_ATTEMPT_SLOTS];
 };

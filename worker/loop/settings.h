@@ -10,6 +10,7 @@
 #include <sys/types.h>
 
 #include "engine/base/log.h"
+#include "engine/base/text.h"
 #include "engine/net/ports.h"
 #include "scheduler/wire/message.h"
 
@@ -25,6 +26,16 @@ struct tsi_worker_runners {
     bool (*are_busy)(void *context);                // one of them has had a task for a while
     // Has a runner fail its task and exit, since it holds `bytes`, which is too much.
     void (*end)(void *context, size_t runner, pid_t process, uint64_t bytes);
+    // Has all runners exit after the tasks at hand, for good.
+    void (*dismiss)(void *context);
+};
+
+// The interpreter that runs the worker's plugins. Neither function waits for it.
+struct tsi_worker_plugins {
+    // Hands it a new table; false when memory is out.
+    bool (*set)(const struct tsi_question *table, const char *name, const char *address);
+    // Appends how the plugins fared, or nothing while they are being set up.
+    void (*report)(struct tsi_text *out);
 };
 
 struct tsi_worker_options {
@@ -48,15 +59,17 @@ struct tsi_worker_options {
     int module_count;
     const char *python_modules[TSI_WORKER_PATHS_MAX];
     int python_module_count;
+    char resources[TSI_AMOUNTS_TEXT_MAX - 1]; // that its runners share; a space must fit before
     struct tsi_worker_runners children;
-    struct tsi_marks *marks; // shared with the nanny; may be NULL
-    bool has_soft_limit;     // functions and runners are not held to `memory_bytes`
-    bool allow_pickle;       // it runs Python code that clients send
-    void (*rest)(void);      // called by a thread that has run tasks and finds no more; may be NULL
-    bool insecure;           // a tcp address without keys may be used
-    bool nanny;              // a parent process watches over the worker
-    bool restart;            // and starts it again when it died
-    bool is_watched;         // this process is the child of that parent
+    struct tsi_worker_plugins plugins; // NULL without an interpreter
+    struct tsi_marks *marks;           // shared with the nanny; may be NULL
+    bool has_soft_limit;               // functions and runners are not held to `memory_bytes`
+    bool allow_pickle;                 // it runs Python code that clients send
+    void (*rest)(void); // called by a thread that has run tasks and finds no more; may be NULL
+    bool insecure;      // a tcp address without keys may be used
+    bool nanny;         // a parent process watches over the worker
+    bool restart;       // and starts it again when it died
+    bool is_watched;    // this process is the child of that parent
     bool is_hosted; // by a program, whose memory is beside `memory_bytes` and whose allocator stays
 };
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""annotate(): retries and priorities for the calls that are made in a with-statement."""
+"""annotate(): retries, priorities and resources for the calls that are made in a with-statement."""
 
 from __future__ import annotations
 
@@ -9,9 +9,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
+from tessera import _core
+from tessera._runtime import resources, sessions
 from tessera._util.warnings import warn, warn_unknown
 
-QUEUE_OPTIONS = ("priority", "retries")
+QUEUE_OPTIONS = ("priority", "resources", "retries")
 NOT_RETRIED = "annotate: retries apply only to submitted calls and to delayed calls on the workers"
 
 
@@ -23,6 +25,25 @@ class _Block:
 
 
 _innermost = contextvars.ContextVar[_Block | None]("annotations", default=None)
+
+
+def check_function_on_chunks() -> None:
+    """Refuse a function on chunks for which the enclosing blocks ask for resources."""
+    block = _innermost.get()
+    while block is not None and "resources" not in block.options:
+        block = block.outer
+    if block is not None and block.options["resources"]:
+        block.is_used = True
+        refuse_resources("annotate", "functions on chunks")
+
+
+def refuse_resources(method: str, what: str, session: _core.Session | None = None) -> None:
+    """Raise on a cluster. Without one, resources mean nothing in Dask either, so only warn."""
+    text = f"{method}: resources apply to submitted and delayed calls on workers, not to {what}"
+    if sessions.is_embedded() if session is None else sessions.is_local(session):
+        warn(text)
+    else:
+        raise NotImplementedError(text)
 
 
 def annotated() -> dict[str, Any]:
@@ -43,8 +64,9 @@ def annotate(**annotations: Any) -> Iterator[None]:
     ----------
     **annotations
         `retries` is the number of times that a failed call is repeated. Calls with a higher
-        `priority` start first. Other annotations, and functions in place of numbers, have no effect
-        and cause a warning.
+        `priority` start first. `resources`, such as `{"GPU": 1}`, are held on a worker while a call
+        runs. Other annotations, and functions in place of values, have no effect and cause a
+        warning.
 
     Yields
     ------
@@ -54,7 +76,8 @@ def annotate(**annotations: Any) -> Iterator[None]:
     Notes
     -----
     The options apply to submitted calls and to delayed calls that run on workers. Unlike in Dask,
-    they do not apply to the tasks of arrays.
+    they do not apply to the tasks of arrays. While a client is open, `resources` for arrays raise
+    NotImplementedError.
 
     Examples
     --------
@@ -64,6 +87,10 @@ def annotate(**annotations: Any) -> Iterator[None]:
     """
     options = {k: v for k, v in annotations.items() if k in QUEUE_OPTIONS and not callable(v)}
     warn_unknown("annotate", [name for name in annotations if name not in options])
+    if options.get("resources"):
+        resources.text_of("annotate", options["resources"])
+    elif callable(annotations.get("resources")):
+        refuse_resources("annotate", "a function of the key")
     block = _Block(options, _innermost.get())
     token = _innermost.set(block)
     try:
@@ -72,3 +99,5 @@ def annotate(**annotations: Any) -> Iterator[None]:
         _innermost.reset(token)
     if options.get("retries") and not block.is_used:
         warn(NOT_RETRIED)
+    if options.get("resources") and not block.is_used:
+        refuse_resources("annotate", "arrays")

@@ -301,9 +301,19 @@ class Delayed(Deferred):
         def __hash__(self) -> int: ...
 
 
+def option_of(call: Deferred | None, name: str) -> Any:
+    """The value of an annotation under which a call was delayed, or None."""
+    return (getattr(call, "_queued", None) or {}).get(name)
+
+
+def needs_the_queue(call: Deferred | None) -> bool:
+    """Whether a call has options that a task of the engine cannot honour."""
+    return has_retries(call) or bool(option_of(call, "resources"))
+
+
 def has_retries(call: Deferred | None) -> bool:
     """Whether a call was delayed under `annotate(retries=...)`."""
-    return bool((getattr(call, "_queued", None) or {}).get("retries"))
+    return bool(option_of(call, "retries"))
 
 
 def _listed(argument: Any) -> Any:

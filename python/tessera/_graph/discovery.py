@@ -16,7 +16,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph import expressions
 from tessera._graph.collections import is_expression, with_arrays_changed
-from tessera._graph.delayed import _itself, has_retries
+from tessera._graph.delayed import _itself, needs_the_queue
 from tessera._graph.expressions import CHUNK, TARGET, Layout, handles_of
 from tessera._graph.holds import Hold
 from tessera._graph.inlined import InlinedExpression, inlined
@@ -338,7 +338,7 @@ class Discovery:
         for handle in () if is_local else handles.values():
             origins |= {one._key: one for one in handle.calls.origins.values()}
             for call, key in zip(handle.calls[:-1], handle.calls.keys, strict=False):
-                needs_queue = type(call[0]) is Awaited or has_retries(origins.get(key))
+                needs_queue = type(call[0]) is Awaited or needs_the_queue(origins.get(key))
                 runs[key] += handle.task_count + needs_queue
         if any(count > 1 and key not in origins for key, count in runs.items()):
             warn(

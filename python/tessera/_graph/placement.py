@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from tessera._graph.annotations import NOT_RETRIED
-from tessera._graph.delayed import Delayed, _itself, has_retries
+from tessera._graph.delayed import Delayed, _itself, has_retries, needs_the_queue
 from tessera._graph.nodes import Kind, Node, Request, function_of, postorder
 from tessera._graph.task_graph import Awaited
 from tessera._graph.tasks import Task, _as_array
@@ -33,7 +33,11 @@ def only_assembles(node: Node) -> bool:
 
 def may_run_in_engine(node: Node) -> bool:
     """A task of the engine can neither wait for futures nor start a compute."""
-    if isinstance(node, Request) or type(function_of(node)) is Awaited or has_retries(node.origin):
+    if (
+        isinstance(node, Request)
+        or type(function_of(node)) is Awaited
+        or needs_the_queue(node.origin)
+    ):
         return False
     return not (type(node.origin) is Task and node.origin._computes) and not needs_this_process(
         node
@@ -68,6 +72,7 @@ def place(order: Sequence[Node], roots: Sequence[Node], queue: Any, keeps_result
             queue.tell_of_local_calls()
         if any(has_retries(node.origin) for node in working if node in local):
             warn(NOT_RETRIED)
+    queue.check_resources(order, (node for node in working if node in local))
     for node in (*working, *(x for x in roots if keeps_results and not isinstance(x, Request))):
         node.is_remote = node not in local
     for node in reversed(order):

@@ -12,16 +12,17 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from tessera import _core, config
-from tessera._graph.annotations import QUEUE_OPTIONS
+from tessera._graph.annotations import QUEUE_OPTIONS, refuse_resources
 from tessera._runtime import progress as _progress
 from tessera._runtime import sessions
 from tessera._runtime.dry_run import check_may_compute
+from tessera._runtime.machine import processors
 from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
 from tessera._util import hooks, mode
 from tessera._util.warnings import warn, warn_unknown
 
 OPTIONS = ("num_workers", "optimize_graph", "pool", "scheduler", "sync")
-NOT_QUEUED = "compute: retries and priority apply only to delayed calls on the workers"
+NOT_QUEUED = "compute: retries, priority and resources apply only to delayed calls on the workers"
 
 Job = Callable[[], Any]
 Gate = Callable[[Job], Any]  # runs a function on chunks
@@ -42,7 +43,7 @@ class Scheduling(NamedTuple):
     @property
     def threads(self) -> int:
         """The number of threads for delayed calls."""
-        return self.limit or len(os.sched_getaffinity(0))
+        return self.limit or processors()
 
 
 def _session_of(scheduler: Any) -> _core.Session:
@@ -122,7 +123,9 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     is_foreign = not str(getattr(scheduler, "__module__", "")).startswith("tessera.")
     through = scheduler if callable(scheduler) and is_foreign else None
     queued = {name: options[name] for name in QUEUE_OPTIONS if options.get(name)}
-    if queued and not may_have_calls:
+    if "resources" in queued and not may_have_calls:
+        refuse_resources("compute", "arrays", session)
+    elif queued and not may_have_calls:
         warn(NOT_QUEUED)
     limit = 1 if is_synchronous else limit
     disabled = disabled_passes(options.get("optimize_graph", True))

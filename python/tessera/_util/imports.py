@@ -8,7 +8,15 @@ from collections.abc import Callable
 from typing import Any
 
 # The submodules of Dask's `distributed` from which programs import the names that we have.
-DISTRIBUTED_PARTS = ("client", "deploy", "deploy.local", "security", "worker")
+DISTRIBUTED_PARTS = (
+    "client",
+    "deploy",
+    "deploy.local",
+    "diagnostics",
+    "diagnostics.plugin",
+    "security",
+    "worker",
+)
 
 
 class _Watcher:

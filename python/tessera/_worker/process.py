@@ -12,7 +12,7 @@ import sys
 from typing import NoReturn
 
 from tessera import _daemon
-from tessera._serialize import registry
+from tessera._serialize import pickling, registry
 
 
 def load(module: bytes) -> None:
@@ -32,8 +32,14 @@ def main() -> NoReturn:
     """Run the worker whose command line follows the interpreter's own arguments."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     words, sys.argv[:] = sys.argv[1:], [""]
-    if "--allow-pickle" in words:
-        from tessera._serialize.pickling import print_with_the_client
+    leader = None
+    if pickling.is_allowed():
+        from tessera._worker import plugins
 
-        print_with_the_client()
-    os._exit(_daemon.run(*map(os.fsencode, words)))
+        pickling.print_with_the_client()
+        plugins.keep_logs()
+        leader = plugins.Leader()
+    exit_code = _daemon.run(*map(os.fsencode, words))
+    if leader is not None:
+        leader.close()
+    os._exit(exit_code)

@@ -13,6 +13,7 @@ from tessera import _core
 from tessera._distributed.calls import pickled, threads
 from tessera._runtime.tickets import Keywords
 from tessera._serialize import pickling, registry
+from tessera._worker import plugins
 from tessera.tasks import Retry, Task
 from tessera.tasks._task import REGISTERED, milliseconds
 
@@ -28,6 +29,7 @@ class Registration:
         self.rate = function.rate if isinstance(function, Task) else 0.0
 
     def __call__(self, arguments: list[Any]) -> Any:
+        threads.process.prepare()
         if not arguments or type(arguments[-1]) is not Keywords:
             return self._run(*arguments)
         keywords = arguments.pop()
@@ -48,6 +50,7 @@ def main(name: str, *modules: str) -> None:
     os.set_inheritable(STOP_FD, False)
     if pickling.is_allowed():
         pickling.print_with_the_client()
+        plugins.keep_logs()
     for module in modules:
         registry.load(module)
     functions = {
@@ -64,11 +67,19 @@ def main(name: str, *modules: str) -> None:
     rows = tuple(
         (key, registration, registration.rate) for key, registration in registrations.items()
     )
-    worker = pickled.start(name) if pickling.is_allowed() else threads.Worker(name, None, {})
+    follower = plugins.Follower() if pickling.is_allowed() else None
+    if follower is None:
+        worker = threads.Worker(name, None, {})
+    elif follower.await_worker(STOP_FD):
+        follower.start(worker := pickled.start(name))
+    else:
+        return
     worker._is_runner = True
     own = tuple((key, registration, 0.0) for key, registration in worker._registrations.items())
     _core.serve(rows + own, None, os.fsencode(name), STOP_FD, True)
     worker._close()
+    if follower is not None:
+        follower.close()
     if celery:
         celery.end()
 

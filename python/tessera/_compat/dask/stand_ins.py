@@ -4,13 +4,13 @@
 from __future__ import annotations
 
 import abc
-import os
 from collections.abc import Hashable, Mapping
 from typing import Any, NoReturn
 
 import numpy as np
 
 from tessera._compat.dask.chunk_graphs import ChunkGraph
+from tessera._runtime.machine import processors
 from tessera._serialize.tokens import TokenizationError, normalize_token, tokenize
 from tessera.base import flatten
 
@@ -29,7 +29,7 @@ __all__ = [
     "tokenize",
 ]
 
-CPU_COUNT = len(os.sched_getaffinity(0))
+CPU_COUNT = processors()
 DaskCollection, Graph, Key = Any, Mapping[Hashable, Any], Hashable
 
 

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._distributed.calls import payloads
 from tessera._distributed.calls import threads as _threads
+from tessera._distributed.calls.plugins import Installed
 from tessera._distributed.calls.task_state import INPUTS, LOCAL, USUAL, TaskState
 from tessera._runtime import tickets
 from tessera._serialize import values
@@ -57,9 +58,35 @@ class InProcess:
         self._workers: dict[str, _threads.Worker] = {}
         self._numbers = itertools.count()
         self._has_told = False
+        self._plugins: dict[str, tuple[int, bytes]] = {}  # that this client has registered
+        self._installed: Installed | None = None  # once it has run a call with plugins
+        self._is_prepared = True
+
+    def _worker(self, kind: str) -> _threads.Worker:
+        with self._dispatcher.lock:
+            if kind not in self._workers:
+                self._workers[kind] = _threads.Worker("client", self._dispatcher.address, {})
+                self._workers[kind]._client = self._dispatcher.client
+            return self._workers[kind]
+
+    def set_plugin(self, name: str, plugin: tuple[int, bytes] | None) -> None:
+        """Add, replace or remove a plugin. A client that runs no calls itself never sets it up."""
+        changed = self._plugins | {name: plugin}
+        self._plugins = {key: one for key, one in changed.items() if one is not None}
+        self._is_prepared = False
+        if self._installed is not None:
+            self._prepare()
+
+    def _prepare(self) -> None:
+        with self._dispatcher.lock:
+            self._installed = self._installed or Installed(self._worker("client"))
+        self._installed.apply(self._plugins)
+        self._is_prepared = True
 
     def tell(self) -> None:
-        """Log once that the workers could run the calls."""
+        """A call will run here. Set up plugins, and log once that the workers could run it."""
+        if not self._is_prepared:
+            self._prepare()
         cluster = self._dispatcher.cluster
         is_chosen = self._has_told or self._dispatcher.wants_threads
         if not is_chosen and cluster is not None and self._dispatcher.may_pickle():
@@ -69,16 +96,13 @@ class InProcess:
     def _registered(self, kind: str, threads: int) -> str:
         """Return the name of the function that some threads offer."""
         with self._dispatcher.lock:
-            if kind not in self._workers:
-                registration = _threads.Registration(
-                    lambda *given: self._run(self._workers[kind], *given)
-                )
-                registrations = {f"{kind}.{os.urandom(4).hex()}": registration}
-                worker = _threads.Worker("client", self._dispatcher.address, registrations)
-                worker._client, self._workers[kind] = self._dispatcher.client, worker
+            worker = self._worker(kind)
+            if not worker._registrations:
+                registration = _threads.Registration(lambda *given: self._run(worker, *given))
+                worker._registrations = {f"{kind}.{os.urandom(4).hex()}": registration}
                 for _ in range(threads):
                     worker._add_thread()
-            return next(iter(self._workers[kind]._registrations))
+            return next(iter(worker._registrations))
 
     def _run(self, worker: _threads.Worker, number: int, depth: int, *waited_for: Any) -> Any:
         _threads.task.worker, _threads.task.depth = worker, depth
@@ -173,3 +197,5 @@ class InProcess:
         """Wait for the calls at hand."""
         for worker in list(self._workers.values()):
             worker._close()
+        if self._installed is not None:
+            self._installed.apply({})

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import os
 import threading
@@ -58,6 +59,16 @@ def awaited(result: Any) -> Any:
     return asyncio.run(result)
 
 
+def call_with_worker(function: Any, args: Any, kwargs: Any, worker: Worker) -> Any:
+    """As in Dask, a parameter `dask_worker` receives the worker."""
+    import inspect
+
+    with contextlib.suppress(TypeError, ValueError):  # it has no signature
+        if "dask_worker" in inspect.signature(function).parameters:
+            kwargs = kwargs | {"dask_worker": worker}
+    return function(*args, **kwargs)
+
+
 class Failed(Exception):
     """Ends a task with a text that is already made. What follows a form feed is for the client."""
 
@@ -75,6 +86,7 @@ class Registration:
 
     def __call__(self, arguments: list[Any]) -> Any:
         try:
+            process.prepare()
             return self._function(*arguments)
         finally:
             rejoin()
@@ -120,7 +132,9 @@ class Worker:
         self, name: str, scheduler: str | None, registrations: Mapping[str, Registration]
     ) -> None:
         self.name = self.id = name
+        self.plugins: dict[str, Any] = {}
         self._scheduler, self._registrations = scheduler, registrations
+        self._address = self._shared_directory = ""  # unless its worker has told them
         self._is_runner = False  # whose process may be ended to stop a call
         self._threads: set[_Thread] = set()
         self._lock = threading.Lock()
@@ -131,14 +145,19 @@ class Worker:
         """The key of this worker in the results of Client.run() and Client.nthreads()."""
         from tessera._distributed.calls.current_client import get_client
 
+        if self._address:
+            return self._address
         rows = get_client()._dispatcher.status()["workers"]
         return str(next((row["address"] for row in rows if row["name"] == self.name), self.name))
 
     @functools.cached_property
     def local_directory(self) -> str:
-        """A directory for temporary files, which is removed when the process ends normally."""
+        """A directory for temporary files, which is removed when the worker ends normally."""
         import tempfile
 
+        if self._shared_directory:
+            os.makedirs(self._shared_directory, 0o700, exist_ok=True)
+            return self._shared_directory
         self._directory = tempfile.TemporaryDirectory(prefix="tessera-calls-")
         return self._directory.name
 
@@ -168,31 +187,40 @@ class _Task(threading.local):
     substitute: _Thread | None = None
 
 
+class _Process:
+    """What this process is, if it belongs to a worker that allows pickle."""
+
+    def __init__(self) -> None:
+        self.worker: Worker | None = None
+        self.prepare: Callable[[], None] = lambda: None  # sets up new plugins before a call
+
+
 task = _Task()
+process = _Process()
 
 
 def get_worker() -> Worker:
-    """Return the worker that runs the current call.
+    """Return the worker that runs the current call, function on chunks or plugin.
 
     Returns
     -------
     Worker
-        An object with the attributes `name`, `id`, `address` and `local_directory`. Calls may store
-        their own attributes on it.
+        An object with the attributes `name`, `id`, `address`, `local_directory` and `plugins`.
+        Your code may store its own attributes on it.
 
     Raises
     ------
     ValueError
-        Outside a call, and in a function on chunks.
+        Outside a call, unless this process belongs to a worker that allows pickle.
 
     Notes
     -----
     The object belongs to one process of the worker, and has none of the other members of Dask's
     `Worker`.
     """
-    if task.worker is None:
-        raise ValueError("No worker found: get_worker() works only inside a submitted call")
-    return task.worker
+    if (worker := task.worker or process.worker) is None:
+        raise ValueError("No worker found: get_worker() works only in code that a worker runs")
+    return worker
 
 
 def secede() -> None:
@@ -204,8 +232,10 @@ def secede() -> None:
     -----
     Unlike in Dask, a call that waits for a future secedes automatically.
     """
+    if task.worker is None:
+        raise ValueError("No worker found: secede() works only inside a submitted call")
     if task.substitute is None:
-        task.substitute = get_worker()._add_thread()
+        task.substitute = task.worker._add_thread()
 
 
 def rejoin() -> None:

@@ -3,18 +3,9 @@
 
 from __future__ import annotations
 
-import atexit
 import concurrent.futures
-import contextlib
 import functools
 import html
-import importlib
-import inspect
-import os
-import pathlib
-import shutil
-import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterable
 from types import SimpleNamespace
@@ -24,6 +15,7 @@ from tessera import _core
 from tessera._distributed.calls import pickled, threads
 from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.client.executors import Executor, Loop
+from tessera._distributed.client.questions import Questions
 from tessera._runtime import clock, tickets
 from tessera._runtime.clock import seconds_of
 
@@ -76,34 +68,11 @@ def _limits(row: dict[str, Any]) -> dict[str, Any]:
 
 
 def _run_function(function: Any, args: Any, kwargs: Any) -> Any:
-    with contextlib.suppress(TypeError, ValueError):  # it has no signature
-        if "dask_worker" in inspect.signature(function).parameters:
-            kwargs = kwargs | {"dask_worker": threads.get_worker()}
-    return function(*args, **kwargs)
+    return threads.call_with_worker(function, args, kwargs, threads.get_worker())
 
 
 def _runner_count() -> int:
     return pickled.runner_place()[1]
-
-
-@functools.cache
-def _upload_folder() -> str:
-    folder = tempfile.mkdtemp(prefix="tessera-uploads-")
-    atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    sys.path.insert(0, folder)
-    return folder
-
-
-def _install(name: str, data: bytes, load: bool) -> None:
-    path = pathlib.Path(_upload_folder(), name)
-    path.write_bytes(data)
-    shutil.rmtree(path.with_name("__pycache__"), ignore_errors=True)
-    if path.suffix in (".zip", ".egg") and str(path) not in sys.path:
-        sys.path.insert(0, str(path))
-    importlib.invalidate_caches()
-    if load and path.suffix == ".py":
-        known = sys.modules.get(path.stem)
-        importlib.reload(known) if known else importlib.import_module(path.stem)
 
 
 def _table(rows: list[dict[str, Any]], columns: Iterable[str]) -> str:
@@ -211,6 +180,17 @@ class Administration:
             raise ValueError(f"`n_workers` must be a positive integer, not {n_workers!r}")
         self._await_workers(n_workers, timeout)
 
+    def _questions(self, method: str) -> Questions:
+        if self.session.closed:
+            raise RuntimeError(f"{method}: the client is closed")
+        return Questions(method, self._dispatcher.address, self._timeout)
+
+    def _by_name(self, rows: list[dict[str, Any]]) -> dict[Any, dict[str, Any]]:
+        known = {row[column]: row for row in rows for column in ("address", "name")}
+        if self.cluster is not None:  # Dask names the workers of a local cluster by numbers
+            known |= dict(enumerate(sorted(rows, key=lambda row: row["name"])))
+        return known
+
     def _workers(self, names: Any = None) -> list[dict[str, Any]]:
         """The rows of all workers, or of those with these addresses or names.
 
@@ -220,9 +200,7 @@ class Administration:
         rows = self._await_workers(started, max(self._timeout, 30))
         if names is None:
             return rows
-        known = {row[column]: row for row in rows for column in ("address", "name")}
-        if self.cluster is not None:  # Dask names the workers of a local cluster by numbers
-            known |= dict(enumerate(sorted(rows, key=lambda row: row["name"])))
+        known = self._by_name(rows)
         names = [names] if isinstance(names, (str, int)) else list(names)
         if unknown := [name for name in names if name not in known]:
             raise ValueError(f"there is no worker {unknown[0]!r}; nthreads() lists the addresses")
@@ -333,80 +311,6 @@ class Administration:
                 results[address] = errors[0] if errors else runs[0].value()
         return results if wait else None
 
-    @awaitable
-    def upload_file(
-        self,
-        filename: str | os.PathLike[str],
-        load: bool = True,
-        *,
-        asynchronous: bool | None = None,
-    ) -> None:
-        """Make a Python file or archive importable on the workers and in this process.
-
-        Parameters
-        ----------
-        filename : str or path
-            A .py, .zip or .egg file.
-        load : bool, default True
-            Whether to import a .py file, or reload it if it was imported before.
-        asynchronous : bool, optional
-            If true, return an awaitable instead of waiting. An asynchronous client always does
-            that.
-
-        Notes
-        -----
-        The workers must allow pickle. Unlike in Dask, workers that join later do not receive the
-        file. It is not visible to functions on chunks.
-        """
-        path = pathlib.Path(filename).expanduser()
-        call = (_install, path.name, path.read_bytes(), load)
-        for runs in self._run_everywhere(call).values():
-            for run in runs:
-                run.value()
-        _install(*call[1:])
-
-    @awaitable
-    def restart(
-        self,
-        timeout: Any = None,
-        wait_for_workers: bool = True,
-        *,
-        asynchronous: bool | None = None,
-    ) -> Any:
-        """Replace the workers of a `LocalCluster`, and cancel the futures of this client.
-
-        Parameters
-        ----------
-        timeout : float, str or timedelta, optional
-            How long to wait for the new workers. The default is the client's timeout, but at least
-            30 seconds.
-        wait_for_workers : bool, default True
-            Whether to wait until all new workers have joined.
-        asynchronous : bool, optional
-            If true, return an awaitable instead of waiting. An asynchronous client always does
-            that.
-
-        Returns
-        -------
-        Client
-            This client.
-
-        Notes
-        -----
-        Unlike in Dask, other kinds of cluster raise NotImplementedError. Tasks that were called by
-        name are not cancelled; they run again on the new workers.
-        """
-        if not hasattr(self.cluster, "restart"):
-            raise NotImplementedError("restart: only the workers of a LocalCluster can be replaced")
-        self._dispatcher.cancel_all()
-        for future in list(self._dispatcher.futures):
-            future.release()
-        self._dispatcher.forget_stored()
-        self.cluster.restart()
-        if wait_for_workers:
-            self._await_workers(self.cluster.worker_count, timeout or max(self._timeout, 30))
-        return self
-
     @functools.cached_property
     def loop(self) -> Loop:
         """The client's event loop, which starts on its own thread when it is first used."""
@@ -446,14 +350,16 @@ class Administration:
         Parameters
         ----------
         **kwargs
-            The options `pure`, `workers`, `allow_other_workers` and `retries` of `submit`.
+            The options `pure`, `workers`, `allow_other_workers`, `resources` and `retries` of
+            `submit`.
 
         Returns
         -------
         concurrent.futures.Executor
             The executor. Shutting it down does not close the client.
         """
-        if unknown := kwargs.keys() - {"pure", "workers", "allow_other_workers", "retries"}:
+        known = {"pure", "workers", "allow_other_workers", "resources", "retries"}
+        if unknown := kwargs.keys() - known:
             raise TypeError(f"get_executor: unsupported arguments {sorted(unknown)}")
         return Executor(self, kwargs)
 

@@ -15,17 +15,17 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import dispatch, task_state
+from tessera._distributed.calls import dispatch, pickled, task_state
 from tessera._distributed.calls.task_state import LOSSES_MAX, TaskState
 from tessera._distributed.client.fusion import Group, groups_of
 from tessera._distributed.client.futures import Future
 from tessera._distributed.client.remote_values import Item, RemoteValues
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
-from tessera._graph.annotations import annotated
-from tessera._graph.delayed import _itself
+from tessera._graph.annotations import annotated, refuse_resources
+from tessera._graph.delayed import _itself, option_of
 from tessera._graph.discovery import Choices, Discovery
-from tessera._graph.nodes import Node, Template, _run_fused, fused, postorder
+from tessera._graph.nodes import Node, Request, Template, _run_fused, fused, postorder
 from tessera._graph.placement import needs_this_process
 from tessera._graph.program import Program
 from tessera._graph.scheduling import Scheduling
@@ -33,7 +33,7 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.staging import Staged, connected
 from tessera._graph.task_graph import Awaited, ResultReference
 from tessera._graph.tasks import _as_array
-from tessera._runtime import tickets
+from tessera._runtime import resources, tickets
 from tessera._serialize import pickling
 from tessera._util.nested import mapped
 from tessera.tasks._task import options_of
@@ -92,6 +92,14 @@ class Queue:
         if self._dispatcher is not None:
             self._dispatcher.here.tell()
 
+    def check_resources(self, order: Sequence[Node], local: Iterable[Node]) -> None:
+        """Only calls that go through the queue can hold resources."""
+        for_all = (self._how.queued or {}).get("resources")
+        if for_all and any(isinstance(node, Request) for node in order):
+            refuse_resources("compute", "arrays", self._how.session)
+        elif any(for_all or option_of(node.origin, "resources") for node in local):
+            refuse_resources("compute", "calls that run in this process", self._how.session)
+
     def started_calls(self) -> Callable[[Hashable], Future | None] | None:
         """Return a function that finds the calls which an earlier compute has started and holds."""
         if (dispatcher := self._dispatcher) is None or not dispatcher.started:
@@ -130,8 +138,9 @@ class Queue:
     def _send(self, call: Any, size: int, own: dict[str, Any] | None = None) -> TaskState:
         queued = self._queued | (own or {})
         options = _options(queued) if queued else task_state.USUAL
+        name = resources.name_with_needs("compute", pickled.NAME, queued.get("resources"))
         made: TaskState = self._dispatcher.pickled(
-            *call, options, self._memo, arrays=self._equivalent
+            *call, options, self._memo, name=name, arrays=self._equivalent
         )
         self._submitted.append((weakref.ref(made), size))
         return made

@@ -9,16 +9,17 @@ from collections.abc import Callable, Iterator, ValuesView
 from typing import Any
 
 from tessera._distributed.client import submit as _submit
-from tessera._distributed.client.administration import Administration, awaitable
+from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.computes import futures_for
 from tessera._distributed.client.futures import FUTURES, Future, find_futures, futures_of
+from tessera._distributed.client.registration import Registration
 from tessera._graph import explicit
 from tessera._graph.explicit import get
 from tessera._runtime import sessions, tickets
 from tessera.array import compute, persist
 
 
-class Work(Administration):
+class Work(Registration):
     """The methods of Client that start work and fetch its results."""
 
     _executor: concurrent.futures.ThreadPoolExecutor
@@ -118,7 +119,8 @@ class Work(Administration):
             repeated, and calls with a higher `priority` start first. If a future with the same
             `key` exists, it is returned instead of a new one. With `pure=True`, so is the future of
             an equal call. `workers` restricts a pickled call to the given workers, unless
-            `allow_other_workers` is true.
+            `allow_other_workers` is true. With `resources`, such as `{"GPU": 1}`, the call waits
+            for a worker that has these amounts free, and holds them while it runs.
 
         Returns
         -------
@@ -128,8 +130,8 @@ class Work(Administration):
         Notes
         -----
         Unlike in Dask, `pure` is false by default, and a call runs even if you drop its future.
-        `resources` and `actor` raise NotImplementedError, and `fifo_timeout` has no effect. If
-        `func` itself accepts one of these keywords or `workers`, it receives the keyword and you
+        `actor` raises NotImplementedError, and `fifo_timeout` has no effect. If `func` itself
+        accepts one of these keywords, `workers` or `resources`, it receives the keyword and you
         get a warning. See `Client` for where the call runs.
 
         Examples

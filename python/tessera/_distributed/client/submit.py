@@ -16,7 +16,7 @@ from tessera._distributed.calls import dispatch, pickled
 from tessera._distributed.calls.pickled import PLAIN
 from tessera._distributed.client.futures import Future
 from tessera._graph.annotations import annotated
-from tessera._runtime import tickets
+from tessera._runtime import resources, tickets
 from tessera._runtime.errors import NOT_ON_WORKERS
 from tessera._serialize import pickling, registry
 from tessera._serialize.tokens import tokenize
@@ -26,7 +26,8 @@ from tessera._util.warnings import warn
 from tessera.tasks._task import Task, options_of
 
 HINTS = ("allow_other_workers", "batch_size", "fifo_timeout")  # no result depends on them
-UNSUPPORTED = ("actor", "actors", "resources")
+UNSUPPORTED = ("actor", "actors")
+PLACEMENT = ("workers", "resources")
 
 _turns = itertools.count()  # of the workers that calls are bound to
 
@@ -42,22 +43,22 @@ def _accepts(function: Callable[..., Any], keyword: str) -> bool:
 
 def take_dask_keywords(
     method: str, function: Callable[..., Any] | str, kwargs: dict[str, Any], *, is_dask: bool
-) -> Any:
-    """Removes Dask's keywords from `kwargs`, and returns the workers that a call is bound to.
+) -> dict[str, Any]:
+    """Removes Dask's keywords from `kwargs`, and returns those that say where a call may run.
 
     A function that accepts one, or is known only by its name, still gets it, as in earlier releases.
     """
-    is_loose, workers = kwargs.get("allow_other_workers"), None
-    for name in [name for name in kwargs if name in (*HINTS, *UNSUPPORTED, "workers")]:
+    is_loose, placement = kwargs.get("allow_other_workers"), {}
+    for name in [name for name in kwargs if name in (*HINTS, *UNSUPPORTED, *PLACEMENT)]:
         if name == "batch_size" and method == "submit":  # only map() has it
             continue
         if not is_dask and (isinstance(function, str) or _accepts(function, name)):
             warn(f"{method}: {name!r} is passed to the function; Dask would take it as an option")
-        elif name == "workers":
-            workers = kwargs.pop(name)
+        elif name in PLACEMENT:
+            placement[name] = kwargs.pop(name)
         elif kwargs.pop(name) and name in UNSUPPORTED:
             raise NotImplementedError(f"{method}: the option {name!r} is not supported")
-    return None if is_loose else workers
+    return placement | {"workers": None} if is_loose else placement
 
 
 def queue_options(kwargs: dict[str, Any]) -> dict[str, Any]:
@@ -118,7 +119,8 @@ class Submission:
         self._name = self._registered_name()
         label = self._name or getattr(getattr(function, "func", function), "__name__", "call")
         self._label = str(label).strip("<>")
-        given = queue_options(annotated()) | queue_options(kwargs)
+        annotations = annotated()
+        given = queue_options(annotations) | queue_options(kwargs)
         if isinstance(function, Task):
             self._options = options_of(**function._options_with(given))
         else:
@@ -126,14 +128,26 @@ class Submission:
         self._key, self._pure = kwargs.pop("key", None), kwargs.pop("pure", None)
         if self._pure is None:
             self._pure = client._is_dask and not isinstance(function, (str, Task))
-        self._places: Iterator[str] = itertools.repeat(pickled.NAME)
-        workers = take_dask_keywords(method, function, kwargs, is_dask=client._is_dask)
-        if workers or workers == 0:
-            if self._must_be_named() or not self._dispatcher.may_pickle():
-                raise NotImplementedError(f"{method}: the option 'workers' needs pickled calls")
-            names = [pickled.name_at(row["name"]) for row in client._workers(workers)]
-            self._name, self._pickles = None, True
-            self._places = (names[next(_turns) % len(names)] for _ in itertools.count())
+        placement = take_dask_keywords(method, function, kwargs, is_dask=client._is_dask)
+        self._needs = placement.get("resources") or annotations.get("resources")
+        self._places: Iterator[str] = itertools.repeat(self._with_needs(pickled.NAME))
+        self._pickles = self._pickles or (bool(self._needs) and self._dispatcher.may_pickle())
+        if (workers := placement.get("workers")) or workers == 0:
+            self._bind(workers)
+
+    def _with_needs(self, name: str) -> str:
+        return resources.name_with_needs(self._method, name, self._needs)
+
+    def _bind(self, workers: Any) -> None:
+        if self._must_be_named() or not self._dispatcher.may_pickle():
+            raise NotImplementedError(f"{self._method}: the option 'workers' needs pickled calls")
+        rows = self._client._workers(workers)
+        rows = [row for row in rows if resources.covers(row["resources"], self._needs or {})]
+        if not rows:
+            raise ValueError(f"{self._method}: none of the given workers has {self._needs}")
+        names = [self._with_needs(pickled.name_at(row["name"])) for row in rows]
+        self._name, self._pickles = None, True
+        self._places = (names[next(_turns) % len(names)] for _ in itertools.count())
 
     def _must_be_named(self) -> bool:
         return isinstance(self._function, (str, Task))
@@ -169,7 +183,7 @@ class Submission:
             futures = leaves((row, self._kwargs), Promise)
             if any(dispatcher.task_of(one).form != PLAIN for one in futures):
                 return None
-        named = dispatcher.home, name, row, self._kwargs, self._options
+        named = dispatcher.home, self._with_needs(name), row, self._kwargs, self._options
         try:
             future = Future(dispatcher.home, tickets.call(*named))
         except TypeError:
@@ -186,6 +200,11 @@ class Submission:
         call = self._function, row, self._kwargs, self._options, self._memo
         if self._pickles:
             task = dispatcher.pickled(*call, name=next(self._places))
+        elif self._needs:
+            raise PermissionError(
+                f"{self._method}: a call with resources must run on a worker, which needs "
+                "--allow-pickle, or the function in a --python-module"
+            )
         else:
             task = dispatcher.here.call(*call)
         for value in () if self.shares_rows else row:

@@ -10,13 +10,13 @@ import os
 import pathlib
 import socket
 import weakref
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
 from typing import TYPE_CHECKING, Any, Self
 
 from tessera import _core
 from tessera._distributed.calls.current_client import client_class
 from tessera._distributed.client.administration import Workers
-from tessera._distributed.cluster.daemons import WorkDirectory
+from tessera._distributed.cluster.daemons import Daemon, WorkDirectory
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
 from tessera._util.warnings import warn
@@ -113,11 +113,11 @@ class Cluster:
     def _start_scheduler(self, flags: list[str], *, is_silent: bool) -> None:
         words = ["tessera-scheduler", "--scheduler-file", self.scheduler_file]
         words += configured_scheduler_flags() + flags
-        self._workdir.start(words, is_silent=is_silent)
+        scheduler = self._workdir.start(words, is_silent=is_silent)
         end = clock.now() + START_SECONDS
         while not os.path.exists(self.scheduler_file):
-            log = "".join(Cluster.get_logs(self).values())  # a subclass is not complete yet
-            if clock.now() > end or "cannot start" in log or "--help" in log:
+            if clock.now() > end or scheduler.exit_status is not None:
+                log = "".join(Cluster.get_logs(self).values())  # a subclass is not complete yet
                 raise TimeoutError(f"the scheduler did not start:\n{log}")
             clock.sleep(0.002)
 
@@ -128,10 +128,17 @@ class Cluster:
     def _expect_workers(self, count: int) -> None:
         """Somebody waits for `count` workers. Raises if they will not come."""
 
+    def _note_retired(self, pids: Iterable[int]) -> None:
+        """These workers are leaving, and are not waited for any more."""
+
+    def _running_workers(self) -> list[Daemon]:
+        workers = self._workdir.daemons[1:]
+        return [one for one in workers if not one.is_retired and one.exit_status is None]
+
     @property
     def worker_count(self) -> int:
         """The number of workers that are child processes of this process."""
-        return max(0, len(self._workdir.daemons) - 1)
+        return len(self._running_workers())
 
     def get_client(self) -> Client:
         """Connect a new client to this cluster.

@@ -27,8 +27,13 @@ GRACE_SECONDS = 1.0
 STOP_SECONDS = 10.0
 
 # Runs a program until this shell's standard input ends, which it does when the process that started
-# it is gone, however that died. SIGINT of the terminal does not reach a session of its own.
-KEEPER = '"$@" </dev/null & trap "" TERM; read -r nothing; kill -TERM "$!" 2>/dev/null; wait "$!"'
+# it is gone, however that died. SIGINT of the terminal does not reach a session of its own. The
+# shell ends with the program, and with its exit status.
+KEEPER = (
+    '"$@" </dev/null & program=$!; trap "" TERM; exec 3<&0; '
+    '{ read -r nothing <&3; kill -TERM "$program"; } 2>/dev/null & '
+    'wait "$program"; status=$?; kill -KILL "$!" 2>/dev/null; wait "$!" 2>/dev/null; exit "$status"'
+)
 
 # Waits for the same end of its input, and then runs a program with the last line that it has read.
 JANITOR = 'while read -r line; do last=$line; done; exec "$@" "$last"'
@@ -78,13 +83,19 @@ class Daemon:
                 start_new_session=True,
             )
         self.is_patient = True  # a worker may finish its calls when it is asked to stop
+        self.is_retired = False  # it has left its cluster, but may still finish its calls
         self.session, self._input = self._shell.pid, _input_of(self._shell)
 
     def ask_to_stop(self) -> None:
         self._input.close()
 
+    @property
+    def exit_status(self) -> int | None:
+        """None while the program runs."""
+        return self._shell.poll()
+
     def _has_ended(self) -> bool:
-        return self._shell.poll() is not None
+        return self.exit_status is not None
 
     def wait(self) -> None:
         if not self.is_patient and not clock.wait_until(self._has_ended, GRACE_SECONDS):
@@ -144,8 +155,8 @@ class WorkDirectory:
         self._instruct()
         return self.daemons[-1]
 
-    def stop_last(self) -> None:
-        daemon = self.daemons.pop()
+    def stop(self, daemon: Daemon) -> None:
+        self.daemons.remove(daemon)
         daemon.ask_to_stop()
         daemon.wait()
         self._instruct()
@@ -155,7 +166,7 @@ class WorkDirectory:
         if os.getpid() != self.owner:
             return
         while self.daemons:
-            self.stop_last()
+            self.stop(self.daemons[-1])
         shutil.rmtree(self.path, ignore_errors=True)
         self._janitor.kill()
         self._janitor.wait()

@@ -7,8 +7,7 @@ import contextlib
 import json
 import math
 import os
-import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from tessera import _core
@@ -21,11 +20,13 @@ from tessera._distributed.cluster.base import (
     log_flags,
 )
 from tessera._distributed.cluster.daemons import WorkDirectory
-from tessera._runtime import clock, settings
+from tessera._runtime import clock, machine, settings
+from tessera._runtime.resources import text_of
 from tessera._util import mode
 from tessera._util.warnings import warn, warn_unknown
 
 SETTLE_SECONDS = 5.0  # for which a new cluster waits for its workers
+LOG_CHARACTERS_MAX = 4000  # in the error about a worker that has failed
 
 
 def _limit_flags(
@@ -78,6 +79,9 @@ class LocalCluster(Cluster):
         The URL prefixes that the workers may access, as with `--allow-url`.
     insecure : bool, default False
         Whether to turn off authentication and encryption.
+    resources : dict, optional
+        The abstract resources of each worker, such as `{"GPU": 2}`, which calls can ask for. If you
+        give any, delayed and submitted calls run on the workers, as with `allow_pickle=True`.
     name : str, optional
         A label, which is only stored as the attribute `name`.
     host : str, optional
@@ -121,6 +125,7 @@ class LocalCluster(Cluster):
         allow_paths: Iterable[str | os.PathLike[str]] = (),
         allow_urls: Iterable[str] = (),
         insecure: bool = False,
+        resources: Mapping[str, float] | None = None,
         name: str | None = None,
         host: str | None = None,
         interface: str | None = None,
@@ -144,18 +149,21 @@ class LocalCluster(Cluster):
             )
         self.allows_pickle = not limits if allow_pickle is None else allow_pickle
         is_expected = mode.is_dask and not is_threaded  # calls may share variables
-        self.pickles_calls = self.allows_pickle and (allow_pickle or is_expected)
+        self.pickles_calls = self.allows_pickle and (allow_pickle or is_expected or bool(resources))
+        offered = [f"--resources={text_of('LocalCluster', resources)}"] if resources else []
         self.name, self.asynchronous = name, asynchronous
-        self._is_silent = silence_logs is True
+        self._is_silent, self._has_started = silence_logs is True, False
         logs = log_flags(silence_logs)
         flags = listen_flags(host, scheduler_port, interface) + dashboard_flags(dashboard_address)
         flags += ["--insecure"] * insecure
         local_directory = local_directory or settings.temporary_directory()
         if local_directory is not None:
             os.makedirs(absolute(local_directory), exist_ok=True)
-        processors = len(os.sched_getaffinity(0))
+        processors = machine.processors()
         count = n_workers if n_workers is not None else _usual_count(processors, threads_per_worker)
-        threads = threads_per_worker or max(1, processors // max(1, count))
+        threads = threads_per_worker or min(
+            max(1, processors // max(1, count)), machine.THREADS_MAX
+        )
         is_soft = memory_limit == "auto"  # a function may take more than an equal share
         if is_soft:
             memory_limit = f"{1 / max(1, count):.3f}"
@@ -174,34 +182,55 @@ class LocalCluster(Cluster):
             *(f"--python-module={module}" for module in self.python_modules),
             *([f"--spill-dir={absolute(local_directory)}"] if local_directory else []),
             *(["--allow-pickle"] if self.allows_pickle else limits),
+            *offered,
             *configured_worker_flags(),
             *logs,
         ]
         try:
             self._start_scheduler(flags + logs, is_silent=self._is_silent)
             self.scale(count)
-            self._wait_for_workers()
+            self._wait_for_workers(count)
         except BaseException:
             self.close()
             raise
 
-    def _wait_for_workers(self) -> None:
+    def _worker_log(self) -> str:
+        log = self.get_logs().get("tessera-worker", "")[-LOG_CHARACTERS_MAX:]
+        return log if self._is_silent else "it has printed the reason on standard error"
+
+    def _expect_workers(self, count: int) -> None:
+        failed = [one.exit_status for one in self._workdir.daemons[1:] if one.exit_status]
+        if failed and self.worker_count < count:
+            raise RuntimeError(
+                f"LocalCluster: a worker did not start, or has failed (exit status {failed[0]}):\n"
+                + self._worker_log()
+            )
+
+    def _note_retired(self, pids: Iterable[int]) -> None:
+        sessions = set()
+        for pid in pids:
+            with contextlib.suppress(OSError):  # it has ended
+                sessions.add(os.getsid(pid))
+        for daemon in self._running_workers():
+            daemon.is_retired = daemon.session in sessions
+
+    def _wait_for_workers(self, count: int) -> None:
         """Workers that are slow to load their modules are left to join later."""
-        end, count = clock.now() + SETTLE_SECONDS, self.worker_count
+        end = clock.now() + SETTLE_SECONDS
         with contextlib.closing(_core.Session(self.scheduler_file)) as session:
             while len(json.loads(_core.cluster(session))["workers"]) < count and clock.now() < end:
-                if re.search(
-                    "cannot (start|load)", log := self.get_logs().get("tessera-worker", "")
-                ):
+                self._expect_workers(count)
+                if not self._has_started and " error worker died: " in (log := self._worker_log()):
                     raise RuntimeError(f"LocalCluster: a worker did not start:\n{log}")
                 clock.sleep(0.005)
+        self._has_started = True
 
     def restart(self) -> None:
         """Replace all workers with new ones."""
         count = self.worker_count
         self.scale(0)
         self.scale(count)
-        self._wait_for_workers()
+        self._wait_for_workers(count)
 
     def adapt(self, minimum: int = 0, maximum: float = math.inf, **options: Any) -> None:
         """Set the number of workers to the number of processors, within bounds.
@@ -220,7 +249,7 @@ class LocalCluster(Cluster):
         Unlike Dask's, a local cluster does not follow the load. This method scales it once, and
         warns about that.
         """
-        count = int(max(minimum, min(maximum, len(os.sched_getaffinity(0)))))
+        count = int(max(minimum, min(maximum, machine.processors())))
         warn(f"LocalCluster.adapt: the cluster does not follow the load; it keeps {count} workers")
         warn_unknown("LocalCluster.adapt", options)
         self.scale(count)
@@ -238,12 +267,16 @@ class LocalCluster(Cluster):
         self._workdir.check_owner("scale")
         if not self._finalizer.alive:
             raise RuntimeError("scale: the cluster is closed")
-        while self.worker_count < n:
+        for daemon in self._workdir.daemons[1:]:
+            if daemon.exit_status is not None:
+                self._workdir.stop(daemon)
+        running = self._running_workers()
+        for _ in range(n - len(running)):
             daemon = self._workdir.start(self._worker, is_silent=self._is_silent)
             daemon.is_patient = self._has_modules or not self.pickles_calls
-        while self.worker_count > max(0, n):
-            self._workdir.daemons[-1].is_patient = True
-            self._workdir.stop_last()
+        for daemon in reversed(running[max(0, n) :]):
+            daemon.is_patient = True
+            self._workdir.stop(daemon)
 
     def __repr__(self) -> str:
         return f"LocalCluster({self.worker_count} workers)"

@@ -9,6 +9,7 @@ from typing import Any, Self
 
 from tessera._distributed.cluster.daemons import WorkDirectory
 from tessera._distributed.cluster.local import LocalCluster
+from tessera._runtime.resources import text_of
 from tessera._util.warnings import warn_unknown
 
 __all__ = ["Nanny", "Scheduler", "Security", "Worker"]
@@ -111,6 +112,8 @@ class Worker(_Server):
         Accepted for compatibility with Dask. It has no effect.
     allow_pickle : bool, default True
         Whether the worker runs pickled code.
+    resources : dict, optional
+        The abstract resources that calls can ask for, such as `{"GPU": 2}`.
     **unknown
         Other keywords have no effect and cause a warning.
 
@@ -129,12 +132,14 @@ class Worker(_Server):
         name: object = None,
         security: Security | None = None,
         allow_pickle: bool = True,
+        resources: dict[str, float] | None = None,
         **unknown: Any,
     ) -> None:
         warn_unknown("Worker", unknown)
         words = ["tessera-worker", scheduler_ip, f"--nthreads={nthreads or 0}"]
         words += [f"--memory-limit={memory_limit or 0}", "--log-level=warning"]
         words += ["--allow-pickle"] * allow_pickle + ([] if name is None else [f"--name={name}"])
+        words += [f"--resources={text_of('Worker', resources)}"] if resources else []
         workdir = WorkDirectory()
         self._finalizer = weakref.finalize(self, workdir.close)
         workdir.start(words, is_silent=False)

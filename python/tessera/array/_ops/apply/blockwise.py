@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._graph.annotations import check_function_on_chunks
 from tessera._graph.collections import ARRAYS, has_grid
 from tessera._graph.task_graph import (
     ArrayReference,
@@ -187,6 +188,7 @@ def apply_by_labels(
         views.append(zeros([len(kept.get(label, (1,))) for label in loop], bool, chunks=1))
     if len(views) > len(indices) or any(own != list(range(len(loop))) for own in indices):
         kernel = partial(_with_own_axes, kernel, indices)
+    check_function_on_chunks()
     return apply(kernel, views, results)
 
 

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An operator's questions to the scheduler, and through it to the workers."""
+
+from __future__ import annotations
+
+import enum
+import os
+import struct
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from tessera._runtime.errors import exception_of
+
+WORKERS_MAX = 64  # in one question
+TIMEOUT_SECONDS_MIN = 10.0  # the scheduler itself waits five seconds for silent workers
+LEVELS = ("ERROR", "WARNING", "INFO", "DEBUG")
+
+
+class Ask(enum.IntEnum):
+    """As enum tsi_ask in scheduler/wire/message.h."""
+
+    CANCEL_JOB = 5
+    CANCEL_FUNCTIONS = 7
+    SCHEDULER_LOG = 10
+    CHANGE_PLUGIN = 11
+    WORKER_LOG = 13
+    NANNY_LOG = 14
+    PLUGIN_REPORT = 15
+    RETIRE = 16
+    RESTART = 17
+
+
+class Questions(NamedTuple):
+    """The questions of one method of a client."""
+
+    method: str
+    scheduler: str
+    timeout: float
+
+    def ask(
+        self, what: Ask, *, job: int = 0, number: int = 0, name: str = "", data: bytes = b""
+    ) -> bytes:
+        from tessera import _daemon
+
+        timeout_ms = int(1000 * max(self.timeout, TIMEOUT_SECONDS_MIN))
+        place = os.fsencode(self.scheduler)
+        status, answer = _daemon.ask(place, timeout_ms, what, job, number, name, data)
+        if status:
+            raise exception_of(status, f"{self.method}: {answer.decode(errors='replace')}")
+        return answer
+
+    def ask_workers(
+        self, what: Ask, rows: Sequence[dict[str, Any]], number: int = 0
+    ) -> dict[str, bytes]:
+        """Return the answers by address. Workers that have left or are silent have none."""
+        addresses = {row["id"]: row["address"] for row in rows}
+        peers, answers = list(addresses), {}
+        for start in range(0, len(peers), WORKERS_MAX):
+            some = peers[start : start + WORKERS_MAX]
+            data, at = self.ask(what, number=number, data=struct.pack(f"<{len(some)}I", *some)), 0
+            while at < len(data):
+                peer, count = struct.unpack_from("<II", data, at)
+                at += 8 + count
+                answers[peer] = data[at - count : at]
+        return {address: answers[peer] for peer, address in addresses.items() if peer in answers}
+
+
+def log_entries(answer: bytes) -> tuple[tuple[str, str], ...]:
+    """The levels and messages in a daemon's answer."""
+    entries = answer.decode(errors="replace").split("\0")[:-1]
+    return tuple((LEVELS[int(entry[0])], entry[1:]) for entry in entries)

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What an operator asks of a worker, through the scheduler. Each question is answered at once, so
+// the loop never waits for Python: whoever wants to know how a plugin fared asks again.
+
+#include "engine/base/log_ring.h"
+#include "scheduler/wire/cursor.h"
+#include "worker/loop/loop.h"
+#include "worker/loop/marks.h"
+
+static void
+retire(struct tsi_worker_loop *loop)
+{
+    const struct tsi_worker_runners *runners = &loop->options->children;
+    tsi_log(TSI_LOG_INFO, "retiring", "as a client asked");
+    if (runners->count > 0) {
+        runners->dismiss(runners->context);
+    }
+    tsi_worker_loop_drain(loop);
+}
+
+// Without a nanny, the worker only ends.
+static void
+restart(struct tsi_worker_loop *loop)
+{
+    const struct tsi_worker_options *options = loop->options;
+    tsi_log(TSI_LOG_INFO, options->is_watched ? "restarting" : "stopping", "as a client asked");
+    if (options->marks != NULL) {
+        options->marks->restarts = true;
+    }
+    loop->end = TSI_WORKER_END_RESTART;
+    loop->stopping = true;
+}
+
+void
+tsi_worker_loop_operate(struct tsi_worker_loop *loop, const struct tsi_question *question)
+{
+    const struct tsi_worker_plugins *plugins = &loop->options->plugins;
+    const bool has_plugins = loop->options->allow_pickle && plugins->set != NULL;
+    struct tsi_text text = {0};
+    unsigned char guest[sizeof(uint32_t)];
+    if (question->what == TSI_ASK_SET_PLUGINS) {
+        if (has_plugins && !plugins->set(question, loop->name, loop->endpoint)) {
+            tsi_worker_loop_fail(loop, TSI_WORKER_END_BROKEN, TESS_ENOMEM, "out of memory",
+                                 "the plugins cannot be set up");
+        }
+        return;
+    }
+    tsi_store_u32(guest, question->job);
+    tsi_text_append(&text, (const char *)guest, sizeof guest);
+    if (question->what == TSI_ASK_WORKER_LOG || question->what == TSI_ASK_NANNY_LOG) {
+        tsi_log_ring_read(question->what == TSI_ASK_NANNY_LOG, question->task, &text);
+    } else if (question->what == TSI_ASK_PLUGIN_REPORT && has_plugins) {
+        plugins->report(&text);
+    } else if (question->what == TSI_ASK_RETIRE) {
+        retire(loop);
+    } else if (question->what == TSI_ASK_RESTART) {
+        restart(loop);
+    }
+    struct tsi_message answer = {.type = TSI_MESSAGE_ANSWER,
+                                 .body = {(const unsigned char *)text.chars, text.count, TESS_OK}};
+    if (!text.failed) {
+        tsi_link_send(loop, &answer);
+    }
+    tsi_text_fini(&text);
+}
