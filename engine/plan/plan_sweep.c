@@ -7,6 +7,8 @@
 // of them becomes the call that picks its result, so what reads them knows nothing of it. No bit
 // changes (sweep.h), so it may depend on the workers' memory.
 
+#include <string.h>
+
 #include "engine/base/saturate.h"
 #include "engine/plan/plan_merger.h"
 
@@ -23,6 +25,7 @@ struct sweep {
     struct tsi_merger merge;
     uint64_t bytes;                // that a task has, roughly
     int members[TESS_RESULTS_MAX]; // operations
+    int op_count;                  // without the sweeps, which follow until all are found
 };
 
 static bool
@@ -84,50 +87,92 @@ find_members(const struct tsi_plan_builder *builder, struct sweep *sweep, int fi
     bool grows = try_member(builder, sweep, first, first, room_bytes);
     while (grows) {
         grows = false;
-        for (int i = first + 1; i < (int)builder->ops.count && i <= first + LOOKED_AT_MAX; i++) {
+        for (int i = first + 1; i < sweep->op_count && i <= first + LOOKED_AT_MAX; i++) {
             grows = try_member(builder, sweep, first, i, room_bytes) || grows;
         }
     }
 }
 
 static bool
-insert_op(struct tsi_plan_builder *builder, int at, const struct tsi_chunk_op *op)
+append_sweep(struct tsi_plan_builder *builder, struct sweep *sweep)
 {
-    if (!tsi_vec_push(&builder->ops, *op)) {
+    struct tsi_arena *arena = &builder->program->arena;
+    const int index = (int)builder->ops.count;
+    struct tsi_chunk_op op = builder->ops.items[sweep->members[0]];
+    bool in_memory =
+        tsi_merger_finish(&sweep->merge, arena, &op) && tsi_vec_push(&builder->ops, op);
+    for (int i = 0; i < op.result_count && in_memory; i++) {
+        struct tsi_chunk_op *ops = builder->ops.items;
+        in_memory = tsi_merger_pick(arena, ops, index, i, &ops[sweep->members[i]]);
+    }
+    return in_memory;
+}
+
+// Moves the sweeps, which are the operations from `op_count` on, before their first members.
+// `places` has these members at first, and the new numbers of all operations afterwards.
+static bool
+move_sweeps(struct tsi_plan_builder *builder, int op_count, int *places)
+{
+    struct tsi_chunk_op *ops = builder->ops.items;
+    int left = (int)builder->ops.count - op_count;
+    struct tsi_chunk_op *sweeps = tsi_calloc((size_t)left, sizeof *sweeps);
+    if (sweeps == NULL) {
         return false;
     }
-    struct tsi_chunk_op *ops = builder->ops.items;
-    for (int i = (int)builder->ops.count - 1; i > at; i--) {
-        ops[i] = ops[i - 1];
-        for (int k = 0; k < ops[i].input_count; k++) {
-            ops[i].inputs[k].op = (uint16_t)(ops[i].inputs[k].op + (ops[i].inputs[k].op >= at));
+    memcpy(sweeps, ops + op_count, (size_t)left * sizeof *sweeps);
+    for (int i = op_count - 1; i >= 0; i--) {
+        places[i] = i + left;
+        ops[i + left] = ops[i];
+        if (left > 0 && places[op_count + left - 1] == i) {
+            left--;
+            places[op_count + left] = i + left;
+            ops[i + left] = sweeps[left];
         }
     }
-    ops[at] = *op;
-    for (size_t i = 0; i < builder->nodes.count; i++) {
-        builder->nodes.items[i].op += builder->nodes.items[i].op >= at;
-    }
+    tsi_free(sweeps);
     return true;
 }
 
-static bool
-emit_sweep(struct tsi_plan_builder *builder, struct sweep *sweep)
+static void
+renumber(struct tsi_plan_builder *builder, const int *places)
 {
-    struct tsi_arena *arena = &builder->program->arena;
-    const int first = sweep->members[0];
-    struct tsi_chunk_op op = builder->ops.items[first];
-    bool in_memory = tsi_merger_finish(&sweep->merge, arena, &op) && insert_op(builder, first, &op);
-    for (int i = 0; i < op.result_count && in_memory; i++) {
-        struct tsi_chunk_op *ops = builder->ops.items;
-        in_memory = tsi_merger_pick(arena, ops, first, i, &ops[sweep->members[i] + 1]);
+    for (size_t i = 0; i < builder->ops.count; i++) {
+        const struct tsi_chunk_op *op = &builder->ops.items[i];
+        for (int k = 0; k < op->input_count; k++) {
+            op->inputs[k].op = (uint16_t)places[op->inputs[k].op];
+        }
     }
-    return in_memory;
+    for (size_t i = 0; i < builder->nodes.count; i++) {
+        struct tsi_plan_node *node = &builder->nodes.items[i];
+        node->op = node->op >= 0 ? places[node->op] : -1;
+    }
+}
+
+static bool
+make_sweeps(struct tsi_plan_builder *builder, struct sweep *sweep, int *places, uint64_t room_bytes)
+{
+    sweep->op_count = (int)builder->ops.count;
+    for (int i = 0; i + 1 < sweep->op_count && builder->ops.count < TSI_PROGRAM_OPS_MAX; i++) {
+        find_members(builder, sweep, i, room_bytes);
+        places[builder->ops.count] = i;
+        if (sweep->merge.count.results > 1 && !append_sweep(builder, sweep)) {
+            return false;
+        }
+    }
+    if ((int)builder->ops.count == sweep->op_count) {
+        return true;
+    }
+    if (!move_sweeps(builder, sweep->op_count, places)) {
+        return false;
+    }
+    renumber(builder, places);
+    return true;
 }
 
 tess_status
 tsi_plan_sweep(struct tsi_plan_builder *builder, uint64_t room_bytes)
 {
-    int reductions = 0;
+    size_t reductions = 0;
     for (size_t i = 0; i < builder->ops.count; i++) {
         reductions += builder->ops.items[i].tile.sink == TSI_SINK_REDUCE;
     }
@@ -135,13 +180,10 @@ tsi_plan_sweep(struct tsi_plan_builder *builder, uint64_t room_bytes)
         return TESS_OK;
     }
     struct sweep *sweep = tsi_alloc(sizeof *sweep);
-    bool in_memory = sweep != NULL;
-    for (int i = 0;
-         in_memory && i + 1 < (int)builder->ops.count && builder->ops.count < TSI_PROGRAM_OPS_MAX;
-         i++) {
-        find_members(builder, sweep, i, room_bytes);
-        in_memory = sweep->merge.count.results < 2 || emit_sweep(builder, sweep);
-    }
+    int *places = tsi_calloc(builder->ops.count + reductions, sizeof *places);
+    const bool in_memory =
+        sweep != NULL && places != NULL && make_sweeps(builder, sweep, places, room_bytes);
+    tsi_free(places);
     tsi_free(sweep);
     return in_memory ? TESS_OK : tsi_plan_nomem(builder);
 }
