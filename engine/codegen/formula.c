@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which operations are compiled. Arithmetic on integers of 1 or 2 bytes is left to the kernels,
-// which fit many more of them in a vector.
+// Which operations are compiled. AVX2 cannot shift integers of 1 or 2 bytes by a count for each
+// element.
 
 #include "engine/codegen/formula.h"
+
+#include "engine/base/number.h"
 
 bool
 tsi_formula_has_map(enum tsi_op op, tess_dtype dtype)
 {
-    const bool is_wide = tess_dtype_bytes(dtype) >= 4;
     switch (op) {
     case TSI_OP_ADD:
     case TSI_OP_MULTIPLY:
@@ -24,7 +25,7 @@ tsi_formula_has_map(enum tsi_op op, tess_dtype dtype)
     case TSI_OP_BITWISE_OR:
     case TSI_OP_BITWISE_XOR:
     case TSI_OP_BITWISE_INVERT:
-        return is_wide || dtype == TESS_BOOL;
+        return true;
     case TSI_OP_SUBTRACT:
     case TSI_OP_SQUARE:
     case TSI_OP_NEGATIVE:
@@ -36,9 +37,10 @@ tsi_formula_has_map(enum tsi_op op, tess_dtype dtype)
     case TSI_OP_LESS_EQUAL:
     case TSI_OP_GREATER:
     case TSI_OP_GREATER_EQUAL:
+        return dtype != TESS_BOOL;
     case TSI_OP_BITWISE_LEFT_SHIFT:
     case TSI_OP_BITWISE_RIGHT_SHIFT:
-        return is_wide;
+        return tess_dtype_bytes(dtype) >= 4;
     case TSI_OP_DIVIDE:
     case TSI_OP_RECIPROCAL:
     case TSI_OP_SQRT:
@@ -63,7 +65,7 @@ tsi_formula_has_cast(tess_dtype from, tess_dtype to)
 {
     switch (to) {
     case TESS_BOOL:
-        return tess_dtype_bytes(from) >= 4;
+        return from != TESS_BOOL;
     case TESS_F64:
         return true;
     case TESS_F32:
@@ -71,19 +73,31 @@ tsi_formula_has_cast(tess_dtype from, tess_dtype to)
     case TESS_I32:
         return from != TESS_F32;
     default:
-        return tess_dtype_bytes(to) >= 4 && tsi_dtype_kind(from) != TSI_KIND_FLOAT;
+        return tsi_dtype_kind(from) != TSI_KIND_FLOAT &&
+               (tess_dtype_bytes(to) >= 4 || tess_dtype_bytes(to) >= tess_dtype_bytes(from));
     }
+}
+
+bool
+tsi_formula_admit(int *width, tess_dtype from, tess_dtype to)
+{
+    const size_t bytes = tsi_number_larger_u64(tess_dtype_bytes(from), tess_dtype_bytes(to));
+    const int own = bytes < 4 ? (int)bytes : 4;
+    if (from == TESS_BOOL && to == TESS_BOOL) {
+        return true;
+    }
+    *width = *width == 0 ? own : *width;
+    return *width == own;
 }
 
 int
 tsi_formula_lane_bytes(const struct tsi_formula *formula)
 {
-    for (int i = 0; i < formula->count; i++) {
-        if (tess_dtype_bytes((tess_dtype)formula->terms[i].dtype) == 8) {
-            return 8;
-        }
+    size_t bytes = 1;
+    for (int i = 0; i < formula->count && bytes < 8; i++) {
+        bytes = tsi_number_larger_u64(bytes, tess_dtype_bytes((tess_dtype)formula->terms[i].dtype));
     }
-    return 4;
+    return (int)bytes;
 }
 
 // If it does not, a kernel has twice as many elements in a vector.
@@ -94,8 +108,8 @@ fills_lanes(const struct tsi_formula_term *term, size_t lane_bytes)
            tess_dtype_bytes((tess_dtype)term->from) == lane_bytes;
 }
 
-// The unit of `gain` is a quarter of a kernel's pass over a tile. Booleans count against the loop,
-// in which each takes a whole lane and has to be converted from or to a byte.
+// The unit of `gain` is a quarter of a kernel's pass over a tile. Booleans count against a loop
+// with wider lanes, in which each takes a whole lane and has to be converted from or to a byte.
 bool
 tsi_formula_is_profitable(const struct tsi_formula *formula)
 {
@@ -103,7 +117,7 @@ tsi_formula_is_profitable(const struct tsi_formula *formula)
     int gain = -4;
     for (int i = 0; i < formula->count; i++) {
         const struct tsi_formula_term *const term = &formula->terms[i];
-        const bool is_bool = term->dtype == TESS_BOOL;
+        const bool is_bool = term->dtype == TESS_BOOL && lane_bytes > 1;
         if (term->kind == TSI_FORMULA_SCALAR) {
             gain += 1;
         } else if (term->kind < TSI_FORMULA_SCALAR) {

@@ -18,7 +18,7 @@ enum { TSI_FORMULA_TERMS_MAX = 256 };
 enum tsi_formula_kind {
     TSI_FORMULA_SPAN,   // an input with a value for each element
     TSI_FORMULA_STREAM, // a span that is probably not in the cache
-    TSI_FORMULA_SCALAR, // an input of 4 or 8 bytes with one value for all elements
+    TSI_FORMULA_SCALAR, // an input with one value for all elements
     TSI_FORMULA_MAP,
     TSI_FORMULA_CAST,
 };
@@ -44,7 +44,12 @@ struct tsi_formula {
 bool tsi_formula_has_map(enum tsi_op op, tess_dtype dtype);
 bool tsi_formula_has_cast(tess_dtype from, tess_dtype to);
 
-// The bytes that each element has in a vector register: 8 if any type is that large, otherwise 4.
+// The maps and casts of a formula have one *width*, which is the bytes of their largest type, but
+// at most 4. Those on booleans alone have any width. Returns whether a term with these types fits
+// `*width`, and sets that if it is still 0.
+bool tsi_formula_admit(int *width, tess_dtype from, tess_dtype to);
+
+// The bytes that each element has in a vector register, which are those of the largest type.
 int tsi_formula_lane_bytes(const struct tsi_formula *formula);
 
 // Whether one loop is expected to be faster than a kernel for each operation.

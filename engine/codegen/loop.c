@@ -182,7 +182,7 @@ load_operand(struct writer *writer, int value, int copy)
 static struct tsi_x86_place
 place_operand(struct writer *writer, int value, int copy)
 {
-    if (writer->lanes > 1 && !writer->body->values[value].is_uniform &&
+    if (writer->lanes == writer->body->lanes && !writer->body->values[value].is_uniform &&
         find_register(writer, value, copy) == NONE) {
         return make_move(writer, TSI_X86_LOAD, value, copy, 0).b;
     }
@@ -275,7 +275,7 @@ tsi_loop_choose_vectors(const struct tsi_body *body)
 bool
 tsi_loop_write(struct tsi_x86 *x86, const struct tsi_body *body, int elements, size_t *offset)
 {
-    const int lanes = elements == 1 ? 1 : body->lanes;
+    const int lanes = elements < body->lanes ? elements : body->lanes;
     struct writer writer = {.x86 = x86, .body = body, .lanes = lanes, .copies = elements / lanes};
     *offset = tsi_x86_emit(x86, &(struct tsi_x86_instruction){.code = TSI_X86_BEGIN});
     write_body(&writer);

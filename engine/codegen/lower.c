@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Selects the instructions for inputs, outputs and casts. Integers of 1 or 2 bytes occur only as
-// inputs, and are extended to int32 when they are loaded.
+// Selects the instructions for inputs, outputs and casts. Integers of 1 or 2 bytes that are
+// narrower than a lane occur only as inputs, and are extended when they are loaded.
 
 #include "engine/codegen/lower.h"
 
@@ -13,8 +13,9 @@ enum { EVEN_ELEMENTS = 0x08 };
 struct tsi_lower
 tsi_lower_for(struct tsi_body *body, tess_dtype dtype)
 {
-    const bool is_wide = dtype == TESS_BOOL ? body->lanes == 4 : tess_dtype_bytes(dtype) == 8;
-    return (struct tsi_lower){body, dtype, is_wide ? 1 : 0, !is_wide && body->lanes == 4};
+    const bool is_half = body->lanes == 4 && dtype != TESS_BOOL && tess_dtype_bytes(dtype) < 8;
+    const int bytes = is_half ? 4 : TSI_X86_VECTOR_BYTES / body->lanes;
+    return (struct tsi_lower){body, dtype, TSI_LOWER_8 + __builtin_ctz((unsigned)bytes), is_half};
 }
 
 static int
@@ -46,7 +47,8 @@ int
 tsi_lower_literal(struct tsi_lower to, uint64_t bits)
 {
     struct tsi_body *const body = to.body;
-    const uint64_t repeated = to.wide != 0 ? bits : bits << 32 | (uint32_t)bits;
+    const uint64_t mask = UINT64_MAX >> (64 - tsi_lower_bits(to));
+    const uint64_t repeated = (bits & mask) * (UINT64_MAX / mask);
     int i = 0;
     while (i < body->literal_count && body->literals[i] != repeated) {
         i++;
@@ -102,20 +104,23 @@ lower_input(struct tsi_body *body, const struct tsi_formula_term *term, int argu
         access_argument(body, TSI_X86_PREFETCH, term, argument, 0);
     }
     int x = access_argument(body, TSI_X86_LOAD, term, argument, 0);
-    switch (term->dtype) {
+    const bool is_extended = tsi_lower_bits(to) > 8 * (int)tess_dtype_bytes(to.dtype);
+    switch (is_extended ? term->dtype : TESS_NONE) {
     case TESS_BOOL:
-        x = tsi_lower_unary(to, TSI_X86_FROM_U8_32 + to.wide, x);
-        return tsi_lower_binary(to, TSI_X86_GREATER_32 + to.wide, x, tsi_lower_literal(to, 0));
+        x = tsi_lower_unary(to, TSI_X86_FROM_U8_32 + to.size, x);
+        return tsi_lower_binary(to, TSI_X86_GREATER_32 + to.size, x, tsi_lower_literal(to, 0));
     case TESS_I8:
-        return tsi_lower_unary(to, TSI_X86_I8_TO_I32, x);
+        return tsi_lower_unary(to, TSI_X86_FROM_I8_32 + to.size, x);
     case TESS_U8:
-        return tsi_lower_unary(to, TSI_X86_FROM_U8_32, x);
+        return tsi_lower_unary(to, TSI_X86_FROM_U8_32 + to.size, x);
     case TESS_I16:
         return tsi_lower_unary(to, TSI_X86_I16_TO_I32, x);
     case TESS_U16:
         return tsi_lower_unary(to, TSI_X86_U16_TO_I32, x);
     default:
-        return x;
+        return to.dtype != TESS_BOOL ? x
+                                     : tsi_lower_map(tsi_lower_for(body, TESS_U8), TSI_OP_NOT_EQUAL,
+                                                     x, tsi_lower_literal(to, 0), 0);
     }
 }
 
@@ -125,10 +130,14 @@ pack_mask(struct tsi_body *body, int mask)
 {
     const struct tsi_lower to = tsi_lower_for(body, TESS_BOOL);
     int x = tsi_lower_binary(to, TSI_X86_AND, mask, tsi_lower_literal(to, 1));
-    x = tsi_lower_binary(to, TSI_X86_PACK_TO_I16, x, x);
+    if (to.size == TSI_LOWER_8) {
+        return x;
+    }
+    x = tsi_lower_binary(to, to.size == TSI_LOWER_16 ? TSI_X86_PACK_TO_I8 : TSI_X86_PACK_TO_I16, x,
+                         x);
     x = tsi_lower_emit(to, TSI_X86_PERMUTE, 0, x, 0, EVEN_ELEMENTS);
-    x = to.wide != 0 ? tsi_lower_binary(to, TSI_X86_PACK_TO_I16, x, x) : x;
-    return tsi_lower_binary(to, TSI_X86_PACK_TO_I8, x, x);
+    x = to.size == TSI_LOWER_64 ? tsi_lower_binary(to, TSI_X86_PACK_TO_I16, x, x) : x;
+    return to.size == TSI_LOWER_16 ? x : tsi_lower_binary(to, TSI_X86_PACK_TO_I8, x, x);
 }
 
 // AVX2 cannot convert integers of 64 bits. Their halves are placed in the mantissas of 2^84 and
@@ -193,11 +202,11 @@ lower_cast(struct tsi_lower from, struct tsi_lower to, int x)
     if (to.dtype == TESS_F32) {
         return tsi_lower_unary(to, TSI_X86_I32_TO_F32, x);
     }
-    if (to.wide > from.wide) {
+    if (to.size > from.size) {
         return tsi_lower_unary(to, from.dtype == TESS_U32 ? TSI_X86_U32_TO_I64 : TSI_X86_I32_TO_I64,
                                x);
     }
-    return to.wide < from.wide ? tsi_lower_low_halves(to.body, x)
+    return to.size < from.size ? tsi_lower_low_halves(to.body, x)
                                : tsi_lower_map(to, TSI_OP_POSITIVE, x, 0, 0);
 }
 

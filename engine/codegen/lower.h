@@ -40,9 +40,17 @@ bool tsi_lower_formula(const struct tsi_formula *formula, struct tsi_body *body)
 struct tsi_lower {
     struct tsi_body *body;
     tess_dtype dtype;
-    int wide; // 1 for elements of 8 bytes, otherwise 0; adding it to a NAME_32 gives the right code
+    int size; // −2 to 1 for elements of 1 to 8 bytes; adding it to a NAME_32 gives the right code
     bool is_half;
 };
+
+enum { TSI_LOWER_8 = -2, TSI_LOWER_16, TSI_LOWER_32, TSI_LOWER_64 };
+
+static inline int
+tsi_lower_bits(struct tsi_lower to)
+{
+    return 8 << (to.size - TSI_LOWER_8);
+}
 
 struct tsi_lower tsi_lower_for(struct tsi_body *body, tess_dtype dtype);
 

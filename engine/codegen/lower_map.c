@@ -15,13 +15,13 @@ enum { TO_NEAREST = 8, DOWNWARD, UPWARD, TOWARD_ZERO };
 static int
 emit_sized(struct tsi_lower to, int code_32, int x, int y)
 {
-    return tsi_lower_binary(to, code_32 + to.wide, x, y);
+    return tsi_lower_binary(to, code_32 + to.size, x, y);
 }
 
 static int
 blend(struct tsi_lower to, int mask, int if_set, int if_clear)
 {
-    return tsi_lower_emit(to, TSI_X86_BLEND_32 + to.wide, if_clear, if_set, mask, 0);
+    return tsi_lower_emit(to, TSI_X86_BLEND_32 + to.size, if_clear, if_set, mask, 0);
 }
 
 static int
@@ -33,14 +33,14 @@ invert(struct tsi_lower to, int x)
 static int
 apply_sign_bit(struct tsi_lower to, int code, int x)
 {
-    const int sign = tsi_lower_literal(to, UINT64_C(1) << (to.wide != 0 ? 63 : 31));
+    const int sign = tsi_lower_literal(to, UINT64_C(1) << (tsi_lower_bits(to) - 1));
     return tsi_lower_binary(to, code, sign, x);
 }
 
 static int
 compare_floats(struct tsi_lower to, int x, int predicate, int y)
 {
-    return tsi_lower_emit(to, TSI_X86_FCOMPARE_32 + to.wide, x, y, 0, predicate);
+    return tsi_lower_emit(to, TSI_X86_FCOMPARE_32 + to.size, x, y, 0, predicate);
 }
 
 // The smaller or larger operand: `x` if they are equal, and `y` if `tested` is NaN.
@@ -75,7 +75,7 @@ test_floats(struct tsi_lower to, enum tsi_op op, int x, int y)
 static int
 round_float(struct tsi_lower to, int x, int direction)
 {
-    return tsi_lower_emit(to, TSI_X86_FROUND_32 + to.wide, 0, x, 0, direction);
+    return tsi_lower_emit(to, TSI_X86_FROUND_32 + to.size, 0, x, 0, direction);
 }
 
 static int
@@ -93,7 +93,7 @@ map_floats(struct tsi_lower to, enum tsi_op op, int x, int y)
     case TSI_OP_RECIPROCAL:
         return emit_sized(to, TSI_X86_FDIV_32, tsi_lower_number(to, 1), x);
     case TSI_OP_SQRT:
-        return tsi_lower_unary(to, TSI_X86_FSQRT_32 + to.wide, x);
+        return tsi_lower_unary(to, TSI_X86_FSQRT_32 + to.size, x);
     case TSI_OP_MINIMUM:
     case TSI_OP_FMIN:
         return pick_float(to, TSI_X86_FMIN_32, x, y, op == TSI_OP_FMIN ? x : y);
@@ -170,6 +170,19 @@ multiply_longs(struct tsi_lower to, int x, int y)
     return emit_sized(to, TSI_X86_ADD_32, high, tsi_lower_binary(to, TSI_X86_MUL_HALVES, x, y));
 }
 
+// The even and the odd bytes are multiplied separately, as integers of 16 bits.
+static int
+multiply_bytes(struct tsi_lower to, int x, int y)
+{
+    const struct tsi_lower words = {to.body, TESS_U32, TSI_LOWER_32, false};
+    const int low = tsi_lower_literal(words, 0x00FF00FF);
+    const int even = tsi_lower_binary(to, TSI_X86_MUL_16, x, y);
+    const int odd =
+        tsi_lower_binary(to, TSI_X86_MUL_16, tsi_lower_binary(to, TSI_X86_AND_NOT, low, x),
+                         emit_sized(words, TSI_X86_RIGHT_32, y, tsi_lower_literal(words, 8)));
+    return tsi_lower_binary(to, TSI_X86_OR, odd, tsi_lower_binary(to, TSI_X86_AND, low, even));
+}
+
 // Negative numbers are inverted before and after the shift, which fills them with ones.
 static int
 shift_signed(struct tsi_lower to, int x, int y)
@@ -192,6 +205,14 @@ negate_integer(struct tsi_lower to, int x)
     return emit_sized(to, TSI_X86_SUB_32, tsi_lower_literal(to, 0), x);
 }
 
+// A blend tests the sign bit of each element, except that one of 16 bits tests those of both bytes.
+static int
+drop_sign(struct tsi_lower to, int x)
+{
+    const int sign = to.size == TSI_LOWER_16 ? test_less(to, x, tsi_lower_literal(to, 0)) : x;
+    return blend(to, sign, negate_integer(to, x), x);
+}
+
 static int
 map_integers(struct tsi_lower to, enum tsi_op op, int x, int y)
 {
@@ -202,12 +223,13 @@ map_integers(struct tsi_lower to, enum tsi_op op, int x, int y)
     case TSI_OP_SUBTRACT:
         return emit_sized(to, TSI_X86_SUB_32, x, y);
     case TSI_OP_MULTIPLY:
-        return to.wide != 0 ? multiply_longs(to, x, y)
-                            : tsi_lower_binary(to, TSI_X86_MUL_LOW, x, y);
+        return to.size == TSI_LOWER_64  ? multiply_longs(to, x, y)
+               : to.size == TSI_LOWER_8 ? multiply_bytes(to, x, y)
+                                        : emit_sized(to, TSI_X86_MUL_32, x, y);
     case TSI_OP_NEGATIVE:
         return negate_integer(to, x);
     case TSI_OP_ABS:
-        return is_signed ? blend(to, x, negate_integer(to, x), x) : copy(to, x);
+        return is_signed ? drop_sign(to, x) : copy(to, x);
     case TSI_OP_MINIMUM:
         return blend(to, test_less(to, y, x), y, x);
     case TSI_OP_MAXIMUM:

@@ -26,8 +26,9 @@ write_loops(struct tsi_x86 *x86, void *context)
     memcpy(routine->literals, body.literals, (size_t)body.literal_count * sizeof *body.literals);
     routine->elements[0] = tsi_loop_choose_vectors(&body) * body.lanes;
     routine->elements[1] = body.lanes;
-    routine->elements[2] = 1;
-    for (int i = 0; i < TSI_ROUTINE_LOOPS; i++) {
+    routine->elements[2] = body.lanes > 8 ? 4 : 1;
+    routine->elements[3] = 1;
+    for (int i = 0; i < TSI_ROUTINE_LOOPS && (i == 0 || routine->elements[i - 1] > 1); i++) {
         size_t offset = 0;
         if (!tsi_loop_write(x86, &body, routine->elements[i], &offset)) {
             return false;

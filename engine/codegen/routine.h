@@ -7,8 +7,9 @@
 
 #include "engine/codegen/lower.h"
 
-// There are loops over several vectors, over one vector, and over single elements.
-enum { TSI_ROUTINE_LOOPS = 3 };
+// There are loops over several vectors, over one vector, over four elements if a vector has more
+// than eight, and over single elements.
+enum { TSI_ROUTINE_LOOPS = 4 };
 
 struct tsi_routine {
     tsi_x86_loop *loops[TSI_ROUTINE_LOOPS];

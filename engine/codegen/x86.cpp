@@ -73,6 +73,8 @@ tsi_x86::store(const Xbyak::Address &to, int number, int bytes)
     switch (bytes) {
     case 1:
         return vpextrb(to, Xmm(number), 0);
+    case 2:
+        return vpextrw(to, Xmm(number), 0);
     case 4:
         return vmovss(to, Xmm(number));
     case 8:

@@ -50,8 +50,9 @@ struct tsi_pipeline {
 // The type of what instruction `index` makes.
 tess_dtype tsi_pipeline_dtype(const struct tsi_tile *tile, int index);
 
-// Sets the operation of a term to that of a map or a cast. Returns false if it cannot be compiled.
-bool tsi_pipeline_make_term(const struct tsi_tile_instruction *instruction,
+// Sets the operation of a term to that of a map or a cast. Returns false if it cannot be compiled
+// in a formula of this width (tsi_formula_admit()).
+bool tsi_pipeline_make_term(const struct tsi_tile_instruction *instruction, int *width,
                             struct tsi_formula_term *term);
 
 // Readies the tile program of the run; views[i] is input i. If `is_direct`, the last instruction

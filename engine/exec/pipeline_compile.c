@@ -29,34 +29,37 @@ struct draft {
 };
 
 bool
-tsi_pipeline_make_term(const struct tsi_tile_instruction *instruction,
+tsi_pipeline_make_term(const struct tsi_tile_instruction *instruction, int *width,
                        struct tsi_formula_term *term)
 {
     const tess_dtype dtype = (tess_dtype)instruction->dtype;
     if (instruction->code == TSI_TILE_CAST) {
         *term = (struct tsi_formula_term){.kind = TSI_FORMULA_CAST, .from = instruction->from};
-        return tsi_formula_has_cast((tess_dtype)instruction->from, dtype);
+        return tsi_formula_has_cast((tess_dtype)instruction->from, dtype) &&
+               tsi_formula_admit(width, (tess_dtype)instruction->from, dtype);
     }
     *term = (struct tsi_formula_term){
         .kind = TSI_FORMULA_MAP, .from = instruction->dtype, .op = instruction->operand};
-    return tsi_formula_has_map((enum tsi_op)instruction->operand, dtype);
+    return tsi_formula_has_map((enum tsi_op)instruction->operand, dtype) &&
+           tsi_formula_admit(width, dtype, dtype);
 }
 
 static bool
-is_compilable(const struct tsi_tile *tile, const struct tsi_pipeline *pipeline, int index)
+is_compilable(const struct tsi_tile *tile, const struct tsi_pipeline *pipeline, int index,
+              int *width)
 {
     const struct tsi_step *const step = &pipeline->steps[index];
     struct tsi_formula_term term;
     return (step->code == TSI_TILE_MAP || step->code == TSI_TILE_CAST) && !step->is_absorbed &&
-           tsi_pipeline_make_term(&tile->instructions[index], &term);
+           tsi_pipeline_make_term(&tile->instructions[index], width, &term);
 }
 
 static bool
 is_scalar(const struct tsi_pipeline *pipeline, const struct tsi_step *step)
 {
     const struct tsi_reach *const reach = &step->reach;
-    if (step->code != TSI_TILE_LOAD || step->bytes < 4) {
-        return step->code == TSI_TILE_CONST && step->bytes >= 4;
+    if (step->code != TSI_TILE_LOAD) {
+        return step->code == TSI_TILE_CONST;
     }
     if (step->piece != NULL || step->view->swapped) {
         return false;
@@ -101,7 +104,7 @@ add_step(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, struct draf
     const struct tsi_tile_instruction *const instruction = &tile->instructions[index];
     const struct tsi_step *const step = &pipeline->steps[index];
     struct tsi_formula_term term;
-    (void)tsi_pipeline_make_term(instruction, &term);
+    (void)tsi_pipeline_make_term(instruction, &(int){0}, &term);
     for (int k = 0; k < 3 && step->in[k] >= 0; k++) {
         const struct tsi_step *const from = &pipeline->steps[step->in[k]];
         term.in[k] = find_term(pipeline, draft, step->in[k]);
@@ -121,6 +124,7 @@ draft_segment(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, struct
     const bool is_thin = pipeline->steps[draft->first].is_thin;
     int must_reach = 0;
     int terms = 0;
+    int width = 0;
     draft->formula.count = 0;
     draft->end = draft->first + 1;
     for (int i = draft->first; i < pipeline->count; i++) {
@@ -129,7 +133,7 @@ draft_segment(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, struct
             continue;
         }
         if (draft->formula.count + 4 > TSI_FORMULA_TERMS_MAX || step->is_thin != is_thin ||
-            !is_compilable(tile, pipeline, i)) {
+            !is_compilable(tile, pipeline, i, &width)) {
             break;
         }
         add_step(tile, pipeline, draft, i, input_bytes);
@@ -194,7 +198,7 @@ tsi_pipeline_compile(struct tsi_run *run, struct tsi_pipeline *pipeline)
         return TESS_OK;
     }
     for (draft.first = 0; draft.first < pipeline->count; draft.first = draft.end) {
-        if (!is_compilable(&run->op->tile, pipeline, draft.first)) {
+        if (!is_compilable(&run->op->tile, pipeline, draft.first, &(int){0})) {
             draft.end = draft.first + 1;
             continue;
         }

@@ -54,7 +54,7 @@ add_input(const struct tsi_run *run, const struct tsi_operand *views,
     }
     const int64_t step = whole->strides[whole->count - 1][run->op->loop.ndim - 1];
     term->kind = step == 0 ? TSI_FORMULA_SCALAR : term->kind;
-    return step == bytes || (step == 0 && bytes >= 4);
+    return step == bytes || step == 0;
 }
 
 static bool
@@ -65,12 +65,13 @@ draft_formula(const struct tsi_run *run, const struct tsi_operand *views, bool i
     uint8_t writer[TSI_TILE_REGISTERS_MAX] = {0};
     whole->formula.count = tile->instruction_count;
     whole->count = 0;
+    int width = 0;
     for (int i = 0; i < tile->instruction_count; i++) {
         const struct tsi_tile_instruction *const instruction = &tile->instructions[i];
         const int arity = tsi_tile_arity(instruction);
         struct tsi_formula_term term = {.kind = is_cached ? TSI_FORMULA_SPAN : TSI_FORMULA_STREAM};
         const bool is_last = i == tile->instruction_count - 1;
-        if (arity > 0 ? !tsi_pipeline_make_term(instruction, &term)
+        if (arity > 0 ? !tsi_pipeline_make_term(instruction, &width, &term)
                       : is_last || !add_input(run, views, instruction, whole, &term)) {
             return false;
         }
@@ -82,7 +83,8 @@ draft_formula(const struct tsi_run *run, const struct tsi_operand *views, bool i
         whole->formula.terms[i] = term;
         writer[instruction->out] = (uint8_t)i;
     }
-    return true;
+    // An input that nothing reads may be wider than the operations.
+    return width == 0 || width == 4 || width == tsi_formula_lane_bytes(&whole->formula);
 }
 
 // Joins the last axes into rows of `*columns` elements, and returns the number of the other axes.

@@ -93,7 +93,9 @@ tsi_sweep_tile_elements(const struct tsi_chunk_op *op)
     if (is_linear_sum(op)) {
         return elements;
     }
-    const int64_t least = !folds_pairs(op)               ? RUN_MIN
+    // A stored result does not depend on its tiles, so narrow types have as many bytes in theirs.
+    const int64_t scale = op->tile.sink == TSI_SINK_STORE ? 8 / widest_bytes(&op->tile) : 1;
+    const int64_t least = !folds_pairs(op)               ? RUN_MIN * scale
                           : tsi_chunk_op_may_be_thin(op) ? elements
                                                          : 2 * RUN_MIN;
     while (elements > least && op->input_count > 0 && elements * (streams - 1) > wanted) {

@@ -32,7 +32,19 @@ def slide(xp, a):
     return cube[::-1, 1:, 2:] * cube[:, :-1, :1] - 3, long[:, 1:] * 2 + long[0, :-1]
 
 
+def scramble(xp, a):
+    for _ in range(4):
+        b = xp.roll(a, 1, 1) * a + xp.maximum(a[::-1], 7) - a[:, :1]
+        a = xp.where((b > a) & (b != 3), abs(b), -a) ^ (a <= 90)
+    return a, a.astype("i2") * 129 < a[0]
+
+
 def print_digests():
+    for dtype in ("i1", "u1", "i2", "u2"):
+        data = np.random.default_rng(0).integers(2**16, size=(150, 301)).astype(dtype)
+        results = da.compute(*scramble(da, da.from_array(data, (70, 301))))
+        for result, expected in zip(results, scramble(np, data), strict=True):
+            np.testing.assert_array_equal(result, expected, strict=True)
     for dtype in ("f4", "f8"):
         data = np.random.default_rng(0).normal(size=(150, 301)).astype(dtype)
         data[10, :4] = np.nan, -np.nan, np.inf, -0.0

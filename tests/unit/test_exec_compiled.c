@@ -140,7 +140,7 @@ check_instruction(int code, int op, tess_dtype from, tess_dtype dtype, bool is_w
     exec_case_init(&t.c, 1);
     begin_program(&t, &loop, (tess_dtype[]){first, from, from, TESS_F64, TESS_BOOL, TESS_BOOL},
                   true);
-    for (int k = 0; k < INPUTS; k++) {
+    for (int k = 0; k < (is_wide ? INPUTS : 3); k++) {
         append_load(&t, k, k);
     }
     if (is_wide) {
@@ -227,8 +227,12 @@ check_random_program(uint64_t seed, int registers, int length)
         loop.axis[i] = tsi_axis_regular(size, pick(&t, 3) == 0 ? size / 2 + 1 : 0);
     }
     const tess_dtype usual = pick(&t, 2) == 0 ? TESS_F32 : TESS_F64;
+    static const tess_dtype narrow[] = {TESS_BOOL, TESS_I8, TESS_U8, TESS_I16, TESS_U16};
+    const int narrow_count = (const int[]){0, 0, 0, 3, 5}[pick(&t, 5)];
     for (int k = 1; k < INPUTS; k++) {
-        dtypes[k] = pick(&t, 2) == 0 ? usual : (tess_dtype)(TESS_BOOL + pick(&t, TESS_F64));
+        dtypes[k] = narrow_count > 0   ? narrow[pick(&t, narrow_count)]
+                    : pick(&t, 2) == 0 ? usual
+                                       : (tess_dtype)(TESS_BOOL + pick(&t, TESS_F64));
     }
     begin_program(&t, &loop, dtypes, false);
     for (int i = 0; i < registers || i < INPUTS; i++) {
@@ -254,7 +258,7 @@ check_random_program(uint64_t seed, int registers, int length)
 
 Test(exec_compiled, short_random_programs_agree_with_the_kernels_on_random_views)
 {
-    for (int seed = 0; seed < 1000; seed++) {
+    for (int seed = 0; seed < 1500; seed++) {
         check_random_program((uint64_t)seed, 2 + seed % 5, 8 + seed % 31);
     }
 }
