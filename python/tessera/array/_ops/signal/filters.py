@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, overload
 from tessera.array._base.calls import make, number_of
 from tessera.array._base.chunks import axes_in
 from tessera.array._ops.convert import asarray, optional
+from tessera.array._ops.creation.basic import full
 from tessera.array._ops.manipulation.shape import atleast_1d
 
 if TYPE_CHECKING:
@@ -110,7 +111,7 @@ def gradient(
     """
     x = asarray(f)
     axes = range(x.ndim) if axis is None else axes_in(axis, x.ndim, "gradient")
-    spacings = [asarray(spacing) for spacing in varargs or (1,)]
+    spacings = [full((), h) if type(h) in (int, float) else asarray(h) for h in varargs or (1,)]
     if len(spacings) == 1 and spacings[0].ndim == 0:
         spacings *= len(axes)
     if len(spacings) != len(axes):
