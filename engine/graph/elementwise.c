@@ -114,6 +114,37 @@ make(enum tsi_op op, struct tess_array *const *operands, int count, const struct
     return failed != NULL ? failed : tsi_node_make(session, &draft);
 }
 
+// Whether the first or the last chunk of `axis` is a sliver, and `other` has fewer chunks that are
+// hardly longer.
+static bool
+is_tidier(const struct tsi_axis *other, const struct tsi_axis *axis)
+{
+    enum { SLIVERS_PER_CHUNK = 8 };
+    if (other->size != axis->size || other->count >= axis->count) {
+        return false;
+    }
+    const int64_t longest = tsi_axis_chunk_size_max(axis);
+    const int64_t sliver = longest / SLIVERS_PER_CHUNK;
+    return tsi_axis_chunk_size_max(other) - longest <= sliver &&
+           (tsi_axis_chunk_size(axis, 0) <= sliver ||
+            tsi_axis_chunk_size(axis, axis->count - 1) <= sliver);
+}
+
+// Padding adds a thin chunk at each end, and a shifted slice keeps one of them. If the result kept
+// it too, a stencil would gain a chunk on every axis with each step of a loop.
+static void
+avoid_slivers(struct tess_array *const *operands, int count, struct tsi_grid *grid)
+{
+    for (int i = 0; i < count; i++) {
+        const struct tsi_grid *own = &operands[i]->grid;
+        for (int a = 0; a < grid->ndim && own->ndim == grid->ndim; a++) {
+            if (is_tidier(&own->axis[a], &grid->axis[a])) {
+                grid->axis[a] = own->axis[a];
+            }
+        }
+    }
+}
+
 struct tess_array *
 tsi_elementwise_map(enum tsi_op op, struct tess_array *const *operands)
 {
@@ -131,6 +162,7 @@ tsi_elementwise_map(enum tsi_op op, struct tess_array *const *operands)
         return tsi_node_fail(operands[0]->session, TESS_ESHAPE, name, "%s: %s",
                              tsi_broadcast_text(text, operands, count), error.text);
     }
+    avoid_slivers(operands, count, &grid);
     struct tess_array *compared = tsi_compare_integers(op, operands, &grid);
     return compared != NULL ? compared : make(op, operands, count, &grid);
 }

@@ -61,6 +61,7 @@ delay_starts(struct tsi_flow *flow)
              tsi_grid_element_count(&op->loop) <= SMALL_ELEMENTS)) {
             entry->phase = flow->order[first_reader[i]].phase;
             entry->level = flow->order[first_reader[i]].level - 1;
+            entry->is_delayed = true;
         }
         for (int k = 0; k < op->input_count; k++) {
             int *first = &first_reader[op->inputs[k].op];
@@ -118,10 +119,11 @@ compare_entries(const void *first, const void *second)
 {
     const struct tsi_flow_op *a = first;
     const struct tsi_flow_op *b = second;
-    return a->phase != b->phase           ? a->phase - b->phase
-           : a->component != b->component ? a->component - b->component
-           : a->level != b->level         ? a->level - b->level
-                                          : a->op - b->op;
+    return a->phase != b->phase             ? a->phase - b->phase
+           : a->component != b->component   ? a->component - b->component
+           : a->level != b->level           ? a->level - b->level
+           : a->is_delayed != b->is_delayed ? a->is_delayed - b->is_delayed
+                                            : a->op - b->op;
 }
 
 static void

@@ -30,6 +30,7 @@ struct tsi_flow_op {
     uint64_t links;  // the inputs of the kind TSI_LINK_FLOW, one bit each
     uint64_t shared; // those of the kind TSI_LINK_SHARED
     bool is_target;
+    bool is_delayed; // to its first reader; it comes last in its level
 };
 
 struct tsi_flow {

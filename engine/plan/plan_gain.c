@@ -10,9 +10,11 @@
 
 #include "engine/base/number.h"
 #include "engine/plan/plan_stage.h"
+#include "engine/program/sweep.h"
 
 enum {
     TASK_BYTES = 16 << 10,       // take as long as scheduling a task does
+    JOIN_BYTES = 1024,           // as finding the parts of a JOIN for one tile does
     SAVED_BYTES_MIN = 128 << 10, // by each task
     WINDOW_BYTES_MAX = 2 << 20,  // of a band with its halo, so that the buffers stay in the caches
     SMALL_ELEMENTS = 4096,       // a task may compute so many of a stage, whatever its chunks are
@@ -26,6 +28,10 @@ enum {
 
 // Fusing all that is left may have a higher ratio, since a short rest would need a pass of its own.
 #define WHOLE_BONUS 1.25
+
+// An array with other chunks than the loop is a poor place to begin. The fused operation before
+// would end with it and, if it is padded, have a task with a full halo for each thin margin.
+#define MISFIT_PENALTY 1.5
 
 // The costs of the stages that have been added so far, from the last one backwards.
 struct tally {
@@ -189,6 +195,20 @@ add_halo(struct tally *tally, int index)
            box <= 2 * (double)tsi_grid_chunk_elements_max(&op->loop) + SMALL_ELEMENTS;
 }
 
+// The work that an operation has only if it is not fused: it looks for the parts of its JOINs at
+// each tile, whereas a stage does so once for a whole box.
+static double
+count_join_bytes(const struct tsi_chunk_op *op)
+{
+    int joins = 0;
+    for (int i = 0; i < op->tile.instruction_count; i++) {
+        joins += op->tile.instructions[i].code == TSI_TILE_JOIN;
+    }
+    return joins == 0 ? 0
+                      : (double)joins * JOIN_BYTES * (double)tsi_grid_element_count(&op->loop) /
+                            (double)tsi_sweep_tile_elements(op);
+}
+
 static void
 add_stage(struct tally *tally, int index, const bool *is_picked)
 {
@@ -198,7 +218,7 @@ add_stage(struct tally *tally, int index, const bool *is_picked)
     const double written = count_bytes(&op->array, op->dtype);
     tally->separate +=
         share_computed(tally->flow->builder, op) * (add_inputs(tally, index) + written) +
-        TASK_BYTES * (double)tsi_grid_chunk_count(&op->loop);
+        TASK_BYTES * (double)tsi_grid_chunk_count(&op->loop) + count_join_bytes(op);
     if (!tally->stages->halos[index].is_output) {
         return;
     }
@@ -231,6 +251,26 @@ are_sources_covered(const struct tally *tally)
     return are;
 }
 
+// Whether a source could be a stage too, and has other chunks than the loop has or had before it
+// was divided among threads. `first` is the first stage that keeps the rules.
+static bool
+leaves_misfit(const struct tally *tally, int first)
+{
+    const struct tsi_stages *stages = tally->stages;
+    const int last = stages->first + stages->fused.inner.op_count - 2;
+    const int64_t undivided = tsi_grid_chunk_count(&tsi_flow_at(tally->flow, last)->loop);
+    bool does = false;
+    for (int i = 0; i < tally->source_count && !does; i++) {
+        const int position = tally->flow->position[tally->sources[i].op];
+        if (tally->flow->order[position].component == tally->flow->order[last].component &&
+            (first == 1 || position >= stages->first + first - 1)) {
+            const int64_t chunks = tsi_grid_chunk_count(&tsi_flow_at(tally->flow, position)->array);
+            does = chunks != undivided && (double)chunks != tally->tasks;
+        }
+    }
+    return does;
+}
+
 int
 tsi_stages_choose(const struct tsi_stages *stages, const struct tsi_flow *flow, int first,
                   const bool *is_picked)
@@ -242,7 +282,7 @@ tsi_stages_choose(const struct tsi_stages *stages, const struct tsi_flow *flow, 
                           .fused = TASK_BYTES * tasks,
                           .first_phase = INT_MAX};
     int best = stages->fused.inner.op_count;
-    double best_ratio = RATIO_MAX;
+    double best_ratio = INFINITY;
     const bool is_whole = stages->first == 0 || flow->order[stages->first - 1].component !=
                                                     flow->order[stages->first].component;
     for (int i = best - 1; i >= first && add_halo(&tally, i); i--) {
@@ -252,11 +292,12 @@ tsi_stages_choose(const struct tsi_stages *stages, const struct tsi_flow *flow, 
         }
         const double cost = tally.fused + (tally.outputs > 1 ? tally.picked : 0);
         const double ratio =
-            i == 1 && is_whole ? fmin(WHOLE_BONUS * best_ratio, RATIO_MAX) : best_ratio;
-        if (cost <= ratio * tally.separate && tally.separate - cost >= SAVED_BYTES_MIN * tasks &&
-            are_sources_covered(&tally)) {
+            cost / tally.separate * (leaves_misfit(&tally, first) ? MISFIT_PENALTY : 1);
+        const double bonus = i == 1 && is_whole ? WHOLE_BONUS : 1;
+        if (ratio <= bonus * best_ratio && cost <= RATIO_MAX * tally.separate &&
+            tally.separate - cost >= SAVED_BYTES_MIN * tasks && are_sources_covered(&tally)) {
             best = i;
-            best_ratio = cost / tally.separate;
+            best_ratio = ratio;
         }
     }
     return best;

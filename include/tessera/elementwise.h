@@ -3,9 +3,12 @@
 // Element-wise operations.
 //
 // Operands are broadcast as in NumPy: shapes are aligned at their last axes, and axes that are
-// missing or have size 1 are repeated. Operands are promoted to a common dtype (see dtype.h). An
-// operand that is chunked differently from the first of the largest operands is read across its
-// chunk boundaries, without being copied first.
+// missing or have size 1 are repeated. Operands are promoted to a common dtype (see dtype.h).
+//
+// The result has the chunks of the first of the largest operands. If an axis of that operand starts
+// or ends with a very thin chunk, and another operand has fewer chunks of about the same length
+// there, the result takes these. An operand that is chunked differently is read across its chunk
+// boundaries, without being copied first.
 //
 // The mathematical functions, from tess_sqrt() to tess_atanh(), preserve floating-point dtypes and
 // convert integers and bool to float64. Angles are in radians. Outside a function's domain, as for

@@ -39,6 +39,37 @@ def blur(xp, a):
     return a
 
 
+def relax(xp, a, steps=6):
+    """A stencil whose first term is a shifted slice of the padded array."""
+    for _ in range(steps):
+        wide = xp.pad(a, 1)
+        a = 0.25 * (wide[2:, 1:-1] + wide[:-2, 1:-1] + wide[1:-1, 2:] + wide[1:-1, :-2])
+    return a
+
+
+def life(xp, a):
+    board = a > 0.6
+    shifts = [(i, j) for i in (-1, 0, 1) for j in (-1, 0, 1) if i or j]
+    for _ in range(4):
+        count = sum(xp.roll(board, shift, (0, 1)).astype("u1") for shift in shifts)
+        board = (count == 3) | (board & (count == 2))
+    return board
+
+
+def complex_wave(xp, a):
+    z = a + 0j
+    for _ in range(6):
+        z = z + 0.5j * (xp.roll(z, 1, 0) - xp.roll(z, -1, 1))
+    return z.real
+
+
+def complex_heat(xp, a):
+    z = a * 1j
+    for _ in range(6):
+        z[1:-1, 1:-1] += 0.5j * (z[2:, 1:-1] - z[1:-1, :-2])
+    return z.imag
+
+
 def oscillate(xp, u, steps=40):
     v = 1 - u
     for _ in range(steps):
@@ -56,12 +87,68 @@ def spiral(xp, a):
 @pytest.mark.parametrize("chunks", [(200, 400), (400, 200)])
 @pytest.mark.parametrize(
     ("loop", "kind"),
-    [(heat, "fused"), (wave, "fused"), (blur, "fused"), (oscillate, "tile"), (spiral, "tile")],
+    [(loop, "fused") for loop in (heat, wave, blur, relax, complex_wave)]
+    + [(oscillate, "tile"), (spiral, "tile")],
 )
 def test_a_loop_is_one_pass_over_memory(loop, kind, chunks):
     x = loop(da, da.from_array(GRID, chunks))
     assert kinds(x) == [kind]
     np.testing.assert_array_equal(x.compute(), loop(np, GRID))
+
+
+@pytest.mark.parametrize("chunks", [(200, 400), (400, 200), -1])
+def test_a_long_loop_that_pads_keeps_its_chunks_and_has_no_tasks_for_margins(chunks):
+    start = da.from_array(GRID, chunks)
+    x = relax(da, start + 1, 60)
+    assert x.chunks == start.chunks
+    counts = re.findall(r"^%\d+ +fused .*?: (\d+) chunks", x.explain(), re.MULTILINE)
+    assert len(counts) > 1
+    assert set(counts[:-1]) == {counts[-1]}
+    np.testing.assert_array_equal(x.compute(), relax(np, GRID + 1, 60))
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "wanted"),
+    [
+        ((39, 40, 1), (40, 40), (40, 40)),
+        ((1, 40, 39), (42, 38), (42, 38)),
+        ((40, 40), (39, 40, 1), (40, 40)),
+        ((39, 40, 1), (80,), (39, 40, 1)),
+        ((27, 27, 26), (28, 28, 24), (27, 27, 26)),
+        ((38, 21, 21), (40, 40), (38, 21, 21)),
+    ],
+)
+def test_a_result_drops_a_thin_end_chunk_only_for_chunks_of_a_similar_length(first, second, wanted):
+    a = np.arange(80)
+    x = da.from_array(a, (first,)) - da.from_array(a[::-1], (second,))
+    assert x.chunks == (wanted,)
+    np.testing.assert_array_equal(x.compute(), a - a[::-1])
+
+
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+def test_assignments_of_complex_numbers_work_on_their_parts(dtype):
+    a = GRID.astype(dtype)
+    x = complex_heat(da, da.from_array(a, (200, -1)))
+    assert not re.search(r"chunks of \(\d+, \d+, 2\)", x.explain())
+    np.testing.assert_array_equal(x.compute(), complex_heat(np, a), strict=True)
+
+
+def test_a_stencil_on_booleans_is_fused():
+    a = np.tile(GRID, 4)
+    x = life(da, da.from_array(a, (400, -1)))
+    assert kinds(x) in (["fused"], ["tile", "fused"])
+    np.testing.assert_array_equal(x.compute(), life(np, a), strict=True)
+
+
+def test_many_sweeps_keep_their_own_results():
+    def reduce(xp, a):
+        for _ in range(40):
+            a = xp.where(a > a.min(), a, 1.5) * (a.max() < 2)
+            yield from (a.min(), (a > 1).sum())
+
+    got, wanted = list(reduce(da, da.from_array(GRID[:50], -1))), list(reduce(np, GRID[:50]))
+    assert repr(tessera.visualize(*got, filename=None)).count("sweep") >= 30
+    assert list(da.compute(*got)) == wanted
 
 
 def test_a_long_chain_stores_only_its_state_between_programs():

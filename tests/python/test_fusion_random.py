@@ -108,6 +108,9 @@ class Loop:
     def flip(self, u, v, axis):
         return self.mix(u, self.xp.flip(v, axis))
 
+    def turn(self, u, v, axis):
+        return self.mix(u * 1j, v)
+
     def reduce(self, u, v, axis):
         names = ["sum", "mean", "any", "var"] + ["max", "argmin"] * (self.dtype.kind in "biu")
         values = self.pick([u, self.mix(u, v)])
@@ -130,6 +133,7 @@ class Loop:
     def run(self):
         u, v = (self.source(self.shape, self.chunks) for _ in range(2))
         body = [self.pick(self.STEPS) for _ in range(self.rng.integers(1, 4))]
+        body += [Loop.turn] * (self.dtype.kind == "c")
         for step in body * self.pick([1, 3, 6, 12 if self.shape in SMALL else 4]):
             u = step(self, u, v, int(self.rng.integers(u.ndim)))
             u, v = self.pick([(u, v), (v, u)])

@@ -229,11 +229,16 @@ class Program:
     def rotate(self, a, x, axis):
         """Many complex products, which are exact because their factors are small integers."""
         dtype, results = self.pick(["c8", "c16"]), []
+        keys, mode = [self.key(a.shape) for _ in range(2)], self.pick(["constant", "edge", "wrap"])
         for xp, u, v in zip((np, da), (a, x), self.source(a.shape, a.dtype), strict=True):
             z = (u.real > 0.7).astype(dtype)
             for step in range(8):
                 z = xp.where(z.real < 2, z * 1j + v.astype(dtype), z.conj() - z.imag)
                 z = xp.flip(z, axis) if step == 3 else z
+                z = xp.roll(z, step - 3, axis) if step in (1, 5) else z
+                z = xp.pad(z, (2, 0), mode)[tuple(map(slice, a.shape))] if step == 4 else z
+                for key in keys[: {2: 1, 6: 2}.get(step, 0)]:
+                    z[key] = v.astype(dtype)[key] * 1j
             results.append(z)
         return results
 
