@@ -143,10 +143,26 @@ tsi_machine_resident_peak_bytes(void)
 // Chunks get one address of so many in any case.
 #define ADDRESSES_PART 4
 
+int
+tsi_machine_threads(int processors, uint64_t memory_bytes)
+{
+    enum { THREADS_ALWAYS = 64, BYTES_PER_THREAD = 16 << 20 };
+    if (processors <= THREADS_ALWAYS) {
+        return processors;
+    }
+    const uint64_t memory = tsi_number_smaller_u64(memory_bytes > 0 ? memory_bytes : UINT64_MAX,
+                                                   tsi_machine_memory_bytes());
+    const uint64_t fitting = tsi_number_smaller_u64(
+        memory / BYTES_PER_THREAD, tsi_machine_addresses() / (2 * THREAD_ADDRESSES));
+    return (int)tsi_number_larger_u64(THREADS_ALWAYS,
+                                      tsi_number_smaller_u64(fitting, (uint64_t)processors));
+}
+
 static uint64_t
 chunk_addresses(uint64_t left)
 {
-    const uint64_t threads = (uint64_t)tsi_machine_processors() + OTHER_THREADS;
+    const uint64_t threads =
+        (uint64_t)tsi_machine_threads(tsi_machine_processors(), 0) + OTHER_THREADS;
     const uint64_t reserve = LIBRARY_ADDRESSES + threads * THREAD_ADDRESSES;
     const uint64_t part = left / ADDRESSES_PART;
     return left > reserve && left - reserve > part ? left - reserve : part;

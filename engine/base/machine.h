@@ -11,6 +11,11 @@
 // least 1.
 int tsi_machine_processors(void);
 
+// The default number of threads for `processors`. Beyond 64, each needs a minimum of memory and of
+// address space; the threads of a large node would otherwise leave nothing of a small limit.
+// `memory_bytes` is a further limit, or 0.
+int tsi_machine_threads(int processors, uint64_t memory_bytes);
+
 // Bytes of memory: the least of the physical memory, RLIMIT_AS, and memory.max and memory.high of
 // the control group (v2, else v1) and all above it.
 uint64_t tsi_machine_memory_bytes(void);

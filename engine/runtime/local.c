@@ -285,7 +285,9 @@ start_threads(struct tsi_local *local, int count)
 struct tsi_backend *
 tsi_local_open(const struct tess_session_options *options, struct tsi_error *error)
 {
-    const int wanted = options->threads > 0 ? options->threads : tsi_machine_processors();
+    const int wanted = options->threads > 0 ? options->threads
+                                            : tsi_machine_threads(tsi_machine_processors(),
+                                                                  options->memory_limit_bytes);
     const int count = wanted < TSI_THREADS_MAX ? wanted : TSI_THREADS_MAX;
     const uint64_t limit = options->memory_limit_bytes;
     const uint64_t most = tsi_machine_chunk_bytes();

@@ -105,6 +105,19 @@ report_plugins(PyObject *module, PyObject *args)
     Py_RETURN_NONE;
 }
 
+// A large question or answer may take long on a slow link. An empty request for the log comes
+// first, so that the usual timeout applies to finding the scheduler, and the guest is a member.
+static tess_status
+ask_patiently(struct tsi_guest *guest, struct tsi_question question, uint64_t timeout_ns,
+              uint64_t transfer_ns, struct tsi_put *answer, struct tsi_error *error)
+{
+    const struct tsi_question greeting = {.what = TSI_ASK_SCHEDULER_LOG};
+    const tess_status status = tsi_guest_ask(guest, greeting, timeout_ns, answer, error);
+    return status == TESS_OK
+               ? tsi_guest_ask(guest, question, timeout_ns + transfer_ns, answer, error)
+               : status;
+}
+
 static PyObject *
 ask(PyObject *module, PyObject *args)
 {
@@ -112,11 +125,13 @@ ask(PyObject *module, PyObject *args)
     struct tsi_guest guest = {.insecure = insecure != NULL && strcmp(insecure, "1") == 0};
     struct tsi_question question = {.error = ""};
     unsigned long long timeout_ms;
+    unsigned long long transfer_ms;
     unsigned long long number;
     Py_ssize_t count;
     (void)module;
-    if (!PyArg_ParseTuple(args, "yKbIKsy#:ask", &guest.place, &timeout_ms, &question.what,
-                          &question.job, &number, &question.pattern, &question.bytes, &count)) {
+    if (!PyArg_ParseTuple(args, "yKKbIKsy#:ask", &guest.place, &timeout_ms, &transfer_ms,
+                          &question.what, &question.job, &number, &question.pattern,
+                          &question.bytes, &count)) {
         return NULL;
     }
     question.task = number;
@@ -124,8 +139,8 @@ ask(PyObject *module, PyObject *args)
     struct tsi_put answer = {0};
     struct tsi_error error;
     PyThreadState *state = PyEval_SaveThread();
-    const tess_status status =
-        tsi_guest_ask(&guest, question, timeout_ms * TSI_MILLISECOND, &answer, &error);
+    const tess_status status = ask_patiently(&guest, question, timeout_ms * TSI_MILLISECOND,
+                                             transfer_ms * TSI_MILLISECOND, &answer, &error);
     tsi_guest_fini(&guest);
     PyEval_RestoreThread(state);
     PyObject *result =
@@ -138,7 +153,7 @@ ask(PyObject *module, PyObject *args)
 
 PyMethodDef tsi_py_operate_methods[] = {
     {"ask", ask, METH_VARARGS,
-     "ask(scheduler, timeout_ms, what, job, number, name, data, /)\n--\n\n"
+     "ask(scheduler, timeout_ms, transfer_ms, what, job, number, name, data, /)\n--\n\n"
      "Returns \"\" and the scheduler's answer, or the name of a status and its message."},
     {"take_plugins", take_plugins, METH_NOARGS,
      "Waits for tables of plugins, and returns all that have arrived."},

@@ -2,7 +2,15 @@
 
 def run(*argv: bytes) -> int: ...
 def ask(
-    scheduler: bytes, timeout_ms: int, what: int, job: int, number: int, name: str, data: bytes, /
+    scheduler: bytes,
+    timeout_ms: int,
+    transfer_ms: int,
+    what: int,
+    job: int,
+    number: int,
+    name: str,
+    data: bytes,
+    /,
 ) -> tuple[str, bytes]: ...
 def take_plugins() -> bytes: ...
 def report_plugins(report: bytes, /) -> None: ...

@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 import time
+import types
 import uuid
 import zipfile
 
@@ -18,6 +19,7 @@ import pytest
 import tessera
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until
+from tessera import _core
 from tessera.distributed import Client, LocalCluster, WorkerPlugin, get_worker, wait
 
 OK = {"status": "OK"}
@@ -275,11 +277,14 @@ def test_512_threads_give_the_same_bits():
         x = da.random.default_rng(1).random((1500, 700), chunks=(70, 90))
         return tessera.compute(x @ x.T, x.std(axis=0), da.linalg.qr(x[:, :90])[1], **options)
 
-    expected = results(num_workers=1)
+    expected = results()
+    embedded = types.SimpleNamespace(session=_core.Session("embedded", threads=512))
     with Client(n_workers=1, threads_per_worker=512, memory_limit="2GB") as client:
         assert list(client.nthreads().values()) == [512]
-        for found in results(), results(scheduler="threads", num_workers=512):
+        for found in results(), results(scheduler=embedded):
             assert [one.tobytes() for one in found] == [one.tobytes() for one in expected]
+    assert _core.profile(embedded.session).startswith("512 ")
+    embedded.session.close()
 
 
 @pytest.mark.parametrize(

@@ -24,6 +24,21 @@ Test(machine, has_a_processor_and_no_more_than_are_online)
     cr_assert(processors <= sysconf(_SC_NPROCESSORS_CONF), "%d processors", processors);
 }
 
+Test(machine, threads_beyond_64_need_memory_and_addresses)
+{
+    const uint64_t mib = (uint64_t)1 << 20;
+    if (TEST_WITH_ASAN || TEST_WITH_TSAN) {
+        cr_skip_test("a sanitizer needs more addresses");
+    }
+    cr_assert_eq(tsi_machine_threads(48, mib), 48);
+    cr_assert_eq(tsi_machine_threads(128, mib), 64);
+    cr_assert_eq(tsi_machine_threads(128, 1600 * mib), 100);
+    cr_assert_eq(tsi_machine_threads(128, 0), 128);
+
+    cr_assert_eq(setrlimit(RLIMIT_AS, &(struct rlimit){4096 * mib, RLIM_INFINITY}), 0);
+    cr_assert_eq(tsi_machine_threads(128, 0), 64);
+}
+
 Test(machine, the_affinity_mask_counts)
 {
     cpu_set_t allowed;

@@ -29,7 +29,7 @@ FD_VARIABLE, DIRECTORY_VARIABLE = "TESSERA_PLUGINS_FD", "TESSERA_WORKER_DIRECTOR
 FD_MIN = 20  # above the descriptors that a worker assigns to its runners
 COUNTER = struct.Struct("<Q")  # at the start of the file; 0 until the worker has joined
 FIRST_LOOK_SECONDS, LOOK_SECONDS = 0.01, 0.25
-CLOSE_SECONDS = 1.0  # for which a process that ends waits for a set-up that is under way
+SETUP_SECONDS, TEARDOWN_SECONDS = 1.0, 10.0  # for which a process that ends waits for either
 ERRORS_MAX, ERROR_BYTES_MAX = 8, 2**15  # that a worker keeps for its clients
 LEVELS = (logging.ERROR, logging.WARNING, logging.INFO)  # as in engine/base/log.h
 
@@ -61,9 +61,15 @@ def _locked(fd: int, how: int) -> Iterator[None]:
 
 
 def _close(installed: Installed) -> None:
-    """The lock is never released, so nothing is set up afterwards."""
-    if installed.lock.acquire(timeout=CLOSE_SECONDS):
-        installed.apply({})
+    """A plugin that hangs must not keep its process from ending."""
+
+    def tear_down() -> None:
+        if installed.lock.acquire(timeout=SETUP_SECONDS):  # for good: nothing is set up afterwards
+            installed.apply({})
+
+    thread = threading.Thread(target=tear_down, name="tessera-plugins", daemon=True)
+    thread.start()
+    thread.join(TEARDOWN_SECONDS)
 
 
 class _Reader:

@@ -145,9 +145,9 @@ class Administration:
         link: str | None = self.scheduler_info()["page"]
         return link
 
-    def _await_workers(self, count: int, timeout: Any) -> list[dict[str, Any]]:
+    def _await_workers(self, wanted: Callable[[], int], timeout: Any) -> list[dict[str, Any]]:
         deadline, start = tickets.Deadline(seconds_of(timeout)), time.monotonic()
-        while len(rows := self._dispatcher.status()["workers"]) < count:
+        while len(rows := self._dispatcher.status()["workers"]) < (count := wanted()):
             if deadline.left() == 0:
                 raise TimeoutError(f"Only {len(rows)}/{count} workers arrived after {timeout}")
             if self.cluster is not None:
@@ -178,7 +178,7 @@ class Administration:
         """
         if not isinstance(n_workers, int) or n_workers < 1:
             raise ValueError(f"`n_workers` must be a positive integer, not {n_workers!r}")
-        self._await_workers(n_workers, timeout)
+        self._await_workers(lambda: n_workers, timeout)
 
     def _questions(self, method: str) -> Questions:
         if self.session.closed:
@@ -196,8 +196,9 @@ class Administration:
 
         It waits for the workers that a LocalCluster has started.
         """
-        started = 0 if self.cluster is None else self.cluster.worker_count
-        rows = self._await_workers(started, max(self._timeout, 30))
+        rows = self._await_workers(
+            lambda: 0 if self.cluster is None else self.cluster.worker_count, max(self._timeout, 30)
+        )
         if names is None:
             return rows
         known = self._by_name(rows)

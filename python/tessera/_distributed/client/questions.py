@@ -12,7 +12,9 @@ from typing import Any, NamedTuple
 from tessera._runtime.errors import exception_of
 
 WORKERS_MAX = 64  # in one question
-TIMEOUT_SECONDS_MIN = 10.0  # the scheduler itself waits five seconds for silent workers
+SILENCE_MS = 7000  # after which the scheduler has answered for silent workers too
+LOG_BYTES = 2**18  # that a daemon keeps
+BYTES_PER_MS = 50  # of the slowest link that is waited for
 LEVELS = ("ERROR", "WARNING", "INFO", "DEBUG")
 
 
@@ -42,9 +44,13 @@ class Questions(NamedTuple):
     ) -> bytes:
         from tessera import _daemon
 
-        timeout_ms = int(1000 * max(self.timeout, TIMEOUT_SECONDS_MIN))
+        logs = len(data) // 4 if what in (Ask.WORKER_LOG, Ask.NANNY_LOG) else 1
+        times = (
+            int(1000 * self.timeout),
+            SILENCE_MS + (len(data) + logs * LOG_BYTES) // BYTES_PER_MS,
+        )
         place = os.fsencode(self.scheduler)
-        status, answer = _daemon.ask(place, timeout_ms, what, job, number, name, data)
+        status, answer = _daemon.ask(place, *times, what, job, number, name, data)
         if status:
             raise exception_of(status, f"{self.method}: {answer.decode(errors='replace')}")
         return answer

@@ -116,6 +116,7 @@ class Submission:
         self._client, self._method, self._function, self._kwargs = client, method, function, kwargs
         self._dispatcher: dispatch.Dispatcher = client._dispatcher
         self._memo: dict[int, Any] = {}
+        self._pickles = False
         self._name = self._registered_name()
         label = self._name or getattr(getattr(function, "func", function), "__name__", "call")
         self._label = str(label).strip("<>")
@@ -155,7 +156,6 @@ class Submission:
     def _registered_name(self) -> str | None:
         """The name by which workers offer the function. This also finds out if it can be pickled."""
         function, dispatcher = self._function, self._dispatcher
-        self._pickles = False
         if isinstance(function, str):
             return function
         name = function.name if isinstance(function, Task) else registry.name_of(function)
