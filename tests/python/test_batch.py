@@ -254,6 +254,19 @@ def test_a_job_that_drains_lets_its_call_end_and_is_not_replaced(site):
         assert not (site / "cancelled").exists()
 
 
+def test_the_workers_of_a_job_restart_with_their_plugins_and_end_it_by_retiring(site):
+    with cluster_of(worker_extra_args=["--resources 'GPU=1 B=2'"]) as cluster:
+        with Client(cluster, allow_pickle=True) as client:
+            assert client.register_worker_callbacks(lambda: os.environ.update(MARK="set")) == {}
+            cluster.scale(1)
+            client.wait_for_workers(1, PATIENCE)
+            client.restart(PATIENCE)
+            assert client.submit(os.getenv, "MARK", resources={"B": 2}).result(PATIENCE) == "set"
+            assert len(client.retire_workers()) == 1
+        until(lambda: not cluster.job_ids)
+    assert (site / "count").read_text() == "\n"
+
+
 def report(site, state):
     """Has squeue report a state of job 1, and waits until the cluster has acted on it."""
     (site / "next").write_text(state)

@@ -255,7 +255,7 @@ def test_equal_calls_run_once_if_they_are_pure_or_have_one_key(cluster, tmp_path
 def test_options_of_dask_do_not_reach_the_function_silently(cluster):
     client = cluster.client
     assert client.submit(add, 1, 2, workers=["w"], allow_other_workers=True).result() == 3
-    for option in ({"workers": ["w"]}, {"resources": {"GPU": 1}}, {"actor": True}):
+    for option in ({"workers": ["w"]}, {"actor": True}):
         with pytest.raises(NotImplementedError, match=next(iter(option))):
             client.submit(add, 1, 2, **option)
     with pytest.warns(UserWarning, match="'workers' is passed to the function"):
