@@ -2,6 +2,7 @@
 """Functions of arrays of indices, against NumPy."""
 
 import numpy as np
+import pytest
 import tessera.array as da
 from cuts import cases, cut, elements, resized, same, some_axis
 
@@ -14,6 +15,21 @@ def test_rows_are_taken_by_listed_and_by_computed_indices():
         same(da.take(x, cut(rng, np.int8(indices)), axis), a.take(indices, axis))
         mode = rng.choice(["wrap", "clip"])
         same(x.take(9 * indices, mode=mode), a.take(9 * indices, mode=mode))
+
+
+@pytest.mark.parametrize("dtype", ["i1", "u1", "i2", "u2", "i4", "u4", "u8"])
+def test_a_table_is_read_by_indices_of_any_integer_type(dtype):
+    rng = np.random.default_rng(0)
+    size, least = min(np.iinfo(dtype).max, 40_000), max(np.iinfo(dtype).min, -100)
+    indices = rng.integers(least, size, (70, 90)).astype(dtype)
+    lazy = da.from_array(indices, (40, 67)) + 0
+    for shape, axis, kind in ((size,), 0, "u1"), ((size, 3), 0, "f4"), ((2, size), 1, "c16"):
+        table = rng.integers(256, size=shape).astype(kind)
+        same(da.take(da.asarray(table), lazy, axis), table.take(indices.astype(int), axis))
+    indices = np.zeros(3000, dtype)
+    indices[2500] = 77
+    with pytest.raises(IndexError, match="index 77 is out of bounds"):
+        da.arange(77)[da.from_array(indices) + 0].compute()
 
 
 def test_each_line_has_indices_of_its_own():

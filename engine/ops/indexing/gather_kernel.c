@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rows, or single elements, that int64 indices name along an axis. Indices are those of the array,
+// Rows, or single elements, that indices name along an axis. Indices are those of the array,
 // not of the box, and negative ones count from its end. There is one for each row, the same for all
-// lines, or one for each element.
+// lines, or one for each element. Those for rows may be narrower integers than int64.
 
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/base/number.h"
 #include "engine/function/rows.h"
+#include "engine/kernel/kernel.h"
 
 // One line: `count` rows of `width` items in order, and the rows of the box that indices name.
 struct line {
@@ -40,6 +42,25 @@ copy_items(struct line line, int64_t width, bool writes, int64_t bytes)
     return NULL;
 }
 
+// Reads rows of one item. The loop for indices that are not negative takes half the instructions.
+TSI_ROWS_LOOP const int64_t *
+read_items(struct line line, int64_t bytes)
+{
+    int64_t done = 0;
+#pragma GCC unroll 4
+    for (; done < line.count; done++) {
+        const uint64_t row = (uint64_t)line.indices[done] - line.start;
+        if (row >= line.length) {
+            break;
+        }
+        memcpy(line.ordered + done * bytes, line.named + (int64_t)row * bytes, (size_t)bytes);
+    }
+    line.indices += done;
+    line.ordered += done * bytes;
+    line.count -= done;
+    return copy_items(line, 1, false, bytes);
+}
+
 // A line that fits the second cache, and of which much is named in small pieces, comes there sooner
 // in its own order than in that of the indices.
 static void
@@ -57,11 +78,37 @@ prefetch(const struct line *line, int64_t bytes)
 static const int64_t *
 copy_line(const struct line *line, bool writes, int64_t bytes)
 {
-    prefetch(line, bytes);
     if (line->width > 1 || writes) {
         return TSI_ROWS_BY_BYTES(copy_items, bytes, *line, line->width, writes);
     }
-    return TSI_ROWS_BY_BYTES(copy_items, bytes, *line, 1, false);
+    return TSI_ROWS_BY_BYTES(read_items, bytes, *line);
+}
+
+// Copies a line whose indices have `dtype`, and widens them a block at a time if they are narrow.
+// Returns false and sets `*bad` at an index that is not in the box.
+static bool
+copy_blocks(struct line line, const void *indices, tess_dtype dtype, bool writes, int64_t bytes,
+            int64_t *bad)
+{
+    enum { BLOCK = 1024 };
+    int64_t wide[BLOCK];
+    const int64_t count = line.count;
+    prefetch(&line, bytes);
+    line.indices = dtype == TESS_I64 ? indices : wide;
+    for (int64_t done = 0; done < count; done += line.count) {
+        if (dtype != TESS_I64) {
+            line.count = tsi_number_smaller(count - done, BLOCK);
+            tsi_kernel()->cast[dtype][TESS_I64](
+                line.count, wide, (const char *)indices + (size_t)done * tess_dtype_bytes(dtype));
+        }
+        const int64_t *outside = copy_line(&line, writes, bytes);
+        if (outside != NULL) {
+            *bad = *outside;
+            return false;
+        }
+        line.ordered += line.count * line.width * bytes;
+    }
+    return true;
 }
 
 static tess_status
@@ -70,16 +117,16 @@ copy_named(tess_task *task, const tess_box *ordered_box, const tess_box *named_b
     const int axis = tsi_function_axis(task);
     const tess_box *indices = &task->inputs[1];
     const bool is_each = indices->ndim > 1;
+    const bool is_narrow = !is_each && indices->dtype >= TESS_I8 && indices->dtype <= TESS_U64;
     struct tsi_rows ordered;
     struct tsi_rows named;
     if (!tsi_rows_of(task, ordered_box, &ordered) || !tsi_rows_of(task, named_box, &named) ||
-        indices->dtype != TESS_I64 || named.length == 0 ||
+        (indices->dtype != TESS_I64 && !is_narrow) || named.length == 0 ||
         indices->count != (is_each ? ordered_box->count : ordered.length)) {
         return tsi_function_refuse(task);
     }
     const int64_t bytes = is_each ? (int64_t)tess_dtype_bytes(named_box->dtype) : named.bytes;
     struct line line = {
-        .indices = indices->data,
         .count = ordered.length,
         .width = named.bytes / bytes,
         .start = (uint64_t)named_box->start[axis],
@@ -89,13 +136,14 @@ copy_named(tess_task *task, const tess_box *ordered_box, const tess_box *named_b
     for (int64_t o = 0; o < named.outer && line.count > 0; o++) {
         line.ordered = tsi_rows_at(&ordered, o, 0);
         line.named = tsi_rows_at(&named, o, 0);
-        const int64_t *bad = copy_line(&line, writes, bytes);
-        if (bad != NULL) {
+        const void *own =
+            is_each ? (const int64_t *)indices->data + o * line.count * line.width : indices->data;
+        int64_t bad = 0;
+        if (!copy_blocks(line, own, indices->dtype, writes, bytes, &bad)) {
             return task->fail(task, TESS_EINDEX,
                               "index %" PRId64 " is out of bounds for axis %d of size %" PRIu64,
-                              *bad, axis, line.size);
+                              bad, axis, line.size);
         }
-        line.indices += is_each ? line.count * line.width : 0;
     }
     return TESS_OK;
 }

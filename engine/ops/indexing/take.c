@@ -187,9 +187,10 @@ tsi_take_listed(struct tsi_builder *builder, tess_array *x, const int64_t *list,
 
 // Indices with the grid of the points, lined up chunk by chunk.
 static tess_array *
-line_up(struct tsi_builder *builder, tess_array *indices, const struct tsi_grid *grid)
+line_up(struct tsi_builder *builder, tess_array *indices, tess_dtype dtype,
+        const struct tsi_grid *grid)
 {
-    indices = tsi_array_rechunk(tess_cast(indices, TESS_I64), grid);
+    indices = tsi_array_rechunk(tess_cast(indices, dtype), grid);
     return tsi_builder_ok(builder, indices)
                ? tsi_reshape_merge_chunks(builder, indices, 0, grid->ndim)
                : builder->failed;
@@ -200,7 +201,7 @@ static tess_array *
 take_computed(struct tsi_builder *builder, tess_array *x, tess_array *const *indices, int count,
               int axis, const struct tsi_points *points)
 {
-    tess_array *line = line_up(builder, points->places, &points->grid);
+    tess_array *line = line_up(builder, points->places, TESS_I64, &points->grid);
     const struct tsi_axis cut = line->grid.axis[0];
     const bool fits = points->line->grid.axis[axis].size <= tsi_chunking_room(points->line);
     struct tsi_grid grid = fits ? whole_grid(builder, points->line, axis)
@@ -209,13 +210,13 @@ take_computed(struct tsi_builder *builder, tess_array *x, tess_array *const *ind
     if (tsi_direct_is_possible(x) && builder->failed == NULL) {
         tess_array *lines[TESS_NDIM_MAX];
         for (int i = 0; i < count; i++) {
-            lines[i] = line_up(builder, indices[i], &points->grid);
+            lines[i] = line_up(builder, indices[i], TESS_I64, &points->grid);
         }
         grid.axis[axis] = cut;
         rows = tsi_direct_take(builder, x, lines, count, axis, &grid);
     } else if (fits) {
-        // The kernel checks the indices of a single axis itself.
-        line = count == 1 ? line_up(builder, indices[0], &points->grid) : line;
+        // The kernel checks the indices of a single axis itself, and reads them in their own type.
+        line = count == 1 ? line_up(builder, indices[0], indices[0]->dtype, &points->grid) : line;
         rows = tsi_points_gather(tsi_array_rechunk(points->line, &grid), line, axis);
     } else {
         rows = tsi_shuffle_take(builder, points->line, line, NULL, axis);
