@@ -11,6 +11,9 @@
 // Rounds of activating and assigning for one action asked for.
 enum { POLICY_ROUNDS_MAX = 1000 };
 
+// This allows 100,000 messages a second that only free chunks, whatever the number of workers.
+static const uint64_t free_pause_ns = 10000;
+
 struct tsi_sched_config
 tsi_sched_config_default(void)
 {
@@ -39,6 +42,8 @@ tsi_sched_new(const struct tsi_sched_config *config)
     sched->config.prefetch = config->prefetch < 0 ? 0 : config->prefetch;
     sched->next_job = 1;
     sched->retry_due_ns = UINT64_MAX;
+    sched->frees_due_ns = UINT64_MAX;
+    sched->free_pause_ns = free_pause_ns;
     sched->refused_due_ns = UINT64_MAX;
     sched->stripes.unused = TSI_STRIPE_NONE;
     sched->stripes.first = TSI_STRIPE_NONE;
@@ -69,8 +74,14 @@ tsi_sched_free(struct tsi_sched *sched)
     tsi_vec_fini(&sched->jobs);
     tsi_vec_fini(&sched->scores);
     tsi_vec_fini(&sched->hungry);
-    tsi_vec_fini(&sched->starving);
+    for (int need = 0; need < TSI_NEEDS; need++) {
+        tsi_vec_fini(&sched->starving[need]);
+    }
+    tsi_sched_maxima_fini(&sched->fullest);
+    tsi_sched_maxima_fini(&sched->longest);
+    tsi_sched_maxima_fini(&sched->loaded);
     tsi_vec_fini(&sched->outbox);
+    tsi_vec_fini(&sched->freeing);
     tsi_vec_fini(&sched->retries);
     tsi_vec_fini(&sched->copies);
     tsi_vec_fini(&sched->links);

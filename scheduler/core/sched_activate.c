@@ -377,7 +377,7 @@ tsi_sched_activate_claim(struct tsi_sched *sched, struct tsi_sched_job *job, uin
 
 // A job that comes, or that has had nothing ready for a while, goes on where the others are.
 static void
-catch_up(const struct tsi_sched *sched, struct tsi_sched_job *job)
+catch_up(struct tsi_sched *sched, struct tsi_sched_job *job)
 {
     if (job->counts[TSI_TASK_QUEUED] == 0) {
         const uint32_t front = tsi_sched_ready_front(sched);

@@ -42,7 +42,9 @@ enum {
     BALANCE_US_MIN = 2000,
 };
 
-static const uint64_t balance_pause_ns = 5000000;
+// Comparing loads looks at every worker, so a large cluster does it less often.
+static const uint64_t balance_pause_min_ns = 5000000;
+static const uint64_t balance_pause_of_worker_ns = 25000;
 
 enum outcome { GIVEN, NOTHING, NO_ROOM };
 
@@ -60,25 +62,32 @@ is_listed(const struct tsi_sched_worker *worker, size_t first, tsi_key key)
     return false;
 }
 
-// The first holder from `slot` on, around the end, that is not suspect and can be asked from there;
-// if there is none, the first one.
+// The first holder from `from` on that is not suspect and that `reader` can ask.
 static uint32_t
-next_holder(const struct tsi_sched *sched, const struct tsi_sched_task *record, uint32_t slot)
+find_holder(const struct tsi_sched *sched, const struct tsi_sched_task *record, uint32_t reader,
+            uint32_t from)
 {
-    const uint32_t reader = sched->workers.items[slot]->peer;
-    const uint32_t first = tsi_sched_chunk_holder(sched, record, 0);
-    uint32_t before = TSI_SLOT_NONE;
-    uint32_t holder = first;
+    uint32_t holder = tsi_sched_chunk_holder(sched, record, from);
     for (; holder != TSI_SLOT_NONE; holder = tsi_sched_chunk_holder(sched, record, holder + 1)) {
         const struct tsi_sched_worker *worker = sched->workers.items[holder];
         if (!worker->suspect && !tsi_sched_link_is_cut(sched, reader, worker->peer)) {
-            if (holder >= slot) {
-                return holder;
-            }
-            before = before == TSI_SLOT_NONE ? holder : before;
+            break;
         }
     }
-    return before != TSI_SLOT_NONE ? before : first;
+    return holder;
+}
+
+// Such a holder from `slot` on, around the end; if there is none, the first one.
+static uint32_t
+next_holder(const struct tsi_sched *sched, const struct tsi_sched_task *record, uint32_t slot)
+{
+    if (record->link == 0) {
+        return record->where;
+    }
+    const uint32_t reader = sched->workers.items[slot]->peer;
+    uint32_t holder = find_holder(sched, record, reader, slot);
+    holder = holder != TSI_SLOT_NONE ? holder : find_holder(sched, record, reader, 0);
+    return holder != TSI_SLOT_NONE ? holder : tsi_sched_chunk_holder(sched, record, 0);
 }
 
 // A peer that has a chunk; which of several depends on who asks, so that they share the load.
@@ -375,7 +384,7 @@ fill(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t most, bo
         }
         tsi_sched_bits_clear(sched->hungry.items, worker->slot);
         if (outcome == NOTHING) {
-            tsi_sched_bits_set(sched->starving.items, worker->slot);
+            tsi_sched_wake_later(sched, worker);
         }
         *looked = true;
         break;
@@ -401,17 +410,27 @@ most_at(const struct tsi_sched *sched, const struct tsi_sched_worker *worker, en
     }
 }
 
+// The next worker to look at. Starving ones count only if there is an offer.
+static uint32_t
+next_slot(struct tsi_sched *sched, bool has_offer, enum level level, uint32_t from)
+{
+    static const enum tsi_sched_need needs[LEVELS] = {
+        [ONE_TASK] = TSI_NEEDS_FIRST, [THREADS] = TSI_NEEDS_MORE, [PREFETCH] = TSI_NEEDS_RESERVE};
+    return has_offer ? tsi_sched_wake_next(sched, needs[level], from)
+                     : tsi_sched_bits_next(sched->hungry.items, sched->hungry.count, from);
+}
+
 bool
 tsi_sched_assign_run(struct tsi_sched *sched)
 {
     bool any = false;
     sched->steals_pay = true;
-    const uint64_t *hungry = sched->hungry.items;
-    const size_t words = sched->hungry.count;
+    const bool has_offer = sched->has_offer;
+    sched->has_offer = false;
     for (enum level level = ONE_TASK; level < LEVELS; level++) {
         const uint64_t queued = sched->queued;
-        uint32_t slot = tsi_sched_bits_next(hungry, words, 0);
-        for (; slot != TSI_SLOT_NONE; slot = tsi_sched_bits_next(hungry, words, slot + 1)) {
+        uint32_t slot = next_slot(sched, has_offer, level, 0);
+        for (; slot != TSI_SLOT_NONE; slot = next_slot(sched, has_offer, level, slot + 1)) {
             struct tsi_sched_worker *worker = sched->workers.items[slot];
             bool looked = false;
             if (!tsi_sched_worker_is_open(sched, worker)) {
@@ -471,28 +490,19 @@ newest_stays(const struct tsi_sched *sched, const struct tsi_sched_worker *worke
     return op->cuts || op->gathers;
 }
 
-// The worker with most waiting tasks for each thread, of those that have some for a while.
-static struct tsi_sched_worker *
-most_loaded(const struct tsi_sched *sched)
+// How long the tasks of a worker take for each thread; 0 if none of them is worth taking back.
+static uint64_t
+measure_load(const struct tsi_sched *sched, uint32_t slot)
 {
-    struct tsi_sched_worker *most = NULL;
-    uint64_t most_us = 0;
-    for (size_t i = 0; i < sched->workers.count; i++) {
-        struct tsi_sched_worker *worker = sched->workers.items[i];
-        if (worker->peer == TSI_PEER_NONE ||
-            tsi_sched_worker_busy(worker) <= worker->retracting + (uint32_t)worker->threads ||
-            newest_stays(sched, worker)) {
-            continue;
-        }
-        const uint64_t waiting = tsi_sched_worker_busy(worker) - worker->retracting;
-        const uint64_t each_us = newest_us(sched, worker);
-        const uint64_t us = waiting * each_us / (uint64_t)worker->threads;
-        if (each_us >= BALANCE_US_MIN && us > most_us) {
-            most = worker;
-            most_us = us;
-        }
+    const struct tsi_sched_worker *worker = sched->workers.items[slot];
+    if (worker->peer == TSI_PEER_NONE ||
+        tsi_sched_worker_busy(worker) <= worker->retracting + (uint32_t)worker->threads ||
+        newest_stays(sched, worker)) {
+        return 0;
     }
-    return most;
+    const uint64_t waiting = tsi_sched_worker_busy(worker) - worker->retracting;
+    const uint64_t each_us = newest_us(sched, worker);
+    return each_us >= BALANCE_US_MIN ? waiting * each_us / (uint64_t)worker->threads : 0;
 }
 
 // How many tasks workers that found nothing could run, and how many others were asked for already.
@@ -503,7 +513,8 @@ count_idle(const struct tsi_sched *sched, uint32_t *idle, uint32_t *asked)
     *asked = 0;
     for (size_t i = 0; i < sched->workers.count; i++) {
         const struct tsi_sched_worker *worker = sched->workers.items[i];
-        const bool starves = (sched->starving.items[i / 64] >> (i % 64) & 1) != 0;
+        const bool starves =
+            (sched->starving[TSI_NEEDS_RESERVE].items[i / 64] >> (i % 64) & 1) != 0;
         if (worker->peer != TSI_PEER_NONE && !worker->is_sidelined) {
             *asked += worker->retracting;
         }
@@ -517,10 +528,13 @@ count_idle(const struct tsi_sched *sched, uint32_t *idle, uint32_t *asked)
 void
 tsi_sched_assign_balance(struct tsi_sched *sched)
 {
-    const uint32_t starving = tsi_sched_bits_next(sched->starving.items, sched->starving.count, 0);
+    const uint32_t starving =
+        tsi_sched_bits_next(sched->starving[TSI_NEEDS_RESERVE].items, sched->hungry.count, 0);
     if (starving == TSI_SLOT_NONE || sched->worker_count < 2 || sched->tasks_assigned == 0) {
         return;
     }
+    const uint64_t balance_pause_ns = tsi_number_larger_u64(
+        balance_pause_min_ns, balance_pause_of_worker_ns * sched->worker_count);
     if (sched->now_ns - sched->balance_looked_ns < balance_pause_ns) {
         sched->balance_due_ns = sched->balance_looked_ns + balance_pause_ns;
         return;
@@ -534,9 +548,12 @@ tsi_sched_assign_balance(struct tsi_sched *sched)
         sched->balance_due_ns = sched->now_ns + balance_pause_ns;
         return;
     }
+    for (uint32_t slot = 0; slot < sched->workers.count && asked < idle; slot++) {
+        tsi_sched_maxima_raise(&sched->loaded, slot, measure_load(sched, slot));
+    }
     for (; asked < idle; asked++) {
-        struct tsi_sched_worker *worker = most_loaded(sched);
-        if (worker == NULL || !retract_one(sched, worker)) {
+        const uint32_t slot = tsi_sched_maxima_find(&sched->loaded, measure_load, sched);
+        if (slot == TSI_SLOT_NONE || !retract_one(sched, sched->workers.items[slot])) {
             return;
         }
     }

@@ -217,6 +217,15 @@ tsi_sched_chunk_tell_free(struct tsi_sched *sched, uint32_t slot, tsi_key key)
     }
 }
 
+// No task needs the chunk, so no report can name it before its holder is told.
+static void
+tell_free_soon(struct tsi_sched *sched, uint32_t slot, tsi_key key)
+{
+    if (tsi_vec_push(&sched->workers.items[slot]->frees, key)) {
+        tsi_sched_emit_frees(sched, slot);
+    }
+}
+
 static struct cell *
 cell_at(const struct tsi_sched *sched, uint32_t number)
 {
@@ -296,7 +305,7 @@ tsi_sched_chunk_clear(struct tsi_sched *sched, const struct tsi_sched_chunk *chu
         sched->workers.items[slot]->held_bytes -= bytes;
         tsi_sched_wake(sched, slot);
         if (tell) {
-            tsi_sched_chunk_tell_free(sched, slot, key);
+            tell_free_soon(sched, slot, key);
         }
         if (TSI_PLANTED(double_free)) {
             tsi_sched_chunk_tell_free(sched, slot, key);

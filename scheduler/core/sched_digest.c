@@ -134,8 +134,12 @@ tsi_sched_digest(const struct tsi_sched *sched)
         }
     }
     for (size_t i = 0; i < sched->hungry.count; i++) {
-        hash = tsi_hash_add(tsi_hash_add(hash, sched->hungry.items[i]), sched->starving.items[i]);
+        hash = tsi_hash_add(hash, sched->hungry.items[i]);
+        for (int need = 0; need < TSI_NEEDS; need++) {
+            hash = tsi_hash_add(hash, sched->starving[need].items[i]);
+        }
     }
+    hash = tsi_hash_add(tsi_hash_add(hash, sched->has_offer ? 1 : 0), sched->frees_due_ns);
     for (size_t i = 0; i < sched->stripes.items.count; i++) {
         const struct tsi_sched_stripe *stripe = &sched->stripes.items.items[i];
         hash = tsi_hash_add(hash, (uint64_t)stripe->ticket << 32 | stripe->owner);

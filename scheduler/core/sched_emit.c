@@ -7,11 +7,41 @@
 // hears what to free before that and before what to do, since a chunk that was freed may be made
 // again, and since the memory is promised to the new task; and a job's end comes after everything
 // that its program is needed for, and before the next run of the policy.
+//
+// A task of an exchange frees one part on each of many workers. In a large cluster, frees therefore
+// wait for the next message to their worker, or for a pause that grows with the cluster.
 
 #include <string.h>
 
 #include "engine/base/check.h"
 #include "scheduler/core/sched_state.h"
+
+// A shorter pause is not worth a timer.
+static const uint64_t free_pause_min_ns = 1000000;
+
+void
+tsi_sched_emit_frees(struct tsi_sched *sched, uint32_t slot)
+{
+    const uint64_t pause_ns = sched->free_pause_ns * sched->worker_count;
+    if (pause_ns < free_pause_min_ns) {
+        tsi_sched_bits_set(sched->outbox.items, slot);
+        return;
+    }
+    tsi_sched_bits_set(sched->freeing.items, slot);
+    if (sched->frees_due_ns == UINT64_MAX) {
+        sched->frees_due_ns = sched->now_ns + pause_ns;
+    }
+}
+
+void
+tsi_sched_emit_flush(struct tsi_sched *sched)
+{
+    for (size_t i = 0; i < sched->freeing.count; i++) {
+        sched->outbox.items[i] |= sched->freeing.items[i];
+        sched->freeing.items[i] = 0;
+    }
+    sched->frees_due_ns = UINT64_MAX;
+}
 
 static size_t
 batch(size_t left)

@@ -123,6 +123,7 @@ drop(struct tsi_sched *sched, struct tsi_sched_job *job)
     drop_retries(sched, job->id);
     tsi_sched_drain_forget_job(sched, job->id);
     drop_refs(sched, job);
+    tsi_sched_emit_flush(sched);
     job->dropping = true;
     job->drop_slot = 0;
     tsi_vec_clear(&job->ready);

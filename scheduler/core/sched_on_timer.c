@@ -185,6 +185,9 @@ tsi_sched_on_timer(struct tsi_sched *sched)
     retry(sched);
     end_leases(sched);
     end_refusals(sched);
+    if (sched->frees_due_ns <= sched->now_ns) {
+        tsi_sched_emit_flush(sched);
+    }
     tsi_sched_result_timer(sched);
     tsi_sched_drain_timeout(sched);
     if (sched->balance_due_ns > 0 && sched->balance_due_ns <= sched->now_ns) {
@@ -205,6 +208,7 @@ tsi_sched_timer_deadline(const struct tsi_sched *sched)
 {
     uint64_t due = tsi_number_smaller_u64(sched->retry_due_ns, sched->refused_due_ns);
     due = tsi_number_smaller_u64(due, tsi_sched_result_deadline(sched));
+    due = tsi_number_smaller_u64(due, sched->frees_due_ns);
     if (watches(sched) && sched->worker_count > 0) {
         due = tsi_number_smaller_u64(due, sched->liveness_due_ns);
     }

@@ -53,15 +53,25 @@ reserve_slot(struct tsi_sched *sched)
 {
     const size_t slots = sched->workers.count + 1;
     const size_t words = (slots + 63) / 64;
-    if (!tsi_vec_reserve(&sched->workers, 1) || !tsi_vec_reserve(&sched->scores, 1) ||
-        !tsi_vec_reserve(&sched->hungry, 1) || !tsi_vec_reserve(&sched->starving, 1) ||
-        !tsi_vec_reserve(&sched->outbox, 1) || !tsi_sched_chunk_widen(sched, (uint32_t)slots)) {
+    bool has_room = tsi_vec_reserve(&sched->workers, 1) && tsi_vec_reserve(&sched->scores, 1) &&
+                    tsi_vec_reserve(&sched->hungry, 1) && tsi_vec_reserve(&sched->outbox, 1) &&
+                    tsi_vec_reserve(&sched->freeing, 1) &&
+                    tsi_sched_maxima_reserve(&sched->fullest, slots) &&
+                    tsi_sched_maxima_reserve(&sched->longest, slots) &&
+                    tsi_sched_maxima_reserve(&sched->loaded, slots);
+    for (int need = 0; need < TSI_NEEDS && has_room; need++) {
+        has_room = tsi_vec_reserve(&sched->starving[need], 1);
+    }
+    if (!has_room || !tsi_sched_chunk_widen(sched, (uint32_t)slots)) {
         return false;
     }
     if (words > sched->hungry.count) {
+        for (int need = 0; need < TSI_NEEDS; need++) {
+            sched->starving[need].items[sched->starving[need].count++] = 0;
+        }
         sched->hungry.items[sched->hungry.count++] = 0;
-        sched->starving.items[sched->starving.count++] = 0;
         sched->outbox.items[sched->outbox.count++] = 0;
+        sched->freeing.items[sched->freeing.count++] = 0;
     }
     return true;
 }
@@ -138,7 +148,7 @@ tsi_sched_peer_remove_worker(struct tsi_sched *sched, struct tsi_sched_worker *w
         tsi_map_remove(&sched->peers, worker->peer);
     }
     tsi_sched_bits_clear(sched->hungry.items, worker->slot);
-    tsi_sched_bits_clear(sched->starving.items, worker->slot);
+    tsi_sched_wake_forget(sched, worker->slot);
     tsi_sched_bits_clear(sched->outbox.items, worker->slot);
     tsi_sched_worker_clear_news(worker);
     tsi_sched_link_forget(sched, worker->peer);

@@ -42,6 +42,18 @@ is_better(const struct tsi_sched_worker *a, uint64_t score, const struct tsi_sch
     return load_a != load_b ? load_a < load_b : a->slot < b->slot;
 }
 
+// The first holder of a chunk; TSI_SLOT_NONE if it has none, or more than a few.
+static uint32_t
+first_of_few(const struct tsi_sched *sched, const struct tsi_sched_task *record)
+{
+    if (record->link == 0) {
+        return record->where;
+    }
+    return tsi_sched_chunk_holder_count(sched, record) > HOLDERS_MAX
+               ? TSI_SLOT_NONE
+               : tsi_sched_chunk_holder(sched, record, 0);
+}
+
 uint32_t
 tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
@@ -51,12 +63,8 @@ tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     tsi_sched_walk_deps(&walk, job, op, task);
     while (tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        if (chunk.record->link != 0 &&
-            tsi_sched_chunk_holder_count(sched, chunk.record) > HOLDERS_MAX) {
-            continue;
-        }
         const uint64_t bytes = chunk_bytes(&chunk);
-        uint32_t slot = tsi_sched_chunk_holder(sched, chunk.record, 0);
+        uint32_t slot = first_of_few(sched, chunk.record);
         for (; slot != TSI_SLOT_NONE;
              slot = tsi_sched_chunk_holder(sched, chunk.record, slot + 1)) {
             scores[slot] += bytes;
@@ -67,7 +75,7 @@ tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     tsi_sched_walk_deps(&walk, job, op, task);
     while (tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        uint32_t slot = tsi_sched_chunk_holder(sched, chunk.record, 0);
+        uint32_t slot = first_of_few(sched, chunk.record);
         for (; slot != TSI_SLOT_NONE;
              slot = tsi_sched_chunk_holder(sched, chunk.record, slot + 1)) {
             const struct tsi_sched_worker *worker = sched->workers.items[slot];

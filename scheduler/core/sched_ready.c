@@ -55,6 +55,7 @@ tsi_sched_ready_push(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
         return true;
     }
     sched->stealable++;
+    tsi_sched_maxima_raise(&sched->fullest, slot, heap->places.count);
     tsi_sched_wake(sched, slot);
     if (heap->places.count > 1) {
         tsi_sched_wake_all(sched);
@@ -209,6 +210,7 @@ tsi_sched_ready_push_stripe(struct tsi_sched *sched, struct tsi_sched_job *job, 
     job->tasks[task].link = stripe->ticket;
     if (stripe->owner != TSI_SLOT_NONE) {
         sched->stealable++;
+        tsi_sched_maxima_raise(&sched->longest, stripe->owner, stripe->tasks.count - stripe->first);
         tsi_sched_wake(sched, stripe->owner);
     }
     if (stripe->tasks.count == 1 || stripe->owner != TSI_SLOT_NONE) {
@@ -238,6 +240,7 @@ own_stripe(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t at
     stripe->next = worker->stripe;
     worker->stripe = at;
     sched->stealable += stripe->tasks.count - stripe->first;
+    tsi_sched_maxima_raise(&sched->longest, worker->slot, stripe->tasks.count - stripe->first);
 }
 
 // Takes the first stripe without an owner.
@@ -275,26 +278,48 @@ second_half(const struct tsi_sched *sched, const struct tsi_sched_stripe *stripe
     return count - best;
 }
 
+// The longest stripe of a worker and what is left of it; TSI_STRIPE_NONE if all are empty.
+static uint32_t
+find_longest(const struct tsi_sched *sched, uint32_t slot, size_t *most)
+{
+    uint32_t longest = TSI_STRIPE_NONE;
+    *most = 0;
+    for (uint32_t at = sched->workers.items[slot]->stripe; at != TSI_STRIPE_NONE;) {
+        const struct tsi_sched_stripe *stripe = &sched->stripes.items.items[at];
+        const size_t left = stripe->tasks.count - stripe->first;
+        longest = left > *most ? at : longest;
+        *most = left > *most ? left : *most;
+        at = stripe->next;
+    }
+    return longest;
+}
+
+static uint64_t
+measure_stripes(const struct tsi_sched *sched, uint32_t slot)
+{
+    size_t most = 0;
+    (void)find_longest(sched, slot, &most);
+    return most;
+}
+
+bool
+tsi_sched_ready_has_stripes(struct tsi_sched *sched)
+{
+    return sched->stealable > 0 &&
+           tsi_sched_maxima_find(&sched->longest, measure_stripes, sched) != TSI_SLOT_NONE;
+}
+
 // Moves the second half of the longest stripe of another worker, or all of it if that one has all
 // the tasks that it can run.
 static bool
 split_stripe(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
-    uint32_t longest = TSI_STRIPE_NONE;
-    size_t most = 0;
-    for (size_t i = 0; i < sched->workers.count; i++) {
-        uint32_t at = sched->workers.items[i]->stripe;
-        while (at != TSI_STRIPE_NONE) {
-            const struct tsi_sched_stripe *stripe = &sched->stripes.items.items[at];
-            const size_t left = stripe->tasks.count - stripe->first;
-            longest = left > most ? at : longest;
-            most = left > most ? left : most;
-            at = stripe->next;
-        }
-    }
-    if (longest == TSI_STRIPE_NONE) {
+    const uint32_t owner = tsi_sched_maxima_find(&sched->longest, measure_stripes, sched);
+    if (owner == TSI_SLOT_NONE) {
         return false;
     }
+    size_t most = 0;
+    const uint32_t longest = find_longest(sched, owner, &most);
     const size_t moved = second_half(sched, &sched->stripes.items.items[longest]);
     const uint32_t made = new_stripe(sched, sched->stripes.items.items[longest].job_slot);
     if (made == TSI_STRIPE_NONE) {
@@ -400,23 +425,23 @@ last_movable(const struct tsi_sched *sched, const struct tsi_sched_heap *heap)
     return last;
 }
 
-// That place in the fullest heap of another worker, if moving it pays.
+static uint64_t
+measure_heap(const struct tsi_sched *sched, uint32_t slot)
+{
+    return sched->workers.items[slot]->heap.places.count;
+}
+
+// That place in the fullest heap, if moving it pays. The worker's own heap is empty.
 static bool
 peek_stolen(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
             struct tsi_sched_pick *pick)
 {
     for (;;) {
-        struct tsi_sched_worker *victim = NULL;
-        for (size_t i = 0; i < sched->workers.count; i++) {
-            struct tsi_sched_worker *other = sched->workers.items[i];
-            if (other != worker && other->heap.places.count > 0 &&
-                (victim == NULL || other->heap.places.count > victim->heap.places.count)) {
-                victim = other;
-            }
-        }
-        if (victim == NULL) {
+        const uint32_t slot = tsi_sched_maxima_find(&sched->fullest, measure_heap, sched);
+        if (slot == TSI_SLOT_NONE) {
             return false;
         }
+        struct tsi_sched_worker *victim = sched->workers.items[slot];
         const struct tsi_sched_place *last =
             &victim->heap.places.items[last_movable(sched, &victim->heap)];
         struct tsi_sched_job *job = job_of(sched, last->job_slot, last->task, last->ticket);
@@ -432,12 +457,13 @@ peek_stolen(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
 }
 
 uint32_t
-tsi_sched_ready_front(const struct tsi_sched *sched)
+tsi_sched_ready_front(struct tsi_sched *sched)
 {
     const struct tsi_sched_stripe *items = sched->stripes.items.items;
     uint32_t front = sched->stripes.first != TSI_STRIPE_NONE ? items[sched->stripes.first].rank
                                                              : sched->rank_now;
-    for (size_t i = 0; i < sched->workers.count; i++) {
+    const size_t owners = tsi_sched_ready_has_stripes(sched) ? sched->workers.count : 0;
+    for (size_t i = 0; i < owners; i++) {
         uint32_t at = sched->workers.items[i]->stripe;
         for (; at != TSI_STRIPE_NONE; at = items[at].next) {
             if (items[at].first < items[at].tasks.count &&

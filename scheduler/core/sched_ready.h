@@ -83,8 +83,11 @@ enum tsi_sched_steal { TSI_STEAL_NOTHING, TSI_STEAL_STRIPES, TSI_STEAL_ALL };
 bool tsi_sched_ready_peek(struct tsi_sched *sched, struct tsi_sched_worker *worker,
                           enum tsi_sched_steal steal, struct tsi_sched_pick *pick);
 
+// Whether some worker owns a stripe that is not empty.
+bool tsi_sched_ready_has_stripes(struct tsi_sched *sched);
+
 // The rank of what workers take next.
-uint32_t tsi_sched_ready_front(const struct tsi_sched *sched);
+uint32_t tsi_sched_ready_front(struct tsi_sched *sched);
 
 // Takes out what was found.
 void tsi_sched_ready_take(struct tsi_sched *sched, struct tsi_sched_worker *worker,

@@ -16,6 +16,7 @@
 #include "scheduler/core/sched_chunk.h"
 #include "scheduler/core/sched_job.h"
 #include "scheduler/core/sched_link.h"
+#include "scheduler/core/sched_maxima.h"
 #include "scheduler/core/sched_peer.h"
 #include "scheduler/core/sched_ready.h"
 #include "scheduler/core/sched_walk.h"
@@ -27,6 +28,14 @@ enum {
     TSI_SCHED_TURNED_AWAY_MAX = 64,
     // Submissions that were turned down and have not been told.
     TSI_SCHED_REFUSED_MAX = 64,
+};
+
+// What a worker lacked when it found nothing to take. Each implies the earlier ones.
+enum tsi_sched_need {
+    TSI_NEEDS_RESERVE, // tasks to have ready
+    TSI_NEEDS_MORE,    // a task for one of its threads
+    TSI_NEEDS_FIRST,   // any task at all
+    TSI_NEEDS
 };
 
 // A task that is tried again after a pause.
@@ -93,13 +102,21 @@ struct tsi_sched {
     bool steals_pay;    // no steal was found not to pay in this run of the policy
     uint64_t stealable; // places in heaps and owned stripes, stale ones included
 
+    struct tsi_sched_maxima fullest; // by the places in a worker's heap
+    struct tsi_sched_maxima longest; // by what is left of its longest stripe
+    struct tsi_sched_maxima loaded; // by the work that it could give back, while loads are compared
+
     struct tsi_sched_sets sets;
     struct tsi_sched_cells cells[TSI_SCHED_CELL_SIZES];
     TSI_VEC(uint64_t) scores; // by slot; all zero between uses
 
-    TSI_VEC(uint64_t) hungry;   // slots that may take more, one bit each
-    TSI_VEC(uint64_t) starving; // of those found nothing to take
-    TSI_VEC(uint64_t) outbox;   // slots whose batches hold something
+    TSI_VEC(uint64_t) hungry;              // slots that may take more, one bit each
+    TSI_VEC(uint64_t) starving[TSI_NEEDS]; // slots that found nothing to take
+    bool has_offer;                        // there is something new that they may take
+    TSI_VEC(uint64_t) outbox;              // slots whose batches hold something
+    TSI_VEC(uint64_t) freeing;             // slots whose frees are held back
+    uint64_t frees_due_ns;                 // until when; UINT64_MAX: none are
+    uint64_t free_pause_ns;                // for how long, per worker of the cluster
     TSI_VEC(struct tsi_sched_retry) retries;
     uint64_t retry_due_ns;
     TSI_VEC(struct tsi_sched_copy) copies;
@@ -175,6 +192,13 @@ void tsi_sched_peer_sum(struct tsi_sched *sched);
 void tsi_sched_wake(struct tsi_sched *sched, uint32_t slot);
 // There is something that any worker may take.
 void tsi_sched_wake_all(struct tsi_sched *sched);
+// The worker has found nothing to take.
+void tsi_sched_wake_later(struct tsi_sched *sched, const struct tsi_sched_worker *worker);
+// The slot is not starving any more.
+void tsi_sched_wake_forget(struct tsi_sched *sched, uint32_t slot);
+// The first slot from `from` on that is hungry, or that starves with this need and may find
+// something now; it is then hungry too. TSI_SLOT_NONE if there is none.
+uint32_t tsi_sched_wake_next(struct tsi_sched *sched, enum tsi_sched_need need, uint32_t from);
 
 // sched_activate.c
 
@@ -354,6 +378,10 @@ void tsi_sched_peak_of_worker(struct tsi_sched *sched, const struct tsi_sched_wo
 
 // The next thing to tell; false if there is nothing.
 bool tsi_sched_emit(struct tsi_sched *sched, struct tsi_sched_action *action);
+// Has a worker told of the chunks that it is to free, now or after a pause.
+void tsi_sched_emit_frees(struct tsi_sched *sched, uint32_t slot);
+// Ends that pause for all workers.
+void tsi_sched_emit_flush(struct tsi_sched *sched);
 // Gives back what the last action pointed to.
 void tsi_sched_emit_done(struct tsi_sched *sched);
 

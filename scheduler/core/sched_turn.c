@@ -24,7 +24,7 @@ enum {
     WAITING_MAX = 65536,
     DELIVER_COUNT_MAX = 16384,
     CURSORS_IN_STEP_MAX = 64,
-    CROWDED_STEP = 64, // workers for each time that an old answer is taken
+    CROWDED_STEP = 16, // workers for each time that an old answer is taken
 };
 
 // Chunks on their way to a client take at least this much.

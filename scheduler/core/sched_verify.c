@@ -25,6 +25,7 @@
 //   I8  waiting is worked for: an input that is not there is pending, demanded, or will be retried
 //       open targets are worked for
 //       queued has a place: where its ticket says
+//       thieves find what is queued: the bounds of heaps and stripes hold
 //
 // tests/sim/sim_book.c has those that only an observer can check.
 
@@ -164,6 +165,10 @@ note_places(struct tsi_verify *verify)
         noted = note_heap(verify, &sched->workers.items[i]->heap) &&
                 note_heap(verify, &sched->workers.items[i]->steered);
         stealable += sched->workers.items[i]->heap.places.count;
+        tsi_verify_that(verify,
+                        tsi_sched_maxima_bound(&sched->fullest, (uint32_t)i) >=
+                            sched->workers.items[i]->heap.places.count,
+                        "I8: thieves find what is queued");
     }
     for (size_t i = 0; i < sched->stripes.items.count && noted; i++) {
         const struct tsi_sched_stripe *stripe = &sched->stripes.items.items[i];
@@ -171,6 +176,11 @@ note_places(struct tsi_verify *verify)
             continue;
         }
         stealable += stripe->owner != TSI_SLOT_NONE ? stripe->tasks.count - stripe->first : 0;
+        tsi_verify_that(verify,
+                        stripe->owner == TSI_SLOT_NONE ||
+                            tsi_sched_maxima_bound(&sched->longest, stripe->owner) >=
+                                stripe->tasks.count - stripe->first,
+                        "I8: thieves find what is queued");
         for (size_t k = stripe->first; k < stripe->tasks.count && noted; k++) {
             const uint32_t task = stripe->tasks.items[k];
             if (sched->jobs.items[stripe->job_slot]->tasks[task].link == stripe->ticket) {

@@ -194,8 +194,8 @@ prepare_wait(const struct tsi_loop *loop)
 static void
 watch_idleness(struct tsi_loop *loop, uint64_t now)
 {
-    if (tsi_sched_stats(loop->sched).jobs > 0 || tsi_queue_stats(loop->tasks.queue).tasks > 0 ||
-        loop->options->idle_timeout_ns == 0) {
+    if (loop->options->idle_timeout_ns == 0 || tsi_sched_stats(loop->sched).jobs > 0 ||
+        tsi_queue_stats(loop->tasks.queue).tasks > 0) {
         loop->idle_since_ns = now;
     } else if (now - loop->idle_since_ns >= loop->options->idle_timeout_ns) {
         tsi_log(TSI_LOG_INFO, "stopping", "no work for the idle timeout");

@@ -108,6 +108,21 @@ note_assign(struct sim_world *world, const struct tsi_sched_action *action)
     }
 }
 
+// The frees of a chunk that the scheduler has decided on and holds back.
+static uint64_t
+count_held_back(const struct sim_world *world, const struct sim_link *link, tsi_key key)
+{
+    const struct tsi_sched_worker *worker =
+        tsi_sched_peer_worker(world->sched, (uint32_t)(link - world->links.items));
+    uint64_t count = 0;
+    if (worker != NULL && world->sched->frees_due_ns != UINT64_MAX) {
+        for (size_t i = worker->frees_sent; i < worker->frees.count; i++) {
+            count += worker->frees.items[i] == key ? 1 : 0;
+        }
+    }
+    return count;
+}
+
 // A worker has, or is about to have, a chunk. It may be freed there once; but if one event tells of
 // it several times, as often, for a chunk that is lost is freed at each mention of it.
 static void
@@ -116,7 +131,8 @@ note_chunk(struct sim_world *world, struct sim_link *link, tsi_key key)
     const uint64_t *before = tsi_map_get(&link->may_hold, key);
     const uint64_t step = world->step * (REPORTS_MASK + 1);
     const bool is_same_step = before != NULL && *before > step;
-    TSI_CHECK(tsi_map_put(&link->may_hold, key, (is_same_step ? *before : step) + 1));
+    const uint64_t earlier = is_same_step ? *before : step + count_held_back(world, link, key);
+    TSI_CHECK(tsi_map_put(&link->may_hold, key, earlier + 1));
 }
 
 static void
@@ -266,7 +282,9 @@ sim_book_event(struct sim_world *world, const struct tsi_sched_event *event)
         break;
     case TSI_SCHED_DROPPED:
         for (size_t i = 0; i < event->dropped.count; i++) {
-            tsi_map_remove(&link->may_hold, event->dropped.keys[i]);
+            if (count_held_back(world, link, event->dropped.keys[i]) == 0) {
+                tsi_map_remove(&link->may_hold, event->dropped.keys[i]);
+            }
             sim_restart_dropped(world, event->dropped.keys[i]);
         }
         break;
@@ -313,7 +331,8 @@ sim_book_compare(const struct sim_worker *worker)
     const struct sim_link *link = &worker->world->links.items[worker->peer];
     if (worker->peer == TSI_PEER_NONE || link->closed || stats.assignments > 0 ||
         stats.running > 0 || stats.fetches > 0 || stats.spills > 0 ||
-        link->from_sent != link->from_arrived || link->to_sent != link->to_arrived) {
+        link->from_sent != link->from_arrived || link->to_sent != link->to_arrived ||
+        worker->world->sched->frees_due_ns != UINT64_MAX) {
         return;
     }
     const struct tsi_worker_job *job = worker->core->job_list;

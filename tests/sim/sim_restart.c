@@ -233,7 +233,7 @@ sim_restart_crash(struct sim_world *world)
     tell_members(world);
     sim_detached_restart(world);
     world->tick_time = UINT64_MAX;
-    world->sched = tsi_sched_new(&world->sched_config);
+    world->sched = sim_sched_new(world);
     TSI_CHECK(world->sched != NULL);
     if (world->journal.count > 0) {
         replay(world);

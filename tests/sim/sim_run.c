@@ -361,7 +361,7 @@ sim_open(const struct sim_config *config)
     sim_watch(world);
     draw_config(world);
     sim_detached_draw(world);
-    world->sched = tsi_sched_new(&world->sched_config);
+    world->sched = sim_sched_new(world);
     TSI_CHECK(world->sched != NULL);
     sim_fault_draw(world);
     if (config->is_loop) {

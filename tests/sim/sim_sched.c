@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/check.h"
+#include "scheduler/core/sched_state.h"
 #include "tests/sim/sim_world.h"
 
 enum { DEEP_EVERY = 32, DIGEST_EVERY = 64 };
@@ -278,6 +279,17 @@ arm_tick(struct sim_world *world)
         world->tick_time = deadline > world->now ? deadline : world->now;
         sim_at(world, world->tick_time, SIM_TICK);
     }
+}
+
+// With every third seed, the few workers get their frees as late as those of a large cluster.
+struct tsi_sched *
+sim_sched_new(const struct sim_world *world)
+{
+    struct tsi_sched *sched = tsi_sched_new(&world->sched_config);
+    if (sched != NULL && !world->config.is_tiny && world->config.seed % 3 == 0) {
+        sched->free_pause_ns = 5 * TSI_MILLISECOND;
+    }
+    return sched;
 }
 
 void

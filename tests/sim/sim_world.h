@@ -420,6 +420,8 @@ void sim_book_executed(struct sim_world *world, struct sim_job *job, uint32_t ta
 
 // sim_sched.c
 
+// NULL when memory is out.
+struct tsi_sched *sim_sched_new(const struct sim_world *world);
 void sim_sched_feed(struct sim_world *world, const struct tsi_sched_event *event);
 void sim_sched_tick(struct sim_world *world);
 
