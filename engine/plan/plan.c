@@ -286,7 +286,8 @@ build(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, i
                                          ? session->whole_bytes
                                          : session->fetched_bytes;
         const struct tsi_plan_parts parts = {whole_bytes, session->part_bytes,
-                                             session->between_bytes, session->is_local};
+                                             session->between_bytes, session->whole_bytes / 2,
+                                             session->is_local};
         status = tsi_plan_part(builder, &parts, target_ops, count);
     }
     return status != TESS_OK ? status : finish_program(builder);

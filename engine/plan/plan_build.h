@@ -147,6 +147,7 @@ struct tsi_plan_parts {
     uint64_t whole_bytes;   // of all its inputs together; UINT64_MAX: any
     uint64_t part_bytes;    // that parts of a chunk should have at least
     uint64_t between_bytes; // that chunks between those of two cuts may have
+    uint64_t room_bytes;    // the same for an array that would have too many parts
     bool is_local;          // the caller's memory is read where it is
 };
 

@@ -13,7 +13,8 @@
 // out of several neighbouring chunks at once. If one task may not have so many, an array goes in
 // between whose chunks are, along each axis, between those of both sides, as large as session.h:
 // between_bytes allows; its bytes are moved twice, by parts that are larger (rechunker's algorithm
-// does the same for arrays in stores).
+// does the same for arrays in stores). Each part is a task, so for arrays of terabytes both sizes
+// grow, as far as the memory allows.
 //
 // Moves are put in when all operations are there, so the others know nothing of them.
 
@@ -22,12 +23,18 @@
 
 #include "engine/base/check.h"
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/plan/plan_build.h"
 #include "engine/program/move.h"
 
 // Parts of one chunk, so that those who wait for it can be gone through.
 #define PARTS_MAX 4096
+
+// Parts of one array, beyond which it pays to move its bytes twice. Parts then grow by a factor
+// more, since there are two rounds of them.
+#define ARRAY_PARTS_MAX (INT64_C(1) << 24)
+#define GROWTH 16
 
 // A task may read this many times `whole_bytes` of the caller's memory in place.
 #define IN_PLACE_FACTOR 3
@@ -38,9 +45,10 @@
 // The operations with the moves between them, and where each of the old ones is.
 struct parting {
     struct tsi_plan_builder *builder;
+    const struct tsi_plan_parts *given;
     uint64_t whole_bytes;  // that a task may have of chunks that it uses in part
-    int64_t part_bytes;    // that a part should have
-    int64_t between_bytes; // that a chunk between may have
+    int64_t part_bytes;    // that a part of the current input should have
+    int64_t between_bytes; // that a chunk between may have, likewise
     TSI_VEC(struct tsi_chunk_op) ops;
     uint16_t *place;
 };
@@ -168,6 +176,25 @@ chunk_bytes(const struct tsi_grid *grid, uint8_t dtype)
 {
     return tsi_saturate_multiply_i64(tsi_grid_chunk_elements_max(grid),
                                      (int64_t)tess_dtype_bytes((tess_dtype)dtype));
+}
+
+// Sets the sizes to aim at for a source that would be cut into `parts`.
+static void
+choose_sizes(struct parting *parting, const struct tsi_chunk_op *source,
+             const struct tsi_grid *parts)
+{
+    const struct tsi_plan_parts *given = parting->given;
+    const int64_t whole = chunk_bytes(&source->array, source->dtype);
+    const int64_t all = tsi_saturate_multiply_i64(whole, tsi_grid_chunk_count(&source->array));
+    const uint64_t least =
+        tsi_number_larger_u64((uint64_t)all / ARRAY_PARTS_MAX, (uint64_t)whole / PARTS_MAX);
+    parting->part_bytes = (int64_t)given->part_bytes;
+    parting->between_bytes = (int64_t)given->between_bytes;
+    if (least > given->part_bytes && (uint64_t)chunk_bytes(parts, source->dtype) < least) {
+        parting->part_bytes = (int64_t)least * GROWTH;
+        parting->between_bytes = (int64_t)tsi_number_larger_u64(
+            given->between_bytes, tsi_number_smaller_u64(given->room_bytes, (uint64_t)whole));
+    }
 }
 
 static bool
@@ -327,9 +354,11 @@ part_input(struct parting *parting, const struct tsi_chunk_op *reader, struct ts
     if (status != TESS_OK || tsi_grid_equal(&parts, &source.array)) {
         return status;
     }
+    // A product adds up chunk by chunk along its inner axis, so there no other chunks may do.
+    const bool has_choice = reader->work != TSI_WORK_MATMUL;
+    choose_sizes(parting, &source, has_choice ? &parts : &source.array);
     if (are_parts_small(parting, &parts, &source)) {
-        // A product adds up chunk by chunk along its inner axis, so there no other chunks may do.
-        if (reader->work == TSI_WORK_MATMUL) {
+        if (!has_choice) {
             return TESS_OK;
         }
         status = add_between(parting, reader, &input->map, &parts, &op);
@@ -419,10 +448,8 @@ tess_status
 tsi_plan_part(struct tsi_plan_builder *builder, const struct tsi_plan_parts *parts, uint16_t *ops,
               int count)
 {
-    struct parting parting = {.builder = builder,
-                              .whole_bytes = parts->whole_bytes,
-                              .part_bytes = (int64_t)parts->part_bytes,
-                              .between_bytes = (int64_t)parts->between_bytes};
+    struct parting parting = {
+        .builder = builder, .given = parts, .whole_bytes = parts->whole_bytes};
     tess_status status = TESS_OK;
     if (parts->whole_bytes == UINT64_MAX || builder->ops.count == 0) {
         return TESS_OK;

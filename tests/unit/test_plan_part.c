@@ -209,3 +209,24 @@ Test(plan_part, a_transposed_copy_is_not_taken_for_parts_of_the_same_cut)
     cr_assert_eq(count_moves(plan.program), 1);
     cr_assert_neq(plan.program->ops[plan.target_ops[1]].inputs[0].op, plan.target_ops[0]);
 }
+
+// Parts of the usual size would be half a billion tasks.
+Test(plan_part, parts_of_a_huge_array_grow_as_far_as_the_memory_allows)
+{
+    enum { CHUNKS = 100000, WIDTH = 36, SIDE = CHUNKS * WIDTH };
+    tess_result rows = {
+        .dtype = TESS_F64, .shape = TESS_SHAPE(SIDE, SIDE), .chunks = TESS_CHUNKS(WIDTH, SIDE)};
+    tess_array *x = tess_from_function(
+        &session, &(tess_apply){.function = "read", .results = &rows, .result_count = 1});
+    session.part_bytes = 128 << 10;
+    session.fetched_bytes = 16 << 20;
+    for (uint64_t room = 256 << 20; room <= UINT64_C(64) << 30; room *= 256) {
+        session.whole_bytes = room;
+        const struct tsi_program *program = plan_one(tess_rechunk(x, TESS_CHUNKS(SIDE, WIDTH)));
+        cr_assert_eq(count_moves(program), 3);
+        cr_assert_leq(program->task_count, room > UINT64_C(2) << 30 ? 100000000 : 300000000);
+        for (int i = 1; i < program->op_count - 1; i++) {
+            cr_assert_leq(tsi_chunk_op_bytes_max(&program->ops[i]), room / 2);
+        }
+    }
+}
