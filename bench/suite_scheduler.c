@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What scheduling costs: tasks that do next to nothing, one task at a time, and expressions of very
-// many chunks.
+// many chunks, also on a simulated cluster of thousands of workers.
 
+#include <math.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "bench/bench_job.h"
 #include "bench/bench_stats.h"
+#include "bench/bench_swarm.h"
+#include "engine/plan/plan.h"
+#include "engine/runtime/compute.h"
 
 #define WORKERS 2
 enum { P50, P99 };
@@ -158,6 +162,66 @@ run_first_result(void *state)
     return came && seconds >= 0 ? seconds : bench_fail("the first compute failed");
 }
 
+static void
+note_costs(const struct bench_swarm_costs *costs)
+{
+    const double tasks = (double)costs->tasks_run;
+    bench_note("tasks", tasks, "");
+    bench_note("cpu", costs->cpu_seconds, "s");
+    bench_note("memory", (double)costs->memory_bytes, "B");
+    bench_note("messages", (double)costs->messages, "");
+    bench_note("memory/task", (double)costs->memory_bytes / tasks, "B");
+    bench_note("messages/task", (double)costs->messages / tasks, "");
+    bench_note("lost", (double)costs->workers_lost, "");
+    bench_note("simulated", costs->virtual_seconds, "s");
+}
+
+// The scheduler's processor time per task of a rechunk from n chunks of rows, of 1 GB each, to n
+// chunks of columns. The variant is the number of workers. Their disks can hold what their memory
+// cannot, so that any number of them runs the same program.
+static double
+run_all_to_all(void *state)
+{
+    const struct bench_job *job = state;
+    const int64_t n = job->setup.size;
+    const int64_t width = (int64_t)ceil(sqrt(1e9 / sizeof(double) / (double)n));
+    tess_result made = {.dtype = TESS_F64,
+                        .shape = TESS_SHAPE(n * width, n * width),
+                        .chunks = TESS_CHUNKS(width, n * width)};
+    tess_array *rows = tess_from_function(
+        job->session, &(tess_apply){.function = "read", .results = &made, .result_count = 1});
+    const struct tsi_plan_target target = {
+        .array = tess_rechunk(rows, TESS_CHUNKS(n * width, width)), .mode = TSI_TARGET_KEEP};
+    const struct bench_swarm_config config = {
+        .workers = (uint32_t)job->setup.variant,
+        .threads = 64,
+        .memory_bytes = UINT64_C(256) << 30,
+        .spill_bytes = 4 * (tess_array_bytes(rows) / (uint64_t)job->setup.variant),
+        .lost_per_worker_hour = 0.01};
+    struct bench_swarm_costs costs;
+    struct tsi_plan plan = {0};
+    struct tsi_error error = {0};
+    tsi_compute_note_crew(job->session,
+                          (struct tsi_estimate_crew){.threads = job->setup.variant * config.threads,
+                                                     .memory_bytes = config.memory_bytes,
+                                                     .is_apart = true});
+    if (tsi_plan_make(&target, 1, &plan, &error) != TESS_OK) {
+        return bench_fail("%s", error.text);
+    }
+    const bool has_ended = bench_swarm_run(&config, plan.program, &costs);
+    tsi_plan_fini(&plan);
+    if (!has_ended) {
+        return -1;
+    }
+    note_costs(&costs);
+    return costs.cpu_seconds / (double)costs.tasks_run;
+}
+
+#define ALL_TO_ALL(title, what, workers)                                                           \
+    .name = (title), .work = (what), .unit = "s/task", .once = true, .size = 2000,                 \
+    .quick_size = 40, .open = open_embedded, .run = run_all_to_all, .close = bench_job_close,      \
+    .variant = (workers)
+
 static const struct bench benches[] = {
     {
         .name = "tasks-cluster",
@@ -245,6 +309,16 @@ static const struct bench benches[] = {
         .run = run_scheduler_bytes,
         .close = bench_job_close,
         .targets = {{BENCH_AT_MOST, NULL, 64, 0}},
+    },
+    {
+        ALL_TO_ALL("simulated-20",
+                   "the scheduler's time for an all-to-all rechunk of n GB on 20 simulated workers",
+                   20),
+    },
+    {
+        ALL_TO_ALL("simulated-2000", "simulated-20 on 2,000 workers", 2000),
+        .rivals = {{BENCH_SELF, "20-workers", "simulated-20", NULL, 0}},
+        .targets = {{BENCH_TIMES, "20-workers", 2, 0}},
     },
     {
         .name = "first-result",

@@ -111,9 +111,8 @@ check_output(const char *call, const struct tess_array *x, const void *out, size
 }
 
 void
-tsi_compute_note_room(struct tess_session *session)
+tsi_compute_note_crew(struct tess_session *session, struct tsi_estimate_crew crew)
 {
-    const struct tsi_estimate_crew crew = session->backend->crew(session->backend);
     const uint64_t memory = crew.memory_bytes;
     const uint64_t part = memory / GATHER_PART;
     session->gather_bytes = part < session->gather_bytes_max ? part : session->gather_bytes_max;
@@ -127,6 +126,12 @@ tsi_compute_note_room(struct tess_session *session)
     session->fetched_bytes = crew.is_apart ? WHOLE_APART_BYTES : UINT64_MAX;
     session->whole_bytes = whole < session->whole_bytes_max ? whole : session->whole_bytes_max;
     session->between_bytes = between < TSI_BETWEEN_BYTES ? between : TSI_BETWEEN_BYTES;
+}
+
+void
+tsi_compute_note_room(struct tess_session *session)
+{
+    tsi_compute_note_crew(session, session->backend->crew(session->backend));
 }
 
 static tess_status

@@ -36,5 +36,7 @@ void tsi_compute_start(struct tess_future *future);
 // Tells the planner how much one task may read only to write longer spans of a file, and how much
 // of chunks that it uses in part: parts of the memory.
 void tsi_compute_note_room(struct tess_session *session);
+// The same for other workers than the session's own.
+void tsi_compute_note_crew(struct tess_session *session, struct tsi_estimate_crew crew);
 
 #endif
