@@ -12,6 +12,7 @@
 #include "engine/net/poll.h"
 #include "engine/net/silence.h"
 #include "engine/runtime/remote.h"
+#include "engine/runtime/stash.h"
 
 enum {
     OWN_ITEMS = 3,
@@ -293,6 +294,7 @@ watch_time(struct tsi_remote *remote, uint64_t now)
         tsi_remote_flush(remote);
     }
     watch_silence(remote, now);
+    tsi_stash_room_look(remote->backend.room, now);
     if (now >= remote->next_heartbeat_ns && remote->peer != 0 && !remote->lost) {
         struct tsi_message message = {.type = TSI_MESSAGE_HEARTBEAT};
         remote->next_heartbeat_ns = now + HEARTBEAT_NS;

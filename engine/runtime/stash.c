@@ -2,8 +2,9 @@
 //
 // All room of a stash is taken when it is made, so that a limit shows before anything is copied.
 // A loop takes the same room again and again, and fresh pages cost more than the copy into them; so
-// the memory stays until the session is closed, and the file is shortened only when little of it is
-// in use. The lock is for the books alone: different chunks are written and read without it.
+// the memory stays until the session is closed, and the file is shortened only when little of it
+// has been in use for some seconds. The lock is for the books alone: different chunks are written
+// and read without it.
 
 #include "engine/runtime/stash.h"
 
@@ -13,6 +14,7 @@
 #include <sys/mman.h>
 #include <sys/statvfs.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/extents.h"
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
@@ -22,6 +24,10 @@
 // A file of up to so many bytes keeps its length while there are stashes.
 #define FILE_KEPT_BYTES ((uint64_t)1 << 30)
 
+// How long a file that is mostly free waits for the next stash. It is below the time after which
+// the system writes the pages to the disk.
+#define FILE_KEPT_NS (10 * TSI_SECOND)
+
 struct tsi_stash_room {
     char *directory;
     uint64_t limit_bytes;    // of the file
@@ -30,6 +36,7 @@ struct tsi_stash_room {
     struct tsi_extents free; // of that
     struct tsi_slab *slab;   // NULL until it is needed
     uint64_t file_bytes;     // the longest that it was since it was shortened
+    uint64_t trim_ns;        // when it is shortened if it stays mostly free; 0: it is not
 };
 
 struct tsi_stash {
@@ -84,8 +91,10 @@ take_file(struct tsi_stash_room *room, struct tsi_stash *stash, struct tsi_error
 {
     struct statvfs disk;
     char text[TSI_BYTES_TEXT_MAX];
+    const uint64_t spare =
+        room->slab != NULL ? room->file_bytes - tsi_slab_file_bytes(room->slab) : 0;
     if (statvfs(room->directory, &disk) == 0 &&
-        stash->bytes / (disk.f_frsize > 0 ? disk.f_frsize : 1) > disk.f_bavail / 2) {
+        stash->bytes > ((uint64_t)disk.f_bavail * disk.f_frsize + spare) / 2) {
         return tsi_error_set(error, TESS_EMEMLIMIT, "%s is more than half of what is free in %s",
                              tsi_text_bytes(text, stash->bytes), room->directory);
     }
@@ -98,21 +107,28 @@ take_file(struct tsi_stash_room *room, struct tsi_stash *stash, struct tsi_error
         status = tsi_slab_take(room->slab, extent->bytes, extent, error);
         stash->taken += status == TESS_OK ? 1 : 0;
     }
-    if (status == TESS_OK && tsi_slab_file_bytes(room->slab) > room->file_bytes) {
+    if (room->slab != NULL && tsi_slab_file_bytes(room->slab) > room->file_bytes) {
         room->file_bytes = tsi_slab_file_bytes(room->slab);
     }
+    room->trim_ns = 0;
     return status;
 }
 
-static void
-trim(struct tsi_stash_room *room)
+void
+tsi_stash_room_look(struct tsi_stash_room *room, uint64_t now_ns)
 {
+    pthread_mutex_lock(&room->lock);
     const uint64_t needed = room->slab != NULL ? tsi_slab_file_bytes(room->slab) : 0;
     const bool is_empty = needed == 0 && room->free.taken == 0;
-    if (needed < room->file_bytes / 4 && (is_empty || room->file_bytes > FILE_KEPT_BYTES)) {
+    if (needed >= room->file_bytes / 4 || (!is_empty && room->file_bytes <= FILE_KEPT_BYTES)) {
+        room->trim_ns = 0;
+    } else if (room->trim_ns == 0) {
+        room->trim_ns = now_ns + FILE_KEPT_NS;
+    } else if (now_ns >= room->trim_ns) {
         room->file_bytes = needed;
         tsi_slab_shorten(room->slab, needed);
     }
+    pthread_mutex_unlock(&room->lock);
 }
 
 static bool
@@ -191,7 +207,6 @@ tsi_stash_unref(struct tsi_stash *stash)
     for (uint32_t i = 0; i < stash->taken; i++) {
         tsi_slab_give(room->slab, &stash->extents[i]);
     }
-    trim(room);
     pthread_mutex_unlock(&room->lock);
     tsi_free(stash->error);
     tsi_free(stash);

@@ -22,6 +22,9 @@ struct tsi_stash_room;
 struct tsi_stash_room *tsi_stash_room_new(const char *directory, int64_t limit_bytes);
 void tsi_stash_room_free(struct tsi_stash_room *room);
 
+// Gives disk space back that has been free for some seconds. Call it about once a second.
+void tsi_stash_room_look(struct tsi_stash_room *room, uint64_t now_ns);
+
 // An empty stash with one reference and room for the chunks of `op`, which are known as the tasks
 // from `base` on. NULL with TESS_ENOMEM, TESS_EIO, or TESS_EMEMLIMIT if it would exceed the limit
 // or take more than half of what is free on the disk.
