@@ -193,6 +193,35 @@ tsi_piece_first(const struct tsi_pieces *pieces, struct tsi_piece *piece)
     piece->data = look_into(pieces, piece->place, piece->stride);
 }
 
+bool
+tsi_pieces_copy_lone(const struct tsi_run *run, const struct tsi_pieces *pieces, void *out)
+{
+    const int ndim = run->op->loop.ndim;
+    for (int i = 0; i < ndim; i++) {
+        const struct tsi_cut *const cut =
+            pieces->cut_of[i] >= 0 ? &pieces->cut[pieces->cut_of[i]] : NULL;
+        if (cut != NULL && (cut->count != 1 || cut->from[0] != 0 || cut->from[1] != run->size[i])) {
+            return false;
+        }
+    }
+    struct tsi_piece piece;
+    int64_t dense[TESS_NDIM_MAX];
+    tsi_piece_first(pieces, &piece);
+    tsi_box_strides(ndim, run->size, pieces->bytes, dense);
+    for (int i = 0; i < ndim; i++) {
+        if (run->size[i] > 1 && piece.stride[i] != dense[i]) {
+            return false;
+        }
+    }
+    const size_t bytes = (size_t)run->elements * pieces->bytes;
+    if (tsi_chunk_op_is_nontemporal(run->op)) {
+        tsi_kernel_stream(bytes, out, piece.data);
+    } else {
+        memcpy(out, piece.data, bytes);
+    }
+    return true;
+}
+
 // The part with index `at`, from a guess on: sweeps go to the next one, or back.
 static int64_t
 find_part(const struct tsi_cut *cut, int64_t at, int64_t guess)

@@ -51,6 +51,9 @@ tess_status tsi_pieces_bind(struct tsi_run *run, struct tsi_operand **views);
 bool tsi_pieces_clip(const struct tsi_pieces *pieces, const struct tsi_tiling *tiling,
                      const struct tsi_tile_at *at, struct tsi_tile_at *inside);
 
+// If the whole loop chunk is one span of one box, copies it to `out` and returns true.
+bool tsi_pieces_copy_lone(const struct tsi_run *run, const struct tsi_pieces *pieces, void *out);
+
 // Looks into the first box.
 void tsi_piece_first(const struct tsi_pieces *pieces, struct tsi_piece *piece);
 

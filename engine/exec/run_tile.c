@@ -149,6 +149,25 @@ store_source(struct tsi_run *run, void *out)
     return status;
 }
 
+// The boxes of the only input that has a part of the chunk, if the program only joins; else NULL.
+static const struct tsi_pieces *
+find_lone_input(const struct tsi_run *run, const struct tsi_operand *views)
+{
+    const struct tsi_tile *const tile = &run->op->tile;
+    const struct tsi_pieces *lone = NULL;
+    if (tile->instruction_count != 1 || tile->instructions[0].code != TSI_TILE_JOIN) {
+        return NULL;
+    }
+    for (int i = 0; i < tile->instructions[0].from; i++) {
+        const struct tsi_pieces *const pieces = views[tile->instructions[0].operand + i].pieces;
+        if (pieces != NULL && lone != NULL) {
+            return NULL;
+        }
+        lone = pieces != NULL ? pieces : lone;
+    }
+    return lone;
+}
+
 // Stores the chunk at `out`, which is where the task's output goes or memory in C order.
 static tess_status
 store_chunk(struct tsi_run *run, void *out)
@@ -165,7 +184,13 @@ store_chunk(struct tsi_run *run, void *out)
     }
     struct tsi_operand *views = NULL;
     const tess_status status = tsi_pieces_bind(run, &views);
-    return status != TESS_OK ? status : tsi_run_store_views(run, views, out, strides, true);
+    if (status != TESS_OK) {
+        return status;
+    }
+    const struct tsi_pieces *const lone = strides == NULL ? find_lone_input(run, views) : NULL;
+    return lone != NULL && tsi_pieces_copy_lone(run, lone, out)
+               ? tsi_run_check(run)
+               : tsi_run_store_views(run, views, out, strides, true);
 }
 
 // Where a chunk's elements lie already as they are to be written; NULL if they have to be made.
