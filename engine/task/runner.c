@@ -71,7 +71,15 @@ tsi_runner_end_badly(struct tsi_runner_job *job, tess_status status, const char 
     }
 }
 
+static void
+end_busy(struct tsi_runner *runner)
+{
+    tsi_runner_set_busy(runner, runner->is_stopping ||
+                                    (tsi_runner_overdue() > 0 && tsi_runner_is_leader(runner)));
+}
+
 // The lock is held. The queue must have taken arrays over before their session may give them back.
+// It prefers this runner for a task that reads them, so it learns first that the runner is free.
 static tess_status
 end_well(struct tsi_runner_job *job, const tess_value *result)
 {
@@ -79,6 +87,11 @@ end_well(struct tsi_runner_job *job, const tess_value *result)
     struct tsi_error error;
     if (job->has_ended) {
         return TESS_ECANCELLED;
+    }
+    const bool has_kept = tsi_value_has_kept(result);
+    if (has_kept && job->exit_ns == UINT64_MAX) {
+        job->given_ns = tsi_clock_ns();
+        end_busy(job->runner);
     }
     const struct tsi_note note = {
         .kind = TSI_NOTE_RESULT, .id = job->request.id, .time_ns = tsi_clock_ns() - job->start_ns};
@@ -88,7 +101,7 @@ end_well(struct tsi_runner_job *job, const tess_value *result)
         return error.status;
     }
     job->has_ended = true;
-    if (tsi_value_has_kept(result)) {
+    if (has_kept) {
         tsi_channel_sync(channel, PATIENCE_NS);
     }
     return TESS_OK;
@@ -265,8 +278,7 @@ run_first(struct tsi_runner *runner)
     }
     runner->current = NULL;
     tsi_free(job);
-    tsi_runner_set_busy(runner, runner->is_stopping ||
-                                    (tsi_runner_overdue() > 0 && tsi_runner_is_leader(runner)));
+    end_busy(runner);
     tsi_channel_wake(&runner->channel);
 }
 

@@ -23,7 +23,8 @@ struct tsi_runner_job {
     struct tsi_runner *runner;
     const tess_offer *offer;
     uint64_t start_ns;
-    uint64_t exit_ns; // when the process ends if the function has not returned
+    uint64_t given_ns; // when it gave a result with arrays; 0: it has not
+    uint64_t exit_ns;  // when the process ends if the function has not returned
     tess_call_options options;
     atomic_bool is_cancelled;
     bool has_ended;

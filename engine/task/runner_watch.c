@@ -97,7 +97,8 @@ watch_limits(struct tsi_runner *runner, struct tsi_runner_job *job, uint64_t now
         tsi_runner_end_badly(job, TESS_EMEMLIMIT, text, 0);
         tsi_runner_doom(job, now);
     }
-    if (now - job->start_ns > LOOK_NS || job->exit_ns != UINT64_MAX) {
+    const uint64_t since_ns = job->given_ns != 0 ? job->given_ns : job->start_ns;
+    if (now > since_ns + LOOK_NS || job->exit_ns != UINT64_MAX) {
         tsi_runner_set_busy(runner, true);
     }
 }

@@ -1,28 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Memory for large results. The system takes longer to clear fresh pages than most operations take
-// to fill them, so the pages of a result that was freed are kept briefly for the next one. They are
-// handed out through NumPy's allocator interface, and results are ordinary arrays that own their
-// data. The system may reclaim kept pages at any time, and a thread unmaps them when they expire.
+// Memory for the large NumPy arrays of results, calls and functions on chunks. The system takes
+// longer to clear fresh pages than most operations take to fill them, so the pages of an array that
+// was freed are kept briefly for the next one. They are handed out through NumPy's allocator
+// interface, so the arrays are ordinary ones that own their data. The system may reclaim kept pages
+// at any time, and a thread unmaps them when they expire.
 
 #include "engine/base/thread.h"
 #include "python/core/py.h"
 
 #include <pthread.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-// A block begins with a page that holds its size, which is a multiple of a huge page. Elements thus
-// start at offset 0 of a page, as do the engine's chunks; a store slightly ahead of a load within
-// their pages would delay that load.
-enum { HEADER_BYTES = 4096, STEP_BYTES = 2 << 20 };
+// A block begins with a step of pages that ends with its header. Elements thus start at offset 0 of
+// a page, as do the engine's chunks; a store slightly ahead of a load within their pages would
+// delay that load. Smaller arrays come from the heap.
+enum {
+    STEP_BYTES = 64 << 10,
+    HEADER_BYTES = STEP_BYTES,
+    HUGE_PAGE_BYTES = 2 << 20,
+    BLOCK_BYTES_MIN = 4 << 20,
+};
+
+// Precedes the elements of every array, and keeps the alignment of malloc().
+struct header {
+    size_t block_bytes; // 0: the array is on the heap
+    size_t size;
+};
 
 // At most this many blocks are kept, within this fraction of the memory that the process may use.
 enum { KEPT_MAX = 8, MEMORY_FRACTION = 8 };
 
-// The index of PyDataMem_SetHandler in NumPy's table of functions.
-enum { SET_HANDLER = 304 };
+// The indices of PyDataMem_SetHandler and PyDataMem_DefaultHandler in NumPy's table.
+enum { SET_HANDLER = 304, DEFAULT_HANDLER = 306 };
 
 struct block {
     char *pages;
@@ -91,14 +104,15 @@ kept_bytes_max(void)
     return bytes / MEMORY_FRACTION;
 }
 
-// Returns the smallest kept block that is large enough, shortened to `bytes`. If there is none, as
-// many bytes are unmapped, so that kept blocks do not add to the peak.
+// Returns the smallest kept block that is large enough, shortened to `bytes`; of equal ones the
+// newest, which may still be in a cache. If there is none, as many bytes are unmapped, so that kept
+// blocks do not add to the peak.
 static char *
 take_kept(size_t bytes)
 {
     int best = -1;
     for (int i = 0; i < kept_count; i++) {
-        if (kept[i].bytes >= bytes && (best < 0 || kept[i].bytes < kept[best].bytes)) {
+        if (kept[i].bytes >= bytes && (best < 0 || kept[i].bytes <= kept[best].bytes)) {
             best = i;
         }
     }
@@ -115,55 +129,88 @@ take_kept(size_t bytes)
     return block.pages;
 }
 
-static void *
-allocate(void *context, size_t size)
+static struct header *
+header_of(void *data)
 {
-    (void)context;
-    if (size > SIZE_MAX / 2) {
+    return (struct header *)data - 1;
+}
+
+// Maps a block whose elements start on a huge page.
+static char *
+map_block(size_t bytes)
+{
+    char *start = mmap(NULL, bytes + HUGE_PAGE_BYTES, PROT_READ | PROT_WRITE,
+                       MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (start == MAP_FAILED) {
         return NULL;
     }
-    const size_t bytes = (size + HEADER_BYTES + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
+    const size_t before = -((uintptr_t)start + HEADER_BYTES) % HUGE_PAGE_BYTES;
+    if (before > 0) {
+        munmap(start, before);
+    }
+    munmap(start + before + bytes, HUGE_PAGE_BYTES - before);
+    (void)madvise(start + before, bytes, MADV_HUGEPAGE);
+    return start + before;
+}
+
+static void *
+allocate_block(size_t size, bool is_zero)
+{
+    const size_t bytes = HEADER_BYTES + (size + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
     pthread_mutex_lock(&mutex);
     char *pages = take_kept(bytes);
     pthread_mutex_unlock(&mutex);
     if (pages == NULL) {
-        pages = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-        if (pages == MAP_FAILED) {
-            return NULL;
-        }
-        (void)madvise(pages, bytes, MADV_HUGEPAGE);
+        pages = map_block(bytes);
+    } else if (is_zero) {
+        memset(pages + HEADER_BYTES, 0, size);
     }
-    memcpy(pages, &bytes, sizeof bytes);
+    if (pages == NULL) {
+        return NULL;
+    }
+    *header_of(pages + HEADER_BYTES) = (struct header){bytes, size};
     return pages + HEADER_BYTES;
 }
 
+// Returns the elements of memory from malloc(), which may be NULL.
 static void *
-allocate_zeros(void *context, size_t count, size_t size)
+on_heap(struct header *header, size_t size)
 {
-    void *data = size == 0 || count <= SIZE_MAX / size ? allocate(context, count * size) : NULL;
-    return data != NULL ? memset(data, 0, count * size) : NULL;
+    if (header == NULL) {
+        return NULL;
+    }
+    *header = (struct header){0, size};
+    return header + 1;
 }
 
-static struct block
-block_of(void *data)
+static void *
+allocate(void *context, size_t size)
 {
-    struct block block = {.pages = (char *)data - HEADER_BYTES};
-    memcpy(&block.bytes, block.pages, sizeof block.bytes);
-    return block;
+    (void)context;
+    if (size < BLOCK_BYTES_MIN) {
+        return on_heap(malloc(sizeof(struct header) + size), size);
+    }
+    return size <= SIZE_MAX / 2 ? allocate_block(size, false) : NULL;
+}
+
+static void *
+allocate_zeros(void *context, size_t count, size_t item_bytes)
+{
+    size_t size = 0;
+    (void)context;
+    if (__builtin_mul_overflow(count, item_bytes, &size) || size > SIZE_MAX / 2) {
+        return NULL;
+    }
+    return size < BLOCK_BYTES_MIN ? on_heap(calloc(1, sizeof(struct header) + size), size)
+                                  : allocate_block(size, true);
 }
 
 static void
-release(void *context, void *data, size_t size)
+release_block(struct block block)
 {
-    (void)context;
-    (void)size;
-    if (data == NULL) {
-        return;
-    }
-    const struct block block = block_of(data);
     const size_t bytes_max = kept_bytes_max();
-    pthread_mutex_lock(&mutex);
     const bool fits = block.bytes <= bytes_max && madvise(block.pages, block.bytes, MADV_FREE) == 0;
+    pthread_mutex_lock(&mutex);
     is_watched = is_watched || (fits && start_watching());
     if (fits && is_watched) {
         while (kept_count == KEPT_MAX || kept_bytes + block.bytes > bytes_max) {
@@ -177,15 +224,41 @@ release(void *context, void *data, size_t size)
     pthread_mutex_unlock(&mutex);
 }
 
+static void
+release(void *context, void *data, size_t size)
+{
+    (void)context;
+    (void)size;
+    if (data == NULL) {
+        return;
+    }
+    if (header_of(data)->block_bytes == 0) {
+        free(header_of(data));
+    } else {
+        release_block((struct block){.pages = (char *)data - HEADER_BYTES,
+                                     .bytes = header_of(data)->block_bytes});
+    }
+}
+
+// An array that is resized is often resized again, so it goes to the heap, which can do that
+// without a copy.
 static void *
 reallocate(void *context, void *data, size_t size)
 {
-    void *moved = allocate(context, size);
-    if (moved != NULL && data != NULL) {
-        const size_t old_size = block_of(data).bytes - HEADER_BYTES;
-        memcpy(moved, data, size < old_size ? size : old_size);
-        release(context, data, old_size);
+    if (size > SIZE_MAX / 2) {
+        return NULL;
     }
+    if (data == NULL || header_of(data)->block_bytes == 0) {
+        return on_heap(realloc(data != NULL ? header_of(data) : NULL, sizeof(struct header) + size),
+                       size);
+    }
+    void *moved = on_heap(malloc(sizeof(struct header) + size), size);
+    if (moved != NULL) {
+        const struct header old = *header_of(data);
+        memcpy(moved, data, size < old.size ? size : old.size);
+        munmap((char *)data - HEADER_BYTES, old.block_bytes);
+    }
+    (void)context;
     return moved;
 }
 
@@ -223,12 +296,37 @@ static struct {
 } handler = {"tessera", 1, NULL, allocate, allocate_zeros, reallocate, release};
 
 static PyObject *
-use_result_memory(PyObject *module, PyObject *numpy_api)
+set_handler(void **numpy_api, PyObject *capsule)
+{
+    return ((PyObject * (*)(PyObject *)) numpy_api[SET_HANDLER])(capsule);
+}
+
+// Keeps the exception of a call that has failed.
+static void
+restore_handler(void **numpy_api, PyObject *capsule)
+{
+    PyObject *type;
+    PyObject *error;
+    PyObject *trace;
+    PyErr_Fetch(&type, &error, &trace);
+    Py_XDECREF(set_handler(numpy_api, capsule));
+    PyErr_Restore(type, error, trace);
+}
+
+static PyObject *
+call_reusing_memory(PyObject *module, PyObject *args)
 {
     static PyObject *capsule;
+    PyObject *table = NULL;
+    PyObject *function = NULL;
+    PyObject *arguments = NULL;
     (void)module;
-    void **const functions = PyCapsule_GetPointer(numpy_api, NULL);
-    if (functions == NULL) {
+    if (!PyArg_ParseTuple(args, "OOO!:call_reusing_memory", &table, &function, &PyTuple_Type,
+                          &arguments)) {
+        return NULL;
+    }
+    void **const numpy_api = PyCapsule_GetPointer(table, NULL);
+    if (numpy_api == NULL) {
         return NULL;
     }
     if (capsule == NULL) {
@@ -238,12 +336,22 @@ use_result_memory(PyObject *module, PyObject *numpy_api)
         }
         (void)pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
     }
-    return ((PyObject * (*)(PyObject *)) functions[SET_HANDLER])(capsule);
+    PyObject *before = set_handler(numpy_api, capsule);
+    if (before == NULL) {
+        return NULL;
+    }
+    if (before != *(PyObject **)numpy_api[DEFAULT_HANDLER]) {
+        restore_handler(numpy_api, before);
+    }
+    PyObject *result = PyObject_CallObject(function, arguments);
+    restore_handler(numpy_api, before);
+    Py_DECREF(before);
+    return result;
 }
 
 PyMethodDef tsi_py_result_methods[] = {
-    {"use_result_memory", use_result_memory, METH_O,
-     "use_result_memory(numpy_api, /)\n--\n\n"
-     "Makes NumPy allocate from the memory for results in the current context."},
+    {"call_reusing_memory", call_reusing_memory, METH_VARARGS,
+     "call_reusing_memory(numpy_api, function, arguments, /)\n--\n\n"
+     "Calls `function`, with this allocator in the place of NumPy's default one."},
     {NULL, NULL, 0, NULL},
 };

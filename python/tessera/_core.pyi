@@ -90,7 +90,9 @@ def full(session: Session, shape: _Shape, chunks: _Chunks, dtype: str, value: fl
 def arange(
     session: Session, start: float, stop: float, step: float, chunks: _Chunks, dtype: str, /
 ) -> Any: ...
-def use_result_memory(numpy_api: object, /) -> object: ...
+def call_reusing_memory(
+    numpy_api: object, function: Callable[..., Any], arguments: tuple[Any, ...], /
+) -> Any: ...
 def compute(
     session: Session,
     arrays: tuple[Array, ...],

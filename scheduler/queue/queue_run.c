@@ -2,7 +2,8 @@
 //
 // The policy. A runner gets tasks until it has two milliseconds of work, by what their function
 // has taken so far: short ones travel by hundreds, and none waits behind one that is known to be
-// long. Runners that have nothing are served first.
+// long. Runners that have nothing are served first, and of those the one that has made a large
+// input of the task.
 
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
@@ -36,6 +37,7 @@ give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name
                         ? LOAD_NS
                         : name->duration_ns + TASK_NS + BYTE_NS * (notes->count - start);
     task->runner = runner;
+    task->maker = runner->number;
     tsi_queue_resource_take(task);
     task->pins++;
     if (TAILQ_EMPTY(&runner->tasks)) {
@@ -72,14 +74,47 @@ pick_function(const struct tsi_queue *queue)
     return best;
 }
 
+static bool
+may_take(const struct tsi_queue_peer *runner, const struct tsi_queue_name *name, uint64_t below_ns)
+{
+    return !runner->is_busy && runner->load_ns < below_ns && tsi_queue_resource_fits(runner, name);
+}
+
+static bool
+offers(const struct tsi_queue_peer *runner, const struct tsi_queue_name *offered)
+{
+    for (size_t i = 0; i < runner->offers.count; i++) {
+        if (runner->offers.items[i] == offered) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// An idle runner that has made a stored input of the next task, and may still have it in memory.
+static struct tsi_queue_peer *
+pick_maker(const struct tsi_queue *queue, const struct tsi_queue_name *name,
+           const struct tsi_queue_name *offered)
+{
+    const struct tsi_queue_task *task = tsi_queue_first(name->ready);
+    for (size_t i = 0; i < task->input_count; i++) {
+        const struct tsi_queue_task *input = task->inputs[i].input;
+        struct tsi_queue_peer *runner =
+            input->value.has_kept ? tsi_queue_find(&queue->peers, input->maker) : NULL;
+        if (runner != NULL && may_take(runner, name, 1) && offers(runner, offered)) {
+            return runner;
+        }
+    }
+    return NULL;
+}
+
 static struct tsi_queue_peer *
 pick_runner(struct tsi_queue_name *name, const struct tsi_queue_name *offered, uint64_t below_ns)
 {
     const size_t count = offered != NULL ? offered->runners.count : 0;
     for (size_t i = 0; i < count; i++) {
         struct tsi_queue_peer *runner = offered->runners.items[name->turn++ % count];
-        if (!runner->is_busy && runner->load_ns < below_ns &&
-            tsi_queue_resource_fits(runner, name)) {
+        if (may_take(runner, name, below_ns)) {
             return runner;
         }
     }
@@ -100,7 +135,8 @@ fill_runners(struct tsi_queue *queue, uint64_t below_ns)
             name->next_start_ns = offered->next_start_ns; // they share a rate limit
             continue;
         }
-        struct tsi_queue_peer *runner = pick_runner(name, offered, below_ns);
+        struct tsi_queue_peer *runner = pick_maker(queue, name, offered);
+        runner = runner != NULL ? runner : pick_runner(name, offered, below_ns);
         if (runner != NULL) {
             give(queue, tsi_queue_first(name->ready), offered, runner);
         }

@@ -51,6 +51,7 @@ struct tsi_queue_task {
     uint32_t pins;
     uint32_t retries;
     uint32_t losses; // runners that died with it
+    uint32_t maker;  // the peer that has run it last; 0: none
     tess_call_options options;
     uint64_t lost_ns;                     // when the last of those died, unless that was excused
     uint64_t due_ns;                      // when it may start; once it has ended, when it expires

@@ -6,6 +6,7 @@ import signal
 import time
 
 import numpy as np
+import pytest
 import tessera.array as da
 from daemons import PATIENCE
 
@@ -74,3 +75,39 @@ def test_a_forked_child_keeps_results_and_makes_new_ones():
         finally:
             os._exit(0 if is_right else 1)
     assert os.waitpid(child, 0)[1] == 0
+
+
+def in_task(function):
+    """Return what `function` returns when a function on chunks calls it."""
+    found = []
+    da.ones(1).map_blocks(lambda b: found.append(function()) or b, meta=np.empty(0)).compute()
+    return found[-1]
+
+
+def test_functions_on_chunks_reuse_memory_and_leave_the_allocator_as_it_was():
+    name_of = np.empty.__self__.get_handler_name
+    assert name_of(in_task(lambda: np.ones(COUNT))) == "tessera"
+    with pytest.raises(ZeroDivisionError):
+        in_task(lambda: 1 / 0)
+    assert name_of(np.empty(COUNT)) == "default_allocator"
+
+
+@pytest.mark.parametrize("count", [0, 5, 2**19 - 1, 2**19, 2**19 + 1, COUNT])
+def test_arrays_of_any_size_are_zeroed_and_resized(count):
+    def work():
+        np.ones(count)
+        zeros, grown = np.zeros(count), np.arange(count)
+        grown.resize(2 * count + 3, refcheck=False)
+        grown.resize(count + 1, refcheck=False)
+        return zeros, grown, np.fromiter(iter(range(count // 4)), "c16")
+
+    zeros, grown, listed = in_task(work)
+    assert not zeros.any()
+    assert zeros.flags.aligned
+    np.testing.assert_array_equal(grown, np.r_[:count, 0])
+    np.testing.assert_array_equal(listed, np.arange(count // 4))
+
+
+def test_an_impossible_array_raises():
+    with pytest.raises(MemoryError):
+        in_task(lambda: np.zeros(2**60, "u1"))

@@ -6,14 +6,10 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import functools
-import math
-import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
-from typing import Any, cast
-
-import numpy as np
+from typing import Any
 
 from tessera import _core
 from tessera._graph.collections import tasks_of
@@ -32,15 +28,13 @@ from tessera._graph.scheduling import (
 )
 from tessera._graph.sources import Sources, reader_lines
 from tessera._graph.writes import Write
+from tessera._runtime import memory, sessions
 from tessera._runtime import progress as _progress
-from tessera._runtime import sessions
 from tessera._serialize import pickling
 from tessera._util import hooks
 from tessera._util.warnings import warn
 
 PINNED_BYTES_MAX = 2**28  # of selections, as in the engine
-REUSED_BYTES_MIN = 2**23
-_NUMPY_API = cast("Any", np.empty).__self__._ARRAY_API
 
 
 def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
@@ -186,23 +180,12 @@ def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = N
     return hooks.unsized.computed(lambda real: _elements(real, how, results), arrays, how)
 
 
-def _empty_result(x: Any) -> Any:
-    """Return memory for the elements of `x`. A large result may get that of one that was freed."""
-    shape, dtype = x.shape, x.dtype
-    is_small = math.prod(shape) * dtype.itemsize < REUSED_BYTES_MIN
-    if is_small or os.environ.get("TESSERA_REUSE_RESULTS") == "0":
-        return np.empty(shape, dtype)
-    context = contextvars.Context()
-    context.run(_core.use_result_memory, _NUMPY_API)
-    return context.run(np.empty, shape, dtype)
-
-
 def _elements(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> list[Any]:
     if _needs_staging(arrays, how, results):
         bare = [x if x._origin is None else with_origin(x, None) for x in arrays]
         return list(hooks.evaluation.evaluate(bare, (), how)[0])
     own = _prepared(arrays, how, results)
-    outs = tuple([_empty_result(x) for x in own])
+    outs = tuple([memory.empty(x.shape, x.dtype) for x in own])
     with _sharing_context(own, how):
         _run(lambda progress: _core.compute(how.session, own, outs, progress), own, how, results)
     return [out if out.ndim > 0 else out[()] for out in outs]
@@ -238,7 +221,7 @@ def computed_directly(x: Any) -> Any:
     """Return the elements of a plain array, or None if it needs the general path."""
     if (session := _direct_session(x)) is None:
         return None
-    out = _empty_result(x)
+    out = memory.empty(x.shape, x.dtype)
     _core.compute(session, (x,), (out,), _progress.current())
     return out if out.ndim > 0 else out[()]
 

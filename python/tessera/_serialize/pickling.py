@@ -189,12 +189,13 @@ def _split(data: bytes | memoryview) -> list[memoryview]:
     return pieces
 
 
-def loads(data: bytes | memoryview, *, is_own: bool = False) -> Any:
+def loads(data: bytes | memoryview, *, is_own: bool = False, apart: Sequence[Any] = ()) -> Any:
     """Return the value that dumps() was given. This runs whatever code `data` contains.
 
     If nothing else uses `data`, pass `is_own`: large arrays then keep their elements there.
+    `apart` has the buffers of a pickle that with_buffers() has not joined to them.
     """
     import pickle
 
     body, *buffers = _split(data)
-    return pickle.loads(body, buffers=buffers if is_own else map(bytearray, buffers))
+    return pickle.loads(body, buffers=apart or (buffers if is_own else map(bytearray, buffers)))

@@ -17,6 +17,8 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from tessera import _core
+from tessera._distributed.calls import handover
+from tessera._runtime import memory
 from tessera._serialize import pickling
 from tessera._serialize.secrets import for_cluster
 from tessera._serialize.values import PersistedArray
@@ -101,10 +103,12 @@ def dumps(
     return file.getvalue(), pickler.references
 
 
-def loads(data: Any, references: Sequence[Any], *, is_own: bool = False) -> Any:
+def loads(
+    data: Any, references: Sequence[Any], *, is_own: bool = False, apart: Sequence[Any] = ()
+) -> Any:
     outer, _loading.references = getattr(_loading, "references", ()), references
     try:
-        return pickling.loads(data, is_own=is_own)
+        return pickling.loads(data, is_own=is_own, apart=apart)
     finally:
         _loading.references = outer
 
@@ -140,9 +144,7 @@ def borrowed(home: _core.Session, array: PersistedArray) -> Any:
 
 
 def _elements(home: _core.Session, x: Any, array: PersistedArray) -> Any:
-    import numpy as np
-
-    out = np.empty(x.shape, x.dtype)
+    out = memory.empty(x.shape, x.dtype)
     try:
         _core.compute(home, (x,), (out,), None)
     except (ConnectionError, TimeoutError):
@@ -172,8 +174,14 @@ def elements(payload: Any, home: _core.Session) -> Any:
     return _elements(home, unpack(payload, lambda: home), payload[2][0])
 
 
-def pack(value: Any, home: Callable[[], _core.Session], *, recovers: bool = False) -> Any:
-    """Return the payload of a result."""
+def pack(
+    value: Any,
+    home: Callable[[], _core.Session],
+    *,
+    recovers: bool = False,
+    spares: list[handover.Spare] | None = None,
+) -> Any:
+    """Return the payload of a result. What could be handed over of it is added to `spares`."""
     if is_scalar(value):
         return value
 
@@ -183,7 +191,10 @@ def pack(value: Any, home: Callable[[], _core.Session], *, recovers: bool = Fals
     buffers: list[memoryview] = []
     data, arrays = dumps(value, reference, buffers=None if recovers else buffers)
     if buffers:
-        return stored(home(), *pickling.with_buffers(data, buffers), recovers=False), None, arrays
+        whole = stored(home(), *pickling.with_buffers(data, buffers), recovers=False)
+        if spares is not None:
+            spares += handover.spares_of(whole.token, data, buffers)
+        return whole, None, arrays
     is_small = len(data) <= INLINE_BYTES_MAX
     return data if is_small else stored(home(), data, recovers=recovers), None, arrays
 
@@ -193,8 +204,10 @@ def unpack(payload: Any, home: Callable[[], _core.Session]) -> Any:
     if type(payload) is not tuple:
         return payload
     data, _, arrays = payload
-    data = fetched(home(), data) if type(data) is PersistedArray else data
-    return loads(data, [borrowed(home(), array) for array in arrays], is_own=True)
+    apart: Sequence[Any] = ()
+    if type(data) is PersistedArray:
+        data, apart = handover.take(data.token) or (fetched(home(), data), ())
+    return loads(data, [borrowed(home(), array) for array in arrays], is_own=True, apart=apart)
 
 
 def tokens_of(payload: Any) -> list[int]:

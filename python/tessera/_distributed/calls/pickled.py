@@ -14,8 +14,8 @@ from collections.abc import Callable, Hashable
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import failures, payloads, threads
-from tessera._runtime import tickets
+from tessera._distributed.calls import failures, handover, payloads, threads
+from tessera._runtime import memory, tickets
 from tessera._serialize.values import PersistedArray
 from tessera._util.nested import mapped
 
@@ -82,6 +82,7 @@ class _Cache:
         while True:
             time.sleep(1)
             self._drop_unused()
+            handover.drop(handover.KEPT_SECONDS)
 
 
 _cache = _Cache()
@@ -163,6 +164,7 @@ def _failure(error: BaseException, secret: str, retries: int) -> list[Any]:
 
 def _run(
     worker: threads.Worker,
+    spares: list[handover.Spare],
     header: tuple[str, int, int, int, bool],
     parts: list[Any],
     keywords: list[str],
@@ -178,18 +180,29 @@ def _run(
             return value
     try:
         inputs = _with_workers(_inputs, values, forms) if values else []
+        handover.drop()
         for _ in range(levels):  # of the lists in which many inputs were collected
             inputs = [one for some in inputs for one in some]
         function = _argument(parts[0], inputs, is_function=True)
         args = [_argument(part, inputs) for part in parts[1:]]
         named = {name: args.pop(i - len(keywords)) for i, name in enumerate(keywords)}
         result = threads.awaited(function(*args, **named))
-        return result if is_export else _with_workers(payloads.pack, result, tickets.session)
+        if is_export:
+            return result
+        return _with_workers(lambda: payloads.pack(result, tickets.session, spares=spares))
     except payloads.Lost as error:
         tail = f"\f{secret} lost {' '.join(map(str, error.args[:256]))}"
         raise threads.Failed(str(error).encode() + tail.encode(), may_retry=False) from None
     except BaseException as error:
         return _failure(error, secret, retries)
+
+
+def _call(worker: threads.Worker, *arguments: Any) -> Any:
+    spares: list[handover.Spare] = []
+    payload = memory.reusing(_run, worker, spares, *arguments)
+    for spare in spares:
+        handover.keep(spare)
+    return payload
 
 
 def start(name: str) -> threads.Worker:
@@ -198,7 +211,7 @@ def start(name: str) -> threads.Worker:
     A second thread takes the calls of Client.run(), which do not wait for a long call to end.
     """
     # The first of six arguments is a label. Calls in older journals have only the other five.
-    registration = threads.Registration(lambda *arguments: _run(worker, *arguments[-5:]))
+    registration = threads.Registration(lambda *arguments: _call(worker, *arguments[-5:]))
     worker: threads.Worker = threads.Worker(
         name, None, {NAME: registration, name_at(name): registration}
     )

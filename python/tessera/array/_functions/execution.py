@@ -25,7 +25,7 @@ from tessera._graph.collections import has_grid
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
-from tessera._runtime import errors
+from tessera._runtime import errors, memory
 from tessera._util import mode
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
@@ -255,7 +255,7 @@ def _attempt(
     selection: Selection = (),
 ) -> str | None:
     try:
-        _run(find(), number, inputs, results, selection)
+        memory.reusing(_run, find(), number, inputs, results, selection)
     except BaseException as error:
         return report(error)
     return None
