@@ -62,6 +62,7 @@ tess_layer(worker_core worker/core WHOLE DEPENDS base program)
 tess_layer(wire scheduler/wire DEPENDS base program)
 tess_layer(net engine/net DEPENDS base program wire
            LIBRARIES PkgConfig::zmq PkgConfig::jansson)
+target_include_directories(tess_net SYSTEM PRIVATE ${openssl_INCLUDE_DIRS})
 tess_layer(task engine/task DEPENDS base wire net)
 tess_layer(record scheduler/record DEPENDS base program scheduler_core worker_core wire
            LIBRARIES Threads::Threads)
@@ -78,11 +79,12 @@ tess_shared_library(tessera)
 # What the daemons alone have. CZMQ is theirs too: it keeps settings and signal handlers for a whole
 # process, which a library has to leave to the program that uses it.
 tess_layer(queue scheduler/queue DEPENDS base wire)
+tess_layer(relay scheduler/relay DEPENDS base wire)
 tess_layer(daemon engine/daemon DEPENDS base net LIBRARIES PkgConfig::zmq tess_czmq)
 tess_layer(ranks engine/ranks DEPENDS base wire net LIBRARIES Threads::Threads)
 include(cmake/TessPage.cmake)
 tess_program(tessera-scheduler scheduler/daemon
-             DEPENDS base program scheduler_core queue wire record net daemon)
+             DEPENDS base program scheduler_core queue relay wire record net daemon)
 tess_program(tessera-worker worker/daemon
              DEPENDS base worker_loop task daemon)
 tess_program(tessera-cli scheduler/cli DEPENDS base net ranks LIBRARIES PkgConfig::jansson)

@@ -30,6 +30,7 @@ dependencies:
   - libzip
   - lz4-c
   - openblas
+  - openssl >=3
   - sleef
   - xbyak  # exists only for x86-64; remove this line on other processors
   - xxhash

@@ -59,12 +59,8 @@ tess_limit(spill)
 tess_limit(checksum PkgConfig::xxhash)
 pkg_check_modules(codecs REQUIRED IMPORTED_TARGET libzstd blosc libdeflate)
 tess_limit(codec PkgConfig::codecs)
-
-# Debian's ZeroMQ encrypts by libsodium, and its package brings the header; Tessera calls it nowhere.
-pkg_check_modules(sodium IMPORTED_TARGET libsodium)
-if(sodium_FOUND)
-    tess_limit(curve PkgConfig::sodium)
-endif()
+pkg_check_modules(crypto REQUIRED IMPORTED_TARGET libcrypto)
+tess_limit(cipher PkgConfig::crypto)
 
 # What scripts/instructions.sh counts the instructions of.
 add_executable(instructions instructions/instructions.c)

@@ -97,6 +97,19 @@ static const struct bench benches[] = {
              200000),
         .rivals = {DISTRIBUTED("passing")},
     },
+    {
+        TIME("python-gather-tls", "tessera-encrypted.gather",
+             "compute n x n float64 that are persisted on 2 workers, encrypted", 5000, 100),
+        .rivals = {PEER("dask-tls", "dask-encrypted.gather")},
+        .targets = {{BENCH_RATIO, "dask-tls", 1, 0}},
+    },
+    {
+        TIME("python-rechunk-tls", "tessera-encrypted.rechunk",
+             "rechunk that array from rows to columns, and take its column maxima, encrypted", 5000,
+             100),
+        .rivals = {PEER("dask-tls", "dask-encrypted.rechunk")},
+        .targets = {{BENCH_RATIO, "dask-tls", 1, 0}},
+    },
     {0},
 };
 

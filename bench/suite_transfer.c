@@ -2,7 +2,7 @@
 //
 // Arrays between processes of one host: from the client to a worker and back, and from worker to
 // worker. Some rows do the same by one way after the other, each beside the way before it: so what
-// is between two of them is what lending memory saves, what tcp costs, and what CURVE does.
+// is between two of them is what lending memory saves, what tcp costs, and what encryption does.
 
 #include "bench/bench_job.h"
 
@@ -191,7 +191,7 @@ static const struct bench benches[] = {
                    {BENCH_PEER, "mpi-tcp", "mpi_add.py", "add_tcp", 0}},
     },
     {
-        ADDS("vector-add-80MB-curve", "vector-add-80MB with CURVE, as between hosts", 10000000,
+        ADDS("vector-add-80MB-curve", "vector-add-80MB encrypted, as between hosts", 10000000,
              200000, BENCH_TCP_CURVE),
         .rivals = {{BENCH_SELF, "tcp-open", "vector-add-80MB-tcp", NULL, 0}},
     },
@@ -221,11 +221,12 @@ static const struct bench benches[] = {
                    {BENCH_SELF, "ipc", "gather-1GB-ipc", NULL, 0}},
     },
     {
-        MOVES("gather-1GB-curve", "gather-1GB with CURVE, as between hosts", GATHER,
+        MOVES("gather-1GB-curve", "gather-1GB encrypted, as between hosts", GATHER,
               BENCH_TCP_CURVE),
-        .repeat = 1,
-        .rivals = {{BENCH_LIMIT, "libsodium", "curve", "box", 0},
+        .repeat = 3,
+        .rivals = {{BENCH_LIMIT, "aes-gcm", "cipher", "gcm", 0},
                    {BENCH_SELF, "tcp-open", "gather-1GB-tcp", NULL, 0}},
+        .targets = {{BENCH_RATIO, "tcp-open", 0.7, 0}},
     },
     {
         MOVES("exchange-1GB",
@@ -235,12 +236,24 @@ static const struct bench benches[] = {
         .targets = {{BENCH_AT_LEAST, NULL, 6e9, 0}},
     },
     {
+        MOVES("exchange-1GB-tcp", "exchange-1GB over tcp, without encryption", EXCHANGE,
+              BENCH_TCP_OPEN),
+        .repeat = 1,
+    },
+    {
+        MOVES("exchange-1GB-curve", "exchange-1GB encrypted, as between hosts", EXCHANGE,
+              BENCH_TCP_CURVE),
+        .repeat = 3,
+        .rivals = {{BENCH_SELF, "tcp-open", "exchange-1GB-tcp", NULL, 0}},
+        .targets = {{BENCH_RATIO, "tcp-open", 0.7, 0}},
+    },
+    {
         BROADCASTS("broadcast-100MB", "n float64 that one of 2 workers has, summed by both",
                    BENCH_IPC),
         .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-2", 0}},
     },
     {
-        BROADCASTS("broadcast-100MB-curve", "broadcast-100MB with CURVE, as between hosts",
+        BROADCASTS("broadcast-100MB-curve", "broadcast-100MB encrypted, as between hosts",
                    BENCH_TCP_CURVE),
         .rivals = {{BENCH_SELF, "lent", "broadcast-100MB", NULL, 0}},
     },

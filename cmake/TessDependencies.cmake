@@ -33,6 +33,9 @@ target_link_libraries(tess_openblas_header INTERFACE ${CMAKE_DL_LIBS})
 # Likewise libmicrohttpd, when the scheduler's page has its first visitor.
 pkg_check_modules(microhttpd REQUIRED libmicrohttpd>=0.9.71)
 
+# Likewise OpenSSL, for the first encrypted data connection.
+pkg_check_modules(openssl REQUIRED libssl>=3)
+
 # The libraries of stores are loaded when one is needed. libbz2 has no file for pkg-config, and
 # HDF5 has one only in some distributions.
 pkg_check_modules(stores REQUIRED libzstd blosc liblz4 libdeflate liblzma liblzf zlib libcurl>=7.85

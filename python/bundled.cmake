@@ -20,7 +20,8 @@ function(tess_bundle name file)
 endfunction()
 
 foreach(file IN ITEMS libblosc.so.1 libbz2.so.1.0 libcurl.so.4 libdeflate.so.0 libhdf5.so.310
-        liblz4.so.1 liblzf.so.1 liblzma.so.5 libmicrohttpd.so.12 libz.so.1 libzip.so.5 libzstd.so.1)
+        liblz4.so.1 liblzf.so.1 liblzma.so.5 libmicrohttpd.so.12 libssl.so.3 libz.so.1 libzip.so.5
+        libzstd.so.1)
     string(MAKE_C_IDENTIFIER ${file} name)
     find_library(${name}_path ${file} REQUIRED)
     tess_bundle(${name} ${file} -Wl,--no-as-needed ${${name}_path})

@@ -33,7 +33,7 @@ KNOWN = [
           "tsi_slab_write(spill->slab, request->extent, request->buf->data, &request->error);",
           "tsi_slab_write(spill->slab, request->extent, request->buf->data, NULL);",
           ["unit.spill"]),
-    Known("stale-segment-taken", "engine/net/fetcher.c",
+    Known("stale-segment-taken", "engine/net/fetcher_receive.c",
           "if (fits && message->segment.offset != fetch->arrived) {",
           "if (fits && message->segment.offset > message->segment.total) {",
           ["unit.fetcher_again"]),

@@ -15,7 +15,7 @@
 #   build/                        headers, exported symbols, installation
 #   ../examples/*.c               the examples
 
-set(all_layers tess_ranks tess_queue tess_worker_loop tess_record tess_daemon tess_ops tess_runtime tess_net tess_wire tess_worker_core tess_scheduler_core tess_plan
+set(all_layers tess_ranks tess_queue tess_relay tess_worker_loop tess_record tess_daemon tess_ops tess_runtime tess_net tess_wire tess_worker_core tess_scheduler_core tess_plan
                tess_graph tess_exec tess_function tess_storage tess_program tess_kernel tess_base)
 set(words_of_failure "(Address|Leak|Thread|Memory)Sanitizer|runtime error:|Assertion Failed")
 set(with_tsan OFF)

@@ -36,15 +36,12 @@ set_target_properties(blas_that_exits PROPERTIES
 target_link_libraries(blas_that_exits PRIVATE tess_settings tess_warnings tess_openblas_header)
 target_compile_options(blas_that_exits PRIVATE -fvisibility=default)
 
-set(door_calls zmq_setsockopt zmq_send tsi_net_bind)
-foreach(daemon scheduler worker)
-    tess_planted_daemon(open_${daemon} ${daemon}/daemon)
-    tess_plant(open_${daemon} open_door.c ${door_calls})
-endforeach()
-tess_plant(cluster_open_door open_door.c ${door_calls})
+set(door_calls zmq_setsockopt zmq_send)
+tess_planted_daemon(open_scheduler scheduler/daemon)
+tess_plant(open_scheduler open_door.c ${door_calls})
 
 # Links that a test blocks: connections go where it says.
-set(detour_calls zmq_connect tsi_fetcher_new)
+set(detour_calls tsi_stream_connect tsi_fetcher_new)
 tess_planted_daemon(detour_worker worker/daemon)
 tess_plant(detour_worker detour.c ${detour_calls})
 tess_plant(cluster_firewall detour.c ${detour_calls})

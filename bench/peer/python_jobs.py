@@ -2,6 +2,7 @@
 """The jobs of bench/suite_python.c: the same functions with another import.
 
 A job is LIBRARY.WORK, or LIBRARY-cluster.WORK on two worker processes. Frisky runs Dask's arrays.
+LIBRARY-encrypted.WORK uses TLS and no shared memory, as between hosts.
 Each function prepares a job and returns what measures it.
 """
 
@@ -138,6 +139,28 @@ def passing(np, client):
     return measure
 
 
+def persisted_rows(np, da):
+    values = np.random.default_rng(0).random((SIZE, SIZE))
+    x = da.from_array(values, chunks=(-(-SIZE // 16), -1), name=False).persist()
+    x.sum().compute()
+    return values, x
+
+
+def gathering(np, da):
+    values, x = persisted_rows(np, da)
+    return lambda: checked(x.compute, values)
+
+
+def rechunking(np, da):
+    values, x = persisted_rows(np, da)
+
+    def work():
+        columns = x.rechunk((-1, -(-SIZE // 16)))
+        return columns.map_blocks(np.max, axis=0, drop_axis=0, dtype=float).compute()
+
+    return lambda: checked(work, values.max(axis=0))
+
+
 def main():
     if IS_TESSERA:
         find_built_package()
@@ -147,6 +170,11 @@ def main():
     if PLACE:
         need("cloudpickle")
     options = {"allow_pickle": True} if IS_TESSERA else {}
+    if PLACE == "encrypted":
+        os.environ["TESSERA_SHARE_MEMORY"] = "0"
+        options |= {"host": "127.0.0.1"} if IS_TESSERA else {"security": True}
+        if not IS_TESSERA:
+            need("cryptography")
     with local_cluster(LIBRARY, **options) if PLACE else contextlib.nullcontext() as client:
         if PLACE:
             assert_on_workers(da)
@@ -162,6 +190,8 @@ def main():
             "map": lambda: mapped_calls(client),
             "calls": lambda: busy_calls(client),
             "passing": lambda: passing(np, client),
+            "gather": lambda: gathering(np, da),
+            "rechunk": lambda: rechunking(np, da),
         }
         serve_job({f"{PREFIX}.{name}": work for name, work in works.items()})
 

@@ -38,3 +38,11 @@ tsi_loader_open(const char *files)
     void *library = tsi_loader_open_bundled(files);
     return library != NULL ? library : open_in("", files);
 }
+
+bool
+tsi_loader_find(void *library, const char *name, void *call)
+{
+    void *found = dlsym(library, name);
+    memcpy(call, &found, sizeof found);
+    return found != NULL;
+}

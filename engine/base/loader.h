@@ -5,6 +5,8 @@
 #ifndef TSI_BASE_LOADER_H
 #define TSI_BASE_LOADER_H
 
+#include <stdbool.h>
+
 // `files` holds alternative file names, each followed by a zero, and ends with an empty name. Both
 // functions return the first that loads, or NULL with the reason in dlerror().
 
@@ -13,5 +15,9 @@ void *tsi_loader_open_bundled(const char *files);
 
 // Prefers a bundled library, and otherwise leaves the search to the dynamic linker.
 void *tsi_loader_open(const char *files);
+
+// Stores the address of the function `name` in the pointer at `call`. Returns false if it is
+// absent.
+bool tsi_loader_find(void *library, const char *name, void *call);
 
 #endif

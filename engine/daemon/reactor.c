@@ -11,6 +11,7 @@
 #include <czmq.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/descriptors.h"
 #include "engine/base/memory.h"
 #include "engine/base/signals.h"
 
@@ -48,6 +49,7 @@ hear_signals(zloop_t *loop, zmq_pollitem_t *item, void *context)
 struct tsi_reactor *
 tsi_reactor_new(const struct tsi_reactor_calls *calls, void *context)
 {
+    tsi_descriptors_raise();
     zmq_pollitem_t signals = {.fd = tsi_signals_open(), .events = ZMQ_POLLIN};
     struct tsi_reactor *reactor = signals.fd >= 0 ? tsi_calloc(1, sizeof *reactor) : NULL;
     if (reactor != NULL) {

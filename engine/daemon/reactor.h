@@ -21,13 +21,13 @@ struct tsi_reactor_calls {
     void (*signal)(void *context, int number);
 };
 
-// NULL when memory or descriptors are out.
+// Also raises the soft limit of descriptors. NULL when memory or descriptors are out.
 struct tsi_reactor *tsi_reactor_new(const struct tsi_reactor_calls *calls, void *context);
 void tsi_reactor_free(struct tsi_reactor *reactor); // accepts NULL
 
 // What to wait for from now on, instead of all before. Costs little when it is the same again. A
 // socket that is closed has to be left out before the turn ends.
-enum { TSI_REACTOR_ITEMS_MAX = 1040 };
+enum { TSI_REACTOR_ITEMS_MAX = 16 };
 void tsi_reactor_watch(struct tsi_reactor *reactor, const zmq_pollitem_t *items, int count);
 
 // When the next turn is to be at the latest, by tsi_clock_ns().

@@ -13,10 +13,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/net/interface.h"
+#include "engine/net/ipc.h"
 
 // Whoever listens is near or answers fast; nobody should wait long for one that is gone.
 #define CONNECT_MS 1000
@@ -97,6 +99,13 @@ tsi_address_host(const char *address, char *out, size_t bytes)
     }
 }
 
+void
+tsi_address_join(const char *host, const char *port, char *out, size_t bytes)
+{
+    const bool is_bare = strchr(host, ':') != NULL && host[0] != '[';
+    snprintf(out, bytes, is_bare ? "tcp://[%s]:%s" : "tcp://%s:%s", host, port);
+}
+
 static bool
 has_text(const struct tsi_addresses *all, const char *text)
 {
@@ -116,8 +125,7 @@ add(struct tsi_addresses *all, const struct addrinfo *found, const char *port)
     if (all->count == TSI_ADDRESSES_MAX || !tsi_interface_text(found->ai_addr, host, sizeof host)) {
         return;
     }
-    snprintf(item->text, sizeof item->text,
-             found->ai_family == AF_INET6 ? "tcp://[%s]:%s" : "tcp://%s:%s", host, port);
+    tsi_address_join(host, port, item->text, sizeof item->text);
     if (!has_text(all, item->text)) {
         memcpy(&item->socket, found->ai_addr, found->ai_addrlen);
         item->socket_bytes = found->ai_addrlen;
@@ -147,6 +155,21 @@ tsi_address_resolve(const char *address, struct tsi_addresses *all)
         }
     }
     freeaddrinfo(results);
+}
+
+void
+tsi_address_resolve_any(const char *address, struct tsi_addresses *all)
+{
+    struct sockaddr_un local = {.sun_family = AF_UNIX};
+    const char *path = tsi_ipc_path(address);
+    tsi_address_resolve(address, all);
+    if (path != NULL && strlen(path) < sizeof local.sun_path) {
+        memcpy(local.sun_path, path, strlen(path));
+        memcpy(&all->items[0].socket, &local, sizeof local);
+        all->items[0].socket_bytes = sizeof local;
+        snprintf(all->items[0].text, sizeof all->items[0].text, "%s", address);
+        all->count = 1;
+    }
 }
 
 // Begins to connect; −1 if that fails at once.
@@ -182,9 +205,10 @@ first_connected(struct pollfd *probes, int count)
     return -1;
 }
 
-// Which of the addresses takes a connection first; −1 if none does in time.
+// Which of the addresses takes a connection first; −1 if none does in time. The connection stays
+// open in `*fd`, unless that is NULL.
 static int
-race(const struct tsi_addresses *all)
+race(const struct tsi_addresses *all, int *fd)
 {
     const uint64_t end = tsi_clock_ns() + CONNECT_MS * TSI_MILLISECOND;
     struct pollfd probes[TSI_ADDRESSES_MAX];
@@ -207,7 +231,9 @@ race(const struct tsi_addresses *all)
         winner = first_connected(probes, all->count);
     }
     for (int i = 0; i < all->count; i++) {
-        if (probes[i].fd >= 0) {
+        if (i == winner && fd != NULL) {
+            *fd = probes[i].fd;
+        } else if (probes[i].fd >= 0) {
             close(probes[i].fd);
         }
     }
@@ -219,7 +245,17 @@ tsi_address_is_live(const char *address)
 {
     struct tsi_addresses all;
     tsi_address_resolve(address, &all);
-    return race(&all) >= 0;
+    return race(&all, NULL) >= 0;
+}
+
+int
+tsi_address_connect(const char *address)
+{
+    struct tsi_addresses all;
+    int fd = -1;
+    tsi_address_resolve(address, &all);
+    (void)race(&all, &fd);
+    return fd;
 }
 
 void
@@ -227,7 +263,7 @@ tsi_address_reach(const char *address, char *out, size_t bytes)
 {
     struct tsi_addresses all;
     tsi_address_resolve(address, &all);
-    const int found = all.count > 1 ? race(&all) : -1;
+    const int found = all.count > 1 ? race(&all, NULL) : -1;
     snprintf(out, bytes, "%s", found >= 0 ? all.items[found].text : address);
 }
 

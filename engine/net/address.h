@@ -40,8 +40,17 @@ void tsi_address_host(const char *address, char *out, size_t bytes);
 // before IPv6. None for other addresses and for names that nobody knows.
 void tsi_address_resolve(const char *address, struct tsi_addresses *all);
 
+// The same, but an ipc address gives its Unix socket.
+void tsi_address_resolve_any(const char *address, struct tsi_addresses *all);
+
+// Writes "tcp://host:port", with brackets around an IPv6 number.
+void tsi_address_join(const char *host, const char *port, char *out, size_t bytes);
+
 // Whether somebody takes connections at the address.
 bool tsi_address_is_live(const char *address);
+
+// Returns a non-blocking socket that is connected to the tcp address, or −1 after at most a second.
+int tsi_address_connect(const char *address);
 
 // Where to connect to: the one of several addresses at which somebody takes connections now. A name
 // for which there is only one, and one at which nobody is, stays.

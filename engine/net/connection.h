@@ -71,11 +71,18 @@ tess_status tsi_connection_parse(const char *text, size_t count, struct tsi_conn
 // address are taken from the default connection file if that is about the same scheduler. Of a host
 // with several addresses the connection has the one at which somebody takes connections.
 //
+// "ADDRESS?scheduler_file=FILE" takes the keys from the file and keeps the address, as for a
+// tunnel.
+//
 // Waits for a file to appear until `deadline_ns` of tsi_clock_ns(); `stop` (may be NULL) is asked
 // between tries. A tcp address whose keys are in no file is refused (TESS_EACCESS), unless
 // `insecure` says that there are none.
 tess_status tsi_connection_find(const char *where, bool insecure, uint64_t deadline_ns,
                                 bool (*stop)(void), struct tsi_connection *connection,
                                 struct tsi_error *error);
+
+// Writes that form for an address and a file. Returns false if `address` is not one, `file` is "",
+// or the result does not fit.
+bool tsi_connection_combine(const char *address, const char *file, char *out, size_t bytes);
 
 #endif

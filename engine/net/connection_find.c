@@ -20,6 +20,9 @@
 #include "engine/net/connection.h"
 #include "engine/net/ipc.h"
 
+// Between an address and the connection file that has its keys.
+#define KEYS_IN "?scheduler_file="
+
 #define WAIT_STEP_NS (50 * TSI_MILLISECOND)
 
 // Longer directories leave no room for a socket's name.
@@ -156,13 +159,13 @@ find_address(const char *address, bool insecure, struct tsi_connection *connecti
     const bool is_tcp = strncmp(address, "tcp://", 6) == 0;
     if (is_tcp && !insecure) {
         snprintf(connection->address, sizeof connection->address, "%s", address);
-        return tsi_error_set(
-            error, TESS_EACCESS,
-            "%s: the keys of this scheduler are not known. Give its connection "
-            "file, which carries them, instead of its address (by default "
-            "tessera-scheduler writes %s). To use a scheduler without keys, pass --insecure, or in "
-            "a program set TESSERA_INSECURE=1 or the session option `insecure`",
-            address, path[0] != '\0' ? path : "scheduler.json");
+        return tsi_error_set(error, TESS_EACCESS,
+                             "%s: the keys of this scheduler are not known. Give its connection "
+                             "file, which carries them, instead of its address (by default "
+                             "tessera-scheduler writes %s), or both as ADDRESS" KEYS_IN
+                             "FILE. To use a scheduler without keys, pass --insecure, or in "
+                             "a program set TESSERA_INSECURE=1 or the session option `insecure`",
+                             address, path[0] != '\0' ? path : "scheduler.json");
     }
     connection->insecure = is_tcp;
     tsi_address_reach(address, connection->address, sizeof connection->address);
@@ -200,6 +203,50 @@ names_address(const char *where, char *address, size_t bytes)
            (tsi_address_has_scheme(where) || access(where, F_OK) != 0);
 }
 
+bool
+tsi_connection_combine(const char *address, const char *file, char *out, size_t bytes)
+{
+    char whole[TSI_WIRE_ENDPOINT_MAX];
+    char directory[TSI_PATH_MAX] = "";
+    if (file[0] == '\0' || !names_address(address, whole, sizeof whole) ||
+        (file[0] != '/' && file[0] != '~' && getcwd(directory, sizeof directory) == NULL)) {
+        return false;
+    }
+    const int length = snprintf(out, bytes, "%s" KEYS_IN "%s%s%s", whole, directory,
+                                directory[0] != '\0' ? "/" : "", file);
+    return length >= 0 && (size_t)length < bytes;
+}
+
+// Everything comes from the file, except for the address that `where` begins with.
+static tess_status
+find_forwarded(const char *where, uint64_t deadline_ns, bool (*stop)(void),
+               struct tsi_connection *connection, struct tsi_error *error)
+{
+    char words[TSI_PATH_MAX];
+    char address[TSI_WIRE_ENDPOINT_MAX];
+    char expanded[TSI_PATH_MAX];
+    const char *mark = strstr(where, KEYS_IN);
+    const char *file = tsi_file_name_expand(mark + strlen(KEYS_IN), expanded);
+    snprintf(words, sizeof words, "%.*s", (int)(mark - where), where);
+    if (!tsi_address_read(words, address, sizeof address) || file[0] == '\0') {
+        return tsi_error_set(error, TESS_EINVAL, "%.200s: expected tcp://HOST:PORT" KEYS_IN "FILE",
+                             where);
+    }
+    const tess_status status = await_file(file, deadline_ns, stop, connection, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    if (tsi_ipc_path(address) == NULL && tsi_ipc_path(connection->address) != NULL) {
+        return tsi_error_set(
+            error, TESS_EINVAL,
+            "%.200s: this scheduler cannot be reached at %s, because it has no TCP "
+            "port; start tessera-scheduler with --port",
+            file, address);
+    }
+    tsi_address_reach(address, connection->address, sizeof connection->address);
+    return TESS_OK;
+}
+
 tess_status
 tsi_connection_find(const char *where, bool insecure, uint64_t deadline_ns, bool (*stop)(void),
                     struct tsi_connection *connection, struct tsi_error *error)
@@ -216,6 +263,8 @@ tsi_connection_find(const char *where, bool insecure, uint64_t deadline_ns, bool
             return status;
         }
         where = path;
+    } else if (strstr(where, KEYS_IN) != NULL && access(where, F_OK) != 0) {
+        return find_forwarded(where, deadline_ns, stop, connection, error);
     } else if (names_address(where, address, sizeof address)) {
         return find_address(address, insecure, connection, error);
     } else if (tsi_address_has_scheme(where) && access(where, F_OK) != 0) {

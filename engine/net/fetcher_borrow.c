@@ -5,12 +5,14 @@
 
 #include <sys/epoll.h>
 
+#include "engine/base/descriptors.h"
 #include "engine/base/pages.h"
 #include "engine/net/fetcher.h"
 
 enum {
     RECORDS_PER_TURN = 32, // of one lender
-    EVENTS_PER_TURN = 64,
+    BORROWERS_MAX = 1024,
+    BORROWERS_SHARE = 16, // each takes two descriptors
 };
 
 // Fetches in segments what was to be borrowed.
@@ -28,9 +30,11 @@ void
 tsi_fetcher_let_borrower_go(struct tsi_fetcher *fetcher, struct tsi_source *source)
 {
     if (source->borrower != NULL) {
-        epoll_ctl(fetcher->events, EPOLL_CTL_DEL, tsi_borrower_socket(source->borrower), NULL);
+        epoll_ctl(fetcher->routes.events, EPOLL_CTL_DEL, tsi_borrower_socket(source->borrower),
+                  NULL);
         tsi_borrower_free(source->borrower, true);
         source->borrower = NULL;
+        fetcher->borrowers--;
     }
 }
 
@@ -56,10 +60,15 @@ static bool
 has_lender(struct tsi_fetcher *fetcher, struct tsi_source *source)
 {
     if (source->borrower == NULL && source->may_borrow) {
-        struct epoll_event event = {.events = EPOLLIN, .data.u32 = source->peer};
-        source->borrower = tsi_borrower_new(source->endpoint, tsi_net_member_public(source->net));
+        if (fetcher->borrowers >= tsi_descriptors_share(BORROWERS_SHARE, BORROWERS_MAX)) {
+            return false;
+        }
+        struct epoll_event event = {.events = EPOLLIN, .data.u64 = source->peer};
+        source->borrower =
+            tsi_borrower_new(source->route.endpoint, tsi_net_member_public(fetcher->routes.net));
+        fetcher->borrowers += source->borrower != NULL ? 1 : 0;
         source->may_borrow = source->borrower != NULL &&
-                             epoll_ctl(fetcher->events, EPOLL_CTL_ADD,
+                             epoll_ctl(fetcher->routes.events, EPOLL_CTL_ADD,
                                        tsi_borrower_socket(source->borrower), &event) == 0;
     }
     return source->may_borrow;
@@ -78,9 +87,8 @@ tsi_fetcher_borrow(struct tsi_fetcher *fetcher, struct tsi_source *source, struc
     return true;
 }
 
-// Takes in what the lender of `peer` has answered. The callback may make the peer go.
-static void
-take_borrowed(struct tsi_fetcher *fetcher, uint32_t peer)
+void
+tsi_fetcher_take_borrowed(struct tsi_fetcher *fetcher, uint32_t peer)
 {
     struct tsi_source *source = tsi_fetcher_source(fetcher, peer);
     for (int i = 0; i < RECORDS_PER_TURN && source != NULL && source->borrower != NULL; i++) {
@@ -106,15 +114,5 @@ take_borrowed(struct tsi_fetcher *fetcher, uint32_t peer)
             tsi_fetcher_report(fetcher, fetch, NULL);
         }
         source = tsi_fetcher_source(fetcher, peer);
-    }
-}
-
-void
-tsi_fetcher_take_borrowed(struct tsi_fetcher *fetcher)
-{
-    struct epoll_event events[EVENTS_PER_TURN];
-    const int count = epoll_wait(fetcher->events, events, EVENTS_PER_TURN, 0);
-    for (int i = 0; i < count; i++) {
-        take_borrowed(fetcher, events[i].data.u32);
     }
 }

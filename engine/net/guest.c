@@ -10,6 +10,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
+#include "engine/net/diagnose.h"
 #include "engine/net/silence.h"
 #include "tessera/version.h"
 
@@ -72,8 +73,8 @@ dial(struct tsi_guest *guest)
     guest->net = tsi_net_new(connection, NULL, &guest->error);
     if (guest->net != NULL) {
         guest->socket =
-            tsi_net_connect_watched(guest->net, TSI_NET_CONTROL, connection->address,
-                                    connection->scheduler_public, &guest->monitor, &guest->error);
+            tsi_net_connect_watched(guest->net, connection->address, connection->scheduler_public,
+                                    &guest->monitor, &guest->error);
     }
     if (guest->monitor == NULL) {
         hang_up(guest, 0);
@@ -129,6 +130,16 @@ has_waited_enough(struct tsi_guest *guest, uint64_t now)
            (guest->peer == 0 || tsi_silence_is_final(silence, now, &guest->next_look_ns));
 }
 
+// The first connection to a scheduler that is just ending looks refused too, and is tried again.
+static void
+explain(struct tsi_guest *guest)
+{
+    char why[TSI_ERROR_TEXT_MAX];
+    const bool is_refused = tsi_diagnose(&guest->connection, true, why, sizeof why);
+    const bool is_sure = is_refused && guest->refusals >= TSI_NET_REFUSALS_SURE;
+    tsi_error_set(&guest->error, is_sure ? TESS_EACCESS : TESS_ECONNECT, "%s", why);
+}
+
 bool
 tsi_guest_wait(struct tsi_guest *guest, int fd, uint64_t until_ns)
 {
@@ -137,6 +148,7 @@ tsi_guest_wait(struct tsi_guest *guest, int fd, uint64_t until_ns)
     zmq_pollitem_t items[] = {{.fd = fd, .events = ZMQ_POLLIN},
                               {.socket = guest->socket, .events = ZMQ_POLLIN},
                               {.socket = guest->monitor, .events = ZMQ_POLLIN}};
+    const int refusals = guest->refusals;
     zmq_poll(items, guest->socket != NULL ? 3 : 1,
              tsi_clock_wait_ms(now, until_ns < guest->due_ns ? until_ns : guest->due_ns));
     if (items[1].revents != 0) {
@@ -146,10 +158,8 @@ tsi_guest_wait(struct tsi_guest *guest, int fd, uint64_t until_ns)
         has_waited_enough(guest, now)) {
         guest->is_broken = true;
     }
-    if (guest->peer == 0 && guest->refusals >= TSI_NET_REFUSALS_SURE) {
-        tsi_error_set(&guest->error, TESS_EACCESS,
-                      "the scheduler at %s refuses the connection: use its current connection file",
-                      guest->connection.address);
+    if (guest->peer == 0 && guest->refusals > refusals) {
+        explain(guest);
     }
     return items[0].revents != 0;
 }

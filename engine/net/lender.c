@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/descriptors.h"
 #include "engine/base/map.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
@@ -31,6 +32,7 @@
 
 enum {
     CONNECTIONS_MAX = 1024, // of all lenders of this process
+    CONNECTIONS_SHARE = 16, // they may take a sixteenth of the descriptors
     LEASES_MAX = 65536,     // of one connection
     WAITING_MAX = 1024,     // likewise
     EVENTS_PER_TURN = 64,
@@ -259,7 +261,9 @@ static void
 admit(struct tsi_lender *lender, int socket)
 {
     struct connection *connection = tsi_calloc(1, sizeof *connection);
-    if (connection == NULL || !tsi_lease_is_own_user(socket) || !take_word(&connection->word)) {
+    if (connection == NULL || !tsi_lease_is_own_user(socket) ||
+        lender->connections.count >= tsi_descriptors_share(CONNECTIONS_SHARE, CONNECTIONS_MAX) ||
+        !take_word(&connection->word)) {
         tsi_free(connection);
         close(socket);
         return;

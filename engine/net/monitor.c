@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "engine/base/descriptors.h"
 #include "engine/net/interface.h"
 #include "engine/net/net.h"
 
@@ -34,13 +35,17 @@ tsi_net_monitor(struct tsi_net *net, void *socket, struct tsi_error *error)
     char address[64];
     snprintf(address, sizeof address, "inproc://monitor-%u", atomic_fetch_add(&counter, 1));
     void *monitor = NULL;
-    const int events = ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_ACCEPTED | FAILURES;
+    const int events =
+        ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_ACCEPT_FAILED | FAILURES;
     if (zmq_socket_monitor(socket, address, events) == 0) {
         monitor = tsi_net_pair(net);
     }
     if (monitor == NULL || zmq_connect(monitor, address) != 0) {
-        tsi_error_set(error, errno == ENOMEM ? TESS_ENOMEM : TESS_ECONNECT,
-                      "cannot watch connections: %s", zmq_strerror(errno));
+        char why[128];
+        const int failure = errno;
+        tsi_descriptors_describe(failure, why, sizeof why);
+        tsi_error_set(error, failure == ENOMEM ? TESS_ENOMEM : TESS_ECONNECT,
+                      "cannot watch connections: %s", why);
         tsi_net_unwatch(socket, monitor);
         return NULL;
     }
@@ -95,6 +100,8 @@ hear_guest(const struct event *event, struct tsi_net_guests *guests, char host[T
     case ZMQ_EVENT_ACCEPTED:
         note_guest(guests, file);
         return TSI_NET_QUIET;
+    case ZMQ_EVENT_ACCEPT_FAILED:
+        return event->value == EMFILE ? TSI_NET_FULL : TSI_NET_QUIET;
     case ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL:
     case ZMQ_EVENT_HANDSHAKE_FAILED_AUTH:
         guests->is_refused = true;

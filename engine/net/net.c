@@ -20,29 +20,31 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/descriptors.h"
+#include "engine/base/machine.h"
 #include "engine/base/memory.h"
 #include "engine/net/address.h"
 #include "engine/net/auth.h"
 #include "engine/net/ipc.h"
+#include "engine/net/relay_link.h"
+#include "engine/net/tls.h"
 
 // Options that the header hides behind its draft switch, though the library has them.
 #define OPTION_ZAP_ENFORCE_DOMAIN 93
 
 enum {
     HANDSHAKE_MS = 5000,
-    KEEPALIVE_IDLE_S = 30,
-    KEEPALIVE_STEP_S = 10,
-    KEEPALIVE_TRIES = 3,
-    TCP_PATIENCE_MS = 60000, // that bytes wait for a peer before the connection is given up
-    QUESTION_BYTES = 1024,   // more than any GET has
     RECONNECT_MS = 100,
     RECONNECT_MAX_MS = 1000,
     SOCKETS_MAX = 16384,
+    IO_THREADS_MAX = 4,
 };
 
 struct tsi_net {
     void *context;
-    struct tsi_auth *auth; // NULL without keys
+    struct tsi_auth *auth; // NULL until a socket needs it
+    struct tsi_tls *tls;   // likewise
+    struct tsi_relay_link relay_link;
     struct tsi_connection keys;
     char scheduler_secret[TSI_KEY_TEXT]; // "" but in the scheduler
 };
@@ -50,9 +52,15 @@ struct tsi_net {
 static tess_status
 fail_zmq(struct tsi_error *error, const char *what, const char *address)
 {
+    const int failure = errno;
+    char text[128];
     // What ZeroMQ says of a name that it cannot resolve, "No such device", misleads.
-    const char *text = errno == ENODEV ? "no such host or interface" : zmq_strerror(errno);
-    return tsi_error_set(error, errno == ENOMEM ? TESS_ENOMEM : TESS_ECONNECT, "%s %s: %s", what,
+    snprintf(text, sizeof text, "%s",
+             failure == ENODEV ? "no such host or interface" : zmq_strerror(failure));
+    if (failure == EMFILE) {
+        tsi_descriptors_describe(failure, text, sizeof text);
+    }
+    return tsi_error_set(error, failure == ENOMEM ? TESS_ENOMEM : TESS_ECONNECT, "%s %s: %s", what,
                          address, text);
 }
 
@@ -72,21 +80,20 @@ set_text(void *socket, int option, const char *value, bool *ok)
 // connection breaks while reading from it is paused and a heartbeat is due (libzmq issues 3937 and
 // 4364). Members send signs of life of their own.
 static void
-set_limits(void *socket, enum tsi_net_use use, bool *ok)
+set_limits(void *socket, bool *ok)
 {
-    const int64_t most = use == TSI_NET_CONTROL ? (int64_t)TSI_WIRE_MESSAGE_MAX
-                                                : (int64_t)TSI_WIRE_SEGMENT_MAX + 4096;
+    const int64_t most = (int64_t)TSI_WIRE_MESSAGE_MAX;
     *ok = zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &most, sizeof most) == 0 && *ok;
     set_int(socket, ZMQ_LINGER, 0, ok);
     set_int(socket, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS, ok);
     set_int(socket, ZMQ_TCP_KEEPALIVE, 1, ok);
-    set_int(socket, ZMQ_TCP_KEEPALIVE_IDLE, KEEPALIVE_IDLE_S, ok);
-    set_int(socket, ZMQ_TCP_KEEPALIVE_INTVL, KEEPALIVE_STEP_S, ok);
-    set_int(socket, ZMQ_TCP_KEEPALIVE_CNT, KEEPALIVE_TRIES, ok);
-    set_int(socket, ZMQ_TCP_MAXRT, TCP_PATIENCE_MS, ok);
+    set_int(socket, ZMQ_TCP_KEEPALIVE_IDLE, TSI_NET_KEEPALIVE_IDLE_S, ok);
+    set_int(socket, ZMQ_TCP_KEEPALIVE_INTVL, TSI_NET_KEEPALIVE_STEP_S, ok);
+    set_int(socket, ZMQ_TCP_KEEPALIVE_CNT, TSI_NET_KEEPALIVE_TRIES, ok);
+    set_int(socket, ZMQ_TCP_MAXRT, TSI_NET_PATIENCE_MS, ok);
     set_int(socket, ZMQ_RECONNECT_IVL, RECONNECT_MS, ok);
     set_int(socket, ZMQ_RECONNECT_IVL_MAX, RECONNECT_MAX_MS, ok);
-    set_int(socket, ZMQ_SNDHWM, use == TSI_NET_CONTROL ? 0 : TSI_NET_DATA_MESSAGES, ok);
+    set_int(socket, ZMQ_SNDHWM, 0, ok);
     set_int(socket, ZMQ_RCVHWM, TSI_NET_UNREAD_MESSAGES, ok);
 }
 
@@ -107,9 +114,9 @@ is_ipv4(const char *address)
 }
 
 static void
-set_server_keys(const struct tsi_net *net, void *socket, enum tsi_net_use use, bool *ok)
+set_server_keys(const struct tsi_net *net, void *socket, bool *ok)
 {
-    const bool is_scheduler = use == TSI_NET_CONTROL && net->scheduler_secret[0] != '\0';
+    const bool is_scheduler = net->scheduler_secret[0] != '\0';
     set_int(socket, ZMQ_CURVE_SERVER, 1, ok);
     set_text(socket, ZMQ_CURVE_SECRETKEY,
              is_scheduler ? net->scheduler_secret : net->keys.member_secret, ok);
@@ -132,10 +139,9 @@ goes_open(const struct tsi_net *net, const char *address)
     return is_tcp(address) && !net->keys.has_keys && !net->keys.insecure;
 }
 
-// Whether `address` may be listened at. libzmq would take the name of an ipc socket that is in use
-// away from whoever listens there.
-static tess_status
-check_address(const struct tsi_net *net, const char *address, struct tsi_error *error)
+// libzmq would take the name of an ipc socket that is in use away from whoever listens there.
+tess_status
+tsi_net_check_address(const struct tsi_net *net, const char *address, struct tsi_error *error)
 {
     const char *path = tsi_ipc_path(address);
     if (goes_open(net, address)) {
@@ -160,19 +166,14 @@ check_address(const struct tsi_net *net, const char *address, struct tsi_error *
 }
 
 static void
-set_server_rules(const struct tsi_net *net, void *socket, enum tsi_net_use use, const char *address,
-                 bool *ok)
+set_server_rules(const struct tsi_net *net, void *socket, const char *address, bool *ok)
 {
     const uid_t user = geteuid();
-    const int64_t question = QUESTION_BYTES;
-    set_limits(socket, use, ok);
-    if (use == TSI_NET_DATA) {
-        *ok = zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &question, sizeof question) == 0 && *ok;
-    } else {
-        // The limit would also end the connection of a stopped client whose buffer is full. Without
-        // it, the kernel waits while the client's host answers, and about 15 minutes otherwise.
-        set_int(socket, ZMQ_TCP_MAXRT, 0, ok);
-    }
+    set_limits(socket, ok);
+    // The limit would also end the connection of a stopped client whose buffer is full. Without it,
+    // the kernel waits while the client's host answers, and about 15 minutes otherwise.
+    set_int(socket, ZMQ_TCP_MAXRT, 0, ok);
+    set_int(socket, ZMQ_BACKLOG, TSI_NET_BACKLOG, ok);
     // A socket of both families would tell its IPv4 address as that of a mapped IPv6 one, which is
     // not the address that people know.
     set_int(socket, ZMQ_IPV6, is_ipv4(address) ? 0 : 1, ok);
@@ -180,7 +181,7 @@ set_server_rules(const struct tsi_net *net, void *socket, enum tsi_net_use use, 
     if (!is_tcp(address)) {
         *ok = zmq_setsockopt(socket, ZMQ_IPC_FILTER_UID, &user, sizeof user) == 0 && *ok;
     } else if (net->keys.has_keys) {
-        set_server_keys(net, socket, use, ok);
+        set_server_keys(net, socket, ok);
     }
 }
 
@@ -205,8 +206,8 @@ is_guarded(void *socket)
 
 // A socket that listens at `address`, a number or an interface; NULL, with errno, if it cannot.
 static void *
-listen_at(struct tsi_net *net, enum tsi_net_use use, const char *address, char *bound,
-          size_t bound_bytes, struct tsi_error *error)
+listen_at(struct tsi_net *net, const char *address, char *bound, size_t bound_bytes,
+          struct tsi_error *error)
 {
     bool ok = true;
     void *socket = zmq_socket(net->context, ZMQ_ROUTER);
@@ -214,7 +215,7 @@ listen_at(struct tsi_net *net, enum tsi_net_use use, const char *address, char *
         fail_zmq(error, "cannot open a socket for", address);
         return NULL;
     }
-    set_server_rules(net, socket, use, address, &ok);
+    set_server_rules(net, socket, address, &ok);
     if (ok && is_tcp(address) && net->keys.has_keys && !is_guarded(socket)) {
         tsi_error_set(error, TESS_EACCESS,
                       "cannot listen at %s: the socket would accept untrusted peers", address);
@@ -237,13 +238,19 @@ listen_at(struct tsi_net *net, enum tsi_net_use use, const char *address, char *
 // libzmq binds to numbers and interfaces only, so names are looked up here. One whose first address
 // is another machine's may have one that is this one's.
 void *
-tsi_net_bind(struct tsi_net *net, enum tsi_net_use use, const char *address, char *bound,
-             size_t bound_bytes, struct tsi_error *error)
+tsi_net_bind(struct tsi_net *net, const char *address, char *bound, size_t bound_bytes,
+             struct tsi_error *error)
 {
     char host[TSI_WIRE_ENDPOINT_MAX];
     struct tsi_addresses all;
-    if (check_address(net, address, error) != TESS_OK) {
+    if (tsi_net_check_address(net, address, error) != TESS_OK) {
         return NULL;
+    }
+    if (is_tcp(address) && net->keys.has_keys && net->auth == NULL) {
+        net->auth = tsi_auth_new(net->context, &net->keys, error);
+        if (net->auth == NULL) {
+            return NULL;
+        }
     }
     tsi_address_host(address, host, sizeof host);
     all.count = 0;
@@ -251,12 +258,12 @@ tsi_net_bind(struct tsi_net *net, enum tsi_net_use use, const char *address, cha
         tsi_address_resolve(address, &all);
     }
     if (all.count == 0) {
-        return listen_at(net, use, address, bound, bound_bytes, error);
+        return listen_at(net, address, bound, bound_bytes, error);
     }
     void *socket = NULL;
     errno = EADDRNOTAVAIL;
     for (int i = 0; i < all.count && socket == NULL && errno == EADDRNOTAVAIL; i++) {
-        socket = listen_at(net, use, all.items[i].text, bound, bound_bytes, error);
+        socket = listen_at(net, all.items[i].text, bound, bound_bytes, error);
     }
     if (socket == NULL && strcmp(all.items[0].text, address) != 0) {
         tsi_error_prefix(error, "%s", host);
@@ -265,8 +272,8 @@ tsi_net_bind(struct tsi_net *net, enum tsi_net_use use, const char *address, cha
 }
 
 void *
-tsi_net_connect_watched(struct tsi_net *net, enum tsi_net_use use, const char *address,
-                        const char *server_public, void **monitor, struct tsi_error *error)
+tsi_net_connect_watched(struct tsi_net *net, const char *address, const char *server_public,
+                        void **monitor, struct tsi_error *error)
 {
     bool ok = true;
     const bool has_key = server_public != NULL && server_public[0] != '\0';
@@ -279,7 +286,7 @@ tsi_net_connect_watched(struct tsi_net *net, enum tsi_net_use use, const char *a
         fail_zmq(error, "cannot open a socket for", address);
         return NULL;
     }
-    set_limits(socket, use, &ok);
+    set_limits(socket, &ok);
     set_int(socket, ZMQ_IPV6, 1, &ok);
     if (is_tcp(address) && has_key) {
         set_client_keys(net, socket, server_public, &ok);
@@ -302,10 +309,10 @@ tsi_net_connect_watched(struct tsi_net *net, enum tsi_net_use use, const char *a
 }
 
 void *
-tsi_net_connect(struct tsi_net *net, enum tsi_net_use use, const char *address,
-                const char *server_public, struct tsi_error *error)
+tsi_net_connect(struct tsi_net *net, const char *address, const char *server_public,
+                struct tsi_error *error)
 {
-    return tsi_net_connect_watched(net, use, address, server_public, NULL, error);
+    return tsi_net_connect_watched(net, address, server_public, NULL, error);
 }
 
 // Removes the file of a bound ipc socket.
@@ -390,12 +397,10 @@ tsi_net_new(const struct tsi_connection *connection, const char *scheduler_secre
         return NULL;
     }
     zmq_ctx_set(net->context, ZMQ_MAX_SOCKETS, SOCKETS_MAX);
-    if (connection->has_keys) {
-        net->auth = tsi_auth_new(net->context, &net->keys, error);
-        if (net->auth == NULL) {
-            tsi_net_free(net);
-            return NULL;
-        }
+    if (net->scheduler_secret[0] != '\0') { // these threads encrypt what the scheduler relays
+        const int processors = tsi_machine_processors();
+        zmq_ctx_set(net->context, ZMQ_IO_THREADS,
+                    processors < IO_THREADS_MAX ? processors : IO_THREADS_MAX);
     }
     return net;
 }
@@ -406,6 +411,8 @@ tsi_net_free(struct tsi_net *net)
     if (net == NULL) {
         return;
     }
+    tsi_relay_link_fini(&net->relay_link);
+    tsi_tls_free(net->tls);
     if (net->context != NULL) {
         zmq_ctx_shutdown(net->context);
         tsi_auth_free(net->auth);
@@ -415,10 +422,37 @@ tsi_net_free(struct tsi_net *net)
     tsi_free(net);
 }
 
-bool
-tsi_net_encrypts(const struct tsi_net *net, const char *address)
+tess_status
+tsi_net_tls(struct tsi_net *net, const char *address, struct tsi_tls **tls, struct tsi_error *error)
 {
-    return is_tcp(address) && net->keys.has_keys;
+    *tls = NULL;
+    if (goes_open(net, address)) {
+        return tsi_error_set(error, TESS_EACCESS, "cannot connect to %s: its key is not known",
+                             address);
+    }
+    if (!is_tcp(address) || !net->keys.has_keys) {
+        return TESS_OK;
+    }
+    if (net->tls == NULL) {
+        net->tls = tsi_tls_new(net->keys.member_secret, error);
+    }
+    *tls = net->tls;
+    return *tls != NULL ? TESS_OK : TESS_EINVAL;
+}
+
+void
+tsi_net_join(struct tsi_net *net, uint32_t peer, uint32_t epoch)
+{
+    net->relay_link.net = net;
+    net->relay_link.scheduler = &net->keys;
+    net->relay_link.peer = peer;
+    net->relay_link.epoch = epoch;
+}
+
+struct tsi_relay_link *
+tsi_net_relay_link(struct tsi_net *net)
+{
+    return &net->relay_link;
 }
 
 const char *
@@ -434,8 +468,7 @@ tsi_net_data_address(const char *like, const char *host, char *out, size_t bytes
     static atomic_uint counter;
     char directory[TSI_WIRE_ENDPOINT_MAX];
     if (is_tcp(like)) {
-        const bool is_bare = strchr(host, ':') != NULL && host[0] != '[';
-        snprintf(out, bytes, is_bare ? "tcp://[%s]:*" : "tcp://%s:*", host);
+        tsi_address_join(host, "*", out, bytes);
         return TESS_OK;
     }
     const tess_status status = tsi_connection_directory(directory, sizeof directory, error);

@@ -50,6 +50,12 @@ tsi_net_is_own_route(const struct tsi_route *route)
     return route->count == 5 && route->bytes[0] == 0;
 }
 
+bool
+tsi_net_is_same_route(const struct tsi_route *one, const struct tsi_route *other)
+{
+    return one->count == other->count && memcmp(one->bytes, other->bytes, one->count) == 0;
+}
+
 void
 tsi_net_close_frames(zmq_msg_t *frames, int count)
 {

@@ -32,10 +32,7 @@ void tsi_probe_heard(struct tsi_source *source, uint64_t now_ns);
 void tsi_probe_answered(struct tsi_source *source, uint64_t now_ns);
 
 // Whether nothing has come for `silence_ns` though something is asked for; to be asked every
-// second. Probes the peer after a quarter of that time.
+// second. Probes the peer after a quarter of that time, or two seconds.
 bool tsi_probe_is_silent(struct tsi_source *source, uint64_t silence_ns, uint64_t now_ns);
-
-// What to say of it: both ends, so that whoever keeps a firewall finds it.
-void tsi_probe_describe(const struct tsi_source *source, char *out, size_t bytes);
 
 #endif

@@ -1,104 +1,131 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Serves chunks. Each GET is answered by SEGMENTs of at most TSI_WIRE_SEGMENT_MAX bytes, or by
-// MISSING; the bytes go out from the chunk's own memory, which a reference keeps until libzmq has
-// sent them.
+// Serves chunks to a bounded number of connections, and to the circuits of the relay.
 //
-// A reader gets its answers in the order of its questions. What waits in libzmq's queue for it is
-// bounded, in bytes and in the memory of the chunks that these bytes are of; beyond that its
-// questions wait in a line, and all later ones join that line. A question holds no chunk: it is
-// looked up when its turn comes. So a reader that asks and never reads costs a bounded amount,
-// whatever it asks for.
+// When all places are taken, further connections wait in the kernel's backlog, and an older one is
+// closed for each of them: an idle one if there is any, and otherwise one that has had its turn.
+// Its reader connects again and continues where it was, so an overloaded server only gets slower.
+
+#include "engine/net/server.h"
 
 #include <errno.h>
-#include <stdatomic.h>
-#include <string.h>
+#include <stdio.h>
+#include <sys/epoll.h>
+#include <unistd.h>
 
-#include "engine/base/checksum.h"
 #include "engine/base/clock.h"
+#include "engine/base/descriptors.h"
+#include "engine/base/log.h"
 #include "engine/base/memory.h"
-#include "engine/base/vec.h"
-#include "engine/net/lender.h"
+#include "engine/base/number.h"
+#include "engine/net/ipc.h"
+#include "engine/net/listener.h"
 
 enum {
-    REQUESTS_PER_TURN = 256,
-    LINE_MAX_REQUESTS = TSI_NET_DATA_MESSAGES, // that wait for one reader; more are dropped
+    STREAMS_MAX = 4096,
+    STREAMS_SHARE = 4,    // they may take a quarter of the descriptors
+    REQUEST_BYTES = 1024, // more than any GET has
+    EVENTS_PER_TURN = 256,
+    ACCEPTS_PER_TURN = 16, // each costs a handshake
+    TAG_LISTENER = 0,      // other tags are the addresses of readers
+    TAG_LENDER = 1,
 };
 
-// Bytes of segments that may wait for one reader, more than a fetcher asks for at once, and bytes
-// of the chunks that they are parts of. One chunk may be larger.
-#define QUEUED_BYTES_MAX (8 * (uint64_t)TSI_WIRE_SEGMENT_MAX)
-#define PINNED_BYTES_MAX ((uint64_t)64 << 20)
+// A turn is bounded so that the thread's other work, such as its heartbeats, goes on.
+#define READER_BYTES ((uint64_t)1 << 20)
+#define TURN_BYTES ((uint64_t)4 << 20)
 
-// Lines are looked at again after so long. A queue has no descriptor to poll for room.
-#define RETRY_NS (2 * TSI_MILLISECOND)
+// How long a connection keeps its place while others wait: after its last request, while it is
+// busy, and before its first request.
+#define IDLE_NS (50 * TSI_MILLISECOND)
+#define BUSY_NS (2 * TSI_SECOND)
+#define HANDSHAKE_NS (5 * TSI_SECOND)
 
-struct request {
-    tsi_key key;
-    uint64_t offset;
-    uint64_t length; // 0: to the end
-};
-
-// One connection that asks. It is there while anything waits for it.
-struct reader {
-    struct tsi_route route;
-    TSI_VEC(struct request) line;
-    tsi_key last; // whose segment was sent last
-    atomic_uint_fast64_t queued_bytes;
-    atomic_uint_fast64_t pinned_bytes;
-    atomic_uint refs; // the server's, and one for each segment in the queue
-};
-
-// A segment in the queue. Of those of one chunk in a row, the first stands for the chunk's memory.
-struct payload {
-    atomic_bool is_made; // handed over with what is written before it
-    struct reader *reader;
-    struct tsi_buf *chunk;
-    uint64_t queued_bytes;
-    uint64_t pinned_bytes;
-};
+#define PAUSE_NS (20 * TSI_MILLISECOND)
 
 const char tsi_server_later[] = "not yet";
 
-struct tsi_server {
-    void *socket;
-    struct tsi_lender *lender; // NULL: nothing is lent
-    tsi_server_lookup *lookup;
-    void *context;
-    TSI_VEC(struct reader *) readers;
-    struct tsi_arena scratch;
-    struct tsi_wire_buf out;
-    uint64_t bad_frames;
-};
+static bool
+watch(const struct tsi_server *server, int operation, int fd, uint32_t events, uint64_t tag)
+{
+    struct epoll_event event = {.events = events, .data.u64 = tag};
+    return epoll_ctl(server->settings.events, operation, fd, &event) == 0;
+}
+
+static void
+stop_lending(struct tsi_server *server)
+{
+    if (server->lender != NULL) {
+        (void)watch(server, EPOLL_CTL_DEL, tsi_lender_fd(server->lender), 0, TAG_LENDER);
+        tsi_lender_free(server->lender);
+        server->lender = NULL;
+    }
+}
+
+// Borrowers derive the name of the lender's socket from the endpoint that they know.
+void
+tsi_server_advertise(struct tsi_server *server, const char *endpoint)
+{
+    stop_lending(server);
+    server->lender = tsi_lender_new(endpoint, tsi_net_member_public(server->net), server->lookup,
+                                    server->context);
+    if (server->lender != NULL &&
+        !watch(server, EPOLL_CTL_ADD, tsi_lender_fd(server->lender), EPOLLIN, TAG_LENDER)) {
+        stop_lending(server);
+    }
+}
+
+static bool
+start(struct tsi_server *server, const char *address, struct tsi_error *error)
+{
+    char why[128];
+    server->listener = tsi_listener_open(server->net, address, server->endpoint, error);
+    if (server->listener < 0 ||
+        tsi_net_tls(server->net, address, &server->settings.tls, error) != TESS_OK) {
+        return false;
+    }
+    server->settings.events = epoll_create1(EPOLL_CLOEXEC);
+    if (server->settings.events < 0 ||
+        !watch(server, EPOLL_CTL_ADD, server->listener, EPOLLIN, TAG_LISTENER)) {
+        tsi_descriptors_describe(errno, why, sizeof why);
+        tsi_error_set(error, TESS_ECONNECT, "cannot listen at %s: %s", address, why);
+        return false;
+    }
+    tsi_server_advertise(server, server->endpoint);
+    return true;
+}
 
 struct tsi_server *
 tsi_server_new(struct tsi_net *net, const char *address, tsi_server_lookup *lookup, void *context,
                char endpoint[TSI_WIRE_ENDPOINT_MAX], struct tsi_error *error)
 {
-    struct tsi_server *server = tsi_calloc(1, sizeof *server);
+    struct tsi_server *server = tsi_alloc(sizeof *server);
     if (server == NULL) {
         tsi_error_set(error, TESS_ENOMEM, "data server: out of memory");
         return NULL;
     }
-    server->lookup = lookup;
-    server->context = context;
-    server->socket =
-        tsi_net_bind(net, TSI_NET_DATA, address, endpoint, TSI_WIRE_ENDPOINT_MAX, error);
-    if (server->socket == NULL) {
-        tsi_free(server);
+    *server = (struct tsi_server){.net = net,
+                                  .settings = {.events = -1, .frame_bytes_max = REQUEST_BYTES},
+                                  .lookup = lookup,
+                                  .context = context};
+    if (!start(server, address, error)) {
+        tsi_server_free(server);
         return NULL;
     }
-    server->lender = tsi_lender_new(endpoint, tsi_net_member_public(net), lookup, context);
+    snprintf(endpoint, TSI_WIRE_ENDPOINT_MAX, "%s", server->endpoint);
     return server;
 }
 
 static void
-unref_reader(struct reader *reader)
+remove_reader(struct tsi_server *server, size_t index)
 {
-    if (atomic_fetch_sub_explicit(&reader->refs, 1, memory_order_acq_rel) == 1) {
-        tsi_vec_fini(&reader->line);
-        tsi_free(reader);
-    }
+    struct tsi_reader *reader = server->readers.items[index];
+    server->readers.items[index] = tsi_vec_last(&server->readers);
+    server->readers.count--;
+    server->streams -= reader->stream != NULL ? 1 : 0;
+    tsi_stream_close(reader->stream);
+    tsi_vec_fini(&reader->line);
+    tsi_free(reader);
 }
 
 void
@@ -107,315 +134,238 @@ tsi_server_free(struct tsi_server *server)
     if (server == NULL) {
         return;
     }
-    tsi_lender_free(server->lender);
-    for (size_t i = 0; i < server->readers.count; i++) {
-        unref_reader(server->readers.items[i]);
+    stop_lending(server);
+    while (server->readers.count > 0) {
+        remove_reader(server, 0);
     }
-    tsi_net_close(server->socket, 0);
+    tsi_listener_close(server->listener, server->endpoint);
+    if (server->settings.events >= 0) {
+        close(server->settings.events);
+    }
     tsi_vec_fini(&server->readers);
     tsi_arena_fini(&server->scratch);
     tsi_wire_buf_fini(&server->out);
     tsi_free(server);
 }
 
-void *
-tsi_server_socket(const struct tsi_server *server)
-{
-    return server->socket;
-}
-
 int
 tsi_server_fd(const struct tsi_server *server)
 {
-    return server->lender != NULL ? tsi_lender_fd(server->lender) : -1;
+    return server->settings.events;
 }
 
-enum sent { SENT, FULL, GONE };
-
-// What the failure of a send means.
-static enum sent
-failure(void)
+static struct tsi_reader *
+add_reader(struct tsi_server *server)
 {
-    return errno == EAGAIN ? FULL : GONE;
-}
-
-// Called on a thread of libzmq when the bytes have been sent.
-static void
-free_payload(void *data, void *hint)
-{
-    struct payload *payload = hint;
-    (void)data;
-    (void)atomic_load_explicit(&payload->is_made, memory_order_acquire);
-    struct reader *reader = payload->reader;
-    tsi_buf_unref(payload->chunk);
-    atomic_fetch_sub_explicit(&reader->queued_bytes, payload->queued_bytes, memory_order_relaxed);
-    atomic_fetch_sub_explicit(&reader->pinned_bytes, payload->pinned_bytes, memory_order_relaxed);
-    tsi_free(payload);
-    unref_reader(reader);
-}
-
-static bool
-make_payload(struct reader *reader, const struct request *request, struct tsi_buf *chunk,
-             size_t count, zmq_msg_t *frame)
-{
-    struct payload *payload = tsi_alloc(sizeof *payload);
-    if (payload == NULL) {
-        return false;
-    }
-    const bool is_first = reader->last != request->key ||
-                          atomic_load_explicit(&reader->pinned_bytes, memory_order_relaxed) == 0;
-    *payload = (struct payload){.reader = reader,
-                                .chunk = tsi_buf_ref(chunk),
-                                .queued_bytes = count,
-                                .pinned_bytes = is_first ? chunk->bytes : 0};
-    atomic_fetch_add_explicit(&reader->refs, 1, memory_order_relaxed);
-    atomic_fetch_add_explicit(&reader->queued_bytes, count, memory_order_relaxed);
-    atomic_fetch_add_explicit(&reader->pinned_bytes, payload->pinned_bytes, memory_order_relaxed);
-    reader->last = request->key;
-    atomic_store_explicit(&payload->is_made, true, memory_order_release);
-    if (zmq_msg_init_data(frame, chunk->data + request->offset, count, free_payload, payload) !=
-        0) {
-        free_payload(NULL, payload);
-        return false;
-    }
-    return true;
-}
-
-// Makes both frames before anything is sent, so that a message is never sent in part.
-static bool
-make_segment(struct reader *reader, const struct request *request, struct tsi_buf *chunk,
-             size_t count, zmq_msg_t *head, zmq_msg_t *payload)
-{
-    unsigned char bytes[TSI_WIRE_SEGMENT_HEAD];
-    const struct tsi_message message = {
-        .type = TSI_MESSAGE_SEGMENT,
-        .segment = {.key = request->key,
-                    .offset = request->offset,
-                    .total = chunk->bytes,
-                    .count = count,
-                    .checksum = tsi_checksum(chunk->data + request->offset, count)}};
-    // The checksum is that of the chunk, or of what nobody shall have.
-    if (!tsi_buf_is_sound(chunk)) {
-        return false;
-    }
-    const size_t head_bytes = tsi_message_segment_head(&message, bytes);
-    if (zmq_msg_init_size(head, head_bytes) != 0) {
-        return false;
-    }
-    memcpy(zmq_msg_data(head), bytes, head_bytes);
-    if (!make_payload(reader, request, chunk, count, payload)) {
-        zmq_msg_close(head);
-        return false;
-    }
-    return true;
-}
-
-static bool
-has_room(const struct reader *reader, const struct request *request, const struct tsi_buf *chunk,
-         size_t count)
-{
-    const uint64_t queued = atomic_load_explicit(&reader->queued_bytes, memory_order_relaxed);
-    const uint64_t pinned = atomic_load_explicit(&reader->pinned_bytes, memory_order_relaxed);
-    return queued == 0 ||
-           (queued + count <= QUEUED_BYTES_MAX && (pinned == 0 || reader->last == request->key ||
-                                                   pinned + chunk->bytes <= PINNED_BYTES_MAX));
-}
-
-static enum sent
-send_segment(struct tsi_server *server, struct reader *reader, const struct request *request,
-             struct tsi_buf *chunk, size_t count)
-{
-    zmq_msg_t head;
-    zmq_msg_t payload;
-    const struct tsi_route *route = &reader->route;
-    if (!has_room(reader, request, chunk, count)) {
-        return FULL;
-    }
-    if (!make_segment(reader, request, chunk, count, &head, &payload)) {
-        return GONE;
-    }
-    if (zmq_send(server->socket, route->bytes, route->count, ZMQ_SNDMORE | ZMQ_DONTWAIT) < 0 ||
-        zmq_msg_send(&head, server->socket, ZMQ_SNDMORE | ZMQ_DONTWAIT) < 0 ||
-        zmq_msg_send(&payload, server->socket, ZMQ_DONTWAIT) < 0) {
-        const enum sent why = failure();
-        zmq_msg_close(&head); // without effect on one that was sent
-        zmq_msg_close(&payload);
-        return why;
-    }
-    return SENT;
-}
-
-static enum sent
-send_missing(struct tsi_server *server, const struct tsi_route *route, tsi_key key,
-             const char *text)
-{
-    const struct tsi_message message = {
-        .type = TSI_MESSAGE_MISSING,
-        .missing = {.key = key, .text = text != NULL ? text : "no such chunk"}};
-    if (!tsi_message_encode(&message, &server->out)) {
-        return GONE;
-    }
-    return tsi_net_send(server->socket, route, server->out.bytes, server->out.count) ? SENT
-                                                                                     : failure();
-}
-
-// Sends the segments of `chunk` that are asked for, as far as there is room; notes how far that is.
-static enum sent
-send_segments(struct tsi_server *server, struct reader *reader, struct request *request,
-              struct tsi_buf *chunk)
-{
-    enum sent sent;
-    bool is_whole;
-    do {
-        const uint64_t there = chunk->bytes - request->offset;
-        const uint64_t left =
-            request->length == 0 || request->length > there ? there : request->length;
-        const size_t count = left < TSI_WIRE_SEGMENT_MAX ? (size_t)left : TSI_WIRE_SEGMENT_MAX;
-        is_whole = count == left;
-        sent = send_segment(server, reader, request, chunk, count);
-        if (sent == SENT && !is_whole) {
-            request->offset += count;
-            request->length -= request->length == 0 ? 0 : count;
-        }
-    } while (sent == SENT && !is_whole);
-    return sent;
-}
-
-// True if `request` is finished with, for good or bad.
-static bool
-serve(struct tsi_server *server, struct reader *reader, struct request *request)
-{
-    const char *text = NULL;
-    struct tsi_buf *chunk = server->lookup(server->context, request->key, &text);
-    enum sent sent;
-    if (chunk == NULL && text == tsi_server_later) {
-        sent = FULL;
-    } else if (chunk == NULL) {
-        sent = send_missing(server, &reader->route, request->key, text);
-    } else if (request->offset > chunk->bytes) {
-        sent = send_missing(server, &reader->route, request->key, "the chunk ends before that");
-    } else {
-        sent = send_segments(server, reader, request, chunk);
-    }
-    tsi_buf_unref(chunk);
-    return sent != FULL;
-}
-
-static struct reader *
-find_reader(struct tsi_server *server, const struct tsi_route *route)
-{
-    for (size_t i = 0; i < server->readers.count; i++) {
-        struct reader *reader = server->readers.items[i];
-        if (memcmp(reader->route.bytes, route->bytes, route->count) == 0) {
-            return reader;
-        }
-    }
-    return NULL;
-}
-
-static struct reader *
-add_reader(struct tsi_server *server, const struct tsi_route *route)
-{
-    struct reader *reader = tsi_calloc(1, sizeof *reader);
+    struct tsi_reader *reader = tsi_calloc(1, sizeof *reader);
     if (reader == NULL || !tsi_vec_push(&server->readers, reader)) {
         tsi_free(reader);
         return NULL;
     }
-    reader->route = *route;
-    atomic_init(&reader->refs, 1);
     return reader;
 }
 
-static void
-answer(struct tsi_server *server, const struct tsi_route *route, const struct tsi_message *message)
+// A peer has one circuit to this server, so a request on another circuit replaces the old one.
+void
+tsi_server_relayed(struct tsi_server *server, const struct tsi_relayed *relayed)
 {
-    struct request request = {message->get.key, message->get.offset, message->get.length};
-    if (request.key == TSI_TRANSFER_PROBE) {
-        (void)send_missing(server, route, request.key, "here"); // one that is lost is asked again
-        return;
-    }
-    struct reader *reader = find_reader(server, route);
-    reader = reader != NULL ? reader : add_reader(server, route);
-    if (reader == NULL) {
-        server->bad_frames++;
-        return;
-    }
-    if (reader->line.count == 0 && serve(server, reader, &request)) {
-        return;
-    }
-    if (reader->line.count == LINE_MAX_REQUESTS || !tsi_vec_push(&reader->line, request)) {
-        server->bad_frames++;
-    }
-}
-
-// Answers those in line as far as there is room.
-static void
-go_on_with(struct tsi_server *server, struct reader *reader)
-{
-    size_t served = 0;
-    while (served < reader->line.count && serve(server, reader, &reader->line.items[served])) {
-        served++;
-    }
-    reader->line.count -= served;
-    if (served > 0 && reader->line.count > 0) {
-        memmove(reader->line.items, reader->line.items + served,
-                reader->line.count * sizeof *reader->line.items);
-    }
-}
-
-// Goes on with the lines, and forgets readers for which nothing waits.
-static void
-go_on(struct tsi_server *server)
-{
-    size_t kept = 0;
+    struct tsi_reader *reader = NULL;
     for (size_t i = 0; i < server->readers.count; i++) {
-        struct reader *reader = server->readers.items[i];
-        go_on_with(server, reader);
-        if (reader->line.count == 0 &&
-            atomic_load_explicit(&reader->refs, memory_order_acquire) == 1) {
-            unref_reader(reader);
-        } else {
-            server->readers.items[kept++] = reader;
+        struct tsi_reader *one = server->readers.items[i];
+        if (one->stream == NULL && one->peer == relayed->other) {
+            if (relayed->kind == TSI_RELAYED_ASK && one->circuit == relayed->circuit) {
+                reader = one;
+            } else {
+                remove_reader(server, i);
+            }
+            break;
         }
     }
-    server->readers.count = kept;
+    if (relayed->kind != TSI_RELAYED_ASK) {
+        return;
+    }
+    reader = reader != NULL ? reader : add_reader(server);
+    if (reader != NULL) {
+        reader->peer = relayed->other;
+        reader->circuit = relayed->circuit;
+        reader->due_ns = 0;
+        tsi_server_ask(server, reader,
+                       (struct tsi_request){relayed->key, relayed->offset, relayed->length});
+    }
 }
 
+static bool
+is_idle(const struct tsi_reader *reader)
+{
+    return reader->touched_ns != 0 && reader->line.count == 0 && !reader->is_sending;
+}
+
+static bool
+may_close(const struct tsi_reader *reader, uint64_t now_ns)
+{
+    if (is_idle(reader)) {
+        return now_ns >= reader->touched_ns + IDLE_NS;
+    }
+    return now_ns >= reader->since_ns + (reader->touched_ns != 0 ? BUSY_NS : HANDSHAKE_NS);
+}
+
+// Closes the connection that needs its place least. Returns false if none may be closed yet.
+static bool
+make_room(struct tsi_server *server, uint64_t now_ns)
+{
+    size_t best = SIZE_MAX;
+    uint64_t best_age_ns = 0;
+    for (size_t i = 0; i < server->readers.count; i++) {
+        const struct tsi_reader *reader = server->readers.items[i];
+        const uint64_t age_ns =
+            is_idle(reader) ? UINT64_MAX - reader->touched_ns : now_ns - reader->since_ns;
+        if (reader->stream != NULL && may_close(reader, now_ns) && age_ns >= best_age_ns) {
+            best = i;
+            best_age_ns = age_ns;
+        }
+    }
+    if (best != SIZE_MAX) {
+        remove_reader(server, best);
+    }
+    return best != SIZE_MAX;
+}
+
+static void
+admit(struct tsi_server *server, int fd, uint64_t now_ns)
+{
+    const bool is_stranger = tsi_ipc_path(server->endpoint) != NULL && !tsi_lease_is_own_user(fd);
+    struct tsi_reader *reader = is_stranger ? NULL : add_reader(server);
+    if (reader == NULL) {
+        close(fd);
+        return;
+    }
+    server->settings.tag = (uint64_t)(uintptr_t)reader;
+    reader->since_ns = now_ns;
+    reader->stream = tsi_stream_adopt(fd, &server->settings);
+    if (reader->stream != NULL) {
+        server->streams++;
+    } else {
+        remove_reader(server, server->readers.count - 1);
+    }
+}
+
+static void
+pause_listener(struct tsi_server *server, uint64_t now_ns)
+{
+    server->paused_until_ns = now_ns + PAUSE_NS;
+    (void)watch(server, EPOLL_CTL_MOD, server->listener, 0, TAG_LISTENER);
+}
+
+static void
+tell_full(struct tsi_server *server, int failure)
+{
+    char why[128];
+    if (!server->has_told_full) {
+        server->has_told_full = true;
+        tsi_descriptors_describe(failure, why, sizeof why);
+        tsi_log(TSI_LOG_WARNING, "cannot accept a connection", "at %s: %s", server->endpoint, why);
+    }
+}
+
+// Only the first connection is known to be waiting, so room is made for that one alone.
+static void
+accept_some(struct tsi_server *server, uint64_t now_ns)
+{
+    const size_t most = tsi_descriptors_share(STREAMS_SHARE, STREAMS_MAX);
+    if (server->streams >= most && !make_room(server, now_ns)) {
+        pause_listener(server, now_ns);
+        return;
+    }
+    for (int i = 0; i < ACCEPTS_PER_TURN && server->streams < most; i++) {
+        const int fd = accept4(server->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        if (fd >= 0) {
+            admit(server, fd, now_ns);
+            continue;
+        }
+        const int failure = errno;
+        if (i == 0 && failure != EAGAIN && !make_room(server, now_ns)) {
+            pause_listener(server, now_ns);
+            if (failure == EMFILE || failure == ENFILE) {
+                tell_full(server, failure);
+            }
+        }
+        return;
+    }
+}
+
+static void
+take_events(struct tsi_server *server, uint64_t now_ns)
+{
+    struct epoll_event events[EVENTS_PER_TURN];
+    bool is_called = false;
+    if (server->paused_until_ns != 0 && now_ns >= server->paused_until_ns) {
+        server->paused_until_ns = 0;
+        (void)watch(server, EPOLL_CTL_MOD, server->listener, EPOLLIN, TAG_LISTENER);
+    }
+    const int count = epoll_wait(server->settings.events, events, EVENTS_PER_TURN, 0);
+    for (int i = 0; i < count; i++) {
+        is_called = is_called || events[i].data.u64 == TAG_LISTENER;
+        if (events[i].data.u64 > TAG_LENDER) {
+            struct tsi_reader *reader = (struct tsi_reader *)(uintptr_t)events[i].data.u64;
+            tsi_stream_wake(reader->stream, events[i].events);
+            reader->due_ns = 0;
+        }
+    }
+    if (is_called) {
+        accept_some(server, now_ns);
+    }
+}
+
+// A relayed reader is kept only while it has requests.
+static void
+remove_finished(struct tsi_server *server)
+{
+    for (size_t i = server->readers.count; i-- > 0;) {
+        const struct tsi_reader *reader = server->readers.items[i];
+        const int failure = reader->stream != NULL ? tsi_stream_failure(reader->stream) : 0;
+        if (failure != 0 || (reader->stream == NULL && reader->due_ns == UINT64_MAX)) {
+            const bool is_bad =
+                failure == EMSGSIZE || failure == EKEYREJECTED || failure == EBADMSG;
+            server->bad_frames += is_bad ? 1 : 0;
+            remove_reader(server, i);
+        }
+    }
+}
+
+// Each turn begins after the last reader that got something, so that all advance alike.
 void
 tsi_server_turn(struct tsi_server *server)
 {
+    const uint64_t now_ns = tsi_clock_ns();
     if (server->lender != NULL) {
-        tsi_lender_turn(server->lender, tsi_clock_ns());
+        tsi_lender_turn(server->lender, now_ns);
     }
-    go_on(server);
-    for (int i = 0; i < REQUESTS_PER_TURN; i++) {
-        struct tsi_route route;
-        struct tsi_message message;
-        zmq_msg_t frame;
-        const int frames = tsi_net_receive(server->socket, &route, &frame, 1);
-        if (frames == 0) {
-            return;
-        }
-        const tess_status status = tsi_message_decode(zmq_msg_data(&frame), zmq_msg_size(&frame),
-                                                      &server->scratch, &message, NULL);
-        if (status == TESS_OK && message.type == TSI_MESSAGE_GET && tsi_net_is_own_route(&route)) {
-            answer(server, &route, &message);
-        } else {
-            server->bad_frames++;
-        }
-        tsi_net_close_frames(&frame, frames);
+    take_events(server, now_ns);
+    const size_t first = server->first;
+    uint64_t sent = 0;
+    for (size_t i = 0; i < server->readers.count && sent < TURN_BYTES; i++) {
+        const size_t index = (first + i) % server->readers.count;
+        struct tsi_reader *reader = server->readers.items[index];
+        const uint64_t bytes = reader->due_ns != UINT64_MAX
+                                   ? tsi_server_answer(server, reader, READER_BYTES, now_ns)
+                                   : 0;
+        server->first = bytes > 0 ? index + 1 : server->first;
+        sent += bytes;
     }
+    remove_finished(server);
 }
 
 uint64_t
 tsi_server_deadline(const struct tsi_server *server)
 {
-    for (size_t i = 0; i < server->readers.count; i++) {
-        if (server->readers.items[i]->line.count > 0) {
-            return tsi_clock_ns() + RETRY_NS;
-        }
+    uint64_t due_ns = server->lender != NULL ? tsi_lender_deadline(server->lender) : UINT64_MAX;
+    if (server->paused_until_ns != 0) {
+        due_ns = tsi_number_smaller_u64(due_ns, server->paused_until_ns);
     }
-    return server->lender != NULL ? tsi_lender_deadline(server->lender) : UINT64_MAX;
+    for (size_t i = 0; i < server->readers.count; i++) {
+        due_ns = tsi_number_smaller_u64(due_ns, server->readers.items[i]->due_ns);
+    }
+    return due_ns;
 }
 
 uint64_t

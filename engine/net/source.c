@@ -4,45 +4,36 @@
 // number of segments under way. Everything before `asking` has been asked for to its end, nothing
 // after it has been asked for, so the list needs no search.
 //
-// The bound on GETs under way keeps what both sides send from ever filling a queue. Their bound is
-// TSI_NET_DATA_MESSAGES, of which libzmq may have counted nearly half that have long left. It is so
-// high for small chunks from far away; for large ones the bound in bytes comes first.
+// The bound on GETs under way keeps a server's line from ever filling. It is so high for small
+// chunks from far away; for large ones the bound in bytes comes first.
 
 #include "engine/net/source.h"
-
-#include <stdio.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
 
 // Bytes under way from one peer, and from one that is far away: so many times more as an answer
-// takes longer, up to a number that fits the queue of its server.
+// takes longer, up to a limit.
 #define AHEAD_BYTES_MAX ((uint64_t)4 << 20)
 #define AHEAD_STEP_NS (5 * TSI_MILLISECOND)
 #define AHEAD_STEPS_MAX 5
 
-// Bytes of a segment that libzmq encrypts, for which it makes memory three times.
-#define ENCRYPTED_BYTES_MAX ((uint64_t)256 << 10)
-
 enum {
-    GETS_MAX = TSI_NET_DATA_MESSAGES / 2,
+    GETS_MAX = TSI_TRANSFER_REQUESTS_MAX / 2,
     WANTS_MAX = 64, // fewer than fit into the queue of a socket of the kernel's
-    BREAKS_MAX = 3,
 };
 
 struct tsi_source *
-tsi_source_new(struct tsi_net *net, struct tsi_source_bounds *bounds, uint32_t peer,
+tsi_source_new(struct tsi_routes *routes, struct tsi_source_bounds *bounds, uint32_t peer,
                const char *endpoint, bool may_borrow)
 {
     struct tsi_source *source = tsi_calloc(1, sizeof *source);
     if (source != NULL) {
-        source->net = net;
         source->bounds = bounds;
         source->peer = peer;
         source->may_borrow = may_borrow;
-        source->is_encrypted = tsi_net_encrypts(net, endpoint);
-        snprintf(source->endpoint, sizeof source->endpoint, "%s", endpoint);
+        tsi_route_init(&source->route, routes, peer, endpoint);
     }
     return source;
 }
@@ -99,22 +90,13 @@ tsi_source_free_fetches(struct tsi_fetch *fetch)
 }
 
 void
-tsi_source_disconnect(struct tsi_source *source)
-{
-    tsi_net_unwatch(source->socket, source->monitor);
-    tsi_net_close(source->socket, 0);
-    source->socket = NULL;
-    source->monitor = NULL;
-}
-
-void
 tsi_source_free(struct tsi_source *source)
 {
     if (source == NULL) {
         return;
     }
     uncount_ahead(source, source->bytes_ahead);
-    tsi_source_disconnect(source);
+    tsi_route_fini(&source->route);
     tsi_borrower_free(source->borrower, true);
     tsi_source_free_fetches(source->first);
     for (struct tsi_fetch *fetch = source->wanted_first; fetch != NULL; fetch = fetch->next) {
@@ -122,7 +104,6 @@ tsi_source_free(struct tsi_source *source)
     }
     tsi_source_free_fetches(source->wanted_first);
     tsi_map_fini(&source->by_key);
-    tsi_wire_buf_fini(&source->out);
     tsi_free(source);
 }
 
@@ -234,25 +215,11 @@ tsi_source_ask_wanted(struct tsi_source *source)
     return true;
 }
 
-bool
-tsi_source_connect(struct tsi_source *source)
-{
-    if (source->socket == NULL) {
-        source->socket =
-            tsi_net_connect_watched(source->net, TSI_NET_DATA, source->endpoint,
-                                    tsi_net_member_public(source->net), &source->monitor, NULL);
-    }
-    return source->socket != NULL;
-}
-
 static uint64_t
 segment_bytes(const struct tsi_source *source, const struct tsi_fetch *fetch, uint64_t offset)
 {
     const uint64_t left = fetch->bytes - offset;
-    uint64_t most = source->bounds->segment_bytes;
-    if (source->is_encrypted && most > ENCRYPTED_BYTES_MAX) {
-        most = ENCRYPTED_BYTES_MAX;
-    }
+    const uint64_t most = source->bounds->segment_bytes;
     return left < most ? left : most;
 }
 
@@ -267,11 +234,7 @@ static bool
 send_get(struct tsi_source *source, struct tsi_fetch *fetch)
 {
     const uint64_t length = segment_bytes(source, fetch, fetch->asked);
-    const struct tsi_message message = {
-        .type = TSI_MESSAGE_GET,
-        .get = {.key = fetch->key, .offset = fetch->asked, .length = length}};
-    if (!tsi_message_encode(&message, &source->out) ||
-        !tsi_net_send(source->socket, NULL, source->out.bytes, source->out.count)) {
+    if (!tsi_route_ask(&source->route, fetch->key, fetch->asked, length)) {
         return false;
     }
     if (fetch->gets == 0) {
@@ -342,9 +305,6 @@ make_chunk(struct tsi_fetch *fetch)
 bool
 tsi_source_ask(struct tsi_source *source)
 {
-    if (source->asking != NULL && !tsi_source_connect(source)) {
-        return false;
-    }
     while (source->asking != NULL && may_ask(source)) {
         struct tsi_fetch *fetch = source->asking;
         const bool is_begun = fetch->chunk != NULL || fetch->maker != NULL;
@@ -369,23 +329,16 @@ void
 tsi_source_arrived(struct tsi_source *source, struct tsi_fetch *fetch, uint64_t bytes)
 {
     fetch->arrived += bytes;
-    fetch->heard_ns = tsi_clock_ns();
+    source->served_ns = tsi_clock_ns();
     fetch->gets--;
     source->gets--;
     uncount_ahead(source, bytes);
     source->breaks = 0;
 }
 
-bool
-tsi_source_broke(const struct tsi_source *source)
+void
+tsi_source_rewind(struct tsi_source *source)
 {
-    return source->monitor != NULL && tsi_net_broke(source->monitor, NULL);
-}
-
-bool
-tsi_source_start_again(struct tsi_source *source)
-{
-    tsi_source_disconnect(source);
     for (struct tsi_fetch *fetch = source->first; fetch != NULL; fetch = fetch->next) {
         fetch->asked = fetch->arrived;
         fetch->gets = 0;
@@ -393,10 +346,5 @@ tsi_source_start_again(struct tsi_source *source)
     source->gets = 0;
     uncount_ahead(source, source->bytes_ahead);
     source->asking = source->first;
-    if (source->breaks == BREAKS_MAX) {
-        source->breaks = 0;
-        return false;
-    }
-    source->breaks++;
-    return tsi_source_ask(source);
+    tsi_probe_forget(source);
 }

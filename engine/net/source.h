@@ -10,6 +10,7 @@
 #include "engine/base/map.h"
 #include "engine/net/borrower.h"
 #include "engine/net/probe.h"
+#include "engine/net/route.h"
 #include "engine/net/transfer.h"
 
 struct tsi_fetch {
@@ -31,8 +32,9 @@ struct tsi_fetch {
     bool is_cut;        // it has since nothing comes from the peer
 };
 
-// What all sources of a fetcher may have under way: it comes as messages, which take memory beside
-// the chunks. Each may have one segment whatever the others have, so none waits for another.
+// What all sources of a fetcher may have under way, since segments take memory beside the chunks
+// until they are checked. Each may have one segment whatever the others have, so none waits for
+// another.
 struct tsi_source_bounds {
     uint64_t segment_bytes;
     uint64_t ahead_bytes_max;
@@ -40,23 +42,21 @@ struct tsi_source_bounds {
 };
 
 struct tsi_source {
-    struct tsi_net *net;
     struct tsi_source_bounds *bounds;
     uint32_t peer;
-    char endpoint[TSI_WIRE_ENDPOINT_MAX];
-    uint64_t used_ns; // when the last fetch was started
+    struct tsi_route_to route;
+    uint64_t used_ns;   // when the last fetch was started
+    uint64_t served_ns; // when the last segment arrived
     bool may_borrow;
-    bool is_kept; // its connection stays while nothing is fetched
-    bool is_encrypted;
+    bool is_kept;                   // its connection stays while nothing is fetched
+    bool is_active;                 // it is in the fetcher's list of those that need turns
     struct tsi_borrower *borrower;  // NULL until it is needed
     struct tsi_fetch *wanted_first; // to be borrowed, in order of their start
     struct tsi_fetch *wanted_last;
     struct tsi_fetch *wanted_asking; // all before it have been asked for
     uint32_t wanted_asked;           // how many these are
     bool waits;                      // for memory, with the next to be asked for
-    void *socket;                    // NULL until it is needed
-    void *monitor;
-    struct tsi_fetch *first; // in order of their start
+    struct tsi_fetch *first;         // in order of their start
     struct tsi_fetch *last;
     struct tsi_fetch *asking; // all before it have been asked for to their end
     struct tsi_map by_key;
@@ -64,10 +64,9 @@ struct tsi_source {
     uint64_t bytes_ahead;
     int breaks; // of the connection, without a segment in between
     struct tsi_probe probe;
-    struct tsi_wire_buf out;
 };
 
-struct tsi_source *tsi_source_new(struct tsi_net *net, struct tsi_source_bounds *bounds,
+struct tsi_source *tsi_source_new(struct tsi_routes *routes, struct tsi_source_bounds *bounds,
                                   uint32_t peer, const char *endpoint, bool may_borrow);
 void tsi_source_free(struct tsi_source *source); // with its fetches
 void tsi_source_free_fetches(struct tsi_fetch *fetch);
@@ -86,15 +85,12 @@ void tsi_source_unlink_wanted(struct tsi_source *source, struct tsi_fetch *fetch
 // Frees the fetches of `job`; returns how many there were, and adds their bytes to `*bytes`.
 size_t tsi_source_give_up(struct tsi_source *source, uint32_t job, uint64_t *bytes);
 
-// Opens the connection, if there is none; false if that cannot be.
-bool tsi_source_connect(struct tsi_source *source);
-
 // Asks to borrow as many as may be asked for at once and have room; false if the lender cannot be
 // reached.
 bool tsi_source_ask_wanted(struct tsi_source *source);
 
-// Asks for as much as may be under way and has room; false if the peer cannot be connected to, or
-// there is no memory for the chunk that is next.
+// Asks for as much as may be under way and has room, over a route that is open; false if there is
+// no memory for the chunk that is next.
 bool tsi_source_ask(struct tsi_source *source);
 
 // The bytes that answer the oldest GET under way of `fetch`.
@@ -103,12 +99,7 @@ uint64_t tsi_source_next_bytes(const struct tsi_source *source, const struct tsi
 // Notes that these bytes arrived.
 void tsi_source_arrived(struct tsi_source *source, struct tsi_fetch *fetch, uint64_t bytes);
 
-// Whether the connection has broken since the last call.
-bool tsi_source_broke(const struct tsi_source *source);
-
-// Begins anew with a fresh connection after the old one broke; false if that has happened too
-// often.
-bool tsi_source_start_again(struct tsi_source *source);
-void tsi_source_disconnect(struct tsi_source *source);
+// Forgets what is under way, so that it is asked for again.
+void tsi_source_rewind(struct tsi_source *source);
 
 #endif

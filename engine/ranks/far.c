@@ -195,8 +195,8 @@ open_sockets(struct tsi_world *ranks, const struct tsi_connection *connection,
         return error->status;
     }
     ranks->far.scheduler =
-        tsi_net_connect_watched(net, TSI_NET_CONTROL, connection->address,
-                                connection->scheduler_public, &ranks->far.scheduler_monitor, error);
+        tsi_net_connect_watched(net, connection->address, connection->scheduler_public,
+                                &ranks->far.scheduler_monitor, error);
     tsi_address_towards(connection->address, host, sizeof host);
     if (ranks->far.scheduler_monitor == NULL ||
         watch(ranks, ranks->far.scheduler_monitor, TSI_SOURCE_SCHEDULER, 0, error) != TESS_OK ||
@@ -207,8 +207,7 @@ open_sockets(struct tsi_world *ranks, const struct tsi_connection *connection,
     // The descriptor of a socket signals only after the socket has been found empty.
     tsi_far_hear(ranks, TSI_SOURCE_SCHEDULER, 0);
     card->is_insecure = connection->insecure;
-    ranks->far.inbox =
-        tsi_net_bind(net, TSI_NET_CONTROL, address, card->far, sizeof card->far, error);
+    ranks->far.inbox = tsi_net_bind(net, address, card->far, sizeof card->far, error);
     return ranks->far.inbox != NULL ? TESS_OK : error->status;
 }
 
@@ -229,8 +228,8 @@ tsi_far_link(struct tsi_world *ranks, struct tsi_peer *peer, const char *address
 {
     struct tsi_net *net = ranks->far.net;
     struct tsi_far_link *link = &peer->far;
-    link->socket = tsi_net_connect_watched(net, TSI_NET_CONTROL, address,
-                                           tsi_net_member_public(net), &link->monitor, error);
+    link->socket =
+        tsi_net_connect_watched(net, address, tsi_net_member_public(net), &link->monitor, error);
     if (link->socket == NULL) {
         return error->status;
     }

@@ -18,6 +18,7 @@
 #include "engine/base/machine.h"
 #include "engine/base/memory.h"
 #include "engine/base/thread.h"
+#include "engine/net/diagnose.h"
 #include "engine/program/codec.h"
 #include "engine/runtime/stash.h"
 
@@ -265,26 +266,16 @@ wait_for_answer(struct tsi_remote *remote, uint64_t until_ns, struct tsi_error *
     return status;
 }
 
-// Somebody is there, and hangs up.
 static tess_status
-fail_refused(const struct tsi_remote *remote, struct tsi_error *error)
+fail_unanswered(const struct tsi_connection *connection, bool was_refused, int64_t waited_ms,
+                struct tsi_error *error)
 {
-    return tsi_error_set(error, TESS_ECONNECT, "session: the scheduler at %s refuses %s",
-                         remote->where,
-                         remote->connection.insecure
-                             ? "connections without keys: give its connection file, which has them"
-                             : "the keys of this connection file: they are not those of its "
-                               "cluster, or they are out of date; use its current connection file");
-}
-
-static tess_status
-fail_silent(const struct tsi_remote *remote, int64_t timeout_ms, struct tsi_error *error)
-{
-    return tsi_error_set(error, TESS_ECONNECT,
-                         "session: no scheduler answers at %s within %.1f seconds; is "
-                         "tessera-scheduler running there%s",
-                         remote->where, (double)timeout_ms / 1000.0,
-                         remote->connection.insecure ? ", without keys as this session?" : "?");
+    char why[TSI_ERROR_TEXT_MAX];
+    if (tsi_diagnose(connection, was_refused, why, sizeof why) || waited_ms < 0) {
+        return tsi_error_set(error, TESS_ECONNECT, "session: %s", why);
+    }
+    return tsi_error_set(error, TESS_ECONNECT, "session: after %.1f seconds, %s",
+                         (double)waited_ms / 1000.0, why);
 }
 
 // Whether the user's word leads to another scheduler than `connection` does, and to which: the file
@@ -319,11 +310,9 @@ wait_for_scheduler(struct tsi_remote *remote, int64_t timeout_ms, uint64_t deadl
             return TESS_RUNNING;
         }
         const int refusals = atomic_load(&remote->refusals);
-        if (refusals >= TSI_NET_REFUSALS_SURE || (refusals > 0 && now >= deadline)) {
-            return fail_refused(remote, error);
-        }
-        if (now >= deadline) {
-            return fail_silent(remote, timeout_ms, error);
+        if (refusals >= TSI_NET_REFUSALS_SURE || now >= deadline) {
+            return fail_unanswered(connection, refusals > 0, now >= deadline ? timeout_ms : -1,
+                                   error);
         }
     }
 }

@@ -24,6 +24,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
 #include "engine/net/address.h"
+#include "engine/net/diagnose.h"
 #include "engine/net/ports.h"
 #include "engine/program/codec.h"
 #include "engine/runtime/remote.h"
@@ -62,10 +63,10 @@ tsi_remote_open_sockets(struct tsi_remote *remote, struct tsi_error *error)
     remote->socket =
         remote->server == NULL
             ? NULL
-            : tsi_net_connect_watched(remote->net, TSI_NET_CONTROL, remote->where,
+            : tsi_net_connect_watched(remote->net, remote->where,
                                       remote->connection.scheduler_public, &remote->monitor, error);
     if (remote->fetcher == NULL || remote->wake_fd < 0) {
-        return tsi_error_set(error, TESS_ENOMEM, "session: out of memory");
+        return tsi_error_set(error, TESS_ENOMEM, "out of memory or file descriptors");
     }
     return remote->monitor != NULL ? TESS_OK : error->status;
 }
@@ -178,8 +179,10 @@ static void
 give_up(struct tsi_remote *remote, uint64_t now)
 {
     char why[TSI_ERROR_TEXT_MAX / 2];
+    char cause[TSI_ERROR_TEXT_MAX / 2];
     snprintf(why, sizeof why, "%s, and %s within %.1f seconds", remote->parted_why,
-             atomic_load(&remote->refusals) > 0
+             atomic_load(&remote->refusals) > 0 &&
+                     tsi_diagnose(&remote->connection, true, cause, sizeof cause)
                  ? "the scheduler that is there now rejects the keys of this session"
                  : "it did not come back",
              (double)(now - remote->parted_ns) / (double)TSI_SECOND);
@@ -273,6 +276,7 @@ tsi_remote_welcomed(struct tsi_remote *remote, const struct tsi_message *message
     remote->peer = message->welcome.peer;
     remote->connection.epoch = remote->epoch_obeyed = message->epoch;
     remote->may_return = message->welcome.keeps_journal;
+    tsi_net_join(remote->net, remote->peer, message->epoch);
     if (remote->parted_ns == 0) {
         return true;
     }

@@ -6,6 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/net/poll.h"
 #include "engine/runtime/remote.h"
 
 enum { MESSAGES_PER_TURN = 1000 };
@@ -268,8 +269,7 @@ take_news(struct tsi_remote *remote, const struct tsi_peer_news *news)
     }
     pthread_mutex_unlock(&remote->lock);
     if (news->is_there) {
-        tsi_fetcher_peer(remote->fetcher, news->peer, news->endpoint,
-                         strcmp(news->host, remote->host) == 0);
+        tsi_fetcher_meet(remote->fetcher, news, strcmp(news->host, remote->host) == 0, true);
     } else {
         tsi_fetcher_peer_gone(remote->fetcher, news->peer);
     }
@@ -304,6 +304,9 @@ take_message(struct tsi_remote *remote, const struct tsi_message *message)
         break;
     case TSI_MESSAGE_PEER:
         take_news(remote, &message->news);
+        break;
+    case TSI_MESSAGE_RELAY:
+        tsi_poll_relayed(remote->server, remote->fetcher, &message->relayed);
         break;
     case TSI_MESSAGE_HEARTBEAT: // the first one comes after the news of all who are there
         pthread_mutex_lock(&remote->lock);

@@ -28,6 +28,7 @@ from tessera._distributed.calls.current_client import default_client, get_client
 from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.calls.plugins import WorkerPlugin
 from tessera._distributed.calls.threads import get_worker, rejoin, secede
+from tessera._distributed.client import tunnel as _tunnel
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.coordination import Event, Lock, Queue, Semaphore, Variable
 from tessera._distributed.client.futures import Future, fire_and_forget, futures_of
@@ -129,7 +130,8 @@ class Client(Work):
     set_as_default : bool, default True
         Whether `compute` and `persist` use this client while it is open.
     scheduler_file : str, optional
-        The path of a connection file, as an alternative to `address`.
+        The path of a connection file. If you also give a TCP `address`, such as the near end of a
+        tunnel, the client connects to that address and takes only the keys from the file.
     name : str, optional
         A label, which is only stored as the attribute `name`.
     allow_pickle : bool, optional
@@ -189,7 +191,7 @@ class Client(Work):
         if isinstance(address, Cluster):
             self.cluster = address
             address = address.scheduler_file
-        self._where = os.fspath(scheduler_file or address or "")
+        self._where = _tunnel.place_of(address, scheduler_file)
         self._allow_pickle, self._is_default = allow_pickle, set_as_default
         self._is_asynchronous, self._wants_threads = asynchronous, wants_threads
         try:

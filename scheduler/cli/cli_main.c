@@ -12,6 +12,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/limits.h"
 #include "engine/base/memory.h"
+#include "engine/net/connection.h"
 #include "scheduler/cli/cli.h"
 #include "tessera/version.h"
 
@@ -38,7 +39,7 @@ static const char help[] =
     "SCHEDULER is an address or a connection file. The default is $TESSERA_SCHEDULER, or else\n"
     "the file that tessera-scheduler writes by default.\n"
     "\n"
-    "  --scheduler-file FILE   the same as SCHEDULER\n"
+    "  --scheduler-file FILE   the same as SCHEDULER; with an address, its keys\n"
     "  --insecure              allow a TCP connection without encryption or authentication\n"
     "  --json                  print JSON, one document per line\n"
     "  --job NUMBER            cancel, profile, trace: the job (the last two default to the\n"
@@ -172,6 +173,8 @@ option_of(const char *word)
 static int
 run_command(const struct command *command, struct tsi_cli_options *options, char **words, int count)
 {
+    static char both[TSI_PATH_MAX];
+    const char *file = options->scheduler != NULL && !options->insecure ? options->scheduler : "";
     bool has_scheduler = false;
     for (int i = 0; i < count; i++) {
         const int id = command->run == tsi_cli_cancel ? option_of(words[i]) : OPTION_FILE;
@@ -181,6 +184,9 @@ run_command(const struct command *command, struct tsi_cli_options *options, char
         }
         has_scheduler = has_scheduler || id == OPTION_FILE;
         options->scheduler = id == OPTION_FILE ? words[i] : options->scheduler;
+    }
+    if (has_scheduler && tsi_connection_combine(options->scheduler, file, both, sizeof both)) {
+        options->scheduler = both;
     }
     if (!command->ends_work &&
         (options->has_task || options->pattern != NULL || options->all || options->error != NULL)) {

@@ -15,6 +15,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/signals.h"
+#include "engine/net/address.h"
 #include "engine/net/guest.h"
 #include "scheduler/cli/cli.h"
 
@@ -29,6 +30,25 @@ append_json(const char *chars, size_t count, void *out)
 {
     tsi_text_append(out, chars, count);
     return 0;
+}
+
+// The link is the scheduler's own, and leads nowhere from a machine that only reaches its port.
+static void
+explain_page(const struct tsi_guest *guest, const json_t *status, struct tsi_text *out)
+{
+    char place[TSI_WIRE_ENDPOINT_MAX];
+    const char *page = json_string_value(json_object_get(status, "page"));
+    const char *own = json_string_value(json_object_get(status, "address"));
+    if (page == NULL || own == NULL || sscanf(page, "http://%200[^/]", place) != 1 ||
+        strchr(place, ':') == NULL || strncmp(own, "tcp://", 6) != 0 ||
+        tsi_address_is_here_too(own, guest->connection.address)) {
+        return;
+    }
+    const char *port = strrchr(place, ':') + 1;
+    tsi_text_add(out,
+                 "\nIf this machine does not reach the page, forward its port from the scheduler's "
+                 "host,\nand open the link with localhost: ssh -N -L %s:%s HOST\n",
+                 port, place);
 }
 
 // Asks, and writes the answer as it is to be printed.
@@ -56,6 +76,9 @@ fetch(struct tsi_guest *guest, const struct tsi_cli_options *options, uint8_t wh
         tsi_cli_show_failures(document, out);
     } else if (status == TESS_OK && what == TSI_ASK_STATUS) {
         tsi_cli_show_status(document, lines_max, out);
+        if (lines_max == SIZE_MAX) {
+            explain_page(guest, document, out);
+        }
     } else if (status == TESS_OK) {
         tsi_cli_show_profile(document, out);
     }

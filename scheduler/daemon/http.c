@@ -104,20 +104,12 @@ serve(void *context, struct MHD_Connection *visitor, const char *path, const cha
     return result;
 }
 
-static bool
-find_call(void *library, const char *name, void *call)
-{
-    void *found = dlsym(library, name);
-    memcpy(call, &found, sizeof found);
-    return found != NULL;
-}
-
 static void
 start(struct tsi_http *http)
 {
     void *library = tsi_loader_open(LIBRARY "\0");
     bool is_whole = library != NULL;
-#define FIND(name) is_whole = is_whole && find_call(library, "MHD_" #name, &http->name);
+#define FIND(name) is_whole = is_whole && tsi_loader_find(library, "MHD_" #name, &http->name);
     CALLS(FIND)
 #undef FIND
     if (!is_whole) {

@@ -7,10 +7,12 @@
 // the connection file, and beside the journal, which may be all that outlives the machine's
 // restart.
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/descriptors.h"
 #include "engine/net/address.h"
 #include "engine/net/interface.h"
 #include "engine/net/keys.h"
@@ -67,9 +69,7 @@ name_wildcard(struct tsi_connection *connection)
     }
     snprintf(port, sizeof port, "%s", strrchr(connection->address, ':') + 1);
     find_reachable(strcmp(host, "0.0.0.0") == 0, reachable, sizeof reachable);
-    const bool is_ipv6 = strchr(reachable, ':') != NULL;
-    snprintf(connection->address, sizeof connection->address,
-             is_ipv6 ? "tcp://[%s]:%s" : "tcp://%s:%s", reachable, port);
+    tsi_address_join(reachable, port, connection->address, sizeof connection->address);
 }
 
 // A machine's own name often stands for an address that no other machine can reach.
@@ -91,7 +91,7 @@ warn_of_loopback(const char *wanted, const char *bound)
     }
 }
 
-enum { PLACES_MAX = 2 };
+enum { PLACES_MAX = 2, NEWS_PER_TURN = 1000 };
 
 struct places {
     char paths[PLACES_MAX][TSI_PATH_MAX + 8];
@@ -171,10 +171,9 @@ tsi_listen_open(struct tsi_loop *loop, struct tsi_error *error)
     }
     loop->net = tsi_net_new(connection, secret, error);
     explicit_bzero(secret, sizeof secret);
-    loop->socket = loop->net == NULL
-                       ? NULL
-                       : tsi_net_bind(loop->net, TSI_NET_CONTROL, address, connection->address,
-                                      sizeof connection->address, error);
+    loop->socket = loop->net == NULL ? NULL
+                                     : tsi_net_bind(loop->net, address, connection->address,
+                                                    sizeof connection->address, error);
     if (loop->socket != NULL && is_tcp) {
         warn_of_loopback(address, connection->address);
         name_wildcard(connection);
@@ -209,16 +208,34 @@ tell_refused(struct tsi_loop *loop, const char *host)
             host[0] != '\0' ? host : "unknown", (unsigned long long)count, loop->connection_path);
 }
 
+static void
+tell_full(struct tsi_loop *loop)
+{
+    char why[128];
+    if (!loop->has_told_full) {
+        loop->has_told_full = true;
+        tsi_descriptors_describe(EMFILE, why, sizeof why);
+        tsi_log(TSI_LOG_ERROR, "cannot accept a connection", "members=%zu %s", loop->members.count,
+                why);
+    }
+}
+
 bool
 tsi_listen_watch(struct tsi_loop *loop)
 {
     char host[TSI_NET_HOST_TEXT];
     bool broke = false;
-    enum tsi_net_news news;
-    while ((news = tsi_net_next_guest(loop->monitor, &loop->guests, host)) != TSI_NET_QUIET) {
+    // libzmq reports a connection that it cannot accept again and again, without a pause.
+    for (int i = 0; i < NEWS_PER_TURN; i++) {
+        const enum tsi_net_news news = tsi_net_next_guest(loop->monitor, &loop->guests, host);
+        if (news == TSI_NET_QUIET) {
+            break;
+        }
         broke = broke || news == TSI_NET_BROKE;
         if (news == TSI_NET_REFUSED) {
             tell_refused(loop, host);
+        } else if (news == TSI_NET_FULL) {
+            tell_full(loop);
         }
     }
     return broke;

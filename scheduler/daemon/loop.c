@@ -103,7 +103,8 @@ make_core(struct tsi_loop *loop, struct tsi_error *error)
     loop->next_peer = 1;
     loop->sched = tsi_sched_new(&config);
     loop->strangers = tsi_outbox_new();
-    if (loop->sched == NULL || loop->strangers == NULL || loop->reactor == NULL) {
+    if (loop->sched == NULL || loop->strangers == NULL || loop->reactor == NULL ||
+        !tsi_relaying_open(loop)) {
         return tsi_error_set(error, TESS_ENOMEM, "out of memory");
     }
     if (loop->options->record_file[0] != '\0') {
@@ -170,9 +171,13 @@ static uint64_t
 deadline(const struct tsi_loop *loop)
 {
     const uint64_t times[] = {
-        tsi_sched_deadline(loop->sched), tsi_journal_deadline(loop),
-        tsi_watch_deadline(loop),        loop->tasks.due_ns,
-        tsi_page_deadline(loop->page),   loop->later_due_ns != 0 ? loop->later_due_ns : UINT64_MAX,
+        tsi_sched_deadline(loop->sched),
+        tsi_journal_deadline(loop),
+        tsi_watch_deadline(loop),
+        loop->tasks.due_ns,
+        tsi_relaying_deadline(&loop->relaying),
+        tsi_page_deadline(loop->page),
+        loop->later_due_ns != 0 ? loop->later_due_ns : UINT64_MAX,
     };
     uint64_t until = loop->next_heartbeat_ns;
     for (size_t i = 0; i < sizeof times / sizeof *times; i++) {
@@ -258,6 +263,7 @@ turn(void *context, const zmq_pollitem_t *ready)
     if (loop->later_due_ns != 0 && now >= loop->later_due_ns) {
         tsi_loop_flush(loop);
     }
+    tsi_relaying_turn(&loop->relaying, now);
     tsi_watch_turn(loop, now);
     tsi_page_turn(loop->page, ready != NULL && ready->socket == NULL, now);
     watch_idleness(loop, now);
@@ -296,6 +302,7 @@ finish(struct tsi_loop *loop)
     tsi_operate_fini(&loop->operate);
     tsi_net_unwatch(loop->socket, loop->monitor);
     tsi_net_close(loop->socket, 1000);
+    tsi_relay_free(loop->relaying.relay);
     tsi_members_free(loop);
     tsi_recorder_close(loop->recorder, loop->recorder != NULL ? tsi_sched_digest(loop->sched) : 0);
     tsi_sched_free(loop->sched);

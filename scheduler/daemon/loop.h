@@ -19,6 +19,7 @@
 #include "scheduler/daemon/operate.h"
 #include "scheduler/daemon/options.h"
 #include "scheduler/daemon/page.h"
+#include "scheduler/daemon/relaying.h"
 #include "scheduler/daemon/tasks.h"
 #include "scheduler/daemon/watch.h"
 #include "scheduler/record/recorder.h"
@@ -51,6 +52,7 @@ struct tsi_member {
     uint64_t silent_ns;    // when the first of them was
     bool is_silent;        // a client of which the core has been told so
     struct tsi_watch_member watched;
+    struct tsi_relaying_link relayed;
 };
 
 static inline bool
@@ -108,6 +110,7 @@ struct tsi_loop {
     void *monitor;
     struct tsi_net_guests guests;
     struct tsi_strangers strangers_told;
+    bool has_told_full; // that there are no descriptors for more connections
     struct tsi_reactor *reactor;
     struct tsi_sched *sched;
     struct tsi_recorder *recorder; // NULL: nothing is recorded
@@ -120,6 +123,7 @@ struct tsi_loop {
     TSI_VEC(struct tsi_past_job) past; // the oldest first
     struct tsi_job_log job_log;
     struct tsi_tasks tasks;
+    struct tsi_relaying relaying;
     struct tsi_watch watch;
     struct tsi_operate operate;
     struct tsi_page *page;  // NULL: none

@@ -388,6 +388,9 @@ from_stranger(struct tsi_loop *loop, const struct tsi_route *route,
         tsi_loop_send_stranger(loop, route, &refusal);
         return true;
     }
+    if (error->status == TESS_OK && message->type == TSI_MESSAGE_RELAY) {
+        return tsi_relaying_receive(loop, route, message);
+    }
     if (error->status == TESS_OK && message->type == TSI_MESSAGE_OBITUARY) {
         tsi_members_bury(loop, &message->obituary);
         return true;

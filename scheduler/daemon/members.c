@@ -98,6 +98,7 @@ static void
 free_member(struct tsi_member *member)
 {
     tsi_outbox_free(member->outbox);
+    tsi_outbox_free(member->relayed.outbox);
     tsi_later_fini(&member->later);
     tsi_free(member->watched.lane_ends_ns);
     tsi_free(member);
@@ -265,6 +266,7 @@ leave(struct tsi_loop *loop, struct tsi_member *member, bool clean, const char *
             "peer=%u name=%s why=%s", member->peer, member->name, text);
     forget(loop, member);
     tell_everyone(loop, member, false);
+    tsi_relaying_leave(loop, member);
     struct tsi_sched_event event = {
         .kind = is_worker ? TSI_SCHED_WORKER_LEFT : TSI_SCHED_CLIENT_LEFT, .peer = member->peer};
     if (is_worker) {

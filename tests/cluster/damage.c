@@ -12,6 +12,7 @@
 #include "scheduler/wire/message.h"
 #include "tests/support/processes.h"
 #include "tests/support/snoop.h"
+#include "tests/support/tap.h"
 
 enum { VANDALS_MAX = 8, SIDE = 700 };
 
@@ -19,9 +20,8 @@ enum { VANDALS_MAX = 8, SIDE = 700 };
 struct vandal {
     struct test_snoop snoop;
     struct tsi_arena scratch;
-    bool running;
-    int seen;    // messages with bytes of chunks
-    int damaged; // of them
+    atomic_int seen;    // messages with bytes of chunks
+    atomic_int damaged; // of them
 };
 
 static struct vandal vandals[VANDALS_MAX];
@@ -50,38 +50,52 @@ find_data(const struct tsi_message *message)
     }
 }
 
+static void
+damage(struct vandal *vandal, const void *data)
+{
+    const int now = atomic_load(&every);
+    if (data != NULL && now > 0 && vandal->seen++ % now == 0) {
+        flip((unsigned char *)(uintptr_t)data);
+        vandal->damaged++;
+    }
+}
+
 static int
 look(void *context, bool to_server, zmq_msg_t *frames, int count)
 {
     struct vandal *vandal = context;
-    struct tsi_message message = {.type = TSI_MESSAGE_NONE};
+    struct tsi_message message;
     const void *data = NULL;
     (void)to_server;
-    for (int i = 0; i < count && data == NULL && message.type != TSI_MESSAGE_SEGMENT; i++) {
+    for (int i = 0; i < count && data == NULL; i++) {
         if (tsi_message_decode(zmq_msg_data(&frames[i]), zmq_msg_size(&frames[i]), &vandal->scratch,
                                &message, NULL) != TESS_OK) {
             return 1;
         }
         data = find_data(&message);
     }
-    if (message.type == TSI_MESSAGE_SEGMENT && count > 1 && zmq_msg_size(&frames[1]) > 0) {
-        data = (unsigned char *)zmq_msg_data(&frames[1]) + zmq_msg_size(&frames[1]) / 2;
-    }
-    const int now = atomic_load(&every);
-    if (data != NULL && now > 0 && vandal->seen++ % now == 0) {
-        flip((unsigned char *)(uintptr_t)data);
-        vandal->damaged++;
-    }
+    damage(vandal, data);
     return 1;
 }
 
+// The data of a SEGMENT follows its 56 bytes.
+static void
+look_at_frame(void *context, unsigned char *frame, size_t count)
+{
+    if (count > 56 && frame[3] == TSI_MESSAGE_SEGMENT) {
+        damage(context, frame + (56 + count) / 2);
+    }
+}
+
+// The scheduler's socket comes first.
 static void
 step_between(const char *path)
 {
     struct vandal *vandal = &vandals[vandal_count++];
-    *vandal = (struct vandal){.running = true};
-    tsi_arena_init(&vandal->scratch);
-    test_check(test_snoop_interpose(&vandal->snoop, path, look, vandal), "no snoop at %s", path);
+    const bool is_between = vandal == vandals
+                                ? test_snoop_interpose(&vandal->snoop, path, look, vandal)
+                                : test_tap_interpose(path, look_at_frame, vandal);
+    test_check(is_between, "no snoop at %s", path);
 }
 
 // All sockets in the directory of the daemons whose names begin with `letter`.
@@ -175,9 +189,9 @@ main(void)
     atomic_store(&every, 0);
     test_cluster_stop(&cluster);
     int damaged = 0;
+    test_snoop_stop(&vandals[0].snoop);
+    tsi_arena_fini(&vandals[0].scratch);
     for (int i = 0; i < vandal_count; i++) {
-        test_snoop_stop(&vandals[i].snoop);
-        tsi_arena_fini(&vandals[i].scratch);
         test_check(vandals[i].damaged > 0 || i > 0, "nothing passed vandal %d", i);
         damaged += vandals[i].damaged;
     }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Firewalls between members that the scheduler hears: nothing comes through between two workers, a
-// worker and a client, or a client and all workers. Where there is another way, it is taken, and
-// the results are those without a firewall; where there is none, the error names the address that
-// cannot be reached, after as long as users wait for it. What is blocked goes to a relay that
-// swallows it, or closes each connection (planted/detour.c). A peer that is only long in making a
-// large chunk is not taken for one that is blocked.
+// worker and a client, or a client and all workers. Where there is another way, through another
+// worker or the scheduler, it is taken, and the results are those without a firewall; where there
+// is none, the error names the worker that cannot be reached. What is blocked goes to a forwarder
+// that swallows it, or closes each connection (planted/detour.c). A peer that is only long in
+// making a large chunk is not taken for one that is blocked.
 
 #include <signal.h>
 #include <stdio.h>
@@ -57,13 +57,15 @@ start_worker(struct test_cluster *cluster, int index)
 }
 
 static void
-begin(struct test_cluster *cluster, int workers)
+begin(struct test_cluster *cluster, int workers, bool keeps_blocks)
 {
     static const char *const flags[] = {"--host", "127.0.0.1", "--port", "0", NULL};
     *cluster = (struct test_cluster){.scheduler = 0};
     test_scheduler_start(cluster, flags);
     for (int i = 0; i < workers; i++) {
-        remove(test_place(i == 0 ? "w0" : i == 1 ? "w1" : "w2"));
+        if (!keeps_blocks) {
+            remove(test_place(i == 0 ? "w0" : i == 1 ? "w1" : "w2"));
+        }
         start_worker(cluster, i);
     }
     test_workers_await(cluster, workers);
@@ -72,13 +74,13 @@ begin(struct test_cluster *cluster, int workers)
 }
 
 // Each chunk and its mirror image, which another worker has more often than not.
-static uint64_t
-fold(tess_session *session)
+static tess_array *
+mirrored(tess_session *session)
 {
     tess_array *x =
         tess_random_normal(session, TESS_SHAPE(1200, 1200), TESS_CHUNKS(100, 100), 1, 2);
     test_check(tess_persist(x) == TESS_OK, "persist: %s", tess_session_error(session));
-    return test_digest(tess_add(x, tess_transpose(x, TESS_REVERSED)));
+    return tess_add(x, tess_transpose(x, TESS_REVERSED));
 }
 
 static void
@@ -86,32 +88,17 @@ run(const struct test_cluster *cluster, const char *what)
 {
     tess_session *alone = tess_session_open("embedded");
     tess_session *session = test_session(cluster);
-    test_check(fold(session) == fold(alone), "%s: other bits", what);
+    test_check(test_digest(mirrored(session)) == test_digest(mirrored(alone)), "%s: other bits",
+               what);
     tess_session_close(session);
     tess_session_close(alone);
-}
-
-// Computes what is made of `x`; it must fail, and name both ends of the way that is blocked, to
-// `port` (0: to some port).
-static void
-expect_named(tess_session *session, tess_array *x, int port, const char *what)
-{
-    const char *const way = "127.0.0.1 gets no answer from tcp://127.0.0.1:";
-    char end[16];
-    double out[64];
-    snprintf(end, sizeof end, ":%d,", port);
-    const tess_status status = tess_compute(x, out, sizeof out);
-    const char *text = tess_session_error(session);
-    test_check(status == TESS_ECONNECT && strstr(text, way) != NULL &&
-                   (port == 0 || strstr(text, end) != NULL),
-               "%s: %s: %s", what, tess_status_name(status), text);
 }
 
 static void
 workers_go_around(void)
 {
     struct test_cluster cluster;
-    begin(&cluster, WORKERS);
+    begin(&cluster, WORKERS, false);
     block("w1", ports[0]);
     run(&cluster, "a worker cannot reach another");
     block("w0", ports[1]);
@@ -120,54 +107,75 @@ workers_go_around(void)
     test_cluster_stop(&cluster);
 }
 
-// Chunks of some kilobytes, so that they do not come inside messages.
+// Two workers hold the halves of an array, and neither reaches the other.
 static void
-clients_go_around(void)
+what_cannot_be_had_is_named(void)
 {
-    static double out[40000];
+    static double out[1200 * 1200];
     struct test_cluster cluster;
-    begin(&cluster, 2);
-    block("client", ports[0]);
+    atomic_store(&wall.is_cut, true);
+    block("w0", 0);
+    block("w1", 0);
+    begin(&cluster, 2, true);
     tess_session *session = test_session(&cluster);
-    tess_array *x = tess_arange(session, 0, 40000, 1, TESS_CHUNKS(1000), TESS_F64);
-    const tess_status status = tess_compute(tess_sqrt(tess_multiply(x, x)), out, sizeof out);
-    test_check(status == TESS_OK, "a worker is out of reach: %s", tess_session_error(session));
-    for (int i = 0; i < 40000; i++) {
-        test_check(out[i] == i, "element %d is %g", i, out[i]);
-    }
-    test_check(test_log_count("scheduler.log", "client cannot fetch") > 0, "nothing was blocked");
-    // And now there is no other way.
-    block("client", ports[1]);
-    tess_session_close(session);
-    session = test_session(&cluster);
-    x = tess_arange(session, 0, 64, 1, TESS_CHUNKS(64), TESS_F64);
-    expect_named(session, x, 0, "no worker can be reached");
+    const tess_status status = tess_compute(mirrored(session), out, sizeof out);
+    const char *text = tess_session_error(session);
+    test_check(status == TESS_ECONNECT &&
+                   strstr(text, "127.0.0.1 gets no answer from worker w") != NULL &&
+                   strstr(text, " at tcp://127.0.0.1:") != NULL &&
+                   strstr(text, "closed from the other side") != NULL,
+               "%s: %s", tess_status_name(status), text);
     tess_session_close(session);
     test_cluster_stop(&cluster);
+    atomic_store(&wall.is_cut, false);
 }
 
-// The caller's memory is behind a firewall.
+// Chunks of a few bytes and of several segments go to the workers, and come back negated.
 static void
-what_cannot_be_had_is_named(bool is_refused)
+send_and_fetch(const struct test_cluster *cluster, const char *what)
 {
-    static double memory[4000];
-    char endpoint[1][TEST_PATH_MAX];
-    struct test_cluster cluster;
-    atomic_store(&wall.is_cut, is_refused);
-    begin(&cluster, 1);
-    block("w0", 0); // before it hears of the client, to which it may connect at once
-    const int joined = test_log_count("scheduler.log", "client joined");
-    tess_session *session = test_session(&cluster);
-    test_log_wait("scheduler.log", "client joined", joined + 1, 5000);
-    test_endpoints("client joined", endpoint, 1);
-    const int port = atoi(strrchr(endpoint[0], ':') + 1);
-    tess_array *x =
-        tess_from_memory(session, memory, TESS_F64, TESS_SHAPE(4000), NULL, TESS_CHUNKS(4000));
-    const uint64_t start = test_now_ms();
-    expect_named(session, tess_sum(x, TESS_AXES_ALL), port, "the client cannot be reached");
-    printf("firewall: %s: told after %.1f s\n", is_refused ? "refused" : "swallowed",
-           (double)(test_now_ms() - start) / 1000);
+    enum { COUNT = 300000 };
+    static double memory[COUNT];
+    static double out[COUNT];
+    const int64_t chunks[] = {100, 70001};
+    for (int i = 0; i < COUNT; i++) {
+        memory[i] = i;
+    }
+    tess_session *session = test_session(cluster);
+    for (int k = 0; k < 2; k++) {
+        tess_array *x = tess_from_memory(session, memory, TESS_F64, TESS_SHAPE(COUNT), NULL,
+                                         TESS_CHUNKS(chunks[k]));
+        memset(out, 0, sizeof out);
+        test_check(tess_compute(tess_negative(x), out, sizeof out) == TESS_OK, "%s: %s", what,
+                   tess_session_error(session));
+        for (int i = 0; i < COUNT; i++) {
+            test_check(out[i] == -i, "%s: element %d is %g", what, i, out[i]);
+        }
+    }
     tess_session_close(session);
+}
+
+static void
+clients_are_relayed(void)
+{
+    struct test_cluster cluster;
+    const int before = test_log_count("scheduler.log", "relaying chunks");
+    begin(&cluster, 2, false);
+    send_and_fetch(&cluster, "nothing is blocked");
+    test_check(test_log_count("scheduler.log", "relaying chunks") == before, "a needless relay");
+    block("client", ports[0]);
+    send_and_fetch(&cluster, "a worker swallows what the client sends");
+    atomic_store(&wall.is_cut, true);
+    remove(test_place("client"));
+    block("w0", 0);
+    block("w1", 0);
+    send_and_fetch(&cluster, "the client is out of reach");
+    block("client", 0);
+    send_and_fetch(&cluster, "only the scheduler can be reached");
+    atomic_store(&wall.is_cut, false);
+    test_check(test_log_count("scheduler.log", "relaying chunks") == before + 3,
+               "the relay is not logged once for each client");
+    test_check(test_log_count("scheduler.log", "client cannot fetch") == 0, "a fetch has failed");
     test_cluster_stop(&cluster);
 }
 
@@ -192,7 +200,7 @@ what_takes_long_is_not_blocked(void)
 {
     struct test_cluster cluster;
     double sum = 0;
-    begin(&cluster, 1);
+    begin(&cluster, 1, false);
     const int cut = test_log_count("worker-0.log", "peer out of reach");
     large = mmap(NULL, LARGE * sizeof *large, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
                  -1, 0);
@@ -229,11 +237,10 @@ main(int argc, char **argv)
     setenv("TESSERA_SHARE_MEMORY", "0", 1);
     test_relay_start(&wall, "127.0.0.1", test_free_port("127.0.0.1"));
     atomic_store(&wall.is_silent, true);
-    what_cannot_be_had_is_named(true);
-    what_cannot_be_had_is_named(false);
+    clients_are_relayed();
     setenv("TEST_SILENCE", "2", 1);
+    what_cannot_be_had_is_named();
     workers_go_around();
-    clients_go_around();
     what_takes_long_is_not_blocked();
     puts("firewall: ok");
     return EXIT_SUCCESS;

@@ -24,6 +24,7 @@
 #include "tests/support/random.h"
 #include "tests/support/snoop.h"
 #include "tests/support/stub.h"
+#include "tests/support/wire_end.h"
 
 enum {
     SOCKETS = 4,
@@ -129,6 +130,7 @@ make_samples(void)
         {.type = TSI_MESSAGE_WELCOME, .welcome = {.peer = 1, .heartbeat_ms = 1000}},
         {.type = TSI_MESSAGE_REFUSE, .refuse = {.status = TESS_ELOST, .text = "no"}},
         {.type = TSI_MESSAGE_DRAINED},
+        {.type = TSI_MESSAGE_RELAY, .relayed = {.other = 1, .circuit = 1, .key = 1, .length = 9}},
     };
     for (size_t i = 0; i < sizeof messages / sizeof *messages; i++) {
         add_sample(&messages[i]);
@@ -292,6 +294,20 @@ flood(const char *address, struct test_random *random)
     test_stub_close(&stub);
 }
 
+// The same two at a data socket, as a member that never reads an answer.
+static void
+throw_at_server(const char *address, struct test_random *random, int count)
+{
+    static unsigned char frame[8192];
+    struct test_end end = test_end_connect(address, &connection);
+    size_t bytes = 0;
+    for (int i = 0; i < count; i++) {
+        bytes = i < FRAMES ? make_frame(random, frame) : bytes;
+        test_check(test_end_send_bytes(&end, frame, bytes), "%s hangs up", address);
+    }
+    test_end_close(&end);
+}
+
 // What somebody between the members and the scheduler recorded.
 struct recorder {
     pthread_mutex_t lock;
@@ -428,11 +444,13 @@ throw_everything(char addresses[SOCKETS][TEST_PATH_MAX], int count, struct test_
         const char *address = addresses[i % count];
         throw_bytes(address, random);
         throw_bytes(address, random);
-        throw_frames(address, random);
+        if (i % count == 0) {
+            throw_frames(address, random);
+        } else {
+            throw_at_server(address, random, i < count ? FLOOD / 4 : FRAMES);
+        }
     }
-    for (int i = 0; i < count; i++) {
-        flood(addresses[i], random);
-    }
+    flood(addresses[0], random);
     borrow_everywhere(random);
     replay(addresses[0]);
 }
@@ -525,7 +543,12 @@ all_are_counted(void)
     test_check(tsi_connection_read(cluster.file, &connection, NULL) == TESS_OK, "no file");
     test_endpoints("worker joined", endpoint, 1);
     throw_counted(connection.address, AT_SCHEDULER, &hello);
-    throw_counted(endpoint[0], AT_WORKER, &get);
+    struct test_end end = test_end_connect(endpoint[0], &connection);
+    for (int i = 0; i < AT_WORKER; i++) {
+        test_check(test_end_send_bytes(&end, "TS", 2), "the worker hangs up");
+    }
+    test_check(test_end_send(&end, &get, NULL) && test_end_receive(&end, &get, 20000), "no answer");
+    test_end_close(&end);
     test_cluster_stop(&cluster);
     snprintf(line, sizeof line, "workers_lost=0 bad_frames=%d ", AT_SCHEDULER);
     test_check(test_log_count("scheduler.log", line) == 1, "the scheduler did not count %d",

@@ -111,11 +111,11 @@ copies_last_until_somebody_asks_for_new_keys(void)
     // A worker that tries without end is no flood of lines.
     const char *const argv[] = {test_program("tessera-worker"), "--no-nanny", copy, NULL};
     const pid_t worker = test_start("refused.log", argv);
-    test_log_wait("refused.log", "does not take the keys of this worker", 1, 10000);
+    test_log_wait("refused.log", "refuses the keys of this connection file", 1, 10000);
     test_sleep_ms(1500);
     test_signal(worker, SIGTERM);
     test_wait(worker, 5000);
-    test_check(test_log_count("refused.log", "does not take the keys") == 1, "it was told again");
+    test_check(test_log_count("refused.log", "refuses the keys") == 1, "it was told again");
     test_check(test_log_count("scheduler.log", "refused: from=127.0.0.1") < told + 8,
                "%d lines of one host", test_log_count("scheduler.log", "refused: from") - told);
     test_cluster_stop(&cluster);

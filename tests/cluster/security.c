@@ -15,6 +15,7 @@
 #include "scheduler/wire/message.h"
 #include "tests/support/processes.h"
 #include "tests/support/relay.h"
+#include "tests/support/wire_end.h"
 
 static double
 sum(tess_session *session)
@@ -117,19 +118,59 @@ static void
 data_sockets_need_keys(const struct tsi_connection *connection)
 {
     char endpoints[3][TEST_PATH_MAX];
-    const struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {.key = 77}};
+    struct tsi_connection stranger = *connection;
+    test_check(zmq_curve_keypair(stranger.member_public, stranger.member_secret) == 0, "no keys");
     test_endpoints("worker joined", &endpoints[0], 2);
     test_endpoints("client joined", &endpoints[2], 1);
     for (int i = 0; i < 3; i++) {
         const char *at = endpoints[i];
         test_check(strncmp(at, "tcp://", 6) == 0, "a data socket is at %s", at);
-        test_check(is_answered(at, get, connection->member_public, connection->member_public,
-                               connection->member_secret),
-                   "%s: a member is not answered", at);
-        test_check(!stranger_is_answered(at, get, ""), "%s: answered without keys", at);
-        test_check(!stranger_is_answered(at, get, connection->member_public),
-                   "%s: a stranger is answered", at);
+        test_check(test_end_is_answered(at, connection, 77), "%s: a member is not answered", at);
+        test_check(!test_end_is_answered(at, NULL, 77), "%s: answered without keys", at);
+        test_check(!test_end_is_answered(at, &stranger, 77), "%s: a stranger is answered", at);
     }
+}
+
+// A probe through the relay in the name of the client, whose number follows those of the workers.
+static void
+relay_needs_keys(const struct tsi_connection *connection)
+{
+    const struct tsi_message probe = {.type = TSI_MESSAGE_RELAY,
+                                      .epoch = connection->epoch,
+                                      .peer = 3,
+                                      .relayed = {.other = 1, .circuit = 1}};
+    const char *at = connection->address;
+    test_check(!stranger_is_answered(at, probe, ""), "relayed without keys");
+    test_check(!stranger_is_answered(at, probe, connection->scheduler_public),
+               "a stranger's relay");
+    test_check(test_log_count("scheduler.log", "relaying chunks") == 0, "a stranger got through");
+    bool is_relayed = false;
+    for (int i = 0; i < 20 && !is_relayed; i++) {
+        is_relayed = is_answered(at, probe, connection->scheduler_public, connection->member_public,
+                                 connection->member_secret);
+    }
+    test_check(is_relayed, "nothing is relayed for a member");
+}
+
+// The address of a tunnel takes its keys from the file. Without a far end, the keys are not blamed.
+static void
+tunnels_work_or_are_blamed(const struct test_cluster *cluster, const char *address)
+{
+    static struct test_relay tunnel;
+    char where[2 * TEST_PATH_MAX];
+    test_relay_start(&tunnel, "127.0.0.1", (int)strtol(strrchr(address, ':') + 1, NULL, 10));
+    snprintf(where, sizeof where, "tcp://127.0.0.1:%d?scheduler_file=%s", tunnel.port,
+             cluster->file);
+    tess_session *session = tess_session_open(where);
+    test_check(sum(session) == 300.0 * 300 * 300, "a wrong sum through the tunnel");
+    tess_session_close(session);
+    atomic_store(&tunnel.is_cut, true);
+    session = tess_session_open(where);
+    test_check(tess_session_status(session) == TESS_ECONNECT &&
+                   strstr(tess_session_error(session), "tunnel") != NULL &&
+                   strstr(tess_session_error(session), "keys") == NULL,
+               "a dead tunnel: %s", tess_session_error(session));
+    tess_session_close(session);
 }
 
 static void
@@ -157,6 +198,7 @@ tcp_needs_keys(void)
     tess_session *session = test_session(&cluster);
     test_check(sum(session) == 300.0 * 300 * 300, "a wrong sum");
     data_sockets_need_keys(&connection);
+    relay_needs_keys(&connection);
     tess_session_close(session);
 
     expect_refusal(connection.address);
@@ -179,6 +221,7 @@ tcp_needs_keys(void)
     } while (++attempts < 50 && test_log_count("scheduler.log", "refused: from=127.0.0.1") == 0);
     test_log_wait("scheduler.log", "refused: from=127.0.0.1", 1, 4000);
     test_check(test_log_count("scheduler.log", "client joined") == 1, "somebody got in");
+    tunnels_work_or_are_blamed(&cluster, connection.address);
     test_cluster_stop(&cluster);
 }
 

@@ -11,6 +11,7 @@
 
 #include "tests/support/cluster_run.h"
 #include "tests/support/stub.h"
+#include "tests/support/wire_end.h"
 
 enum { MEGABYTE_KB = 1024 };
 
@@ -158,13 +159,13 @@ fetch_and_do_not_read(const struct test_cluster *cluster)
     const long before = test_memory_kb(cluster->workers[0], "VmRSS");
     test_check(tess_persist(x) == TESS_OK, "%s", tess_session_error(session));
     find_endpoint("w0", endpoint, sizeof endpoint);
-    struct test_stub stub = test_stub_open(endpoint, NULL);
+    struct test_end reader = test_end_connect(endpoint, NULL);
     for (int round = 0; round < 40; round++) {
         for (uint32_t job = 1; job < 12; job++) {
             for (uint32_t task = 0; task < 80; task++) {
                 struct tsi_message get = {.type = TSI_MESSAGE_GET,
                                           .get = {.key = tsi_key_of(job, task)}};
-                test_stub_send(&stub, &get);
+                test_check(test_end_send(&reader, &get, NULL), "the worker hangs up");
             }
         }
     }
@@ -180,8 +181,56 @@ fetch_and_do_not_read(const struct test_cluster *cluster)
                (now - before) / MEGABYTE_KB);
     struct test_run run = test_run_start(cluster);
     test_run_end(&run, "beside a reader that does not read");
-    test_stub_close(&stub);
+    test_end_close(&reader);
     tess_session_close(session);
+}
+
+// Clients that ask the relay for gigabytes and read nothing, and are then lost. The cluster is new,
+// so that its first job is the one that holds the chunks.
+static void
+relay_and_do_not_read(void)
+{
+    enum { READERS = 12, ASKS = 2000 };
+    struct test_cluster cluster = {.scheduler = 0};
+    struct test_stub members[READERS];
+    struct test_stub links[READERS];
+    struct tsi_connection connection;
+    const int clients = test_log_count("scheduler.log", "client joined");
+    test_cluster_start(&cluster, 1, 1);
+    test_check(tsi_connection_read(cluster.file, &connection, NULL) == TESS_OK, "no file");
+    tess_session *session = test_session(&cluster);
+    tess_array *x = tess_random_normal(session, TESS_SHAPE(100000), TESS_CHUNKS_NONE, 0, 1);
+    test_check(tess_persist(x) == TESS_OK, "%s", tess_session_error(session));
+    const long before = test_memory_kb(cluster.scheduler, "VmRSS");
+    struct tsi_message ask = {
+        .type = TSI_MESSAGE_RELAY,
+        .relayed = {.other = 1, .circuit = 1, .key = tsi_key_of(1, 0), .length = 256 << 10}};
+    for (int i = 0; i < READERS; i++) {
+        members[i] = test_stub_join(&cluster, TSI_ROLE_CLIENT);
+        test_log_wait("scheduler.log", "client joined", clients + i + 2, 5000);
+        links[i] = test_stub_open(connection.address, &connection);
+        links[i].epoch = members[i].epoch;
+        links[i].peer = members[i].peer;
+        for (int k = 0; k < ASKS; k++) {
+            test_stub_send(&links[i], &ask);
+        }
+    }
+    const uint64_t end = test_now_ms() + 20000;
+    while (test_memory_kb(cluster.scheduler, "VmHWM") - before < 40L * MEGABYTE_KB) {
+        test_check(test_now_ms() < end, "nothing is relayed");
+        test_sleep_ms(10);
+    }
+    struct test_run run = test_run_start(&cluster);
+    test_run_end(&run, "beside relayed clients that do not read");
+    expect_bounded(cluster.scheduler, before, 140, "relayed clients that do not read");
+    for (int i = 0; i < READERS; i++) {
+        test_stub_close(&links[i]);
+        test_stub_close(&members[i]);
+    }
+    run = test_run_start(&cluster);
+    test_run_end(&run, "after relayed clients were lost");
+    tess_session_close(session);
+    test_cluster_stop(&cluster);
 }
 
 int
@@ -204,6 +253,7 @@ main(int argc, char **argv)
         test_check(test_is_running(cluster.workers[i]), "worker %d has died", i);
     }
     test_cluster_stop(&cluster);
+    relay_and_do_not_read();
     puts("slow: ok");
     return EXIT_SUCCESS;
 }

@@ -2,19 +2,21 @@
 //
 // Linked before the layers with --wrap: connections to ports that are named in the file TEST_DETOUR
 // go to other ports instead, where a test has a relay. Each line of the file is "from to"; from 0
-// means every port but that of the scheduler, which is the first to be connected to. What is silent
+// means every port. Only data connections are affected. What is silent
 // is given up after TEST_SILENCE seconds, if that is set, so that a test is short.
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <zmq.h>
 
 #include "engine/base/clock.h"
+#include "engine/net/stream.h"
 #include "engine/net/transfer.h"
 
-int __real_zmq_connect(void *socket, const char *address);
-int __wrap_zmq_connect(void *socket, const char *address);
+struct tsi_stream *__real_tsi_stream_connect(const struct tsi_address *to,
+                                             const struct tsi_stream_settings *settings);
+struct tsi_stream *__wrap_tsi_stream_connect(const struct tsi_address *to,
+                                             const struct tsi_stream_settings *settings);
 struct tsi_fetcher *__real_tsi_fetcher_new(struct tsi_net *net, tsi_fetcher_done *done,
                                            void *context);
 struct tsi_fetcher *__wrap_tsi_fetcher_new(struct tsi_net *net, tsi_fetcher_done *done,
@@ -24,15 +26,13 @@ struct tsi_fetcher *__wrap_tsi_fetcher_new(struct tsi_net *net, tsi_fetcher_done
 static int
 find_detour(int port)
 {
-    static int scheduler;
     const char *name = getenv("TEST_DETOUR");
     FILE *file = name != NULL ? fopen(name, "re") : NULL;
     int from;
     int to;
     int found = port;
-    scheduler = scheduler != 0 ? scheduler : port;
     while (file != NULL && fscanf(file, "%d %d", &from, &to) == 2) {
-        found = from == port || (from == 0 && port != scheduler) ? to : found;
+        found = from == port || from == 0 ? to : found;
     }
     if (file != NULL) {
         fclose(file);
@@ -40,17 +40,15 @@ find_detour(int port)
     return found;
 }
 
-int
-__wrap_zmq_connect(void *socket, const char *address)
+struct tsi_stream *
+__wrap_tsi_stream_connect(const struct tsi_address *to, const struct tsi_stream_settings *settings)
 {
-    char other[256];
-    const char *port = strrchr(address, ':');
-    if (strncmp(address, "tcp://", 6) != 0) {
-        return __real_zmq_connect(socket, address);
+    struct tsi_address other = *to;
+    struct sockaddr_in *internet = (struct sockaddr_in *)&other.socket;
+    if (other.socket.ss_family == AF_INET) {
+        internet->sin_port = htons((uint16_t)find_detour(ntohs(internet->sin_port)));
     }
-    snprintf(other, sizeof other, "%.*s:%d", (int)(port - address), address,
-             find_detour(atoi(port + 1)));
-    return __real_zmq_connect(socket, other);
+    return __real_tsi_stream_connect(&other, settings);
 }
 
 struct tsi_fetcher *

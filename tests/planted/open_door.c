@@ -7,25 +7,20 @@
 //   domain   libzmq forgets the domain, and so never asks the authenticator
 //   socket   what is listened at gets no keys, although the test at the start had some
 //
-// It stands before libzmq and tsi_net_bind() by the linker's --wrap (tests/cluster.cmake).
+// It stands before libzmq by the linker's --wrap (tests/cluster.cmake).
 
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zmq.h>
 
-#include "engine/net/net.h"
-
 int __real_zmq_setsockopt(void *socket, int option, const void *value, size_t bytes);
 int __wrap_zmq_setsockopt(void *socket, int option, const void *value, size_t bytes);
 int __real_zmq_send(void *socket, const void *bytes, size_t count, int flags);
 int __wrap_zmq_send(void *socket, const void *bytes, size_t count, int flags);
-void *__real_tsi_net_bind(struct tsi_net *net, enum tsi_net_use use, const char *address,
-                          char *bound, size_t bound_bytes, struct tsi_error *error);
-void *__wrap_tsi_net_bind(struct tsi_net *net, enum tsi_net_use use, const char *address,
-                          char *bound, size_t bound_bytes, struct tsi_error *error);
 
-static _Thread_local bool binds;
+// Only the socket that is listened at gets ZMQ_ROUTER_MANDATORY, and gets it before its keys.
+static void *listened_at;
 
 static bool
 has_mistake(const char *name)
@@ -38,8 +33,9 @@ int
 __wrap_zmq_setsockopt(void *socket, int option, const void *value, size_t bytes)
 {
     const bool is_key = option == ZMQ_CURVE_SERVER || option == ZMQ_CURVE_SECRETKEY;
+    listened_at = option == ZMQ_ROUTER_MANDATORY ? socket : listened_at;
     if ((option == ZMQ_ZAP_DOMAIN && has_mistake("domain")) ||
-        (is_key && binds && has_mistake("socket"))) {
+        (is_key && socket == listened_at && has_mistake("socket"))) {
         return 0;
     }
     return __real_zmq_setsockopt(socket, option, value, bytes);
@@ -50,14 +46,4 @@ __wrap_zmq_send(void *socket, const void *bytes, size_t count, int flags)
 {
     const bool refuses = count == 3 && memcmp(bytes, "400", 3) == 0;
     return __real_zmq_send(socket, refuses && has_mistake("answer") ? "200" : bytes, count, flags);
-}
-
-void *
-__wrap_tsi_net_bind(struct tsi_net *net, enum tsi_net_use use, const char *address, char *bound,
-                    size_t bound_bytes, struct tsi_error *error)
-{
-    binds = true;
-    void *socket = __real_tsi_net_bind(net, use, address, bound, bound_bytes, error);
-    binds = false;
-    return socket;
 }

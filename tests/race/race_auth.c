@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Strangers are refused: over tcp whoever does not have the members' key, over ipc other users. And
-// a network whose authenticator would let a stranger in, or cannot start, does not start at all.
+// a socket whose authenticator would let a stranger in, or cannot start, does not listen at all.
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -15,7 +15,9 @@
 #include "engine/base/clock.h"
 #include "engine/net/auth.h"
 #include "engine/net/ipc.h"
+#include "engine/net/listener.h"
 #include "tests/support/transfer_case.h"
+#include "tests/support/wire_end.h"
 
 // How long silence must last to count as none, and how long an answer may take.
 #define SILENCE_MS 400
@@ -51,14 +53,27 @@ zmq_curve_keypair(char *public_key, char *secret_key)
     return real(public_key, secret_key);
 }
 
+// Returns the error of listening with these keys.
+static struct tsi_error
+try_listening(const struct tsi_connection *keys)
+{
+    struct tsi_error error = {.status = TESS_OK};
+    char bound[TSI_WIRE_ENDPOINT_MAX];
+    struct tsi_net *net = tsi_net_new(keys, NULL, &error);
+    require(net != NULL, error.text);
+    require(tsi_net_bind(net, "tcp://127.0.0.1:*", bound, sizeof bound, &error) == NULL,
+            "it listens");
+    tsi_net_free(net);
+    return error;
+}
+
 static void
 fail_closed(void)
 {
-    struct tsi_error error = {.status = TESS_OK};
     not_so_strange = &members;
-    struct tsi_net *net = tsi_net_new(&members, NULL, &error);
+    struct tsi_error error = try_listening(&members);
     not_so_strange = NULL;
-    require(net == NULL && error.status == TESS_EACCESS, "a network that lets strangers in");
+    require(error.status == TESS_EACCESS, "a socket that lets strangers in");
     require(strstr(error.text, "not refused") != NULL, error.text);
 
     // Somebody else answers for authentication in this context already.
@@ -72,65 +87,28 @@ fail_closed(void)
 
     struct tsi_connection broken = members;
     memset(broken.member_public, '~', TSI_KEY_TEXT - 1);
-    require(tsi_net_new(&broken, NULL, &error) == NULL && error.status == TESS_EFORMAT,
-            "a malformed key");
+    require(try_listening(&broken).status == TESS_EFORMAT, "a malformed key");
 }
 
-static void
-send_get(void *socket)
-{
-    struct tsi_wire_buf out = {0};
-    const struct tsi_message get = {.type = TSI_MESSAGE_GET,
-                                    .get = {test_transfer_key(1, 9), 0, 0}};
-    require(tsi_message_encode(&get, &out), "a GET");
-    zmq_send(socket, out.bytes, out.count, ZMQ_DONTWAIT);
-    tsi_wire_buf_fini(&out);
-}
-
-// Whether anything comes back from `endpoint` to a DEALER with these keys ("": none) in time.
 static bool
-is_answered(const char *endpoint, const char *server_public, const char *public_key,
-            const char *secret_key, long milliseconds)
+is_answered(const char *endpoint, const struct tsi_connection *keys)
 {
-    void *context = zmq_ctx_new();
-    void *socket = zmq_socket(context, ZMQ_DEALER);
-    zmq_setsockopt(socket, ZMQ_LINGER, &(int){0}, sizeof(int));
-    if (server_public[0] != '\0') {
-        zmq_setsockopt(socket, ZMQ_CURVE_SERVERKEY, server_public, TSI_KEY_TEXT - 1);
-        zmq_setsockopt(socket, ZMQ_CURVE_PUBLICKEY, public_key, TSI_KEY_TEXT - 1);
-        zmq_setsockopt(socket, ZMQ_CURVE_SECRETKEY, secret_key, TSI_KEY_TEXT - 1);
-    }
-    require(zmq_connect(socket, endpoint) == 0, "connecting");
-    send_get(socket);
-    zmq_pollitem_t item = {.socket = socket, .events = ZMQ_POLLIN};
-    const bool answered = zmq_poll(&item, 1, milliseconds) == 1;
-    zmq_close(socket);
-    zmq_ctx_term(context);
-    return answered;
+    return test_end_is_answered(endpoint, keys, test_transfer_key(1, 9));
 }
 
 static void
 refuse_strangers_over_tcp(void)
 {
     struct test_transfer_server server;
-    char public_key[TSI_KEY_TEXT];
-    char secret_key[TSI_KEY_TEXT];
+    struct tsi_connection stranger = members;
     require(test_transfer_start(&server, &members, "tcp://127.0.0.1:*"), "the server");
-    require(zmq_curve_keypair(public_key, secret_key) == 0, "keys");
-    require(
-        !is_answered(server.endpoint, members.member_public, public_key, secret_key, SILENCE_MS),
-        "a stranger that knows the server's key");
-    require(!is_answered(server.endpoint, members.scheduler_public, members.member_public,
-                         members.member_secret, SILENCE_MS),
-            "a member that takes the server for another");
-    require(!is_answered(server.endpoint, members.member_public, members.member_public, secret_key,
-                         SILENCE_MS),
-            "a stranger with the members' public key");
-    require(!is_answered(server.endpoint, "", "", "", SILENCE_MS), "a stranger without encryption");
+    require(zmq_curve_keypair(stranger.member_public, stranger.member_secret) == 0, "keys");
+    require(!is_answered(server.endpoint, &stranger), "a stranger");
+    memcpy(stranger.member_public, members.member_public, TSI_KEY_TEXT);
+    require(!is_answered(server.endpoint, &stranger), "a stranger with the public keys");
+    require(!is_answered(server.endpoint, NULL), "a stranger without encryption");
     require(atomic_load(&server.lookups) == 0, "nothing of a stranger's gets through");
-    require(is_answered(server.endpoint, members.member_public, members.member_public,
-                        members.member_secret, PATIENCE_MS),
-            "a member");
+    require(is_answered(server.endpoint, &members), "a member");
     require(atomic_load(&server.lookups) == 1, "one question");
     test_transfer_stop(&server);
 }
@@ -143,14 +121,12 @@ talk_to_the_scheduler(void)
     char bound[TSI_WIRE_ENDPOINT_MAX];
     struct tsi_net *net = tsi_net_new(&members, scheduler_secret, &error);
     require(net != NULL, error.text);
-    void *scheduler =
-        tsi_net_bind(net, TSI_NET_CONTROL, "tcp://127.0.0.1:*", bound, sizeof bound, &error);
+    void *scheduler = tsi_net_bind(net, "tcp://127.0.0.1:*", bound, sizeof bound, &error);
     require(scheduler != NULL, error.text);
-    void *member = tsi_net_connect(net, TSI_NET_CONTROL, bound, members.scheduler_public, &error);
-    void *fooled = tsi_net_connect(net, TSI_NET_CONTROL, bound, members.member_public, &error);
+    void *member = tsi_net_connect(net, bound, members.scheduler_public, &error);
+    void *fooled = tsi_net_connect(net, bound, members.member_public, &error);
     require(member != NULL && fooled != NULL, error.text);
-    require(tsi_net_connect(net, TSI_NET_CONTROL, bound, "", &error) == NULL &&
-                error.status == TESS_EACCESS,
+    require(tsi_net_connect(net, bound, "", &error) == NULL && error.status == TESS_EACCESS,
             "no connection without a key");
     require(tsi_net_send(member, NULL, "a", 1) && tsi_net_send(fooled, NULL, "b", 1), "sending");
     int heard = 0;
@@ -232,7 +208,7 @@ start_other_user(const char *endpoint)
         char word;
         close(ends[1]);
         const bool ok = read(ends[0], &word, 1) == 1 && setgid(12345) == 0 && setuid(12345) == 0 &&
-                        !is_answered(endpoint, "", "", "", SILENCE_MS);
+                        !is_answered(endpoint, NULL);
         _exit(ok ? EXIT_SUCCESS : EXIT_FAILURE);
     }
     close(ends[0]);
@@ -256,7 +232,7 @@ refuse_other_users_over_ipc(const char *directory, const char *address,
     struct test_transfer_server server;
     const struct tsi_connection open = {.epoch = 1};
     require(test_transfer_start(&server, &open, address), "the server");
-    require(is_answered(server.endpoint, "", "", "", PATIENCE_MS), "the same user");
+    require(is_answered(server.endpoint, NULL), "the same user");
     const int lookups = atomic_load(&server.lookups);
     if (geteuid() == 0) {
         require(chmod(directory, 0777) == 0 && chmod(tsi_ipc_path(address), 0777) == 0, "open it");
@@ -274,7 +250,11 @@ refuse_other_users_over_ipc(const char *directory, const char *address,
                                    "tcp://127.0.0.1:*",
                                    "tcp://no.such.host.invalid:1"};
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
-        require(tsi_net_bind(net, TSI_NET_DATA, refused[i], bound, sizeof bound, &error) == NULL &&
+        require(tsi_net_bind(net, refused[i], bound, sizeof bound, &error) == NULL &&
+                    strstr(error.text, refused[i]) != NULL,
+                refused[i]);
+        error.text[0] = '\0';
+        require(tsi_listener_open(net, refused[i], bound, &error) < 0 &&
                     strstr(error.text, refused[i]) != NULL,
                 refused[i]);
     }

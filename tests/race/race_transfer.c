@@ -7,12 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
 #include "tests/support/random.h"
 #include "tests/support/transfer_case.h"
+#include "tests/support/wire_end.h"
 
 enum { PEER = 5, SEGMENT = 4 << 20, MANY = 500 };
 
@@ -59,20 +61,12 @@ run_until(int count)
 {
     const uint64_t end = tsi_clock_ns() + PATIENCE_NS;
     while (right + failed < count) {
-        void *sockets[4];
-        zmq_pollitem_t items[5];
-        int socket_count = tsi_fetcher_sockets(fetcher, sockets, 4);
-        for (int i = 0; i < socket_count; i++) {
-            items[i] = (zmq_pollitem_t){.socket = sockets[i], .events = ZMQ_POLLIN};
-        }
-        items[socket_count++] =
-            (zmq_pollitem_t){.fd = tsi_fetcher_fd(fetcher), .events = ZMQ_POLLIN};
+        zmq_pollitem_t item = {.fd = tsi_fetcher_fd(fetcher), .events = ZMQ_POLLIN};
         const uint64_t now = tsi_clock_ns();
         const uint64_t deadline = tsi_fetcher_deadline(fetcher);
         require(now < end, "it takes too long");
         require(deadline != UINT64_MAX, "nothing is under way");
-        zmq_poll(items, socket_count,
-                 deadline <= now ? 0 : (long)((deadline - now) / TSI_MILLISECOND) + 1);
+        zmq_poll(&item, 1, deadline <= now ? 0 : (long)((deadline - now) / TSI_MILLISECOND) + 1);
         tsi_fetcher_turn(fetcher, tsi_clock_ns());
     }
 }
@@ -188,22 +182,12 @@ lose_the_peer(const char *endpoint)
     tsi_fetcher_peer_gone(fetcher, 12345);
 }
 
-// A connection of a member that does not behave.
-static void *
-open_member(const char *endpoint)
-{
-    struct tsi_error error = {.status = TESS_OK};
-    void *socket = tsi_net_connect(net, TSI_NET_DATA, endpoint, tsi_net_member_public(net), &error);
-    require(socket != NULL, error.text);
-    return socket;
-}
-
 static void
 send_garbage(const char *endpoint)
 {
     static const unsigned char header[] = {'T', 'S', TSI_WIRE_VERSION, TSI_MESSAGE_GET};
     struct test_random random = {42};
-    void *socket = open_member(endpoint);
+    struct test_end end = test_end_connect(endpoint, &connection);
     for (int i = 0; i < 2000; i++) {
         unsigned char bytes[64];
         const int count = (int)test_random_between(&random, 0, sizeof bytes);
@@ -213,52 +197,39 @@ send_garbage(const char *endpoint)
         if (test_random_one_in(&random, 2)) { // a header that is nearly right
             memcpy(bytes, header, sizeof header);
         }
-        zmq_send(socket, bytes, (size_t)count, test_random_one_in(&random, 3) ? ZMQ_SNDMORE : 0);
+        require(test_end_send_bytes(&end, bytes, (size_t)count), "garbage is taken");
     }
-    zmq_send(socket, "", 0, 0);
     forget_counts();
     start_fetch(test_transfer_key(30, SEGMENT + 1), PEER);
     run_until(1);
     require(right == 1, "served in spite of the garbage");
-    tsi_net_close(socket, 0);
+    test_end_close(&end);
 }
 
 static void
-send_get(void *socket, tsi_key key, uint64_t offset, uint64_t length)
+send_get(struct test_end *end, tsi_key key, uint64_t offset, uint64_t length)
 {
-    struct tsi_wire_buf out = {0};
     const struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {key, offset, length}};
-    require(tsi_message_encode(&get, &out) && zmq_send(socket, out.bytes, out.count, 0) >= 0,
-            "a GET");
-    tsi_wire_buf_fini(&out);
+    require(test_end_send(end, &get, NULL), "a GET");
 }
 
 // Reads the next answer and checks that it is the one to (key, offset, count).
 static void
-check_answer(void *socket, struct tsi_arena *scratch, tsi_key key, uint64_t offset, size_t count)
+check_answer(struct test_end *end, tsi_key key, uint64_t offset, size_t count)
 {
-    zmq_pollitem_t item = {.socket = socket, .events = ZMQ_POLLIN};
     struct tsi_message message;
-    zmq_msg_t frames[2];
-    require(zmq_poll(&item, 1, 10000) == 1, "an answer");
-    const int frame_count = tsi_net_receive(socket, NULL, frames, 2);
-    require(frame_count > 0 &&
-                tsi_message_decode(zmq_msg_data(&frames[0]), zmq_msg_size(&frames[0]), scratch,
-                                   &message, NULL) == TESS_OK,
-            "an answer that can be read");
+    require(test_end_receive(end, &message, 10000), "an answer");
     if (key == TEST_TRANSFER_MISSING) {
         require(message.type == TSI_MESSAGE_MISSING && message.missing.key == key, "MISSING");
-    } else {
-        require(message.type == TSI_MESSAGE_SEGMENT && frame_count == 2, "SEGMENT");
-        require(message.segment.key == key && message.segment.offset == offset &&
-                    message.segment.count == count && zmq_msg_size(&frames[1]) == count,
-                "the answers are in the order of the questions");
-        const unsigned char *bytes = zmq_msg_data(&frames[1]);
-        require(bytes[0] == test_transfer_byte(key, offset) &&
-                    bytes[count - 1] == test_transfer_byte(key, offset + count - 1),
-                "its bytes");
+        return;
     }
-    tsi_net_close_frames(frames, frame_count);
+    require(message.type == TSI_MESSAGE_SEGMENT, "SEGMENT");
+    require(message.segment.key == key && message.segment.offset == offset &&
+                message.segment.count == count,
+            "the answers are in the order of the questions");
+    require(message.segment.bytes[0] == test_transfer_byte(key, offset) &&
+                message.segment.bytes[count - 1] == test_transfer_byte(key, offset + count - 1),
+            "its bytes");
 }
 
 // Asks for far more than the queues hold before it reads anything.
@@ -269,14 +240,12 @@ read_slowly(struct test_transfer_server *server)
     const tsi_key key = test_transfer_key(40, (uint64_t)PIECES * PIECE);
     const tsi_key whole = test_transfer_key(41, 5 * SEGMENT + 7);
     const int lookups = atomic_load(&server->lookups);
-    struct tsi_arena scratch;
-    tsi_arena_init(&scratch);
-    void *socket = open_member(server->endpoint);
+    struct test_end end = test_end_connect(server->endpoint, &connection);
     for (uint64_t i = 0; i < PIECES; i++) {
-        send_get(socket, i % 100 == 50 ? TEST_TRANSFER_MISSING : key, i * PIECE, PIECE);
+        send_get(&end, i % 100 == 50 ? TEST_TRANSFER_MISSING : key, i * PIECE, PIECE);
     }
-    send_get(socket, whole, 0, 0);
-    while (atomic_load(&server->lookups) < lookups + PIECES / 10) {
+    send_get(&end, whole, 0, 0);
+    while (atomic_load(&server->lookups) < lookups + 2) {
         zmq_poll(NULL, 0, 1);
     }
     forget_counts();
@@ -284,26 +253,24 @@ read_slowly(struct test_transfer_server *server)
     run_until(1);
     require(right == 1, "others are served meanwhile");
     for (uint64_t i = 0; i < PIECES; i++) {
-        check_answer(socket, &scratch, i % 100 == 50 ? TEST_TRANSFER_MISSING : key, i * PIECE,
-                     PIECE);
+        check_answer(&end, i % 100 == 50 ? TEST_TRANSFER_MISSING : key, i * PIECE, PIECE);
     }
     for (uint64_t i = 0; i < 5; i++) {
-        check_answer(socket, &scratch, whole, i * SEGMENT, SEGMENT);
+        check_answer(&end, whole, i * SEGMENT, SEGMENT);
     }
-    check_answer(socket, &scratch, whole, (uint64_t)5 * SEGMENT, 7);
-    tsi_net_close(socket, 0);
-    tsi_arena_fini(&scratch);
+    check_answer(&end, whole, (uint64_t)5 * SEGMENT, 7);
+    test_end_close(&end);
 }
 
 // One that asks for much and leaves.
 static void
 ask_and_leave(const char *endpoint)
 {
-    void *socket = open_member(endpoint);
+    struct test_end end = test_end_connect(endpoint, &connection);
     for (uint64_t i = 0; i < 50; i++) {
-        send_get(socket, test_transfer_key(43, SEGMENT), 0, 0);
+        send_get(&end, test_transfer_key(43, SEGMENT), 0, 0);
     }
-    tsi_net_close(socket, 50);
+    test_end_close(&end);
     forget_counts();
     start_fetch(test_transfer_key(44, 1000), PEER);
     run_until(1);
@@ -323,6 +290,7 @@ break_connection(struct test_transfer_server *server)
         start_fetch(test_transfer_key(51, i), PEER);
     }
     while (atomic_load(&server->lookups) < atomic_load(&server->pause_after)) {
+        tsi_fetcher_turn(fetcher, tsi_clock_ns());
         zmq_poll(NULL, 0, 1);
     }
     test_transfer_stop(server);
@@ -336,24 +304,55 @@ break_connection(struct test_transfer_server *server)
 static void
 leave_idle(const char *endpoint)
 {
-    enum { KEPT = 64, MORE = 3 };
-    void *sockets[KEPT + 2 * MORE];
-    const int max = KEPT + 2 * MORE;
-    const int kept = borrows ? 0 : KEPT;
+    enum { KEPT = 16, MORE = 3 };
+    const size_t kept = borrows ? 0 : KEPT;
     for (uint32_t i = 1; i < KEPT + MORE; i++) {
         require(tsi_fetcher_peer(fetcher, PEER + i, endpoint, borrows), "another peer");
     }
     forget_counts();
     start_fetch(test_transfer_key(45, 1000), PEER + KEPT);
     run_until(1);
-    require(tsi_fetcher_sockets(fetcher, sockets, max) == (borrows ? 2 : KEPT + 1),
+    require(tsi_fetcher_streams(fetcher) == (borrows ? 2 : KEPT + 1),
             "a connection to whom something was fetched from");
     tsi_fetcher_turn(fetcher, tsi_clock_ns() + 20 * TSI_SECOND);
-    require(tsi_fetcher_sockets(fetcher, sockets, max) == (borrows ? 2 : KEPT + 1),
-            "it stays for a minute");
+    require(tsi_fetcher_streams(fetcher) == (borrows ? 2 : KEPT + 1), "it stays for a minute");
     tsi_fetcher_turn(fetcher, tsi_clock_ns() + 70 * TSI_SECOND);
-    require(tsi_fetcher_sockets(fetcher, sockets, max) == kept, "it is closed then");
+    require(tsi_fetcher_streams(fetcher) == kept, "it is closed then");
     stop_fetcher();
+}
+
+// Three fetchers with 16 streams each have 40 peers, which are all one server with 32 places.
+static void
+share_few_descriptors(const char *endpoint)
+{
+    enum { FILES = 128, FETCHERS = 3, PEERS = 40 };
+    struct tsi_fetcher *all[FETCHERS];
+    struct rlimit before;
+    size_t most = 0;
+    const uint64_t end = tsi_clock_ns() + PATIENCE_NS;
+    require(getrlimit(RLIMIT_NOFILE, &before) == 0 &&
+                setrlimit(RLIMIT_NOFILE, &(struct rlimit){FILES, before.rlim_max}) == 0,
+            "a low limit");
+    net = tsi_net_new(&connection, NULL, NULL);
+    forget_counts();
+    for (int i = 0; i < FETCHERS; i++) {
+        fetcher = all[i] = tsi_fetcher_new(net, take, NULL);
+        for (uint32_t peer = PEER; peer < PEER + PEERS; peer++) {
+            require(tsi_fetcher_peer(fetcher, peer, endpoint, false), "a peer");
+            start_fetch(test_transfer_key(70, 300000), peer);
+        }
+    }
+    for (int i = 0; right < FETCHERS * PEERS; i = (i + 1) % FETCHERS) {
+        require(failed == 0 && tsi_clock_ns() < end, "not all arrive over few connections");
+        most = tsi_fetcher_streams(all[i]) > most ? tsi_fetcher_streams(all[i]) : most;
+        tsi_fetcher_turn(all[i], tsi_clock_ns());
+    }
+    require(most == FILES / 8, "the streams of a fetcher are bounded");
+    for (int i = 0; i < FETCHERS; i++) {
+        tsi_fetcher_free(all[i]);
+    }
+    tsi_net_free(net);
+    require(setrlimit(RLIMIT_NOFILE, &before) == 0, "the limit as it was");
 }
 
 static void
@@ -372,6 +371,7 @@ test_place(const char *address)
     lose_the_peer(server.endpoint);
     fetch_all_sizes();
     leave_idle(server.endpoint);
+    share_few_descriptors(server.endpoint);
     start_fetcher(server.endpoint);
     fetch_all_sizes();
     break_connection(&server);

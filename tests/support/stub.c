@@ -43,10 +43,9 @@ test_stub_await_job(struct test_stub *stub, enum tsi_message_type type)
 }
 
 static void
-set_keys(void *socket, const char *address, const struct tsi_connection *connection)
+set_keys(void *socket, const struct tsi_connection *connection)
 {
-    const char *server = strcmp(address, connection->address) == 0 ? connection->scheduler_public
-                                                                   : connection->member_public;
+    const char *server = connection->scheduler_public;
     zmq_setsockopt(socket, ZMQ_CURVE_SERVERKEY, server, strlen(server));
     zmq_setsockopt(socket, ZMQ_CURVE_PUBLICKEY, connection->member_public, TSI_KEY_TEXT - 1);
     zmq_setsockopt(socket, ZMQ_CURVE_SECRETKEY, connection->member_secret, TSI_KEY_TEXT - 1);
@@ -65,7 +64,7 @@ test_stub_open(const char *address, const struct tsi_connection *connection)
     zmq_setsockopt(stub.socket, ZMQ_RCVTIMEO, &timeout, sizeof timeout);
     zmq_setsockopt(stub.socket, ZMQ_SNDTIMEO, &timeout, sizeof timeout);
     if (connection != NULL && connection->has_keys) {
-        set_keys(stub.socket, address, connection);
+        set_keys(stub.socket, connection);
     }
     test_check(zmq_connect(stub.socket, address) == 0, "%s", address);
     return stub;

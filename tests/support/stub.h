@@ -20,8 +20,8 @@ struct test_stub {
     struct tsi_wire_buf out;
 };
 
-// A connection to `address`, with the keys of `connection` if that is not NULL and has some. The
-// server's key is that of the scheduler where the address is the connection's, else the members'.
+// A connection to the scheduler at `address`, with the keys of `connection` if that is not NULL and
+// has some.
 struct test_stub test_stub_open(const char *address, const struct tsi_connection *connection);
 
 // A worker or client that has read the welcome, and confirmed it.

@@ -105,10 +105,9 @@ serve(void *argument)
     }
     atomic_store(&shared->ready, true);
     while (server != NULL && !atomic_load(&shared->stop)) {
-        zmq_pollitem_t items[] = {{.socket = tsi_server_socket(server), .events = ZMQ_POLLIN},
-                                  {.fd = tsi_server_fd(server), .events = ZMQ_POLLIN}};
-        const bool waits = tsi_server_deadline(server) != UINT64_MAX;
-        zmq_poll(items, 2, waits || is_paused(shared) ? 2 : 20);
+        zmq_pollitem_t item = {.fd = tsi_server_fd(server), .events = ZMQ_POLLIN};
+        const int wait_ms = tsi_clock_wait_ms(tsi_clock_ns(), tsi_server_deadline(server));
+        zmq_poll(&item, is_paused(shared) ? 0 : 1, is_paused(shared) || wait_ms > 5 ? 5 : wait_ms);
         if (!is_paused(shared)) {
             tsi_server_turn(server);
         }

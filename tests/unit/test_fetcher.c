@@ -9,25 +9,29 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <time.h>
 
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
+#include "engine/net/listener.h"
 #include "engine/net/transfer.h"
+#include "tests/support/wire_end.h"
 
 #define KIB ((uint64_t)1 << 10)
 #define PATIENCE_MS 20000
 #define QUIET_MS 200
-#define SEGMENT (1024 * KIB)
-#define CHUNK (SEGMENT + 300 * KIB)
+#define SEGMENT (256 * KIB)
+#define CHUNK (SEGMENT + 100 * KIB)
 
 enum { PEER = 7, KEY = 42, JOB = 3, OTHER = 4, GUARD = 64, UNTOUCHED = 0xa5 };
 
 static char directory[64];
 static struct tsi_net *net;
 static struct tsi_fetcher *fetcher;
-static void *peer;
-static struct tsi_route route; // of the fetcher, once it has asked
+static char endpoint[TSI_WIRE_ENDPOINT_MAX];
+static int listener;
+static struct test_end peer;
 
 static unsigned char sent[CHUNK];              // what a chunk is that is sent
 static unsigned char place[CHUNK + 2 * GUARD]; // with guards around
@@ -51,21 +55,28 @@ note(void *context, tsi_key key, uint32_t from, struct tsi_buf *chunk, const cha
 }
 
 static void
+turn(void)
+{
+    tsi_fetcher_turn(fetcher, tsi_clock_ns());
+}
+
+static void
 begin(void)
 {
     const struct tsi_connection connection = {.epoch = 1};
     struct tsi_error error;
     char address[TSI_WIRE_ENDPOINT_MAX];
-    char endpoint[TSI_WIRE_ENDPOINT_MAX];
     snprintf(directory, sizeof directory, "/tmp/tessera-test-XXXXXX");
     cr_assert(mkdtemp(directory) != NULL);
     setenv("XDG_RUNTIME_DIR", directory, 1);
     net = tsi_net_new(&connection, NULL, &error);
     cr_assert(tsi_net_data_address("ipc:///x", "", address, sizeof address, &error) == TESS_OK);
-    peer = tsi_net_bind(net, TSI_NET_DATA, address, endpoint, sizeof endpoint, &error);
+    listener = tsi_listener_open(net, address, endpoint, &error);
     fetcher = tsi_fetcher_new(net, note, NULL);
-    cr_assert(peer != NULL && fetcher != NULL, "%s", error.text);
+    cr_assert(listener >= 0 && fetcher != NULL, "%s", error.text);
     cr_assert(tsi_fetcher_peer(fetcher, PEER, endpoint, false));
+    peer = test_end_accept(listener, PATIENCE_MS);
+    cr_assert(peer.stream != NULL, "it does not connect at once");
 }
 
 static void
@@ -73,7 +84,8 @@ finish(void)
 {
     char command[128];
     tsi_fetcher_free(fetcher);
-    tsi_net_close(peer, 0);
+    test_end_close(&peer);
+    tsi_listener_close(listener, endpoint);
     tsi_net_free(net);
     snprintf(command, sizeof command, "rm -rf '%s'", directory);
     if (system(command) != 0) {
@@ -83,25 +95,6 @@ finish(void)
 
 TestSuite(fetcher, .init = begin, .fini = finish);
 
-// Takes the next message of the fetcher; false if none comes.
-static bool
-next_message(struct tsi_message *message, int patience_ms)
-{
-    zmq_pollitem_t item = {.socket = peer, .events = ZMQ_POLLIN};
-    struct tsi_arena scratch;
-    zmq_msg_t frame;
-    if (zmq_poll(&item, 1, patience_ms) != 1) {
-        return false;
-    }
-    tsi_arena_init(&scratch);
-    cr_assert(tsi_net_receive(peer, &route, &frame, 1) == 1);
-    cr_assert(tsi_message_decode(zmq_msg_data(&frame), zmq_msg_size(&frame), &scratch, message,
-                                 NULL) == TESS_OK);
-    tsi_net_close_frames(&frame, 1);
-    tsi_arena_fini(&scratch);
-    return true;
-}
-
 // Takes the next question but probes, which must be for `count` bytes of a chunk from `offset` on;
 // false if none comes.
 static bool
@@ -109,7 +102,7 @@ is_asked(tsi_key key, uint64_t offset, uint64_t count, int patience_ms)
 {
     struct tsi_message message;
     do {
-        if (!next_message(&message, patience_ms)) {
+        if (!test_end_receive(&peer, &message, patience_ms)) {
             return false;
         }
     } while (message.type == TSI_MESSAGE_GET && message.get.key == TSI_TRANSFER_PROBE);
@@ -136,13 +129,13 @@ check_window(int gets, uint64_t count)
 
 Test(fetcher, so_much_is_asked_for_ahead)
 {
-    check_window(4, 1024 * KIB);
+    check_window(16, SEGMENT);
 }
 
 Test(fetcher, a_bound_on_what_is_under_way_is_kept)
 {
     tsi_fetcher_bound(fetcher, 2048 * KIB);
-    check_window(4, 512 * KIB);
+    check_window(8, SEGMENT);
 }
 
 Test(fetcher, little_memory_makes_small_segments)
@@ -202,15 +195,9 @@ answer(tsi_key key, size_t offset, uint64_t damage)
                     .total = CHUNK,
                     .count = count,
                     .checksum = tsi_checksum(sent + offset, count) + damage}};
-    unsigned char head[TSI_WIRE_SEGMENT_HEAD];
-    zmq_msg_t frames[2];
-    const size_t head_bytes = tsi_message_segment_head(&message, head);
-    cr_assert(zmq_msg_init_size(&frames[0], head_bytes) == 0);
-    cr_assert(zmq_msg_init_size(&frames[1], count) == 0);
-    memcpy(zmq_msg_data(&frames[0]), head, head_bytes);
-    memcpy(zmq_msg_data(&frames[1]), sent + offset, count);
-    cr_assert(tsi_net_send_part(peer, &route, &frames[0], true));
-    cr_assert(zmq_msg_send(&frames[1], peer, 0) >= 0);
+    peer.meanwhile = turn;
+    cr_assert(test_end_send(&peer, &message, sent + offset));
+    peer.meanwhile = NULL;
 }
 
 // Answers both questions; `damage` is of the second answer.
@@ -279,14 +266,7 @@ say_here(uint64_t now_ns)
 {
     const struct tsi_message here = {.type = TSI_MESSAGE_MISSING,
                                      .missing = {.key = TSI_TRANSFER_PROBE, .text = "here"}};
-    struct tsi_wire_buf out = {0};
-    void *socket = NULL;
-    cr_assert(tsi_message_encode(&here, &out));
-    cr_assert(tsi_net_send(peer, &route, out.bytes, out.count));
-    tsi_wire_buf_fini(&out);
-    cr_assert(tsi_fetcher_sockets(fetcher, &socket, 1) == 1);
-    zmq_pollitem_t item = {.socket = socket, .events = ZMQ_POLLIN};
-    cr_assert(zmq_poll(&item, 1, PATIENCE_MS) == 1);
+    cr_assert(test_end_send(&peer, &here, NULL));
     tsi_fetcher_turn(fetcher, now_ns);
 }
 
@@ -295,7 +275,7 @@ static bool
 answer_probe(uint64_t now_ns)
 {
     struct tsi_message message;
-    if (!next_message(&message, QUIET_MS)) {
+    if (!test_end_receive(&peer, &message, 0)) {
         return false;
     }
     cr_assert(message.type == TSI_MESSAGE_GET && message.get.key == TSI_TRANSFER_PROBE);
@@ -306,9 +286,9 @@ answer_probe(uint64_t now_ns)
 // What is under way fills the link; the probe tells how long it is.
 Test(fetcher, of_a_peer_that_is_far_away_more_is_asked_for_ahead)
 {
-    enum { NEAR = 4, FAR = 24 };
+    enum { NEAR = 16, FAR = 96 };
     const struct timespec delay = {.tv_nsec = 50 * (long)TSI_MILLISECOND};
-    check_window(NEAR, 1024 * KIB);
+    check_window(NEAR, SEGMENT);
     nanosleep(&delay, NULL);
     say_here(tsi_clock_ns());
     for (uint64_t i = NEAR; i < FAR; i++) {
@@ -317,18 +297,79 @@ Test(fetcher, of_a_peer_that_is_far_away_more_is_asked_for_ahead)
     cr_assert(!is_asked(KEY, FAR * SEGMENT, SEGMENT, QUIET_MS), "more than %d questions", FAR);
 }
 
-// The time is what the fetcher is told.
-Test(fetcher, a_peer_that_is_not_heard_is_given_up)
+// Lets the seconds pass for the fetcher, which must give the fetch up between `least` and `most`.
+static void
+expect_cut(uint64_t least, uint64_t most, const char *cause)
 {
     const uint64_t begin_ns = tsi_clock_ns();
-    start(tsi_key_of(JOB, 1), NULL);
-    for (uint64_t second = 1; second < 8; second++) {
+    uint64_t second = 0;
+    while (reports == 0 && second++ < most) {
         tsi_fetcher_turn(fetcher, begin_ns + second * TSI_SECOND);
-        cr_assert(reports == 0, "given up after %llu s", (unsigned long long)second);
     }
-    tsi_fetcher_turn(fetcher, begin_ns + 11 * TSI_SECOND);
-    cr_assert(reports == 1 && landed == NULL && was_cut, "%s", why);
-    cr_assert(strstr(why, "ipc://") != NULL, "%s does not name the peer", why);
+    cr_assert(reports == 1 && second >= least, "%d after %d s: %s", reports, (int)second, why);
+    cr_assert(landed == NULL && was_cut && strstr(why, cause) != NULL, "%s", why);
+    cr_assert(strstr(why, "worker w7 at ipc://") != NULL, "%s does not name the peer", why);
+}
+
+static void
+name_peer(void)
+{
+    const struct tsi_peer_news news = {
+        .peer = PEER, .threads = 1, .endpoint = endpoint, .name = "w7"};
+    cr_assert(tsi_fetcher_meet(fetcher, &news, false, false));
+}
+
+Test(fetcher, a_peer_whose_host_takes_the_questions_is_given_up_late)
+{
+    name_peer();
+    start(tsi_key_of(JOB, 1), NULL);
+    expect_cut(40, 43, "may be stopped or overloaded");
+}
+
+Test(fetcher, a_peer_that_refuses_connections_is_given_up_soon)
+{
+    name_peer();
+    cr_assert(shutdown(listener, SHUT_RDWR) == 0);
+    test_end_close(&peer);
+    turn();
+    cr_assert(tsi_fetcher_start(fetcher, tsi_key_of(JOB, 1), PEER, CHUNK, NULL));
+    expect_cut(8, 11, "the connection is refused");
+}
+
+Test(fetcher, a_lack_of_descriptors_is_not_blamed_on_the_network)
+{
+    struct rlimit before;
+    name_peer();
+    test_end_close(&peer);
+    turn();
+    cr_assert(getrlimit(RLIMIT_NOFILE, &before) == 0);
+    cr_assert(setrlimit(RLIMIT_NOFILE, &(struct rlimit){3, before.rlim_max}) == 0);
+    cr_assert(tsi_fetcher_start(fetcher, tsi_key_of(JOB, 1), PEER, CHUNK, NULL));
+    const uint64_t begin_ns = tsi_clock_ns();
+    for (uint64_t second = 1; second < 12; second++) {
+        tsi_fetcher_turn(fetcher, begin_ns + second * TSI_SECOND);
+    }
+    cr_assert(setrlimit(RLIMIT_NOFILE, &before) == 0);
+    expect_cut(0, 1, "its limit of 3 open files");
+    cr_assert(strstr(why, "firewall") == NULL, "%s", why);
+}
+
+// An address on the loopback interface of another host, or a wrong contact address, can do that.
+Test(fetcher, another_member_at_the_address_is_not_taken_for_the_peer)
+{
+    const struct tsi_message here = {.type = TSI_MESSAGE_MISSING,
+                                     .epoch = 1,
+                                     .peer = PEER + 1,
+                                     .missing = {.key = TSI_TRANSFER_PROBE, .text = "here"}};
+    const struct tsi_message missing = {.type = TSI_MESSAGE_MISSING,
+                                        .missing = {.key = tsi_key_of(JOB, 1), .text = "no"}};
+    struct tsi_message message;
+    tsi_net_join(net, PEER + 2, 1);
+    start(tsi_key_of(JOB, 1), NULL);
+    cr_assert(test_end_send(&peer, &here, NULL) && test_end_send(&peer, &missing, NULL));
+    turn();
+    cr_assert(reports == 0, "%s", why);
+    cr_assert(!test_end_receive(&peer, &message, PATIENCE_MS), "it stays connected");
 }
 
 // One that has not got the chunk yet, as when it has to be read from a disk.
@@ -337,7 +378,7 @@ Test(fetcher, a_peer_that_answers_is_waited_for)
     const uint64_t begin_ns = tsi_clock_ns();
     int answers = 0;
     start(tsi_key_of(JOB, 1), NULL);
-    for (uint64_t second = 1; second < 40; second++) {
+    for (uint64_t second = 1; second < 50; second++) {
         tsi_fetcher_turn(fetcher, begin_ns + second * TSI_SECOND);
         answers += answer_probe(begin_ns + second * TSI_SECOND) ? 1 : 0;
         cr_assert(reports == 0, "given up after %llu s: %s", (unsigned long long)second, why);

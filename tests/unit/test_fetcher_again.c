@@ -11,18 +11,21 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
+#include "engine/net/listener.h"
 #include "engine/net/source.h"
 #include "engine/net/transfer.h"
+#include "tests/support/wire_end.h"
 
-enum { PEER = 7, JOB = 3, OTHER = 4, SMALL = 1000, SEGMENT = 1 << 20, SEGMENTS = 2 };
+enum { PEER = 7, JOB = 3, OTHER = 4, SMALL = 1000, SEGMENT = 256 << 10, SEGMENTS = 2 };
 
 #define PATIENCE_MS 20000
 
 static char directory[64];
 static struct tsi_net *net;
 static struct tsi_fetcher *fetcher;
-static void *peer;
-static struct tsi_route route; // of the fetcher, once it has asked
+static char endpoint[TSI_WIRE_ENDPOINT_MAX];
+static int listener;
+static struct test_end peer;
 static unsigned char sent[SEGMENTS * SEGMENT];
 static struct tsi_buf *received;
 
@@ -36,21 +39,28 @@ note(void *context, tsi_key key, uint32_t from, struct tsi_buf *chunk, const cha
 }
 
 static void
+turn(void)
+{
+    tsi_fetcher_turn(fetcher, tsi_clock_ns());
+}
+
+static void
 begin(void)
 {
     const struct tsi_connection connection = {.epoch = 1};
     struct tsi_error error;
     char address[TSI_WIRE_ENDPOINT_MAX];
-    char endpoint[TSI_WIRE_ENDPOINT_MAX];
     snprintf(directory, sizeof directory, "/tmp/tessera-test-XXXXXX");
     cr_assert(mkdtemp(directory) != NULL);
     setenv("XDG_RUNTIME_DIR", directory, 1);
     net = tsi_net_new(&connection, NULL, &error);
     cr_assert(tsi_net_data_address("ipc:///x", "", address, sizeof address, &error) == TESS_OK);
-    peer = tsi_net_bind(net, TSI_NET_DATA, address, endpoint, sizeof endpoint, &error);
+    listener = tsi_listener_open(net, address, endpoint, &error);
     fetcher = tsi_fetcher_new(net, note, NULL);
-    cr_assert(peer != NULL && fetcher != NULL, "%s", error.text);
+    cr_assert(listener >= 0 && fetcher != NULL, "%s", error.text);
     cr_assert(tsi_fetcher_peer(fetcher, PEER, endpoint, false));
+    peer = test_end_accept(listener, PATIENCE_MS);
+    cr_assert(peer.stream != NULL, "it does not connect at once");
     for (size_t i = 0; i < sizeof sent; i++) {
         sent[i] = (unsigned char)(i * 7 + i / 1000);
     }
@@ -61,7 +71,8 @@ finish(void)
 {
     char command[128];
     tsi_fetcher_free(fetcher);
-    tsi_net_close(peer, 0);
+    test_end_close(&peer);
+    tsi_listener_close(listener, endpoint);
     tsi_net_free(net);
     snprintf(command, sizeof command, "rm -rf '%s'", directory);
     cr_assert_eq(system(command), 0);
@@ -73,13 +84,10 @@ TestSuite(fetcher_again, .init = begin, .fini = finish);
 static void
 start(tsi_key key, uint64_t bytes)
 {
-    zmq_pollitem_t item = {.socket = peer, .events = ZMQ_POLLIN};
-    zmq_msg_t frame;
+    struct tsi_message message;
     cr_assert(tsi_fetcher_start(fetcher, key, PEER, bytes, NULL));
     tsi_fetcher_turn(fetcher, tsi_clock_ns());
-    cr_assert(zmq_poll(&item, 1, PATIENCE_MS) == 1, "it does not ask");
-    cr_assert(tsi_net_receive(peer, &route, &frame, 1) == 1);
-    tsi_net_close_frames(&frame, 1);
+    cr_assert(test_end_receive(&peer, &message, PATIENCE_MS), "it does not ask");
 }
 
 static void
@@ -93,15 +101,9 @@ answer(tsi_key key, uint64_t offset, uint64_t total)
                     .total = total,
                     .count = count,
                     .checksum = tsi_checksum(sent + offset, count)}};
-    unsigned char head[TSI_WIRE_SEGMENT_HEAD];
-    zmq_msg_t frames[2];
-    const size_t head_bytes = tsi_message_segment_head(&message, head);
-    cr_assert(zmq_msg_init_size(&frames[0], head_bytes) == 0);
-    cr_assert(zmq_msg_init_size(&frames[1], count) == 0);
-    memcpy(zmq_msg_data(&frames[0]), head, head_bytes);
-    memcpy(zmq_msg_data(&frames[1]), sent + offset, count);
-    cr_assert(tsi_net_send_part(peer, &route, &frames[0], true));
-    cr_assert(zmq_msg_send(&frames[1], peer, 0) >= 0);
+    peer.meanwhile = turn;
+    cr_assert(test_end_send(&peer, &message, sent + offset));
+    peer.meanwhile = NULL;
 }
 
 static void

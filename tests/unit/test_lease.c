@@ -493,7 +493,7 @@ is_let_in(int plain)
 
 Test(lease, so_many_readers_are_let_in)
 {
-    enum { CONNECTIONS_MAX = 1024, FILES = 2 * CONNECTIONS_MAX + 200 };
+    enum { CONNECTIONS_MAX = 1024, FILES = 16 * CONNECTIONS_MAX };
     static int readers[CONNECTIONS_MAX];
     struct rlimit files;
     cr_assert(getrlimit(RLIMIT_NOFILE, &files) == 0);

@@ -17,6 +17,7 @@
 #include "engine/net/address.h"
 #include "engine/net/interface.h"
 #include "engine/net/ipc.h"
+#include "engine/net/listener.h"
 #include "engine/net/net.h"
 
 static char directory[256];
@@ -192,11 +193,11 @@ Test(net, a_broken_connection_is_noticed_and_watching_can_end)
     struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
     struct tsi_net *peers = tsi_net_new(&connection, NULL, &error);
     cr_assert(tsi_net_data_address("ipc:///x", "", address, sizeof address, &error) == TESS_OK);
-    void *server = tsi_net_bind(net, TSI_NET_CONTROL, address, bound, sizeof bound, &error);
+    void *server = tsi_net_bind(net, address, bound, sizeof bound, &error);
     cr_assert(server != NULL && strcmp(address, bound) == 0, "%s", error.text);
     void *monitor = tsi_net_monitor(net, server, &error);
-    void *first = tsi_net_connect(peers, TSI_NET_CONTROL, bound, NULL, &error);
-    void *second = tsi_net_connect(peers, TSI_NET_CONTROL, bound, NULL, &error);
+    void *first = tsi_net_connect(peers, bound, NULL, &error);
+    void *second = tsi_net_connect(peers, bound, NULL, &error);
     cr_assert(monitor != NULL && first != NULL && second != NULL, "%s", error.text);
     cr_assert(tsi_net_send(first, NULL, "1", 1) && receive(server) == '1');
     cr_assert(tsi_net_send(second, NULL, "2", 1) && receive(server) == '2');
@@ -209,7 +210,7 @@ Test(net, a_broken_connection_is_noticed_and_watching_can_end)
 
     // Nobody reads events any more, and another connection breaks: the rest must go on.
     tsi_net_unwatch(server, monitor);
-    void *third = tsi_net_connect(peers, TSI_NET_CONTROL, bound, NULL, &error);
+    void *third = tsi_net_connect(peers, bound, NULL, &error);
     cr_assert(tsi_net_send(third, NULL, "3", 1) && receive(server) == '3');
     tsi_net_close(second, 0);
     zmq_poll(NULL, 0, 100);
@@ -233,8 +234,7 @@ Test(net, a_watched_connection_that_fails_leaves_no_monitor)
     memset(address + 7, 'x', 200); // too long for a Unix socket
     struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
     void *monitor = NULL;
-    cr_assert(tsi_net_connect_watched(net, TSI_NET_CONTROL, address, NULL, &monitor, &error) ==
-              NULL);
+    cr_assert(tsi_net_connect_watched(net, address, NULL, &monitor, &error) == NULL);
     cr_assert(monitor == NULL && strstr(error.text, "cannot connect") != NULL, "%s", error.text);
     tsi_net_free(net); // waits for any socket that is still open
 }
@@ -242,28 +242,28 @@ Test(net, a_watched_connection_that_fails_leaves_no_monitor)
 Test(net, tcp_is_open_only_where_somebody_says_so)
 {
     struct tsi_connection connection = {.epoch = 1};
-    const enum tsi_net_use uses[] = {TSI_NET_CONTROL, TSI_NET_DATA};
     struct tsi_error error;
+    struct tsi_tls *tls = NULL;
     char bound[256];
     struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
     connection.insecure = true;
     struct tsi_net *open = tsi_net_new(&connection, NULL, &error);
     cr_assert(net != NULL && open != NULL, "%s", error.text);
-    for (int i = 0; i < 2; i++) {
-        cr_assert(tsi_net_bind(net, uses[i], "tcp://127.0.0.1:*", bound, sizeof bound, &error) ==
-                  NULL);
-        cr_assert(error.status == TESS_EACCESS && strstr(error.text, "--insecure") != NULL, "%s",
-                  error.text);
-        cr_assert(tsi_net_connect(net, uses[i], "tcp://127.0.0.1:9", NULL, &error) == NULL &&
-                  error.status == TESS_EACCESS);
-        void *server =
-            tsi_net_bind(open, uses[i], "tcp://127.0.0.1:*", bound, sizeof bound, &error);
-        void *client = tsi_net_connect(open, uses[i], bound, NULL, &error);
-        cr_assert(server != NULL && client != NULL, "%s", error.text);
-        cr_assert(tsi_net_send(client, NULL, "1", 1) && receive(server) == '1');
-        tsi_net_close(client, 0);
-        tsi_net_close(server, 0);
-    }
+    cr_assert(tsi_net_bind(net, "tcp://127.0.0.1:*", bound, sizeof bound, &error) == NULL);
+    cr_assert(error.status == TESS_EACCESS && strstr(error.text, "--insecure") != NULL, "%s",
+              error.text);
+    cr_assert(tsi_net_connect(net, "tcp://127.0.0.1:9", NULL, &error) == NULL &&
+              error.status == TESS_EACCESS);
+    cr_assert(tsi_listener_open(net, "tcp://127.0.0.1:*", bound, &error) < 0 &&
+              error.status == TESS_EACCESS);
+    cr_assert(tsi_net_tls(net, "tcp://127.0.0.1:9", &tls, &error) == TESS_EACCESS);
+    cr_assert(tsi_net_tls(open, "tcp://127.0.0.1:9", &tls, &error) == TESS_OK && tls == NULL);
+    void *server = tsi_net_bind(open, "tcp://127.0.0.1:*", bound, sizeof bound, &error);
+    void *client = tsi_net_connect(open, bound, NULL, &error);
+    cr_assert(server != NULL && client != NULL, "%s", error.text);
+    cr_assert(tsi_net_send(client, NULL, "1", 1) && receive(server) == '1');
+    tsi_net_close(client, 0);
+    tsi_net_close(server, 0);
     tsi_net_free(open);
     tsi_net_free(net);
 }
@@ -281,35 +281,15 @@ longest(void *socket)
 Test(net, every_socket_has_a_longest_message)
 {
     const struct tsi_connection connection = {.epoch = 1, .insecure = true};
-    const enum tsi_net_use uses[] = {TSI_NET_CONTROL, TSI_NET_DATA};
-    const int64_t most[2][2] = {{TSI_WIRE_MESSAGE_MAX, TSI_WIRE_MESSAGE_MAX},
-                                {1024, TSI_WIRE_SEGMENT_MAX + 4096}};
     struct tsi_error error;
     char bound[256];
     struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
     cr_assert(net != NULL, "%s", error.text);
-    for (int i = 0; i < 2; i++) {
-        void *server = tsi_net_bind(net, uses[i], "tcp://127.0.0.1:*", bound, sizeof bound, &error);
-        void *client = tsi_net_connect(net, uses[i], bound, NULL, &error);
-        cr_assert(server != NULL && client != NULL, "%s", error.text);
-        cr_assert(longest(server) == most[i][0] && longest(client) == most[i][1]);
-        tsi_net_close(client, 0);
-        tsi_net_close(server, 0);
-    }
-    void *server =
-        tsi_net_bind(net, TSI_NET_DATA, "tcp://127.0.0.1:*", bound, sizeof bound, &error);
-    void *large = tsi_net_connect(net, TSI_NET_DATA, bound, NULL, &error);
-    void *small = tsi_net_connect(net, TSI_NET_DATA, bound, NULL, &error);
-    char *bytes = calloc(4096, 1);
-    cr_assert(server != NULL && large != NULL && small != NULL && bytes != NULL);
-    bytes[0] = '2';
-    cr_assert(tsi_net_send(large, NULL, bytes, 4096));
-    zmq_poll(NULL, 0, 200); // it would be there before the other one
-    cr_assert(tsi_net_send(small, NULL, "1", 1));
-    cr_assert(receive(server) == '1', "a message that is too long came through");
-    free(bytes);
-    tsi_net_close(small, 0);
-    tsi_net_close(large, 0);
+    void *server = tsi_net_bind(net, "tcp://127.0.0.1:*", bound, sizeof bound, &error);
+    void *client = tsi_net_connect(net, bound, NULL, &error);
+    cr_assert(server != NULL && client != NULL, "%s", error.text);
+    cr_assert(longest(server) == TSI_WIRE_MESSAGE_MAX && longest(client) == TSI_WIRE_MESSAGE_MAX);
+    tsi_net_close(client, 0);
     tsi_net_close(server, 0);
     tsi_net_free(net);
 }
@@ -352,36 +332,28 @@ open_peer(void *context, int type)
     return peer;
 }
 
-// Of a peer that is not read 64 messages are taken in, and the kernel holds some: with questions of
-// at most 1 KiB, that is 64 KiB of this process.
+// Of a peer that is not read 64 messages are taken in, and the kernel holds some.
 Test(net, every_socket_takes_in_so_many_messages)
 {
     const struct tsi_connection connection = {.epoch = 1};
-    const struct {
-        enum tsi_net_use use;
-        size_t bytes;
-        int below; // by what the kernel holds
-    } cases[] = {{TSI_NET_CONTROL, 1 << 16, 90}, {TSI_NET_DATA, 1000, 2000}};
     struct tsi_error error;
     char address[256];
     char bound[256];
     struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
     void *context = zmq_ctx_new();
-    for (int i = 0; i < 2; i++) {
-        cr_assert(tsi_net_data_address("ipc:///x", "", address, sizeof address, &error) == TESS_OK);
-        void *server = tsi_net_bind(net, cases[i].use, address, bound, sizeof bound, &error);
-        void *peer = open_peer(context, ZMQ_DEALER);
-        cr_assert(zmq_connect(peer, bound) == 0);
-        const int count = send_unread(peer, NULL, cases[i].bytes, 20000);
-        cr_assert(count >= TSI_NET_UNREAD_MESSAGES && count < cases[i].below, "%d messages", count);
-        zmq_close(peer);
-        tsi_net_close(server, 0);
-    }
+    cr_assert(tsi_net_data_address("ipc:///x", "", address, sizeof address, &error) == TESS_OK);
+    void *server = tsi_net_bind(net, address, bound, sizeof bound, &error);
+    void *peer = open_peer(context, ZMQ_DEALER);
+    cr_assert(zmq_connect(peer, bound) == 0);
+    const int count = send_unread(peer, NULL, 1 << 16, 20000);
+    cr_assert(count >= TSI_NET_UNREAD_MESSAGES && count < 90, "%d messages", count);
+    zmq_close(peer);
+    tsi_net_close(server, 0);
     zmq_ctx_term(context);
     tsi_net_free(net);
 }
 
-// The same of what is fetched: no server fills the memory of whoever asked it.
+// The same of what is relayed: no scheduler fills the memory of whoever asked it.
 Test(net, segments_that_nobody_reads_stay_with_their_server)
 {
     const struct tsi_connection connection = {.epoch = 1};
@@ -392,7 +364,7 @@ Test(net, segments_that_nobody_reads_stay_with_their_server)
     cr_assert(tsi_net_data_address("ipc:///x", "", address, sizeof address, &error) == TESS_OK);
     void *server = open_peer(context, ZMQ_ROUTER);
     cr_assert(zmq_bind(server, address) == 0);
-    void *fetcher = tsi_net_connect(net, TSI_NET_DATA, address, NULL, &error);
+    void *fetcher = tsi_net_connect(net, address, NULL, &error);
     cr_assert(fetcher != NULL && tsi_net_send(fetcher, NULL, "1", 1), "%s", error.text);
     struct tsi_route route;
     char question;
@@ -417,7 +389,7 @@ Test(net, names_that_peers_choose_do_no_harm)
     memset(name, 'n', sizeof name);
     struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
     cr_assert(tsi_net_data_address("ipc:///x", "", address, sizeof address, &error) == TESS_OK);
-    void *server = tsi_net_bind(net, TSI_NET_CONTROL, address, bound, sizeof bound, &error);
+    void *server = tsi_net_bind(net, address, bound, sizeof bound, &error);
     void *context = zmq_ctx_new();
     void *peer = zmq_socket(context, ZMQ_DEALER);
     zmq_setsockopt(peer, ZMQ_ROUTING_ID, name, sizeof name);
@@ -447,8 +419,8 @@ Test(net, parts_of_a_message_arrive_in_order_and_whole)
     char bound[256];
     struct tsi_net *net = tsi_net_new(&connection, NULL, &error);
     cr_assert(tsi_net_data_address("ipc:///x", "", address, sizeof address, &error) == TESS_OK);
-    void *server = tsi_net_bind(net, TSI_NET_CONTROL, address, bound, sizeof bound, &error);
-    void *client = tsi_net_connect(net, TSI_NET_CONTROL, bound, NULL, &error);
+    void *server = tsi_net_bind(net, address, bound, sizeof bound, &error);
+    void *client = tsi_net_connect(net, bound, NULL, &error);
     cr_assert(server != NULL && client != NULL, "%s", error.text);
     for (int i = 0; i < TSI_NET_FRAMES_MAX + 1; i++) {
         zmq_msg_t frame;

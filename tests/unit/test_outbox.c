@@ -28,7 +28,7 @@ start(struct outbox_case *c)
     struct tsi_error error;
     c->net = tsi_net_new(&connection, NULL, &error);
     snprintf(c->address, sizeof c->address, "ipc:///tmp/tessera-test-outbox-%ld", (long)getpid());
-    c->socket = tsi_net_connect(c->net, TSI_NET_CONTROL, c->address, NULL, &error);
+    c->socket = tsi_net_connect(c->net, c->address, NULL, &error);
     c->outbox = tsi_outbox_new();
     cr_assert(c->socket != NULL && c->outbox != NULL, "%s", error.text);
 }
@@ -64,7 +64,7 @@ Test(outbox, takes_so_many_bytes_and_no_more)
     // The peer comes and reads: there is room again, for as much as before.
     struct tsi_error error;
     char bound[256];
-    void *peer = tsi_net_bind(c.net, TSI_NET_CONTROL, c.address, bound, sizeof bound, &error);
+    void *peer = tsi_net_bind(c.net, c.address, bound, sizeof bound, &error);
     cr_assert(peer != NULL, "%s", error.text);
     for (uint64_t i = 0; i < TSI_OUTBOX_BYTES_MAX / MIB; i++) {
         zmq_pollitem_t item = {.socket = peer, .events = ZMQ_POLLIN};

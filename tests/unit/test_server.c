@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a reader of chunks may cost that asks and does not read: so many questions in line, so many
-// bytes in the queue, so many bytes of chunks that are held for them. Each bound is met exactly,
-// and others are served meanwhile. How chunks arrive is for tests/race.
+// What a reader of chunks may cost that asks and does not read: so many questions in line, and one
+// chunk. Each bound is met exactly, and others are served meanwhile. How chunks arrive is for
+// tests/race.
 
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/net/transfer.h"
+#include "tests/support/wire_end.h"
 
-enum { LINE_MAX = TSI_NET_DATA_MESSAGES, MISSING = 77 };
+enum { LINE_MAX = TSI_TRANSFER_REQUESTS_MAX, MISSING = 77 };
 
 #define MIB ((size_t)1 << 20)
-#define QUEUED_MAX (8 * (size_t)TSI_WIRE_SEGMENT_MAX)
-#define PINNED_MAX (64 * MIB)
 #define PATIENCE (20 * TSI_SECOND)
 
 static char directory[64];
@@ -98,145 +99,151 @@ end(void)
     free(memory);
 }
 
-// A reader that takes one message at a time from the transport, in a context of its own.
-struct reader {
-    void *context;
-    void *socket;
-};
-
-static struct reader
-open_reader(void)
-{
-    const int few = 1;
-    const int linger = 0;
-    struct reader reader = {.context = zmq_ctx_new()};
-    reader.socket = zmq_socket(reader.context, ZMQ_DEALER);
-    zmq_setsockopt(reader.socket, ZMQ_RCVHWM, &few, sizeof few);
-    zmq_setsockopt(reader.socket, ZMQ_LINGER, &linger, sizeof linger);
-    cr_assert(zmq_connect(reader.socket, endpoint) == 0);
-    return reader;
-}
-
-static void
-close_reader(struct reader *reader)
-{
-    zmq_close(reader->socket);
-    zmq_ctx_term(reader->context);
-}
-
-static void
-ask(const struct reader *reader, tsi_key key, uint64_t length)
-{
-    const struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {.key = key, .length = length}};
-    struct tsi_wire_buf out = {NULL, 0, 0};
-    cr_assert(tsi_message_encode(&get, &out));
-    cr_assert(zmq_send(reader->socket, out.bytes, out.count, 0) >= 0);
-    tsi_wire_buf_fini(&out);
-}
-
-// Takes what has come, which may be nothing; how many messages.
-static int
-read_all(const struct reader *reader)
-{
-    int count = 0;
-    int more = 0;
-    zmq_msg_t frame;
-    zmq_msg_init(&frame);
-    while (zmq_msg_recv(&frame, reader->socket, ZMQ_DONTWAIT) >= 0) {
-        more = zmq_msg_more(&frame);
-        count += more == 0;
-    }
-    zmq_msg_close(&frame);
-    return count;
-}
-
 static uint64_t end_ns;
 
-// One turn of the server, a little later; the test fails when there were too many.
+// One turn of the server; the test fails when there were too many.
 static void
 turn(void)
 {
-    zmq_pollitem_t item = {.socket = tsi_server_socket(server), .events = ZMQ_POLLIN};
-    zmq_poll(&item, 1, 1);
     tsi_server_turn(server);
     cr_assert(tsi_clock_ns() < end_ns, "it takes too long");
 }
 
-static void
-read_until(const struct reader *reader, int count)
+static struct test_end
+open_reader(void)
 {
-    for (int read = 0; read < count;) {
-        turn();
-        read += read_all(reader);
-        cr_assert(read <= count, "%d answers are more than questions that were taken", read);
+    struct test_end reader = test_end_connect(endpoint, NULL);
+    reader.meanwhile = turn;
+    end_ns = tsi_clock_ns() + PATIENCE;
+    return reader;
+}
+
+static void
+ask(struct test_end *reader, tsi_key key, uint64_t length)
+{
+    const struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {.key = key, .length = length}};
+    cr_assert(test_end_send(reader, &get, NULL));
+}
+
+// Reads exactly `count` answers.
+static void
+read_until(struct test_end *reader, int count)
+{
+    struct tsi_message answer;
+    for (int i = 0; i < count; i++) {
+        cr_assert(test_end_receive(reader, &answer, 20000), "only %d answers", i);
     }
+    cr_assert(!test_end_receive(reader, &answer, 5), "more answers than questions were taken");
 }
 
 Test(server, so_many_questions_of_a_reader_wait_and_the_others_are_dropped)
 {
     enum { TOO_MANY = 100 };
-    end_ns = tsi_clock_ns() + PATIENCE;
     start(8);
-    struct reader greedy = open_reader();
-    struct reader modest = open_reader();
+    struct test_end greedy = open_reader();
+    struct test_end modest = open_reader();
     is_later = true;
     for (int i = 0; i < LINE_MAX + TOO_MANY; i++) {
         ask(&greedy, MISSING, 0);
-        if (i % 50 == 0) {
-            turn(); // a socket takes in few messages that are not read
-        }
     }
     while (tsi_server_bad_frames(server) < TOO_MANY) {
         turn();
     }
     cr_assert(tsi_server_deadline(server) < UINT64_MAX, "nobody waits");
-    // Another one is answered, behind whose questions there are none of the first any more.
+    ask(&greedy, TSI_TRANSFER_PROBE, 0);
+    read_until(&greedy, 1);
     is_later = false;
     ask(&modest, 1, 0);
     read_until(&modest, 1);
     cr_assert(tsi_server_bad_frames(server) == TOO_MANY, "%d were dropped",
               (int)tsi_server_bad_frames(server));
     read_until(&greedy, LINE_MAX);
-    turn();
-    cr_assert(tsi_server_deadline(server) == UINT64_MAX && read_all(&greedy) == 0);
-    close_reader(&greedy);
-    close_reader(&modest);
+    cr_assert(tsi_server_deadline(server) == UINT64_MAX);
+    test_end_close(&greedy);
+    test_end_close(&modest);
     end();
 }
 
-// Asks for `count` chunks without reading, then reads; at most `most` of the chunks were held at a
-// time, and as many as that. The lookup of a question that has to wait holds one more.
+// Asks for `count` chunks without reading, then reads. Meanwhile `held` chunks are held.
 static void
-hold(int count, uint64_t length, int most)
+hold(int count, uint64_t length, int held)
 {
-    struct reader reader = open_reader();
-    end_ns = tsi_clock_ns() + PATIENCE;
+    struct test_end reader = open_reader();
     for (int i = 0; i < count; i++) {
         ask(&reader, 1 + (tsi_key)i, length);
     }
     for (int i = 0; i < 200; i++) {
         turn();
     }
-    cr_assert(live_most == most + 1, "%d chunks were held at a time", live_most - 1);
-    struct reader other = open_reader();
+    cr_assert(live == held && live_most == 1, "%d chunks are held, and %d were", live, live_most);
+    cr_assert(tsi_server_deadline(server) == UINT64_MAX, "a full socket is polled");
+    struct test_end other = open_reader();
     ask(&other, 999, length);
     read_until(&other, 1);
-    close_reader(&other);
+    test_end_close(&other);
     read_until(&reader, count);
-    close_reader(&reader);
+    test_end_close(&reader);
 }
 
-Test(server, so_many_bytes_wait_for_a_reader)
+Test(server, one_segment_waits_for_a_reader)
 {
     start(TSI_WIRE_SEGMENT_MAX);
-    hold(40, 0, (int)(QUEUED_MAX / TSI_WIRE_SEGMENT_MAX));
+    hold(20, 0, 1);
     end();
 }
 
-// Small parts of large chunks.
-Test(server, so_many_bytes_of_chunks_are_held_for_a_reader)
+Test(server, small_parts_of_large_chunks_hold_no_chunk)
 {
     start(16 * MIB);
-    hold(400, 2000, (int)(PINNED_MAX / (16 * MIB)));
+    hold(400, 2000, 0);
+    end();
+}
+
+Test(server, a_frame_that_is_longer_than_any_question_ends_its_connection)
+{
+    static const unsigned char bytes[1025];
+    struct tsi_message answer;
+    start(8);
+    struct test_end reader = open_reader();
+    cr_assert(test_end_send_bytes(&reader, bytes, sizeof bytes - 1));
+    ask(&reader, 1, 0);
+    read_until(&reader, 1);
+    cr_assert(test_end_send_bytes(&reader, bytes, sizeof bytes));
+    cr_assert(!test_end_receive(&reader, &answer, 20000) && tsi_stream_failure(reader.stream) != 0);
+    cr_assert(tsi_server_bad_frames(server) == 2);
+    test_end_close(&reader);
+    end();
+}
+
+// A quarter of the descriptors is for readers.
+Test(server, the_reader_that_was_idle_longest_makes_room_for_a_new_one)
+{
+    enum { FILES = 100, PLACES = FILES / 4 };
+    struct rlimit before;
+    int readers[PLACES + 1];
+    struct tsi_addresses all;
+    unsigned char probe[44] = {40, 0, 0, 0, 'T', 'S', TSI_WIRE_VERSION, TSI_MESSAGE_GET};
+    unsigned char answer[256];
+    probe[16] = 24;
+    start(8);
+    end_ns = tsi_clock_ns() + PATIENCE;
+    cr_assert(getrlimit(RLIMIT_NOFILE, &before) == 0);
+    cr_assert(setrlimit(RLIMIT_NOFILE, &(struct rlimit){FILES, before.rlim_max}) == 0);
+    tsi_address_resolve_any(endpoint, &all);
+    for (int i = 0; i <= PLACES; i++) {
+        readers[i] = socket(AF_UNIX, SOCK_STREAM, 0);
+        cr_assert(connect(readers[i], (struct sockaddr *)&all.items[0].socket,
+                          all.items[0].socket_bytes) == 0);
+        cr_assert(send(readers[i], probe, sizeof probe, 0) == sizeof probe);
+        while (recv(readers[i], answer, sizeof answer, MSG_DONTWAIT) <= 0) {
+            turn();
+        }
+    }
+    for (int i = 0; i <= PLACES; i++) {
+        const bool is_closed = recv(readers[i], answer, sizeof answer, MSG_DONTWAIT) == 0;
+        cr_assert(is_closed == (i == 0), "reader %d", i);
+        close(readers[i]);
+    }
+    cr_assert(setrlimit(RLIMIT_NOFILE, &before) == 0);
     end();
 }

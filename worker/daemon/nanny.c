@@ -163,9 +163,9 @@ send_obituary(const struct tsi_worker_options *options, const struct life *life)
         return;
     }
     struct tsi_net *net = tsi_net_new(&connection, NULL, NULL);
-    void *socket = net == NULL ? NULL
-                               : tsi_net_connect(net, TSI_NET_CONTROL, connection.address,
-                                                 connection.scheduler_public, NULL);
+    void *socket =
+        net == NULL ? NULL
+                    : tsi_net_connect(net, connection.address, connection.scheduler_public, NULL);
     if (socket != NULL && tsi_message_encode(&message, &frame)) {
         tsi_net_send(socket, NULL, frame.bytes, frame.count);
     }

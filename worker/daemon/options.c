@@ -43,6 +43,9 @@ static const char help[] =
     "  --interface NAME          take that address from this network interface\n"
     "  --port PORT[:LAST]        the TCP port for serving chunks, or a range from which to\n"
     "                            take the first free port (default: any free port)\n"
+    "  --listen-address ADDRESS  the same as --host and --port, in the form tcp://HOST:PORT\n"
+    "  --contact-address ADDRESS the address that others use to reach that port, if it differs,\n"
+    "                            as behind NAT\n"
     "  --local-directory DIR     directory to work in and to spill to; created if necessary\n"
     "  --allow-path DIR          allow computes to access files only below DIR; repeatable\n"
     "  --allow-url URL           allow computes to use stores below this URL; repeatable\n"
@@ -86,6 +89,8 @@ enum option_id {
     OPTION_HOST,
     OPTION_INTERFACE,
     OPTION_PORT,
+    OPTION_LISTEN,
+    OPTION_CONTACT,
     OPTION_DIRECTORY,
     OPTION_ALLOW,
     OPTION_ALLOW_URL,
@@ -111,6 +116,8 @@ static const struct option flags[] = {
     {"interface", required_argument, NULL, OPTION_INTERFACE},
     {"port", required_argument, NULL, OPTION_PORT},
     {"worker-port", required_argument, NULL, OPTION_PORT},
+    {"listen-address", required_argument, NULL, OPTION_LISTEN},
+    {"contact-address", required_argument, NULL, OPTION_CONTACT},
     {"local-directory", required_argument, NULL, OPTION_DIRECTORY},
     {"allow-path", required_argument, NULL, OPTION_ALLOW},
     {"allow-url", required_argument, NULL, OPTION_ALLOW_URL},
@@ -166,6 +173,31 @@ add_path(const char *path, const char *paths[TSI_WORKER_PATHS_MAX], int *count)
     return true;
 }
 
+// Reads a tcp address with a host and a port that is not 0.
+static bool
+parse_address(const char *text, char address[TSI_WIRE_ENDPOINT_MAX])
+{
+    char host[TSI_WIRE_ENDPOINT_MAX];
+    struct tsi_ports ports;
+    if (!tsi_address_read(text, address, TSI_WIRE_ENDPOINT_MAX)) {
+        return false;
+    }
+    tsi_address_host(address, host, sizeof host);
+    return host[0] != '\0' && strpbrk(address, " \t\n") == NULL &&
+           tsi_ports_read(strrchr(address, ':') + 1, &ports) && ports.first != 0;
+}
+
+static bool
+parse_listen_address(const char *text, struct tsi_worker_options *options)
+{
+    char address[TSI_WIRE_ENDPOINT_MAX];
+    if (!parse_address(text, address)) {
+        return false;
+    }
+    tsi_address_host(address, options->host, sizeof options->host);
+    return tsi_ports_read(strrchr(address, ':') + 1, &options->ports);
+}
+
 static bool
 set_resources(struct tsi_worker_options *options, const char *text)
 {
@@ -201,6 +233,10 @@ set_option(void *context, int id, const char *value)
         return tsi_command_line_interface(program, value, options->host);
     case OPTION_PORT:
         return tsi_ports_read(value, &options->ports);
+    case OPTION_LISTEN:
+        return parse_listen_address(value, options);
+    case OPTION_CONTACT:
+        return parse_address(value, options->contact_address);
     case OPTION_DIRECTORY:
         return tsi_command_line_copy(options->local_directory, sizeof options->local_directory,
                                      value);
@@ -240,6 +276,11 @@ take_scheduler(int argc, char **argv, struct tsi_worker_options *options, int *e
     const char *named = argc > optind                   ? argv[optind]
                         : options->scheduler[0] != '\0' ? NULL
                                                         : environment;
+    char both[TSI_PATH_MAX];
+    if (argc > optind && !options->insecure &&
+        tsi_connection_combine(named, options->scheduler, both, sizeof both)) {
+        named = both;
+    }
     if (named != NULL &&
         !tsi_command_line_copy(options->scheduler, sizeof options->scheduler, named)) {
         return tsi_command_line_refuse(program, "scheduler-file", named, exit_code);
@@ -303,6 +344,16 @@ settle_directory(struct tsi_worker_options *options)
     return make_whole(is_there ? options->local_directory : here, options->scheduler);
 }
 
+// Nobody could forward to a port that is chosen anew at each start, so the worker listens at the
+// port of its contact address unless it is given another.
+static void
+settle_port(struct tsi_worker_options *options)
+{
+    if (options->contact_address[0] != '\0' && options->ports.first == 0) {
+        (void)tsi_ports_read(strrchr(options->contact_address, ':') + 1, &options->ports);
+    }
+}
+
 static bool
 check_pickle(const struct tsi_worker_options *options, int *exit_code)
 {
@@ -333,8 +384,11 @@ tsi_worker_options_read(int argc, char **argv, struct tsi_worker_options *option
                                           .options = options};
     *options = (struct tsi_worker_options){
         .runners = -1, .spill_bytes = UINT64_MAX, .nanny = true, .restart = true};
-    return tsi_command_line_read(&line, argc, argv, exit_code) &&
-           check_pickle(options, exit_code) && take_scheduler(argc, argv, options, exit_code) &&
+    if (!tsi_command_line_read(&line, argc, argv, exit_code)) {
+        return false;
+    }
+    settle_port(options);
+    return check_pickle(options, exit_code) && take_scheduler(argc, argv, options, exit_code) &&
            (settle_directory(options) ||
             tsi_command_line_refuse(program, "local-directory", options->local_directory,
                                     exit_code));

@@ -16,6 +16,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/number.h"
 #include "engine/net/address.h"
+#include "engine/net/ipc.h"
 #include "engine/net/silence.h"
 #include "tessera/version.h"
 #include "worker/loop/loop.h"
@@ -58,6 +59,24 @@ say_hello(struct tsi_worker_loop *loop)
     }
 }
 
+// Chooses the address that others are told, if that is not the one that the worker listens at.
+static void
+advertise(struct tsi_worker_loop *loop)
+{
+    char host[TSI_WIRE_ENDPOINT_MAX];
+    char contact[TSI_WIRE_ENDPOINT_MAX];
+    snprintf(contact, sizeof contact, "%s", loop->options->contact_address);
+    tsi_address_host(loop->endpoint, host, sizeof host);
+    if (contact[0] == '\0' && (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)) {
+        tsi_address_towards(loop->connection.address, host, sizeof host);
+        tsi_address_join(host, strrchr(loop->endpoint, ':') + 1, contact, sizeof contact);
+    }
+    if (contact[0] != '\0') {
+        memcpy(loop->endpoint, contact, sizeof contact);
+        tsi_server_advertise(loop->server, contact);
+    }
+}
+
 static tess_status
 open_sockets(struct tsi_worker_loop *loop, struct tsi_error *error)
 {
@@ -81,17 +100,19 @@ open_sockets(struct tsi_worker_loop *loop, struct tsi_error *error)
     if (loop->server == NULL && loop->options->ports.first != 0 && loop->epoch_obeyed == 0) {
         error->status = TESS_EINVAL;
     }
+    if (loop->server != NULL) {
+        advertise(loop);
+    }
     loop->fetcher = tsi_fetcher_new(loop->net, tsi_worker_loop_fetched, loop);
     if (loop->fetcher != NULL) {
         tsi_fetcher_bound(loop->fetcher, loop->room.wire_bytes);
     }
-    loop->socket =
-        loop->server == NULL
-            ? NULL
-            : tsi_net_connect_watched(loop->net, TSI_NET_CONTROL, connection->address,
-                                      connection->scheduler_public, &loop->monitor, error);
+    loop->socket = loop->server == NULL ? NULL
+                                        : tsi_net_connect_watched(loop->net, connection->address,
+                                                                  connection->scheduler_public,
+                                                                  &loop->monitor, error);
     if (loop->fetcher == NULL) {
-        return tsi_error_set(error, TESS_ENOMEM, "out of memory");
+        return tsi_error_set(error, TESS_ENOMEM, "out of memory or file descriptors");
     }
     return loop->monitor != NULL ? TESS_OK : error->status;
 }
@@ -107,6 +128,11 @@ tsi_link_open(struct tsi_worker_loop *loop, struct tsi_error *error)
         status = tsi_error_set(error, TESS_EINVAL,
                                "--allow-pickle cannot be used with a scheduler that was started "
                                "with --insecure: anyone who reaches it could run code here");
+    }
+    if (status == TESS_OK && loop->options->contact_address[0] != '\0' &&
+        tsi_ipc_path(loop->connection.address) != NULL) {
+        status = tsi_error_set(error, TESS_EINVAL,
+                               "--contact-address needs a scheduler that listens at a TCP port");
     }
     if (status == TESS_OK) {
         status = open_sockets(loop, error);
@@ -225,6 +251,7 @@ tsi_link_welcome(struct tsi_worker_loop *loop, const struct tsi_message *message
     loop->peer = message->welcome.peer;
     loop->connection.epoch = loop->epoch_obeyed = message->epoch;
     loop->may_return = message->welcome.keeps_journal;
+    tsi_net_join(loop->net, loop->peer, message->epoch);
     loop->pause_ns = 0;
     loop->keep_until_ns = 0;
     if (has_obeyed) {

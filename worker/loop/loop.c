@@ -14,6 +14,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/number.h"
+#include "engine/net/diagnose.h"
 #include "tessera/version.h"
 
 // Between tries to find a scheduler.
@@ -136,11 +137,10 @@ tsi_worker_loop_deadline(const struct tsi_worker_loop *loop)
 static void
 tell_refused(struct tsi_worker_loop *loop)
 {
+    char why[TSI_ERROR_TEXT_MAX];
+    const bool is_refused = tsi_diagnose(&loop->connection, true, why, sizeof why);
     loop->told_waiting = true;
-    tsi_log(TSI_LOG_WARNING, "refused",
-            "the scheduler at %s does not take %s: use its current connection file",
-            loop->connection.address,
-            loop->connection.insecure ? "connections without keys" : "the keys of this worker");
+    tsi_log(TSI_LOG_WARNING, is_refused ? "refused" : "waiting for a scheduler", "%s", why);
 }
 
 int

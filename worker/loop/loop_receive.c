@@ -164,7 +164,7 @@ take_news(struct tsi_worker_loop *loop, const struct tsi_peer_news *news)
 {
     if (news->is_there) {
         const bool is_here = loop->room.has_addresses && strcmp(news->host, loop->host) == 0;
-        if (!tsi_fetcher_peer(loop->fetcher, news->peer, news->endpoint, is_here)) {
+        if (!tsi_fetcher_meet(loop->fetcher, news, is_here, false)) {
             tsi_log(TSI_LOG_ERROR, "out of memory", "peer=%u cannot be noted", news->peer);
         }
         return;
@@ -267,6 +267,9 @@ take_message(struct tsi_worker_loop *loop, const struct tsi_message *message)
     switch (message->type) {
     case TSI_MESSAGE_PEER:
         take_news(loop, &message->news);
+        break;
+    case TSI_MESSAGE_RELAY:
+        tsi_poll_relayed(loop->server, loop->fetcher, &message->relayed);
         break;
     case TSI_MESSAGE_SURVEY:
         tsi_meter_tell(loop);

@@ -39,12 +39,13 @@ struct tsi_worker_plugins {
 };
 
 struct tsi_worker_options {
-    char scheduler[TSI_PATH_MAX];       // an address or a connection file; "" for the default file
-    char name[TSI_WIRE_NAME_MAX + 1];   // "" for one made of host and process
-    char host[TSI_WIRE_ENDPOINT_MAX];   // where others reach its chunks; "" for the route's end
-    struct tsi_ports ports;             // for its chunks
-    char local_directory[TSI_PATH_MAX]; // working directory, whole; "" to stay
-    int threads;                        // 0: as many as processors
+    char scheduler[TSI_PATH_MAX];     // an address or a connection file; "" for the default file
+    char name[TSI_WIRE_NAME_MAX + 1]; // "" for one made of host and process
+    char host[TSI_WIRE_ENDPOINT_MAX]; // where others reach its chunks; "" for the route's end
+    char contact_address[TSI_WIRE_ENDPOINT_MAX]; // that others use instead; "" for none
+    struct tsi_ports ports;                      // for its chunks
+    char local_directory[TSI_PATH_MAX];          // working directory, whole; "" to stay
+    int threads;                                 // 0: as many as processors
     int runners;                        // of tasks, for each language; −1: as many as threads
     char record_file[TSI_PATH_MAX];     // "": nothing is recorded
     uint64_t memory_bytes;              // 0: what the machine leaves; more than it has: all

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A client on another machine than its scheduler: where it connects, and its dashboard's link."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import urllib.parse
+from typing import Any
+
+from tessera._util.warnings import warn
+
+ADDRESS = re.compile(r"tcp://.*|[^/]+:\d+")
+PROBE_SECONDS = 1.0
+
+
+def place_of(address: str | os.PathLike[str] | None, file: str | os.PathLike[str] | None) -> str:
+    """The text by which the library finds the scheduler."""
+    if file and isinstance(address, str) and ADDRESS.fullmatch(address):
+        return f"{address}?scheduler_file={os.path.abspath(os.path.expanduser(file))}"
+    return os.fspath(file or address or "")
+
+
+def _shows(link: str, status: dict[str, Any]) -> bool:
+    """Whether the link leads to this scheduler from here, and not to nothing or to another one."""
+    import http.client
+
+    parts = urllib.parse.urlsplit(link)
+    connection = http.client.HTTPConnection(parts.netloc, timeout=PROBE_SECONDS)
+    try:
+        connection.request("GET", f"{parts.path}status.json")
+        found = json.loads(connection.getresponse().read())
+        return all(found[key] == status[key] for key in ("address", "epoch"))
+    except (OSError, ValueError, LookupError, TypeError, http.client.HTTPException):
+        return False
+    finally:
+        connection.close()
+
+
+def dashboard_link(status: dict[str, Any]) -> str | None:
+    """A link that works on this machine, or else the one that will work once it is forwarded."""
+    link: str | None = status["page"]
+    if not link or not status["address"].startswith("tcp://") or _shows(link, status):
+        return link
+    parts = urllib.parse.urlsplit(link)
+    forwarded = parts._replace(netloc=f"localhost:{parts.port}").geturl()
+    if not _shows(forwarded, status):
+        warn(
+            "dashboard_link: this machine does not reach the dashboard. The link works once you "
+            f"forward its port, for example with: ssh -N -L {parts.port}:{parts.netloc} HOST, "
+            "where HOST runs the scheduler"
+        )
+    return forwarded
