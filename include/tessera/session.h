@@ -121,13 +121,16 @@ TESS_BEGIN
 // - "default": on the scheduler that this user started on this machine without `--scheduler-file`.
 // - `ipc://path`, `tcp://host:port` or `host:port`: on the scheduler at that address. For TCP, its
 //   keys must be in the default connection file, unless the `insecure` option applies.
+// - `tcp://host:port?scheduler_file=PATH`: at that address, such as the near end of a tunnel, with
+//   the keys of that connection file.
 // - Anything else is the path of a scheduler's connection file. This includes `host:port` if a file
 //   with that name exists.
 //
 // With a scheduler at a TCP address, the session listens on a free port for workers that need
 // arrays in its memory. If a firewall allows only certain ports, set the environment variable
 // TESSERA_PORT to a port, such as "9000", or to a range from which the first free port is taken,
-// such as "9000:9010".
+// such as "9000:9010". If the session and a worker cannot reach each other, the scheduler relays
+// their chunks.
 //
 // Never returns NULL. If the scheduler is unreachable or memory runs out, the result is a failed
 // session. Every array created in it fails with the same error, and tess_session_error() returns

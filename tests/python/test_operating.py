@@ -264,10 +264,7 @@ def test_calls_hold_the_resources_of_their_worker(daemons, tmp_path):
                 client.submit(abs, 1, resources=wrong)
         with pytest.raises(NotImplementedError, match="not to arrays"):
             client.compute(da.ones(3).sum(), resources={"GPU": 1}).result(PATIENCE)
-        with (
-            tessera.annotate(resources={"GPU": 1}),
-            pytest.raises(NotImplementedError, match="chunks"),
-        ):
+        with tessera.annotate(resources={"GPU": 1}), pytest.warns(UserWarning, match="chunks"):
             da.ones(3).map_blocks(lambda block: block)
     assert "--resources" in daemons.run("tessera-worker", "--resources", "GPU").stderr
 

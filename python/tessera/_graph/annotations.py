@@ -15,6 +15,7 @@ from tessera._util.warnings import warn, warn_unknown
 
 QUEUE_OPTIONS = ("priority", "resources", "retries")
 NOT_RETRIED = "annotate: retries apply only to submitted calls and to delayed calls on the workers"
+NO_RESOURCES = "{}: resources apply to submitted and delayed calls on workers, not to {}"
 
 
 @dataclass
@@ -28,22 +29,20 @@ _innermost = contextvars.ContextVar[_Block | None]("annotations", default=None)
 
 
 def check_function_on_chunks() -> None:
-    """Refuse a function on chunks for which the enclosing blocks ask for resources."""
+    """Warn of a function on chunks for which the enclosing blocks ask for resources."""
     block = _innermost.get()
     while block is not None and "resources" not in block.options:
         block = block.outer
     if block is not None and block.options["resources"]:
         block.is_used = True
-        refuse_resources("annotate", "functions on chunks")
+        warn(NO_RESOURCES.format("annotate", "functions on chunks"))
 
 
-def refuse_resources(method: str, what: str, session: _core.Session | None = None) -> None:
+def refuse_resources(what: str, session: _core.Session) -> None:
     """Raise on a cluster. Without one, resources mean nothing in Dask either, so only warn."""
-    text = f"{method}: resources apply to submitted and delayed calls on workers, not to {what}"
-    if sessions.is_embedded() if session is None else sessions.is_local(session):
-        warn(text)
-    else:
-        raise NotImplementedError(text)
+    if not sessions.is_local(session):
+        raise NotImplementedError(NO_RESOURCES.format("compute", what))
+    warn(NO_RESOURCES.format("compute", what))
 
 
 def annotated() -> dict[str, Any]:
@@ -76,8 +75,7 @@ def annotate(**annotations: Any) -> Iterator[None]:
     Notes
     -----
     The options apply to submitted calls and to delayed calls that run on workers. Unlike in Dask,
-    they do not apply to the tasks of arrays. While a client is open, `resources` for arrays raise
-    NotImplementedError.
+    they do not apply to the tasks of arrays, and `resources` for arrays cause a warning.
 
     Examples
     --------
@@ -89,8 +87,6 @@ def annotate(**annotations: Any) -> Iterator[None]:
     warn_unknown("annotate", [name for name in annotations if name not in options])
     if options.get("resources"):
         resources.text_of("annotate", options["resources"])
-    elif callable(annotations.get("resources")):
-        refuse_resources("annotate", "a function of the key")
     block = _Block(options, _innermost.get())
     token = _innermost.set(block)
     try:
@@ -100,4 +96,4 @@ def annotate(**annotations: Any) -> Iterator[None]:
     if options.get("retries") and not block.is_used:
         warn(NOT_RETRIED)
     if options.get("resources") and not block.is_used:
-        refuse_resources("annotate", "arrays")
+        warn(NO_RESOURCES.format("annotate", "arrays"))

@@ -124,7 +124,7 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     through = scheduler if callable(scheduler) and is_foreign else None
     queued = {name: options[name] for name in QUEUE_OPTIONS if options.get(name)}
     if "resources" in queued and not may_have_calls:
-        refuse_resources("compute", "arrays", session)
+        refuse_resources("arrays", session)
     elif queued and not may_have_calls:
         warn(NOT_QUEUED)
     limit = 1 if is_synchronous else limit

@@ -14,6 +14,7 @@ from typing import Any, ParamSpec, cast
 from tessera import _core
 from tessera._distributed.calls import pickled, threads
 from tessera._distributed.calls.dispatch import Dispatcher
+from tessera._distributed.client import tunnel
 from tessera._distributed.client.executors import Executor, Loop
 from tessera._distributed.client.questions import Questions
 from tessera._runtime import clock, tickets
@@ -141,9 +142,14 @@ class Administration:
 
     @property
     def dashboard_link(self) -> str | None:
-        """The URL of the dashboard, or None if there is none."""
-        link: str | None = self.scheduler_info()["page"]
-        return link
+        """The URL of the dashboard, or None if there is none.
+
+        If this machine does not reach the dashboard, a warning says how to forward its port, and
+        the URL is the one that works after you have done so.
+        """
+        status = self._dispatcher.status()
+        link: str | None = status["page"]
+        return tunnel.dashboard_link(status) if self.cluster is None else link
 
     def _await_workers(self, wanted: Callable[[], int], timeout: Any) -> list[dict[str, Any]]:
         deadline, start = tickets.Deadline(seconds_of(timeout)), time.monotonic()

@@ -22,7 +22,7 @@ from tessera._distributed.client.futures import Future
 from tessera._distributed.client.remote_values import Item, RemoteValues
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
-from tessera._graph.annotations import annotated, refuse_resources
+from tessera._graph.annotations import NO_RESOURCES, annotated, refuse_resources
 from tessera._graph.delayed import _itself, option_of
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.nodes import Node, Request, Template, _run_fused, fused, postorder
@@ -36,6 +36,7 @@ from tessera._graph.tasks import _as_array
 from tessera._runtime import resources, tickets
 from tessera._serialize import pickling
 from tessera._util.nested import mapped
+from tessera._util.warnings import warn
 from tessera.tasks._task import options_of
 
 GROUPS_PER_THREAD = 8  # that fusion leaves at least, so that the workers end at about the same time
@@ -96,9 +97,9 @@ class Queue:
         """Only calls that go through the queue can hold resources."""
         for_all = (self._how.queued or {}).get("resources")
         if for_all and any(isinstance(node, Request) for node in order):
-            refuse_resources("compute", "arrays", self._how.session)
+            refuse_resources("arrays", self._how.session)
         elif any(for_all or option_of(node.origin, "resources") for node in local):
-            refuse_resources("compute", "calls that run in this process", self._how.session)
+            warn(NO_RESOURCES.format("compute", "calls that run in this process"))
 
     def started_calls(self) -> Callable[[Hashable], Future | None] | None:
         """Return a function that finds the calls which an earlier compute has started and holds."""
