@@ -111,7 +111,7 @@ pick_maker(const struct tsi_queue *queue, const struct tsi_queue_name *name,
 static struct tsi_queue_peer *
 pick_runner(struct tsi_queue_name *name, const struct tsi_queue_name *offered, uint64_t below_ns)
 {
-    const size_t count = offered != NULL ? offered->runners.count : 0;
+    const size_t count = offered->runners.count;
     for (size_t i = 0; i < count; i++) {
         struct tsi_queue_peer *runner = offered->runners.items[name->turn++ % count];
         if (may_take(runner, name, below_ns)) {
@@ -131,7 +131,11 @@ fill_runners(struct tsi_queue *queue, uint64_t below_ns)
     while ((name = pick_function(queue)) != NULL) {
         struct tsi_queue_name *offered =
             name->needs != NULL ? tsi_queue_name_find(queue, name->function) : name;
-        if (offered != NULL && offered->next_start_ns > queue->now_ns) {
+        if (offered == NULL) {
+            name->is_exhausted = true;
+            continue;
+        }
+        if (offered->next_start_ns > queue->now_ns) {
             name->next_start_ns = offered->next_start_ns; // they share a rate limit
             continue;
         }
