@@ -94,9 +94,8 @@ require(bool has_memory)
 
 #define APPEND(vec, from, number)                                                                  \
     do {                                                                                           \
-        require(tsi_vec_reserve(vec, (number) + 1));                                               \
         for (size_t at = 0; at < (number); at++) {                                                 \
-            (vec)->items[(vec)->count++] = (from)[at];                                             \
+            require(tsi_vec_push(vec, (from)[at]));                                                \
         }                                                                                          \
     } while (0)
 
@@ -266,6 +265,7 @@ static void
 lose_worker(struct swarm *swarm)
 {
     const uint32_t count = swarm->config->workers;
+    TSI_CHECK(count > 0);
     struct worker *victim = &swarm->workers[swarm->victim];
     for (uint32_t i = 0; i < count; i++) {
         struct queue *queue = &swarm->workers[i].fetching;

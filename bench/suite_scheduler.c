@@ -170,8 +170,8 @@ note_costs(const struct bench_swarm_costs *costs)
     bench_note("cpu", costs->cpu_seconds, "s");
     bench_note("memory", (double)costs->memory_bytes, "B");
     bench_note("messages", (double)costs->messages, "");
-    bench_note("memory/task", (double)costs->memory_bytes / tasks, "B");
-    bench_note("messages/task", (double)costs->messages / tasks, "");
+    bench_note("memory-each", (double)costs->memory_bytes / tasks, "B");
+    bench_note("messages-each", (double)costs->messages / tasks, "");
     bench_note("lost", (double)costs->workers_lost, "");
     bench_note("simulated", costs->virtual_seconds, "s");
 }

@@ -3,8 +3,8 @@
 // Memory for the large NumPy arrays of results, calls and functions on chunks. The system takes
 // longer to clear fresh pages than most operations take to fill them, so the pages of an array that
 // was freed are kept briefly for the next one. They are handed out through NumPy's allocator
-// interface, so the arrays are ordinary ones that own their data. The system may reclaim kept pages
-// at any time, and a thread unmaps them when they expire.
+// interface, so the arrays are ordinary ones that own their data. The system may reclaim large
+// blocks at any time, and a thread unmaps all when they expire.
 
 #include "engine/base/thread.h"
 #include "python/core/py.h"
@@ -25,6 +25,10 @@ enum {
     BLOCK_BYTES_MIN = 4 << 20,
 };
 
+// Smaller blocks are reused so often that offering their pages to the system would cost more than
+// reuse saves. malloc() keeps blocks of such sizes too.
+enum { LAZY_BYTES_MIN = 32 << 20 };
+
 // Precedes the elements of every array, and keeps the alignment of malloc().
 struct header {
     size_t block_bytes; // 0: the array is on the heap
@@ -40,7 +44,8 @@ enum { SET_HANDLER = 304, DEFAULT_HANDLER = 306 };
 struct block {
     char *pages;
     size_t bytes;
-    bool is_old; // it was already kept at the last look
+    pthread_t thread; // that has freed it
+    bool is_old;      // it was already kept at the last look
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -104,15 +109,17 @@ kept_bytes_max(void)
     return bytes / MEMORY_FRACTION;
 }
 
-// Returns the smallest kept block that is large enough, shortened to `bytes`; of equal ones the
-// newest, which may still be in a cache. If there is none, as many bytes are unmapped, so that kept
-// blocks do not add to the peak.
+// Returns the smallest kept block that is large enough, shortened to `bytes`; of equal ones this
+// thread's newest, which may still be in its cache. If there is none, as many bytes are unmapped,
+// so that kept blocks do not add to the peak.
 static char *
 take_kept(size_t bytes)
 {
     int best = -1;
     for (int i = 0; i < kept_count; i++) {
-        if (kept[i].bytes >= bytes && (best < 0 || kept[i].bytes <= kept[best].bytes)) {
+        const bool is_own = pthread_equal(kept[i].thread, pthread_self()) != 0;
+        if (kept[i].bytes >= bytes && (best < 0 || kept[i].bytes < kept[best].bytes ||
+                                       (kept[i].bytes == kept[best].bytes && is_own))) {
             best = i;
         }
     }
@@ -209,7 +216,10 @@ static void
 release_block(struct block block)
 {
     const size_t bytes_max = kept_bytes_max();
-    const bool fits = block.bytes <= bytes_max && madvise(block.pages, block.bytes, MADV_FREE) == 0;
+    const bool fits =
+        block.bytes <= bytes_max &&
+        (block.bytes < LAZY_BYTES_MIN || madvise(block.pages, block.bytes, MADV_FREE) == 0);
+    block.thread = pthread_self();
     pthread_mutex_lock(&mutex);
     is_watched = is_watched || (fits && start_watching());
     if (fits && is_watched) {
