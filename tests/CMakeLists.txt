@@ -61,12 +61,19 @@ else()
     target_link_libraries(tess_support INTERFACE ${all_layers})
 endif()
 
+# There are hundreds of test programs, and gold links them several times faster.
+include(CheckLinkerFlag)
+check_linker_flag(C -fuse-ld=gold TESS_HAS_GOLD)
+
 # A program with a main() of its own.
 function(tess_plain_test target)
     add_executable(${target} ${ARGN})
     set_target_properties(${target} PROPERTIES
         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
     target_link_libraries(${target} PRIVATE tess_support tess_warnings ${all_layers})
+    if(TESS_HAS_GOLD AND TESSERA_SANITIZE STREQUAL "" AND NOT CMAKE_CROSSCOMPILING)
+        target_link_options(${target} PRIVATE -fuse-ld=gold)
+    endif()
 endfunction()
 
 # A file of Criterion tests.
@@ -76,6 +83,8 @@ function(tess_test folder source)
     set(target ${folder}_${stem})
     tess_plain_test(${target} ${source})
     target_link_libraries(${target} PRIVATE tess_criterion m)
+    # Optimizing the assertions any further takes longer than running them.
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
     tess_add_test(${folder}.${suite} ${folder} COMMAND ${target})
 endfunction()
 
