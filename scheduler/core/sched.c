@@ -108,6 +108,7 @@ hear(struct tsi_sched *sched, uint32_t peer)
         worker->heard_ns = sched->now_ns;
         if (worker->suspect) {
             worker->suspect = false;
+            worker->returned_ns = sched->now_ns;
             tsi_sched_wake(sched, worker->slot);
         }
     }

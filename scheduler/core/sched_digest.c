@@ -26,6 +26,7 @@ mix_worker(uint64_t hash, const struct tsi_sched_worker *worker)
         return hash;
     }
     hash = tsi_hash_add(hash, worker->heard_ns);
+    hash = tsi_hash_add(hash, worker->returned_ns);
     hash = tsi_hash_add(hash, worker->refused_until_ns);
     hash =
         tsi_hash_add(hash, (worker->suspect ? 1U : 0U) | (worker->draining ? 2U : 0U) |

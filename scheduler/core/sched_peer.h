@@ -51,6 +51,7 @@ struct tsi_sched_worker {
     uint64_t memory_bytes_most; // the same, at most since it joined
     uint64_t spill_bytes;       // that chunks may take on its disk besides
     uint64_t heard_ns;
+    uint64_t returned_ns; // when it last answered while it was suspect; 0: never
     bool suspect;
     bool is_blocked;   // tasks that do not end have all its threads
     bool is_sidelined; // it is blocked, and has been relieved of all other tasks
