@@ -239,8 +239,11 @@ def filled(page, **blocks):
 
 def main(paths):
     run = join(paths or [RESULTS])
+    if paths and (commit := os.environ.get("BENCH_COMMIT")):
+        run["versions"]["Tessera"] = f"{run['versions'].get('Tessera', '')} at commit {commit}".strip()
     machine = "{processor}, {processors} processors, {system}".format(**run["machine"])
-    where = f"{machine}, {run['versions']['kernels']} kernels, {run['started'][:10]}."
+    where = (f"Tessera {run['versions'].get('Tessera', '')}, measured on {run['started'][:10]}: "
+             f"{machine}, {run['versions']['kernels']} kernels.")
     versions = "; ".join(f"{name} {text}" for name, text in run["versions"].items())
     figure = "![All ratios against peers, sorted](reference/ratios.svg)"
     files = {

@@ -11,7 +11,8 @@
 # row was repeated, its later measurement counts. Without documents, the published run is used.
 #
 # A new run also renews the profile of the main job, if perf is installed and the program is found.
-# TESSERA_BENCH names the program.
+# TESSERA_BENCH names the program. The tables name the commit that was measured, which is
+# BENCH_COMMIT or else the current one.
 
 set -eu
 
@@ -22,5 +23,6 @@ BENCH_PROFILE=
 if [ $# -gt 0 ] && [ -x "$program" ] && command -v perf >/dev/null; then
     BENCH_PROFILE=$(sh "$top/scripts/bench-profile.sh" "$(realpath "$program")")
 fi
-export BENCH_PROFILE
+BENCH_COMMIT=${BENCH_COMMIT:-$(git -C "$top" rev-parse --short HEAD 2>/dev/null || true)}
+export BENCH_COMMIT BENCH_PROFILE
 exec python3 "$top/scripts/bench-tables.py" "$@"

@@ -34,6 +34,7 @@ def part(*rows, **changes):
 def publish(room, *parts):
     paths = [write(room, f"{i}.json", one) for i, one in enumerate(parts)]
     environment = {name: text for name, text in os.environ.items() if name != "TESSERA_BENCH"}
+    environment["BENCH_COMMIT"] = "abc1234"
     return subprocess.run(["sh", room / "scripts/bench-tables.sh", *paths], env=environment,
                           capture_output=True, text=True, check=False)
 
@@ -58,6 +59,7 @@ def check_tables(room):
     assert answer.returncode == 0, answer.stderr
     readme, summary, page, _ = ((room / name).read_text("utf-8") for name in PAGES)
     for text in (readme, summary):
+        assert "at commit abc1234, measured on 2026-01-01" in text
         assert "| Core expressions (4) | 1 of 3 | 3.00 × | 4.00 × | `lost` 0.50 × |" in text
     assert "| `lost` | `a \\| b` | 1.00 s | 1.50 ms | 2.00 × | **0.50 ×** |" in page
     assert "| more than 20 s | 3.00 × |" in page
