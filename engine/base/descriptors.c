@@ -7,7 +7,9 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 // Some containers have a hard limit of a billion, and some programs close every possible
 // descriptor before they start another one.
@@ -38,6 +40,20 @@ tsi_descriptors_share(size_t parts, size_t most)
         return 2;
     }
     return share < most ? (size_t)share : most;
+}
+
+bool
+tsi_descriptors_are_free(int count)
+{
+    if (count == 0) {
+        return true;
+    }
+    const int descriptor = eventfd(0, EFD_CLOEXEC);
+    const bool are_free = descriptor >= 0 && tsi_descriptors_are_free(count - 1);
+    if (descriptor >= 0) {
+        close(descriptor);
+    }
+    return are_free;
 }
 
 void

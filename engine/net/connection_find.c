@@ -186,7 +186,7 @@ await_file(const char *path, uint64_t deadline_ns, bool (*stop)(void),
         if (tsi_clock_ns() >= deadline_ns || (stop != NULL && stop())) {
             return tsi_error_set(error, TESS_ECONNECT,
                                  "%s: no scheduler has written this connection file; start "
-                                 "tessera-scheduler first",
+                                 "tessera-scheduler first, or copy the file from its host",
                                  path);
         }
         tsi_clock_attend();

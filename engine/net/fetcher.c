@@ -146,6 +146,7 @@ tsi_fetcher_meet(struct tsi_fetcher *fetcher, const struct tsi_peer_news *news, 
     tsi_free(route->name);
     route->name = tsi_strdup(news->threads > 0 ? name : "the client");
     route->may_relay = is_client || news->threads == 0;
+    route->is_silent = news->is_silent;
     return true;
 }
 

@@ -31,6 +31,9 @@ enum {
 #define GRACE_NS (1500 * TSI_MILLISECOND)
 #define SHORT_GRACE_NS (250 * TSI_MILLISECOND)
 
+// The silence after which a peer is given up if the scheduler does not hear it either.
+#define SUSPENDED_NS (1 * TSI_SECOND)
+
 // Between attempts to replace the relay by a stream.
 #define RETRY_NS (30 * TSI_SECOND)
 
@@ -202,11 +205,24 @@ give_up(struct tsi_fetcher *fetcher, struct tsi_source *source)
     }
     tsi_route_describe(route, why, sizeof why);
     snprintf(text, sizeof text, "%s%s", why,
-             route->circuit != 0 ? " It does not answer through the scheduler either." : "");
+             route->circuit != 0 ? " (nor does it answer through the scheduler)" : "");
     tsi_log(TSI_LOG_WARNING, "peer out of reach", "peer=%u %s", source->peer, text);
     tsi_fetcher_cut(fetcher, source, text);
     tsi_route_close_stream(route);
     use_relay(source, false); // whoever asks again tries everything again
+}
+
+// The relay would not reach it either, and the scheduler runs the tasks again when it wakes.
+static void
+give_up_suspended(struct tsi_fetcher *fetcher, struct tsi_source *source)
+{
+    char text[TSI_ERROR_TEXT_MAX];
+    const struct tsi_route_to *route = &source->route;
+    snprintf(text, sizeof text, "%s at %s is suspended or does not answer",
+             route->name != NULL ? route->name : "the peer", route->endpoint);
+    tsi_fetcher_cut(fetcher, source, text);
+    tsi_fetcher_disconnect(source);
+    source->probe = (struct tsi_probe){0};
 }
 
 void
@@ -218,9 +234,11 @@ tsi_fetcher_check_route(struct tsi_fetcher *fetcher, struct tsi_source *source)
                           : route->stream != NULL && tsi_stream_is_acknowledged(route->stream);
     const bool is_broken = tsi_route_is_broken(route) && !route->is_relayed;
     source->breaks += is_broken && tsi_stream_was_connected(route->stream) ? 1 : 0;
-    if (tsi_probe_is_silent(source, is_reached ? fetcher->busy_silence_ns : fetcher->silence_ns,
-                            fetcher->now_ns) ||
-        source->breaks > BREAKS_MAX) {
+    const uint64_t patience_ns = is_reached ? fetcher->busy_silence_ns : fetcher->silence_ns;
+    if (route->is_silent && tsi_probe_is_silent(source, SUSPENDED_NS, fetcher->now_ns)) {
+        give_up_suspended(fetcher, source);
+    } else if (tsi_probe_is_silent(source, patience_ns, fetcher->now_ns) ||
+               source->breaks > BREAKS_MAX) {
         give_up(fetcher, source);
     } else if (is_broken) {
         tsi_fetcher_disconnect(source);

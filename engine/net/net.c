@@ -370,10 +370,16 @@ make_lasting_context(void)
     lasting_context = zmq_ctx_new();
 }
 
+enum { CONTEXT_DESCRIPTORS = 16 };
+
 static void *
 new_context(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
+    // libzmq aborts the process if it lacks a descriptor while it starts its threads.
+    if (!tsi_descriptors_are_free(CONTEXT_DESCRIPTORS)) {
+        return NULL;
+    }
     pthread_once(&once, make_lasting_context);
     return lasting_context != NULL ? zmq_ctx_new() : NULL;
 }

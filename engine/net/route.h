@@ -25,6 +25,7 @@ struct tsi_route_to {
     char endpoint[TSI_WIRE_ENDPOINT_MAX];
     char *name; // as in "worker w1"; may be NULL
     bool may_relay;
+    bool is_silent;            // the scheduler does not hear the peer either
     bool is_relayed;           // then `stream` is only an attempt to get a direct connection
     uint32_t circuit;          // 0: none has been opened
     struct tsi_stream *stream; // may have ended

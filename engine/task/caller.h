@@ -12,7 +12,9 @@
 #include "engine/base/map.h"
 #include "engine/task/channel.h"
 
-#define TSI_NO_SCHEDULER "the scheduler does not answer, and no other scheduler has replaced it"
+#define TSI_NO_SCHEDULER                                                                           \
+    "the scheduler does not answer, and no other scheduler has replaced it; it may have ended, "   \
+    "or the network or tunnel to it may be down"
 
 struct tsi_caller_config {
     const char *place;

@@ -220,6 +220,20 @@ tell_full(struct tsi_loop *loop)
     }
 }
 
+void
+tsi_listen_explain(const struct tsi_loop *loop, struct tsi_sched_action *action,
+                   char text[TSI_ERROR_TEXT_MAX])
+{
+    if (loop->has_told_full && action->kind == TSI_SCHED_JOB_ENDED &&
+        action->ended.status == TESS_ECONNECT && !tsi_descriptors_are_free(1)) {
+        snprintf(text, TSI_ERROR_TEXT_MAX,
+                 "the scheduler has reached its limit of open files (ulimit -n), and cannot relay "
+                 "chunks; %.800s",
+                 action->ended.text);
+        action->ended.text = text;
+    }
+}
+
 bool
 tsi_listen_watch(struct tsi_loop *loop)
 {

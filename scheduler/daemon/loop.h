@@ -166,6 +166,10 @@ tess_status tsi_listen_open(struct tsi_loop *loop, struct tsi_error *error);
 // Takes in what there is to hear of connections; true if one broke. Whoever was refused is told of.
 bool tsi_listen_watch(struct tsi_loop *loop);
 
+// If a job failed to connect while the scheduler has no descriptors, says so, in `text`.
+void tsi_listen_explain(const struct tsi_loop *loop, struct tsi_sched_action *action,
+                        char text[TSI_ERROR_TEXT_MAX]);
+
 // predecessor.c: fails if the connection file at `path` is that of a scheduler that lives.
 tess_status tsi_predecessor_check(const char *path, struct tsi_error *error);
 

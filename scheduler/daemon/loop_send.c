@@ -447,8 +447,10 @@ void
 tsi_loop_act(struct tsi_loop *loop)
 {
     struct tsi_sched_action action;
+    char text[TSI_ERROR_TEXT_MAX];
     while (poll_core(loop, &action)) {
         tsi_stop_explain(loop, &action);
+        tsi_listen_explain(loop, &action, text);
         act(loop, &action);
     }
     tsi_job_log_flush(&loop->job_log);

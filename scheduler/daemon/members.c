@@ -65,7 +65,8 @@ send_news(struct tsi_loop *loop, struct tsi_member *to, const struct tsi_member 
                                            .memory_bytes = is_there ? about->memory_bytes : 0,
                                            .endpoint = is_there ? about->endpoint : "",
                                            .host = is_there ? about->host : "",
-                                           .name = is_there ? about->name : ""}};
+                                           .name = is_there ? about->name : "",
+                                           .is_silent = about->is_silent}};
     tsi_loop_send(loop, to, &message);
 }
 
@@ -199,6 +200,12 @@ set_silent(struct tsi_loop *loop, struct tsi_member *client, bool is_silent)
         client->is_silent = is_silent;
         tsi_log(TSI_LOG_INFO, is_silent ? "client silent" : "client heard again", "peer=%u",
                 client->peer);
+        // Workers then stop waiting for its chunks, which frees them for the jobs of others.
+        for (size_t i = 0; i < loop->members.count; i++) {
+            if (tsi_member_is_worker(loop->members.items[i])) {
+                send_news(loop, loop->members.items[i], client, true);
+            }
+        }
         tsi_loop_event(loop, &event);
     }
 }

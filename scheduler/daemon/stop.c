@@ -45,7 +45,9 @@ tsi_stop_explain(const struct tsi_loop *loop, struct tsi_sched_action *action)
     }
     const bool fails = *loop->stop_error != '\0';
     action->ended.status = fails ? TESS_EWORKERS : TESS_ECANCELLED;
-    action->ended.text = fails ? loop->stop_error : "the job was cancelled with `tessera cancel`";
+    action->ended.text =
+        fails ? loop->stop_error
+              : "the job was cancelled with `tessera cancel`, or by a restart of the cluster";
 }
 
 static uint64_t

@@ -189,6 +189,7 @@ struct tsi_peer_news {
     const char *endpoint;  // "" if it is gone
     const char *host;
     const char *name;
+    bool is_silent; // a client that the scheduler does not hear, as after Ctrl-Z
 };
 
 // The most data that one relayed request may ask for, and the most that its answer has besides.

@@ -60,6 +60,7 @@ take_news(struct tsi_take *take, struct tsi_peer_news *news)
     news->endpoint = tsi_take_text(take, TSI_WIRE_ENDPOINT_MAX - 1);
     news->host = tsi_take_text(take, TSI_WIRE_NAME_MAX);
     news->name = tsi_take_text(take, TSI_WIRE_NAME_MAX);
+    news->is_silent = take_bool(take);
 }
 
 static void

@@ -39,6 +39,7 @@ put_news(struct tsi_put *put, const struct tsi_peer_news *news)
     tsi_put_text(put, news->endpoint, TSI_WIRE_ENDPOINT_MAX - 1);
     tsi_put_text(put, news->host, TSI_WIRE_NAME_MAX);
     tsi_put_text(put, news->name, TSI_WIRE_NAME_MAX);
+    tsi_put_u8(put, news->is_silent ? 1 : 0);
 }
 
 static void

@@ -106,3 +106,9 @@ def test_a_dashboard_out_of_reach_says_how_to_forward_it(cluster, closed_port):
     other["epoch"] += 1
     with pytest.warns(UserWarning, match="does not reach the dashboard"):
         tunnel.dashboard_link(other)
+
+
+@pytest.mark.parametrize("address", ["0.0.0.0:9000", "tcp://node:9000:9010", "node:0", "node"])
+def test_a_contact_address_that_nobody_could_use_is_refused(cluster, address):
+    done = cluster.run("tessera-worker", "--contact-address", address)
+    assert done.returncode == 2 and f"--contact-address: cannot use '{address}'" in done.stderr

@@ -211,7 +211,10 @@ def test_retired_workers_hand_on_their_chunks_and_a_restart_cancels_all_calls(tm
         wait(x)
         count = (tmp_path / "count").read_text()
         assert client.retire_workers(["tcp://nowhere:1"]) == {}
-        retired = client.retire_workers(n=2)
+        listed = client.scheduler_info()["workers"]
+        retired = client.retire_workers(list(listed)[:1])
+        assert list(retired) == listed.keys()[:1] and all(name in listed for name in retired)
+        retired |= client.retire_workers(n=1)
         assert len(retired) == 2 and all(row["nthreads"] == 1 for row in retired.values())
         (last,) = client.nthreads()
         assert last not in retired and client.retire_workers([last]) == {}

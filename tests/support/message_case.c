@@ -97,6 +97,7 @@ fill_news(struct test_random *random, struct tsi_arena *arena, struct tsi_peer_n
     news->endpoint = any_text(random, arena, TSI_WIRE_ENDPOINT_MAX - 1);
     news->host = any_text(random, arena, TSI_WIRE_NAME_MAX);
     news->name = any_text(random, arena, TSI_WIRE_NAME_MAX);
+    news->is_silent = test_random_one_in(random, 2);
 }
 
 static const struct tsi_location *

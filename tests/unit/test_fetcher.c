@@ -326,6 +326,15 @@ Test(fetcher, a_peer_whose_host_takes_the_questions_is_given_up_late)
     expect_cut(40, 43, "may be stopped or overloaded");
 }
 
+Test(fetcher, a_peer_that_the_scheduler_does_not_hear_is_given_up_at_once)
+{
+    const struct tsi_peer_news news = {
+        .peer = PEER, .threads = 1, .endpoint = endpoint, .name = "w7", .is_silent = true};
+    start(tsi_key_of(JOB, 1), NULL);
+    cr_assert(tsi_fetcher_meet(fetcher, &news, false, false));
+    expect_cut(1, 4, "suspended");
+}
+
 Test(fetcher, a_peer_that_refuses_connections_is_given_up_soon)
 {
     name_peer();

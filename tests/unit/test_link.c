@@ -85,6 +85,9 @@ is_welcome(uint32_t epoch)
         .type = TSI_MESSAGE_WELCOME,
         .epoch = epoch,
         .welcome = {.peer = PEER + 1, .heartbeat_ms = 1000, .keeps_journal = true}};
+    struct tsi_error error;
+    loop.net = tsi_net_new(&loop.connection, NULL, &error);
+    cr_assert(loop.net != NULL);
     return tsi_link_welcome(&loop, &message);
 }
 

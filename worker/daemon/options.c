@@ -187,6 +187,19 @@ parse_address(const char *text, char address[TSI_WIRE_ENDPOINT_MAX])
            tsi_ports_read(strrchr(address, ':') + 1, &ports) && ports.first != 0;
 }
 
+// Others can use neither a wildcard nor a range of ports.
+static bool
+parse_contact_address(const char *text, char address[TSI_WIRE_ENDPOINT_MAX])
+{
+    char host[TSI_WIRE_ENDPOINT_MAX];
+    if (!parse_address(text, address)) {
+        return false;
+    }
+    tsi_address_host(address, host, sizeof host);
+    return strcmp(host, "0.0.0.0") != 0 && strcmp(host, "::") != 0 &&
+           (strchr(host, ':') == NULL || strchr(address, '[') != NULL);
+}
+
 static bool
 parse_listen_address(const char *text, struct tsi_worker_options *options)
 {
@@ -236,7 +249,7 @@ set_option(void *context, int id, const char *value)
     case OPTION_LISTEN:
         return parse_listen_address(value, options);
     case OPTION_CONTACT:
-        return parse_address(value, options->contact_address);
+        return parse_contact_address(value, options->contact_address);
     case OPTION_DIRECTORY:
         return tsi_command_line_copy(options->local_directory, sizeof options->local_directory,
                                      value);

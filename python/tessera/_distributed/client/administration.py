@@ -58,6 +58,20 @@ class Workers(list[dict[str, Any]]):
     def __getitem__(self, key: Any) -> Any:
         return dict(self.items())[key] if isinstance(key, str) else super().__getitem__(key)
 
+    def __contains__(self, key: object) -> bool:
+        addresses = self.keys()
+        return key in addresses if isinstance(key, str) else super().__contains__(key)
+
+
+def worker_names(given: Any) -> list[Any]:
+    """List the workers that a user names. Iterating over `Workers` gives rows, unlike in Dask."""
+    names = [given] if isinstance(given, (str, int)) or _is_row(given) else given
+    return [name["address"] if _is_row(name) else name for name in names]
+
+
+def _is_row(value: Any) -> bool:
+    return isinstance(value, dict) and "address" in value
+
 
 def _limits(row: dict[str, Any]) -> dict[str, Any]:
     metrics = {
@@ -208,7 +222,7 @@ class Administration:
         if names is None:
             return rows
         known = self._by_name(rows)
-        names = [names] if isinstance(names, (str, int)) else list(names)
+        names = worker_names(names)
         if unknown := [name for name in names if name not in known]:
             raise ValueError(f"there is no worker {unknown[0]!r}; nthreads() lists the addresses")
         return [known[name] for name in names]

@@ -9,7 +9,12 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from tessera._distributed.client.administration import Administration, Workers, awaitable
+from tessera._distributed.client.administration import (
+    Administration,
+    Workers,
+    awaitable,
+    worker_names,
+)
 from tessera._distributed.client.questions import Ask, log_entries
 from tessera._runtime import clock, tickets
 from tessera._runtime.clock import seconds_of
@@ -157,8 +162,8 @@ class Lifecycle(Administration):
         if wanted is None:
             return _spare([row for row in rows if row["state"] != "draining"], **options)
         known = {str(name): row for name, row in self._by_name(rows).items()}
-        wanted = [wanted] if isinstance(wanted, (str, int)) else wanted
-        addresses = {known[name]["address"] for name in map(str, wanted) if name in known}
+        given = map(str, worker_names(wanted))
+        addresses = {known[name]["address"] for name in given if name in known}
         return [row for row in rows if row["address"] in addresses]
 
     @awaitable
@@ -315,7 +320,7 @@ class Lifecycle(Administration):
         ValueError
             If a worker is unknown or has no nanny.
         """
-        names = [workers] if isinstance(workers, (str, int)) else list(workers)
+        names = worker_names(workers)
         rows = self._workers(names)
         if alone := [row["name"] for row in rows if not row["has_nanny"]]:
             raise ValueError(
