@@ -30,7 +30,7 @@ file_of()
 shares()
 {
     for child in "$1" $(children_of "$1"); do
-        if grep -q 'memfd:tessera' "/proc/$child/maps"; then
+        if grep -q 'memfd:tessera ' "/proc/$child/maps"; then
             return 0
         fi
     done
