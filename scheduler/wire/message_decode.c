@@ -412,6 +412,9 @@ take_client_body(struct tsi_take *take, struct tsi_message *message)
     case TSI_MESSAGE_GET:
         take_get(take, message);
         break;
+    case TSI_MESSAGE_RELAY:
+        take_relayed(take, &message->relayed);
+        break;
     case TSI_MESSAGE_SEGMENT:
         take_segment(take, message);
         break;
@@ -467,9 +470,6 @@ take_body(struct tsi_take *take, struct tsi_message *message)
         break;
     case TSI_MESSAGE_PEER:
         take_news(take, &message->news);
-        break;
-    case TSI_MESSAGE_RELAY:
-        take_relayed(take, &message->relayed);
         break;
     case TSI_MESSAGE_PROGRAM:
         message->program.job = tsi_take_u32(take);
