@@ -20,10 +20,14 @@ if(TESSERA_SANITIZE)
     # The files that reach all of the extension between them. They must not fork: under GCC 12's
     # AddressSanitizer, the child hangs if another thread was inside the allocator.
     tess_add_python_test(sanitized ${PROJECT_BINARY_DIR}
-        test_array.py test_client.py test_conversions.py test_index.py test_keywords.py
-        test_map_blocks.py test_messages.py test_objects.py test_persist_sessions.py
-        test_requests.py test_routines.py test_select.py test_snapshots.py test_store_objects.py
-        test_pickled_functions.py test_task_control.py test_tasks.py test_worker.py test_zarr.py)
+        test_client.py test_map_blocks.py test_messages.py test_persist_sessions.py
+        test_snapshots.py test_pickled_functions.py test_task_control.py test_tasks.py
+        test_worker.py)
+    tess_add_python_test(sanitized_arrays ${PROJECT_BINARY_DIR}
+        test_array.py test_conversions.py test_index.py test_keywords.py test_objects.py
+        test_requests.py test_routines.py test_select.py test_store_objects.py test_zarr.py)
+    # These hardly depend on timing, so they run beside the others.
+    set_tests_properties(python.sanitized_arrays PROPERTIES RESOURCE_LOCK "")
     return()
 endif()
 

@@ -233,6 +233,15 @@ same_relayed(const struct tsi_relayed *a, const struct tsi_relayed *b)
 }
 
 static bool
+same_news(const struct tsi_peer_news *a, const struct tsi_peer_news *b)
+{
+    return a->peer == b->peer && a->is_there == b->is_there && a->threads == b->threads &&
+           a->memory_bytes == b->memory_bytes && strcmp(a->endpoint, b->endpoint) == 0 &&
+           strcmp(a->host, b->host) == 0 && strcmp(a->name, b->name) == 0 &&
+           a->is_silent == b->is_silent;
+}
+
+static bool
 same_welcome(const struct tsi_welcome *a, const struct tsi_welcome *b)
 {
     return a->peer == b->peer && a->heartbeat_ms == b->heartbeat_ms &&
@@ -272,10 +281,7 @@ test_message_difference(const struct tsi_message *a, const struct tsi_message *b
         same = same_relayed(&a->relayed, &b->relayed);
         break;
     case TSI_MESSAGE_PEER:
-        same = a->news.peer == b->news.peer && a->news.is_there == b->news.is_there &&
-               a->news.threads == b->news.threads && a->news.memory_bytes == b->news.memory_bytes &&
-               strcmp(a->news.endpoint, b->news.endpoint) == 0 &&
-               strcmp(a->news.host, b->news.host) == 0 && strcmp(a->news.name, b->news.name) == 0;
+        same = same_news(&a->news, &b->news);
         break;
     case TSI_MESSAGE_PROGRAM:
         same = a->program.job == b->program.job && a->program.token == b->program.token &&
