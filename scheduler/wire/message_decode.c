@@ -380,6 +380,29 @@ take_get(struct tsi_take *take, struct tsi_message *message)
 }
 
 static void
+take_transfer_body(struct tsi_take *take, struct tsi_message *message)
+{
+    switch (message->type) {
+    case TSI_MESSAGE_GET:
+        take_get(take, message);
+        break;
+    case TSI_MESSAGE_RELAY:
+        take_relayed(take, &message->relayed);
+        break;
+    case TSI_MESSAGE_SEGMENT:
+        take_segment(take, message);
+        break;
+    case TSI_MESSAGE_MISSING:
+        message->missing.key = tsi_take_u64(take);
+        message->missing.text = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
+        break;
+    default:
+        take_guest_body(take, message);
+        break;
+    }
+}
+
+static void
 take_client_body(struct tsi_take *take, struct tsi_message *message)
 {
     switch (message->type) {
@@ -409,19 +432,6 @@ take_client_body(struct tsi_take *take, struct tsi_message *message)
     case TSI_MESSAGE_GONE:
         take_job_ended(take, message);
         break;
-    case TSI_MESSAGE_GET:
-        take_get(take, message);
-        break;
-    case TSI_MESSAGE_RELAY:
-        take_relayed(take, &message->relayed);
-        break;
-    case TSI_MESSAGE_SEGMENT:
-        take_segment(take, message);
-        break;
-    case TSI_MESSAGE_MISSING:
-        message->missing.key = tsi_take_u64(take);
-        message->missing.text = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
-        break;
     case TSI_MESSAGE_HOLDS:
         take_holds(take, message);
         break;
@@ -441,7 +451,7 @@ take_client_body(struct tsi_take *take, struct tsi_message *message)
     case TSI_MESSAGE_DRAINING:
         break;
     default:
-        take_guest_body(take, message);
+        take_transfer_body(take, message);
         break;
     }
 }
