@@ -94,6 +94,21 @@ open_square(const struct bench_setup *setup)
     return keep(job, tess_negative(x));
 }
 
+// Returns the seconds. The rows are new each time, since a worker keeps what it has fetched.
+static double
+exchange(struct bench_job *job, int64_t n)
+{
+    tess_array *rows = tess_negative(job->kept[0]);
+    if (tess_persist(rows) != TESS_OK) {
+        return bench_job_fail(job);
+    }
+    const double start = bench_now();
+    const double seconds = bench_job_persist(
+        job, tess_negative(tess_rechunk(rows, TESS_CHUNKS(n, n / CHUNKS))), start);
+    tess_release(rows);
+    return seconds;
+}
+
 // Bytes of the whole array a second.
 static double
 run_square(void *state)
@@ -110,8 +125,7 @@ run_square(void *state)
     } else if (what_of(&job->setup) == GATHER) {
         seconds = bench_job_compute(job, job->kept[0], start);
     } else {
-        seconds = bench_job_persist(
-            job, tess_negative(tess_rechunk(job->kept[0], TESS_CHUNKS(n, n / CHUNKS))), start);
+        seconds = exchange(job, n);
     }
     return seconds < 0 ? seconds : bytes / seconds;
 }

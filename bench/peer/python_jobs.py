@@ -141,7 +141,7 @@ def passing(np, client):
 
 def persisted_rows(np, da):
     values = np.random.default_rng(0).random((SIZE, SIZE))
-    x = da.from_array(values, chunks=(-(-SIZE // 16), -1), name=False).persist()
+    x = (-da.from_array(-values, chunks=(-(-SIZE // 16), -1), name=False)).persist()
     x.sum().compute()
     return values, x
 
@@ -154,11 +154,18 @@ def gathering(np, da):
 def rechunking(np, da):
     values, x = persisted_rows(np, da)
 
-    def work():
-        columns = x.rechunk((-1, -(-SIZE // 16)))
-        return columns.map_blocks(np.max, axis=0, drop_axis=0, dtype=float).compute()
+    def measure():
+        offset = float(next(FRESH))  # new rows, since a worker may keep those that it has fetched
+        rows = (x + offset).persist()
+        rows.sum().compute()
 
-    return lambda: checked(work, values.max(axis=0))
+        def work():
+            columns = rows.rechunk((-1, -(-SIZE // 16)))
+            return columns.map_blocks(np.max, axis=0, drop_axis=0, dtype=float).compute()
+
+        return checked(work, values.max(axis=0) + offset)
+
+    return measure
 
 
 def main():
