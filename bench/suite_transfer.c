@@ -252,7 +252,7 @@ static const struct bench benches[] = {
     {
         MOVES("exchange-1GB-tcp", "exchange-1GB over tcp, without encryption", EXCHANGE,
               BENCH_TCP_OPEN),
-        .repeat = 1,
+        .repeat = 3,
     },
     {
         MOVES("exchange-1GB-curve", "exchange-1GB encrypted, as between hosts", EXCHANGE,
