@@ -292,8 +292,9 @@ def test_work_waits_for_a_preempted_job_that_is_requeued(site, monkeypatch):
         for state in ("SPECIAL_EXIT", "PENDING", "CONFIGURING", "SUSPENDED", "RUNNING"):
             report(site, state)
         assert not future.done() and cluster.job_ids == ["1"] and not (site / "cancelled").exists()
-        job = subprocess.Popen(["bash", site / "1.sh"])
+        job = subprocess.Popen(["bash", site / "1.sh"], start_new_session=True)
         assert future.result(PATIENCE) == 45
+    os.killpg(job.pid, signal.SIGKILL)  # as scancel would; the mock does not know this process
     job.wait(PATIENCE)
     assert (site / "count").read_text() == "\n" and (site / "cancelled").read_text() == "1\n"
 
