@@ -14,18 +14,6 @@
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
 
-// A sanitizer has to see each buffer come and go.
-#if defined(__SANITIZE_ADDRESS__)
-#define HAS_BLOCKS false
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define HAS_BLOCKS false
-#endif
-#endif
-#ifndef HAS_BLOCKS
-#define HAS_BLOCKS true
-#endif
-
 // A block that is a buffer; the data follows at once if it is tiny, else at the next multiple of
 // the alignment.
 struct in_block {
@@ -82,7 +70,7 @@ new_small(size_t bytes)
 static bool
 fits_block(size_t bytes)
 {
-    return HAS_BLOCKS && bytes <= TSI_BLOCKS_BYTES_MAX - TSI_BUF_ALIGN;
+    return !TSI_MEMORY_IS_SANITIZED && bytes <= TSI_BLOCKS_BYTES_MAX - TSI_BUF_ALIGN;
 }
 
 static size_t

@@ -115,6 +115,21 @@ tsi_alloc_pages(size_t bytes)
     return pages == MAP_FAILED ? NULL : pages;
 }
 
+void *
+tsi_alloc_aligned_pages(size_t bytes)
+{
+    unsigned char *range = tsi_alloc_pages(2 * bytes);
+    if (range == NULL) {
+        return NULL;
+    }
+    const size_t before = -(uintptr_t)range % bytes;
+    if (before > 0) {
+        munmap(range, before);
+    }
+    munmap(range + before + bytes, bytes - before);
+    return range + before;
+}
+
 void
 tsi_drop_pages(void *pages, size_t bytes)
 {

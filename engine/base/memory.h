@@ -12,6 +12,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
+// A sanitizer has to see each piece of memory come and go, so pools are not used under it.
+#if defined(__SANITIZE_ADDRESS__)
+#define TSI_MEMORY_IS_SANITIZED true
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define TSI_MEMORY_IS_SANITIZED true
+#endif
+#endif
+#ifndef TSI_MEMORY_IS_SANITIZED
+#define TSI_MEMORY_IS_SANITIZED false
+#endif
+
 void *tsi_alloc(size_t bytes);
 void *tsi_calloc(size_t count, size_t bytes);
 void *tsi_realloc(void *old, size_t count, size_t bytes);
@@ -24,6 +36,8 @@ void *tsi_alloc_aligned(size_t alignment, size_t bytes);
 // `bytes` of zeros that cost nothing until they are touched, if they are more than a page; those
 // are whole pages. Freed with tsi_free_pages(pages, bytes).
 void *tsi_alloc_pages(size_t bytes);
+// The same at a multiple of `bytes`, which is a power of two and larger than a page.
+void *tsi_alloc_aligned_pages(size_t bytes);
 // Makes whole pages as they were when they were fresh, zero and without memory.
 void tsi_drop_pages(void *pages, size_t bytes);
 // Gives whole pages their memory beforehand, which is several times faster than a fault for each;

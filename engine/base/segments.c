@@ -33,22 +33,6 @@ whole_pages(size_t bytes)
     return (bytes + page - 1) / page * page;
 }
 
-// Addresses for a segment; NULL when there are none.
-static unsigned char *
-map_segment(void)
-{
-    unsigned char *range = tsi_alloc_pages(2 * SEGMENT_BYTES);
-    if (range == NULL) {
-        return NULL;
-    }
-    const size_t before = -(uintptr_t)range % SEGMENT_BYTES;
-    if (before > 0) {
-        munmap(range, before);
-    }
-    munmap(range + before + SEGMENT_BYTES, SEGMENT_BYTES - before);
-    return range + before;
-}
-
 static void
 free_segment(struct segment *segment)
 {
@@ -72,7 +56,7 @@ add_segment(void)
     if (segment == NULL) {
         return NULL;
     }
-    segment->base = map_segment();
+    segment->base = tsi_alloc_aligned_pages(SEGMENT_BYTES);
     if (segment->base != NULL && tsi_extents_init(&segment->free, 0, SEGMENT_BYTES) &&
         tsi_vec_reserve(&segments, 1) &&
         tsi_map_put(&by_place, place_of(segment->base), (uint64_t)(uintptr_t)segment)) {

@@ -24,6 +24,9 @@
 #include "engine/graph/session.h"
 #include "engine/graph/view.h"
 
+_Static_assert(sizeof(struct tess_array) + 3 * sizeof(struct tess_array *) <= TSI_CELL_BYTES,
+               "a cell holds an element-wise node");
+
 static struct tess_array array_of_null = {
     .status = TESS_EINVAL,
     .error = "the array or its session is NULL",
@@ -60,10 +63,12 @@ static struct tess_array *
 new_failed(struct tess_session *session, tess_status status, const char *name, const char *error)
 {
     const size_t error_bytes = strlen(error) + 1;
-    struct tess_array *node = tsi_calloc(1, sizeof *node + error_bytes);
+    bool is_cell = false;
+    struct tess_array *node = tsi_cells_take(&session->cells, sizeof *node + error_bytes, &is_cell);
     if (node == NULL) {
         return &array_of_no_memory;
     }
+    *node = (struct tess_array){.is_cell = is_cell};
     const char *site = tsi_site_now();
     node->session = session;
     node->status = status;
@@ -284,14 +289,17 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     const size_t call_bytes =
         draft->kind == TSI_NODE_CALL ? draft->call.word_count * sizeof(int64_t) : 0;
     const size_t operand_bytes = (size_t)draft->operand_count * sizeof(struct tess_array *);
-    struct tess_array *node = tsi_alloc(sizeof *node + operand_bytes + path_bytes + call_bytes);
+    bool is_cell = false;
+    struct tess_array *node = tsi_cells_take(
+        &session->cells, sizeof *node + operand_bytes + path_bytes + call_bytes, &is_cell);
     if (node == NULL) {
         return NULL;
     }
     *node = *draft;
     node->session = session;
+    node->is_cell = is_cell;
     if (!keep_bounds(node)) {
-        tsi_free(node);
+        tsi_cells_give(&session->cells, node, is_cell);
         return NULL;
     }
     struct tess_array **operands = tsi_node_operands(node);
@@ -405,7 +413,7 @@ void
 tsi_node_free(struct tess_array *node)
 {
     drop_bounds(node, node->grid.ndim);
-    tsi_free(node);
+    tsi_cells_give(&node->session->cells, node, node->is_cell);
 }
 
 int64_t

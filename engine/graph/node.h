@@ -178,6 +178,7 @@ struct tess_array {
     bool takes;                      // it is one of the takers of its operands
     bool is_fresh;                   // made by the call that is under way
     bool is_listed;                  // among those that changed
+    bool is_cell;                    // its memory is one (cells.h)
     uint32_t steps;                  // kept nodes on the longest way down, itself among them
 
     struct tess_session *session; // NULL for the two arrays that stand for NULL and for no memory

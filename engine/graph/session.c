@@ -46,6 +46,7 @@ void
 tsi_session_fini(struct tess_session *session)
 {
     tsi_owner_end(session);
+    tsi_cells_fini(&session->cells);
     tsi_map_fini(&session->interned);
     tsi_map_fini(&session->bounds);
     tsi_texts_fini(&session->texts);

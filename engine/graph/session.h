@@ -11,6 +11,7 @@
 
 #include "engine/base/error.h"
 #include "engine/base/map.h"
+#include "engine/graph/cells.h"
 #include "engine/graph/scope.h"
 #include "engine/graph/texts.h"
 #include "tessera/apply.h"
@@ -25,6 +26,7 @@ struct tsi_backend; // engine/runtime/backend.h
 
 struct tess_session {
     struct tess_array *nodes;    // all of them, the newest first
+    struct tsi_cells cells;      // their memory
     struct tsi_map interned;     // hash of a node → the newest with that hash
     struct tsi_map bounds;       // address of boundaries of axes → nodes' axes that have them
     struct tsi_texts texts;      // that the user may still read
