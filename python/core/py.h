@@ -62,6 +62,7 @@ extern PyTypeObject *tsi_py_array_type;
 // Adds the type to the module; −1 with an exception set if that fails.
 int tsi_py_session_init(PyObject *module);
 int tsi_py_array_init(PyObject *module);
+int tsi_py_operator_init(PyObject *module);
 
 // Functions of the module, each file's own.
 extern PyMethodDef tsi_py_session_methods[];
@@ -149,6 +150,10 @@ tess_pack tsi_py_pack;
 // Ends a call that made `array`: a new reference to its handle, or NULL and the exception that its
 // failure is.
 PyObject *tsi_py_made(struct tsi_py_session *home, tess_array *array);
+
+// Makes the handle `x` stand for the expression or backing of `y`, which is given up for it.
+// Returns false, and changes nothing, unless both are handles.
+bool tsi_py_replace(PyObject *x, PyObject *y);
 
 // A new handle that takes a sound array over, outside of a call.
 PyObject *tsi_py_wrap(struct tsi_py_session *home, tess_array *array);

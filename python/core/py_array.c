@@ -342,23 +342,32 @@ static PyType_Spec spec = {
     .slots = slots,
 };
 
-// Makes the handle `x` stand for the expression or backing of `y`, which is given up for it.
-static PyObject *
-replace(PyObject *module, PyObject *args)
+bool
+tsi_py_replace(PyObject *x, PyObject *y)
 {
-    struct tsi_py_array *x = NULL;
-    struct tsi_py_array *y = NULL;
-    (void)module;
-    if (!PyArg_ParseTuple(args, "O!O!:replace", tsi_py_array_type, &x, tsi_py_array_type, &y)) {
-        return NULL;
+    if (!PyObject_TypeCheck(x, tsi_py_array_type) || !PyObject_TypeCheck(y, tsi_py_array_type)) {
+        return false;
     }
     // Freeing may run Python code, so it waits until `x` is complete again.
     struct tsi_py_array before = {0};
     if (x != y) {
-        move(&before, x);
-        move(x, y);
+        move(&before, (struct tsi_py_array *)x);
+        move((struct tsi_py_array *)x, (struct tsi_py_array *)y);
         clear(&before);
     }
+    return true;
+}
+
+static PyObject *
+replace(PyObject *module, PyObject *args)
+{
+    PyObject *x = NULL;
+    PyObject *y = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O!O!:replace", tsi_py_array_type, &x, tsi_py_array_type, &y)) {
+        return NULL;
+    }
+    (void)tsi_py_replace(x, y);
     Py_RETURN_NONE;
 }
 

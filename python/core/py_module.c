@@ -84,7 +84,8 @@ add_all(PyObject *module)
         }
     }
     if (tsi_py_session_init(module) < 0 || tsi_py_array_init(module) < 0 ||
-        tsi_py_routine_init(module) < 0 || tsi_py_function_init(module) < 0) {
+        tsi_py_routine_init(module) < 0 || tsi_py_function_init(module) < 0 ||
+        tsi_py_operator_init(module) < 0) {
         return -1;
     }
     return tsi_py_operation_init(module) < 0 || tsi_py_argument_init(module) < 0

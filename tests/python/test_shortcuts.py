@@ -41,7 +41,7 @@ def outcome(call, *args, **options):
 def by_both(call, *args, **options):
     """Return the result of a call, or None if it fails, after checking that both paths agree."""
     short = outcome(call, *args, **options)
-    with mock.patch.object(shortcuts, "BY_NAME", DECLINING):
+    with mock.patch.dict(shortcuts.BY_NAME, DECLINING):
         long = outcome(call, *args, **options)
     assert type(short) is type(long), (args, options, short, long)
     if type(short) is tuple:

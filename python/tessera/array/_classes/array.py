@@ -20,7 +20,6 @@ from tessera._serialize import tokens
 from tessera._util import hooks, mode
 from tessera._util.warnings import PACKAGE
 from tessera.array import overlap
-from tessera.array._base import shortcuts
 from tessera.array._base.adapt import become, dispatch
 from tessera.array._base.chunk_types import is_foreign, is_scipy
 from tessera.array._base.declare import method
@@ -324,15 +323,10 @@ class Array(_core.Array):
         return np.asanyarray(whole, dtype)
 
     def __getitem__(self, key: Any) -> Array:
-        if (made := shortcuts.BY_NAME["slice"](self, key)) is not None:
-            return made
         return dispatch("__getitem__", keys.getitem, (self, key), {})  # type: ignore[no-any-return]
 
     def __setitem__(self, key: Any, value: Any) -> None:
-        if (made := shortcuts.BY_NAME["assign"](self, key, value)) is not None:
-            _core.replace(self, made)
-        else:
-            dispatch("__setitem__", keys.setitem, (self, key, value), {})
+        dispatch("__setitem__", keys.setitem, (self, key, value), {})
 
     def __len__(self) -> int:
         if self.ndim == 0:

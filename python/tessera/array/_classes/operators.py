@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._util import hooks
 from tessera.array._base import shortcuts
@@ -57,13 +58,6 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
     name = function.__name__
 
     def operate(self: Array, other: Any) -> Any:
-        made = (
-            shortcuts.BY_NAME[name](other, self)
-            if swapped
-            else shortcuts.BY_NAME[name](self, other)
-        )
-        if made is not None:
-            return made
         if self._backing is not None and has_grid(self):
             if has_own_way(other, self):
                 return NotImplemented
@@ -86,12 +80,18 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
 
 
 def add_operators(owner: type, functions: dict[str, Callable[..., Array]]) -> None:
-    """Give a class the operators for which there are functions."""
+    """Give a class the operators for which there are functions, and shortcuts for its indexing."""
+
+    def add(operator: str, name: str, method: Any, swapped: bool = False) -> None:
+        setattr(owner, f"__{operator}__", _core.Operator(shortcuts.BY_NAME, name, method, swapped))
+
+    add("getitem", "slice", vars(owner)["__getitem__"])
+    add("setitem", "assign", vars(owner)["__setitem__"])
     for operator, name in (OPERATORS | COMPARISONS).items():
         if name in functions:
-            setattr(owner, f"__{operator}__", _binary(functions[name], swapped=False))
+            add(operator, name, _binary(functions[name], swapped=False))
         if name in functions and operator in OPERATORS:
-            setattr(owner, f"__r{operator}__", _binary(functions[name], swapped=True))
+            add(f"r{operator}", name, _binary(functions[name], swapped=True), swapped=True)
     for operator, name in SIGNS.items():
         if name in functions:
             setattr(owner, f"__{operator}__", dispatching(name, functions[name]))
