@@ -10,7 +10,7 @@
 
 enum { NEVER = INT16_MAX, NONE = -1, LINE_BYTES = 64, PREFETCH_BYTES = 768 };
 
-enum { INSTRUCTIONS_PER_SPILL = 6 };
+enum { INSTRUCTIONS_PER_SPILL = 16 };
 
 struct value_state {
     int16_t first_use;

@@ -11,7 +11,11 @@
 enum {
     PARTS_MAX = 12,         // of a JOIN; each divides the bands further
     BAND_BYTES = 128 << 10, // so that a few bands stay in the second-level cache
-    BAND_AXIS_MIN = 8,      // indices of a chunk on the band axis
+    // A long program takes time to prepare for each band, and waits little for the cache. Bands
+    // therefore grow with the instructions that a stage has on average, up to a factor.
+    BAND_INSTRUCTIONS = 64,
+    BAND_GROWTH_MAX = 4,
+    BAND_AXIS_MIN = 8, // indices of a chunk on the band axis
     // A single chunk is divided among threads if there are so many stages, and each part has so
     // many elements and rows.
     DIVIDED_STAGES_MIN = 8,
@@ -201,10 +205,12 @@ choose_bands(struct tsi_stages *stages)
     int64_t elements = 1;
     int64_t multiple = 1;
     int64_t bytes = 1;
+    int64_t instructions = 0;
     for (int i = 1; i < fused->inner.op_count; i++) {
         const struct tsi_chunk_op *op = &stages->ops[i];
         elements = tsi_number_larger(elements, tsi_grid_chunk_elements_max(&op->loop));
         bytes = tsi_number_larger(bytes, (int64_t)tess_dtype_bytes((tess_dtype)op->dtype));
+        instructions += op->tile.instruction_count;
         if (op->work == TSI_WORK_MATMUL) {
             multiple =
                 tsi_number_larger(multiple, tsi_product_band_rows(op, tsi_fused_product_axis(op)));
@@ -215,7 +221,10 @@ choose_bands(struct tsi_stages *stages)
     if (fused->band_axis >= 0) {
         const int64_t row =
             elements / tsi_axis_chunk_size_max(&stages->loop.axis[fused->band_axis]);
-        fused->band_rows = tsi_number_larger(BAND_BYTES / bytes / row / multiple, 1) * multiple;
+        const int64_t growth = tsi_number_smaller(
+            1 + instructions / BAND_INSTRUCTIONS / (fused->inner.op_count - 1), BAND_GROWTH_MAX);
+        fused->band_rows =
+            tsi_number_larger(growth * BAND_BYTES / bytes / row / multiple, 1) * multiple;
     }
 }
 
