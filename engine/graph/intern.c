@@ -139,6 +139,7 @@ put_parameters(struct description *row, const struct tess_array *node)
         put(row, node->epoch);
         break;
     case TSI_NODE_ATTACHED:
+    case TSI_NODE_CARRIED:
         put(row, node->token);
         break;
     case TSI_NODE_MAP:
@@ -170,7 +171,7 @@ put_parameters(struct description *row, const struct tess_array *node)
 }
 
 static void
-describe(const struct tess_array *node, struct description *row)
+describe_work(const struct tess_array *node, struct description *row)
 {
     row->count = 0;
     put(row, (uint64_t)node->kind);
@@ -180,10 +181,16 @@ describe(const struct tess_array *node, struct description *row)
     for (int i = 0; i < node->grid.ndim; i++) {
         put_axis(row, &node->grid.axis[i]);
     }
+    put_parameters(row, node);
+}
+
+static void
+describe(const struct tess_array *node, struct description *row)
+{
+    describe_work(node, row);
     for (int i = 0; i < node->operand_count; i++) {
         put(row, node->operand[i]->id);
     }
-    put_parameters(row, node);
 }
 
 static uint64_t
@@ -197,13 +204,11 @@ hash_row(const struct description *row)
 }
 
 static bool
-is_equal(const struct tess_array *node, const struct tess_array *draft,
-         const struct description *draft_row)
+is_equal(const struct tess_array *node, const struct description *row,
+         const struct tess_array *draft, const struct description *draft_row)
 {
-    struct description row;
-    describe(node, &row);
-    if (row.count != draft_row->count ||
-        memcmp(row.words, draft_row->words, (size_t)row.count * sizeof row.words[0]) != 0) {
+    if (row->count != draft_row->count || node->operand_count != draft->operand_count ||
+        memcmp(row->words, draft_row->words, (size_t)row->count * sizeof row->words[0]) != 0) {
         return false;
     }
     if (node->kind == TSI_NODE_FILE && strcmp(node->file.path, draft->file.path) != 0) {
@@ -230,10 +235,23 @@ tsi_intern_find(const struct tess_session *session, const struct tess_array *dra
     describe(draft, &row);
     *hash = hash_row(&row);
     struct tess_array *node = first_with(session, *hash);
-    while (node != NULL && !is_equal(node, draft, &row)) {
-        node = node->next_equal;
+    for (struct description other; node != NULL; node = node->next_equal) {
+        describe(node, &other);
+        if (is_equal(node, &other, draft, &row)) {
+            break;
+        }
     }
     return node;
+}
+
+bool
+tsi_intern_is_alike(const struct tess_array *a, const struct tess_array *b)
+{
+    struct description a_row;
+    struct description b_row;
+    describe_work(a, &a_row);
+    describe_work(b, &b_row);
+    return is_equal(a, &a_row, b, &b_row);
 }
 
 bool

@@ -18,6 +18,9 @@
 struct tess_array *tsi_intern_find(const struct tess_session *session,
                                    const struct tess_array *draft, uint64_t *hash);
 
+// Whether two nodes would be equal if they had the same operands.
+bool tsi_intern_is_alike(const struct tess_array *a, const struct tess_array *b);
+
 // Lets `node` be found by its contents, whose hash is in it; false when memory is out.
 bool tsi_intern_put(struct tess_session *session, struct tess_array *node);
 

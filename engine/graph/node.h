@@ -55,6 +55,7 @@ enum tsi_node_kind {
     TSI_NODE_SELECTION, // elements that a mask chooses, until they are counted (selection.h)
     TSI_NODE_FORGOTTEN, // kept chunks of which it is not known any more what they were made of
     TSI_NODE_JOIN,      // parts that are read where they are; only the optimizer makes it
+    TSI_NODE_CARRIED,   // the result of an earlier segment of a plan; only the planner makes it
 };
 
 // Element i of the node has the index first + Σ step[axis]·i[axis] for the source (source.h).
@@ -144,7 +145,7 @@ struct tess_array {
             const char *path;
             struct tsi_npy_header header;
         } file;
-        uint64_t token; // ATTACHED: the job's
+        uint64_t token; // ATTACHED: the job's; CARRIED: its number in the segment
         enum tsi_op op; // MAP
         struct tsi_node_view view;
         struct tsi_node_reduce reduce;
@@ -197,11 +198,18 @@ struct tess_array {
     struct tess_array *const *operand; // behind the node; of a draft, anywhere
 };
 
+// Whether workers hold the chunks of `x` by the time that a task needs them.
+static inline bool
+tsi_node_has_chunks(const struct tess_array *x)
+{
+    return x->kept || x->kind == TSI_NODE_CARRIED;
+}
+
 // Whether `x` is read where it is: memory, a file, or persisted chunks.
 static inline bool
 tsi_node_is_leaf(const struct tess_array *x)
 {
-    return x->kept || x->kind == TSI_NODE_MEMORY || x->kind == TSI_NODE_FILE ||
+    return tsi_node_has_chunks(x) || x->kind == TSI_NODE_MEMORY || x->kind == TSI_NODE_FILE ||
            x->kind == TSI_NODE_ATTACHED || x->kind == TSI_NODE_FORGOTTEN;
 }
 

@@ -160,7 +160,8 @@ assign_slab(const struct chain *chain, const struct slab *slab, const struct ass
     for (bool is_first = true; count > 0 && x != NULL; is_first = false) {
         const int batch = (int)tsi_number_smaller(count, BATCH_MAX);
         chain->inputs[0] = tsi_call_chunks(x);
-        if (is_first && (chain->base->kept || chain->base->kind == TSI_NODE_MEMORY)) {
+        if (is_first &&
+            (tsi_node_has_chunks(chain->base) || chain->base->kind == TSI_NODE_MEMORY)) {
             // These chunks exist already, and a slice of them would be a copy.
             chain->inputs[0] = tsi_call_chunks(chain->base);
             chain->inputs[0].axis[slab->axis].offset = slab->first;

@@ -21,13 +21,10 @@ static const struct pass {
 #undef TSI_PASS
 };
 
-// Lists the expression again, and returns the kinds of its nodes.
 static uint32_t
-list(struct tsi_rewrite *rewrite)
+find_kinds(const struct tsi_order *order)
 {
-    const struct tsi_order *order = rewrite->order;
     uint32_t kinds = 0;
-    rewrite->failed = !tsi_order_list(rewrite->order, rewrite->roots, rewrite->root_count);
     for (size_t i = 0; i < order->entries.count; i++) {
         kinds |= order->entries.items[i].kind;
     }
@@ -39,8 +36,8 @@ tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint
 {
     struct tsi_rewrite rewrite = {.roots = roots, .root_count = count, .order = order};
     const uint32_t disabled = count > 0 ? roots[0]->session->disabled_passes : 0;
-    uint32_t kinds = list(&rewrite);
-    *applied = 0;
+    uint32_t kinds = find_kinds(order);
+    bool has_changed = false;
     // Step −1 is the part of `slices` that has to see the views before they are merged.
     for (int step = -1; step < TSI_PASS_COUNT && !rewrite.failed; step++) {
         const int i = step < 0 ? TSI_PASS_slices : step;
@@ -49,11 +46,13 @@ tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint
             (step < 0 ? tsi_slices_narrow_sources : passes[i].run)(&rewrite);
         }
         if (rewrite.changed && !rewrite.failed) {
-            if (*applied != 0) { // the nodes of the earlier pass make room for later ones
+            if (has_changed) { // the nodes of the earlier pass make room for later ones
                 tsi_owner_prune(roots, count);
             }
             *applied |= UINT32_C(1) << i;
-            kinds = list(&rewrite);
+            has_changed = true;
+            rewrite.failed = !tsi_order_list(order, roots, count);
+            kinds = find_kinds(order);
         }
     }
     tsi_rewrite_fini(&rewrite);

@@ -18,8 +18,9 @@ enum {
 };
 
 // Replaces each of the `count` roots, which have real dtypes and one session, by a node with the
-// same elements, dtype and chunks. The new nodes are fresh (owner.h). Fills `order` with what the
-// new roots need, and `*applied` with the passes that changed something. False when memory is out.
+// same elements, dtype and chunks. The new nodes are fresh (owner.h). `order` lists what the
+// roots need, before and after the call. Adds the passes that changed something to `*applied`.
+// Returns false when memory is out.
 bool tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint32_t *applied);
 
 // Adds the names of a set of passes, separated by commas.

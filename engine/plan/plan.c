@@ -18,25 +18,31 @@ tsi_plan_nomem(struct tsi_plan_builder *builder)
 }
 
 tess_status
+tsi_plan_append(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op)
+{
+    if (builder->ops.count >= TSI_PROGRAM_OPS_MAX) {
+        return tsi_error_set(builder->error, TESS_ELIMIT,
+                             "%s: the expression needs more than %d chunk operations", op->label,
+                             TSI_PROGRAM_OPS_MAX);
+    }
+    return tsi_vec_push(&builder->ops, *op) ? TESS_OK : tsi_plan_nomem(builder);
+}
+
+tess_status
 tsi_plan_add_op(struct tsi_plan_builder *builder, enum tsi_work work,
                 const struct tess_array *origin, const struct tsi_grid *loop,
                 const struct tsi_grid *array, int *op)
 {
     struct tsi_arena *arena = &builder->program->arena;
     struct tsi_chunk_op fresh = {.work = (uint8_t)work, .dtype = (uint8_t)origin->dtype};
-    if (builder->ops.count >= TSI_PROGRAM_OPS_MAX) {
-        return tsi_error_set(builder->error, TESS_ELIMIT,
-                             "%s: the expression needs more than %d chunk operations", origin->name,
-                             TSI_PROGRAM_OPS_MAX);
-    }
     fresh.label = tsi_arena_strdup(arena, origin->name);
     fresh.site = tsi_arena_strdup(arena, origin->site);
     if (fresh.label == NULL || fresh.site == NULL || !tsi_grid_copy(arena, loop, &fresh.loop) ||
-        !tsi_grid_copy(arena, array, &fresh.array) || !tsi_vec_push(&builder->ops, fresh)) {
+        !tsi_grid_copy(arena, array, &fresh.array)) {
         return tsi_plan_nomem(builder);
     }
-    *op = (int)builder->ops.count - 1;
-    return TESS_OK;
+    *op = (int)builder->ops.count;
+    return tsi_plan_append(builder, &fresh);
 }
 
 tess_status
@@ -70,18 +76,21 @@ emit_file(struct tsi_plan_builder *builder, const struct tess_array *array, int 
     return file->path != NULL ? TESS_OK : tsi_plan_nomem(builder);
 }
 
-static tess_status
-emit_leaf(struct tsi_plan_builder *builder, struct tess_array *array, int *op)
+tess_status
+tsi_plan_leaf(struct tsi_plan_builder *builder, struct tess_array *array, int *op)
 {
-    if (array->kept) {
+    if (tsi_node_has_chunks(array)) {
         const tess_status status =
             tsi_plan_add_op(builder, TSI_WORK_KEPT, array, &array->grid, &array->grid, op);
         if (status != TESS_OK) {
             return status;
         }
         builder->ops.items[*op].kept =
-            (struct tsi_work_kept){.job = array->kept_job, .base = array->kept_base};
-        return tsi_vec_push(&builder->kept, array) ? TESS_OK : tsi_plan_nomem(builder);
+            array->kept ? (struct tsi_work_kept){.job = array->kept_job, .base = array->kept_base}
+                        : (struct tsi_work_kept){.job = TSI_PLAN_CARRIED_JOB,
+                                                 .base = (uint32_t)array->token};
+        return !array->kept || tsi_vec_push(&builder->kept, array) ? TESS_OK
+                                                                   : tsi_plan_nomem(builder);
     }
     if (array->kind == TSI_NODE_FORGOTTEN) {
         return tsi_error_set(builder->error, TESS_EINVAL,
@@ -111,7 +120,7 @@ emit_node(struct tsi_plan_builder *builder, struct tsi_plan_node *node)
     int op = -1;
     tess_status status;
     if (tsi_node_is_leaf(array)) {
-        status = emit_leaf(builder, array, &op);
+        status = tsi_plan_leaf(builder, array, &op);
     } else if (array->kind == TSI_NODE_REDUCE) {
         status = tsi_plan_reduce(builder, array, &op);
     } else if (array->kind == TSI_NODE_MATMUL) {
@@ -242,12 +251,7 @@ fuse(struct tsi_plan_builder *builder, const struct tess_session *session, uint1
         int number;
         tess_status (*run)(struct tsi_plan_builder *, const struct tess_session *, uint16_t *, int,
                            bool *);
-    } passes[] = {
-#define TSI_PASS(name, kinds)
-#define TSI_PLANNER_PASS(name) {TSI_PASS_##name, tsi_plan_##name},
-#include "engine/optimize/passes.def"
-#undef TSI_PASS
-    };
+    } passes[] = {{TSI_PASS_chains, tsi_plan_chains}, {TSI_PASS_bands, tsi_plan_bands}};
     tess_status status = TESS_OK;
     for (size_t i = 0; i < sizeof passes / sizeof *passes && status == TESS_OK; i++) {
         const size_t computed = builder->ops.count - builder->foreign.count - builder->kept.count;
@@ -260,10 +264,16 @@ fuse(struct tsi_plan_builder *builder, const struct tess_session *session, uint1
     return status;
 }
 
-static tess_status
-build(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, int count,
-      uint16_t *target_ops, uint32_t *passes)
+tess_status
+tsi_plan_expression(struct tsi_plan_builder *builder, struct tsi_plan_target *targets,
+                    struct tess_array **roots, int count, uint16_t *target_ops, uint32_t *passes)
 {
+    if (!tsi_optimize(roots, count, &builder->order, passes)) {
+        return tsi_plan_nomem(builder);
+    }
+    for (int i = 0; i < count; i++) {
+        targets[i].array = roots[i];
+    }
     tess_status status = tsi_plan_order(builder, targets, count);
     if (status == TESS_OK) {
         status = tsi_plan_choose(builder);
@@ -272,48 +282,77 @@ build(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, i
         status = emit_nodes(builder);
     }
     if (status == TESS_OK && count > 0) {
-        status = tsi_plan_sweep(builder, targets[0].array->session->whole_bytes);
+        status = tsi_plan_sweep(builder, roots[0]->session->whole_bytes);
     }
     if (status == TESS_OK) {
         status = emit_targets(builder, targets, count, target_ops);
     }
     if (status == TESS_OK && count > 0) {
-        status = fuse(builder, targets[0].array->session, target_ops, count, passes);
+        status = fuse(builder, roots[0]->session, target_ops, count, passes);
     }
+    return status;
+}
+
+// Emits the operations for the listed expression, in segments if it is long.
+static tess_status
+emit_all(struct tsi_plan_builder *builder, struct tsi_plan_target *targets,
+         struct tess_array **roots, int count, uint16_t *target_ops, uint32_t *passes)
+{
+    struct tsi_division division = {0};
+    const bool may_divide =
+        count > 0 && (roots[0]->session->disabled_passes >> TSI_PASS_segments & 1) == 0;
+    tess_status status = TESS_OK;
+    if (may_divide && !tsi_division_init(&division, &builder->order, roots, count)) {
+        status = tsi_plan_nomem(builder);
+    } else if (division.ends.count > 0) {
+        status = tsi_plan_segments(builder, &division, targets, target_ops, passes);
+    } else {
+        status = tsi_plan_expression(builder, targets, roots, count, target_ops, passes);
+    }
+    tsi_division_fini(&division);
+    return status;
+}
+
+static tess_status
+add_moves(struct tsi_plan_builder *builder, const struct tess_session *session,
+          uint16_t *target_ops, int count)
+{
+    const uint64_t whole_bytes = session->whole_bytes < session->fetched_bytes
+                                     ? session->whole_bytes
+                                     : session->fetched_bytes;
+    const struct tsi_plan_parts parts = {whole_bytes, session->part_bytes, session->between_bytes,
+                                         session->whole_bytes / 2, session->is_local};
+    return tsi_plan_part(builder, &parts, target_ops, count);
+}
+
+static tess_status
+build(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, int count,
+      uint16_t *target_ops, uint32_t *passes)
+{
+    struct tsi_plan_target *optimized = tsi_calloc((size_t)count + 1, sizeof *optimized);
+    struct tess_array **roots = tsi_calloc((size_t)count + 1, sizeof(struct tess_array *));
+    const bool has_memory = optimized != NULL && roots != NULL;
+    for (int i = 0; i < count && has_memory; i++) {
+        optimized[i] = targets[i];
+        roots[i] = tsi_half_stored(targets[i].array);
+    }
+    tess_status status = has_memory && tsi_order_list(&builder->order, roots, count)
+                             ? emit_all(builder, optimized, roots, count, target_ops, passes)
+                             : tsi_plan_nomem(builder);
+    tsi_free(roots);
+    tsi_free(optimized);
     if (status == TESS_OK && count > 0) {
-        const struct tess_session *const session = targets[0].array->session;
-        const uint64_t whole_bytes = session->whole_bytes < session->fetched_bytes
-                                         ? session->whole_bytes
-                                         : session->fetched_bytes;
-        const struct tsi_plan_parts parts = {whole_bytes, session->part_bytes,
-                                             session->between_bytes, session->whole_bytes / 2,
-                                             session->is_local};
-        status = tsi_plan_part(builder, &parts, target_ops, count);
+        status = add_moves(builder, targets[0].array->session, target_ops, count);
     }
     return status != TESS_OK ? status : finish_program(builder);
 }
 
-// Plans the optimized expressions of the targets.
-static tess_status
-build_optimized(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, int count,
-                uint16_t *target_ops, uint32_t *passes)
+void
+tsi_plan_builder_fini(struct tsi_plan_builder *builder)
 {
-    struct tsi_plan_target *optimized = tsi_calloc((size_t)count + 1, sizeof *optimized);
-    struct tess_array **roots = tsi_calloc((size_t)count + 1, sizeof(struct tess_array *));
-    bool has_memory = optimized != NULL && roots != NULL;
-    for (int i = 0; i < count && has_memory; i++) {
-        roots[i] = tsi_half_stored(targets[i].array);
-    }
-    has_memory = has_memory && tsi_optimize(roots, count, &builder->order, passes);
-    for (int i = 0; i < count && has_memory; i++) {
-        optimized[i] = targets[i];
-        optimized[i].array = roots[i];
-    }
-    const tess_status status =
-        has_memory ? build(builder, optimized, count, target_ops, passes) : tsi_plan_nomem(builder);
-    tsi_free(roots);
-    tsi_free(optimized);
-    return status;
+    tsi_vec_fini(&builder->nodes);
+    tsi_vec_fini(&builder->ops);
+    tsi_order_fini(&builder->order);
 }
 
 tess_status
@@ -328,7 +367,7 @@ tsi_plan_make_fresh(const struct tsi_plan_target *targets, int count, struct tsi
     uint32_t passes = 0;
     const tess_status status = builder.program == NULL || target_ops == NULL
                                    ? tsi_plan_nomem(&builder)
-                                   : build_optimized(&builder, targets, count, target_ops, &passes);
+                                   : build(&builder, targets, count, target_ops, &passes);
     *plan = (struct tsi_plan){builder.program,
                               target_ops,
                               builder.foreign.items,
@@ -336,9 +375,7 @@ tsi_plan_make_fresh(const struct tsi_plan_target *targets, int count, struct tsi
                               builder.kept.items,
                               (int)builder.kept.count,
                               passes};
-    tsi_vec_fini(&builder.nodes);
-    tsi_vec_fini(&builder.ops);
-    tsi_order_fini(&builder.order);
+    tsi_plan_builder_fini(&builder);
     if (status != TESS_OK) {
         tsi_plan_fini(plan);
     }

@@ -8,14 +8,19 @@
 // operations for the chosen nodes in order: regions (plan_region.c), reductions (plan_reduce.c),
 // matrix products (plan_matmul.c), calls (plan_call.c), files (plan_write.c, plan_cut.c). At last
 // plan_sweep.c joins reductions of the same elements, plan_chains.c and plan_bands.c fuse
-// operations, and plan_part.c puts moves where chunks would be read in part.
+// operations, and plan_part.c puts moves where chunks would be read in part. A long expression
+// goes through all but the last of these in segments (plan_segments.c).
 
 #ifndef TSI_PLAN_BUILD_H
 #define TSI_PLAN_BUILD_H
 
 #include "engine/base/vec.h"
 #include "engine/graph/order.h"
+#include "engine/plan/division.h"
 #include "engine/plan/plan.h"
+
+// A CARRIED node is planned as a KEPT operation of this job, which no compute has.
+#define TSI_PLAN_CARRIED_JOB 0
 
 // One node of the order.
 struct tsi_plan_node {
@@ -41,9 +46,23 @@ struct tsi_plan_builder {
     struct tsi_error *error;
 };
 
+// Frees all but the lists of leaves.
+void tsi_plan_builder_fini(struct tsi_plan_builder *builder);
 tess_status tsi_plan_nomem(struct tsi_plan_builder *builder);
 struct tsi_plan_node *tsi_plan_node(struct tsi_plan_builder *builder,
                                     const struct tess_array *array);
+
+// plan.c: optimizes the expression of `roots`, which the builder's order lists, and emits and fuses
+// its operations. The new roots become the arrays of `targets`. Adds the passes that changed
+// something to `*passes`.
+tess_status tsi_plan_expression(struct tsi_plan_builder *builder, struct tsi_plan_target *targets,
+                                struct tess_array **roots, int count, uint16_t *target_ops,
+                                uint32_t *passes);
+
+// plan_segments.c: the same for an expression that is divided.
+tess_status tsi_plan_segments(struct tsi_plan_builder *builder, const struct tsi_division *division,
+                              const struct tsi_plan_target *targets, uint16_t *target_ops,
+                              uint32_t *passes);
 
 // plan_order.c: fills `nodes` from the order, and marks the targets.
 tess_status tsi_plan_order(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets,
@@ -55,6 +74,12 @@ tess_status tsi_plan_weigh(struct tsi_plan_builder *builder, struct tsi_plan_nod
 
 // plan_choose.c: fills `chosen`, and weighs all nodes.
 tess_status tsi_plan_choose(struct tsi_plan_builder *builder);
+
+// plan.c: appends a copy of `op`. Fails with TESS_ELIMIT if the program is full.
+tess_status tsi_plan_append(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op);
+
+// plan.c: the operation that reads the leaf `array` in place, its number in `*op`.
+tess_status tsi_plan_leaf(struct tsi_plan_builder *builder, struct tess_array *array, int *op);
 
 // plan.c: a fresh operation in the list, its number in `*op`; dtype, grids and names filled.
 tess_status tsi_plan_add_op(struct tsi_plan_builder *builder, enum tsi_work work,
@@ -104,13 +129,10 @@ tess_status tsi_plan_sweep(struct tsi_plan_builder *builder, uint64_t room_bytes
 
 // The passes of passes.def that fuse operations, within the memory that `session` allows a task.
 // Operations get other numbers by that; those of the targets and the `count` in `ops` follow.
-#define TSI_PASS(name, kinds)
-#define TSI_PLANNER_PASS(name)                                                                     \
-    tess_status tsi_plan_##name(struct tsi_plan_builder *builder,                                  \
-                                const struct tess_session *session, uint16_t *ops, int count,      \
-                                bool *has_changed);
-#include "engine/optimize/passes.def"
-#undef TSI_PASS
+tess_status tsi_plan_chains(struct tsi_plan_builder *builder, const struct tess_session *session,
+                            uint16_t *ops, int count, bool *has_changed);
+tess_status tsi_plan_bands(struct tsi_plan_builder *builder, const struct tess_session *session,
+                           uint16_t *ops, int count, bool *has_changed);
 
 // plan_cut.c: whether the TILE `op` for `array` reads only memory of the caller's that is in this
 // process, so that a task may read any number of chunks at no cost.

@@ -14,7 +14,7 @@ from tessera.distributed import Client
 
 PASSES = {"views", "constants", "assignments", "appends", "takes", "slices", "windows"}
 PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes", "products"}
-PASSES |= {"pairs", "chains", "bands"}
+PASSES |= {"pairs", "chains", "bands", "segments"}
 SEEDS = int(os.environ.get("TESSERA_TEST_SEEDS", "300"))
 
 
@@ -215,7 +215,7 @@ class Program:
 
     def iterate(self, a, x, axis):
         """Many element-wise steps on two arrays, whose values stay small."""
-        steps, ending = self.pick([12, 30, 300]), self.pick(["add", "sum", "both"])
+        steps, ending = self.pick([12, 30, 30, 300, 450]), self.pick(["add", "sum", "both"])
         results = []
         for xp, u, v in zip((np, da), (a, x), self.source(a.shape, a.dtype), strict=True):
             p, q = (u.real > 0.7).astype("i4"), v.real.astype("f4")

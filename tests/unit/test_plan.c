@@ -420,3 +420,41 @@ Test(plan, without_memory)
     }
     cr_assert(status == TESS_OK && n > 10, "%lld", (long long)n);
 }
+
+static tess_array *
+long_loop(int steps)
+{
+    static const double data[24] = {0};
+    tess_array *foreign =
+        tess_from_memory(&session, data, TESS_F64, TESS_SHAPE(4, 6), NULL, TESS_CHUNKS(2, 6));
+    tess_array *x = foreign;
+    for (int i = 0; i < steps; i++) {
+        x = tess_subtract(tess_exp(x), foreign);
+    }
+    return x;
+}
+
+Test(plan, the_iterations_of_a_long_loop_share_their_planning)
+{
+    tess_array *x = long_loop(20000);
+    const uint64_t first_id = session.next_id;
+
+    plan_one(x);
+
+    cr_assert_lt(session.next_id - first_id, 5000, "most of the 40,000 nodes are never copied");
+    cr_assert_eq(plan.foreign_count, 1);
+}
+
+Test(plan, a_long_loop_without_memory)
+{
+    const struct tsi_plan_target target = {.array = long_loop(2600), .mode = TSI_TARGET_DELIVER};
+    const struct tess_array *const newest = session.nodes;
+    tess_status status = TESS_ENOMEM;
+    for (int64_t n = 0; status != TESS_OK; n += 1 + n / 40) {
+        tsi_memory_fail_after(n);
+        status = tsi_plan_make(&target, 1, &plan, &error);
+        tsi_memory_fail_after(-1);
+        cr_assert(status == TESS_OK || status == TESS_ENOMEM, "%s", error.text);
+        cr_assert(session.nodes == newest, "nodes are left after %lld allocations", (long long)n);
+    }
+}

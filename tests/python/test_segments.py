@@ -1,0 +1,198 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Long expressions, which the pass `segments` plans in parts."""
+
+import collections
+import inspect
+
+import numpy as np
+import pytest
+import tessera
+import tessera.array as da
+from cuts import ALL_DTYPES, cut, elements
+from places import Source
+from tessera.distributed import Client
+
+STEPS = 900
+GRID = np.random.default_rng(0).random((9, 7))
+
+
+def is_divided(*arrays):
+    return "passes: segments" in repr(tessera.visualize(*arrays, filename=None))
+
+
+def shuffle(xp, a, b):
+    """Move elements about without arithmetic, so that it works for every dtype."""
+    a = a.copy()
+    for _ in range(STEPS):
+        a[1:, 0] = b[:-1, -1]
+        a, b = xp.roll(b, 1, 1), xp.where(a == b, a[::-1], a)
+    return a, b
+
+
+def forced(xp, a, b):
+    """No two iterations are equal."""
+    a = a.copy()
+    for step in range(STEPS):
+        a[1:-1] = 0.5 * (a[:-2] + a[2:]) - b[1:-1] / (step + 2)
+        a[0, step % 7] = step % 11
+    return (a,)
+
+
+def nested(xp, a, b):
+    """An inner loop, an invariant, and a result from the middle of the loop."""
+    a, weight = a.copy(), xp.sqrt(b)
+    for step in range(40):
+        source = a * weight
+        for _ in range(15):
+            a[1:-1] = 0.25 * (a[:-2] + a[2:]) + 0.5 * source[1:-1]
+        a = a / a.max()
+        if step == 10:
+            early = a + 1
+    return a, early, weight, b
+
+
+def alternating(xp, a, b):
+    """Iterations that differ only in an operation, an operand or the order of two operands."""
+    for step in range(2 * STEPS):
+        combine = xp.minimum if step < 600 else xp.maximum
+        first, second = (a, b) if step < 1200 else (b, a)
+        a, b = combine(b, 0.5) + 0.001, abs(first - second)
+    return a, b
+
+
+def averaged(xp, a, b):
+    """The second result depends on every step of the first."""
+    for _ in range(STEPS):
+        a = abs(3 * a - 1) / 2
+        b = b + a / STEPS
+    return a, b
+
+
+def with_numpy_operands(xp, a, b):
+    for step in range(2 * STEPS):
+        a = abs(a - np.full(7, step // 500 / 3)) * b
+    return (a,)
+
+
+def through_views(xp, a, b):
+    for _ in range(STEPS):
+        b = b[::-1].T
+        a = abs(a - b[:7, :7].min())
+    return a, b
+
+
+LOOPS = [shuffle, forced, nested, alternating, averaged, with_numpy_operands, through_views]
+
+
+def check(loop, a, b, x, y):
+    results = loop(da, x, y)
+    assert is_divided(*results)
+    for got, wanted in zip(da.compute(*results), loop(np, a, b), strict=True):
+        np.testing.assert_array_equal(got, wanted, strict=True)
+
+
+@pytest.mark.parametrize("loop", LOOPS)
+def test_long_loops_give_the_results_of_numpy(loop):
+    x, y = da.from_array(GRID, chunks=(5, 7)), da.from_array(1 - GRID, chunks=(5, 7)).persist()
+    check(loop, GRID, 1 - GRID, x, y)
+
+
+@pytest.mark.parametrize("dtype", ALL_DTYPES)
+def test_arrays_of_every_dtype_and_chunking_are_carried(dtype):
+    rng = np.random.default_rng(ALL_DTYPES.index(dtype))
+    a, b = elements(rng, (3, 3), dtype), elements(rng, (3, 3), dtype)
+    check(shuffle, a, b, cut(rng, a), cut(rng, b))
+
+
+def test_a_segment_does_not_end_between_a_call_and_its_results():
+    def split(a):
+        return np.minimum(a, 0.5), np.maximum(a, 0.5)
+
+    a, x = GRID, da.from_array(GRID)
+    for _ in range(1100):
+        (low, high), parts = (
+            split(a),
+            da.apply_gufunc(split, "()->(),()", x, output_dtypes=["f8"] * 2),
+        )
+        a, x = high - low, parts[1] - parts[0]
+    assert is_divided(x)
+    np.testing.assert_array_equal(x.compute(), a)
+
+
+def test_long_loops_run_on_a_cluster():
+    with Client(n_workers=2, threads_per_worker=1, dashboard_address=None):
+        x, y = da.from_array(GRID, chunks=(5, 7)), da.from_array(1 - GRID, chunks=(5, 7)).persist()
+        for loop in (nested, forced):
+            check(loop, GRID, 1 - GRID, x, y)
+
+
+def test_a_loop_may_have_more_steps_than_a_plan_has_operations():
+    a, x = np.arange(9), da.arange(9)
+    for array in (a, x):
+        for _ in range(33_000):
+            array[1:] = array[:-1] + array[1:]
+    np.testing.assert_array_equal(x.compute(), a)
+    without = tessera.config.set({"optimization.disable": ["segments"]})
+    with without, pytest.raises(Exception, match="more than 65535 chunk operations"):
+        x.compute()
+
+
+def test_a_long_loop_is_persisted_and_written(tmp_path):
+    x, *_ = nested(da, da.from_array(GRID, chunks=4), da.from_array(GRID, chunks=4))
+    x.to_npy(tmp_path / "x.npy")
+    for got in (x.persist().compute(), np.load(tmp_path / "x.npy")):
+        np.testing.assert_array_equal(got, nested(np, GRID, GRID)[0])
+
+
+def test_an_invariant_is_read_and_computed_once():
+    calls = collections.Counter()
+
+    def double(block):
+        calls[block.shape] += 1
+        return 2 * block
+
+    x = da.from_array(GRID, chunks=(5, 7))
+    results = nested(da, x, x.map_blocks(double, meta=np.empty((0, 0))))
+    assert is_divided(*results)
+    da.compute(*results)
+    assert calls == {(5, 7): 1, (4, 7): 1}
+    assert results[0].explain().count(" memory ") == 1
+
+
+def test_an_error_names_the_line_of_its_own_iteration():
+    def halve(block):
+        if block[0] < 2.0**-1000:
+            raise ValueError("too small")
+        return block / 2
+
+    def tail(x):
+        return abs(-(abs(-x) + 0))
+
+    x = da.ones(3)
+    for _ in range(700):
+        x = tail(x.map_blocks(halve, dtype=float))
+    line = inspect.currentframe().f_lineno + 2
+    for _ in range(700):
+        x = tail(x.map_blocks(halve, dtype=float))
+    assert is_divided(x)
+    with pytest.raises(ValueError, match="too small") as caught:
+        x.compute()
+    assert f"test_segments.py:{line}" in "".join(caught.value.__notes__)
+
+
+def test_an_expression_stays_whole_if_little_of_an_array_is_needed():
+    def iterate(x):
+        for _ in range(2 * STEPS):
+            x = abs(x * 0.5 - 1)
+        return x
+
+    x = iterate(da.from_array(Source(np.arange(1000.0)), chunks=500))
+    assert is_divided(x) and not is_divided(x[:3])
+    np.testing.assert_array_equal(x[:3].compute(), iterate(np.arange(3.0)))
+
+
+def test_an_expression_stays_whole_if_its_arrays_are_large():
+    x = da.random.default_rng(0).random(1 << 24)
+    for _ in range(2 * STEPS):
+        x = abs(x * 0.5 - 1)
+    assert not is_divided(x)
