@@ -172,10 +172,28 @@ easy_mixed(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, tsi_math_mask *is_
     return TSI_WHERE(is_root, root, easy_plain(x, y, is_short, is_hard));
 }
 
+// The kernel name_f64 is small_power() with one exponent for the whole span.
+#define SMALL_POWER(name, exponent)                                                                \
+    TSI_LANES_INLINE tsi_vector_f64 easy_##name(tsi_vector_f64 x, tsi_vector_f64 y, bool is_short, \
+                                                tsi_math_mask *is_hard)                            \
+    {                                                                                              \
+        (void)y;                                                                                   \
+        (void)is_short;                                                                            \
+        return small_power(x, TSI_MATH_VECTOR(exponent), is_hard);                                 \
+    }                                                                                              \
+    static tsi_vector_f64 hard_##name(tsi_vector_f64 x, tsi_vector_f64 y)                          \
+    {                                                                                              \
+        (void)y;                                                                                   \
+        return hard_power(x, TSI_MATH_VECTOR(exponent));                                           \
+    }                                                                                              \
+    TSI_MATH_KERNEL_F64(name, 1, hard_##name)
+
+SMALL_POWER(cube, 3.0)
+SMALL_POWER(fourth, 4.0)
 TSI_MATH_KERNELS(plain, 2, hard_power)
 TSI_MATH_KERNELS(mixed, 2, hard_power)
 
-// Both kernels give the same bits for a span without roots, but the plain one is faster.
+// All kernels that can take a span give it the same bits, and the most special one is the fastest.
 #define POWER(NAME, suffix, T, U)                                                                  \
     static void power_##suffix(int64_t count, void *out, const void *a, const void *b,             \
                                const void *c)                                                      \
@@ -183,6 +201,10 @@ TSI_MATH_KERNELS(mixed, 2, hard_power)
         const T *y = b;                                                                            \
         const bool is_constant = count > 1 && memcmp(b, (const char *)b + sizeof(T),               \
                                                      (size_t)(count - 1) * sizeof(T)) == 0;        \
+        if (is_constant && sizeof(T) == sizeof(double) && (y[0] == 3 || y[0] == 4)) {              \
+            (y[0] == 3 ? cube_f64 : fourth_f64)(count, out, a, b, c);                              \
+            return;                                                                                \
+        }                                                                                          \
         int has_root = 0;                                                                          \
         for (int64_t i = 0; i < (is_constant ? 1 : count); i++) {                                  \
             has_root |=                                                                            \

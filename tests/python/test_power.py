@@ -84,3 +84,18 @@ def test_powers_of_a_complex_zero(dtype):
     zeros, exponents = np.zeros(8, dtype), np.array([0, 2, -2, -0.5, 1j, 1 + 1j, np.inf, np.nan])
     for y in (exponents, exponents.real, -3):
         np.testing.assert_array_equal((da.from_array(zeros, 3) ** y).compute(), zeros**y)
+
+
+@pytest.mark.parametrize("exponent", [3, 4])
+def test_a_power_does_not_depend_on_the_exponents_beside_it(exponent):
+    rng = np.random.default_rng(exponent)
+    a = rng.standard_normal(999) * 10.0 ** rng.integers(-110, 110, 999)
+    a[:7] = [0.0, -0.0, np.inf, -np.inf, np.nan, 5e-324, 1e308]
+    mixed = np.where(np.arange(999) % 2, exponent, 1.7)
+    x = da.from_array(a, chunks=334)
+    constant = (x**exponent).compute()
+    for shift in (0, 1):
+        varying = (x ** np.roll(mixed, shift)).compute()
+        same = np.roll(mixed, shift) == exponent
+        assert constant[same].tobytes() == varying[same].tobytes()
+    np.testing.assert_allclose(constant, a**exponent, rtol=3e-16, atol=5e-324)
