@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Carried arrays are stored whole, and no pass of the optimizer sees across the end of a segment. A
-// segment therefore ends only where the carried arrays are small and mostly needed.
+// segment therefore ends only where the carried arrays are neither large nor constant, and where
+// little is wasted on elements that no result needs.
 
 #include "engine/plan/division.h"
 
@@ -15,6 +16,7 @@ enum {
     LENGTH_MIN = 1024,           // nodes of a segment
     LENGTH_MAX = 4 * LENGTH_MIN, // unless it cannot end earlier
     SHARED_DEPTH_MAX = 8,        // so that no segment repeats a long chain of views
+    SMALL_ELEMENTS = 1 << 16,    // whose computation costs no more than its planning
     CARRIED_BYTES_MAX = 64 << 20,
     // Added to the bytes of each array, which also limits their number.
     ARRAY_BYTES = CARRIED_BYTES_MAX / TSI_DIVISION_CARRIED_MAX,
@@ -27,30 +29,43 @@ struct rating {
     uint64_t context; // a rolling hash of the nodes up to this one
     bool is_narrow;   // a view of less than half of its operand
     bool is_needed;   // with most of its elements
+    bool is_constant;
+    bool is_small;    // and computed from other nodes
     bool has_results; // it is a call with several results, which is no array
 };
 
 static const uint64_t context_factor = UINT64_C(0x9E3779B97F4A7C15);
 
-static int
-find_shared_depth(const struct tsi_division *division, const struct tsi_division_node *node)
+// Whether the optimizer will evaluate a node to a constant.
+static bool
+is_constant(const struct tsi_division *division, const struct tsi_division_node *node,
+            const struct rating *ratings)
 {
     const enum tsi_node_kind kind = node->array->kind;
-    if (tsi_node_is_leaf(node->array) || kind == TSI_NODE_CONST || kind == TSI_NODE_SOURCE) {
-        return 1;
+    bool is = !node->array->kept && (kind == TSI_NODE_CONST || kind == TSI_NODE_MAP ||
+                                     kind == TSI_NODE_CAST || kind == TSI_NODE_VIEW);
+    for (uint32_t i = 0; i < node->operand_count && is; i++) {
+        is = ratings[division->operands.items[node->first_operand + i]].is_constant;
     }
-    // Arithmetic on constants is shared as well, so that the optimizer can evaluate it.
-    bool is_constant = kind == TSI_NODE_MAP || kind == TSI_NODE_CAST;
+    return is;
+}
+
+static int
+find_shared_depth(const struct tsi_division *division, const struct tsi_division_node *node,
+                  const struct rating *rating)
+{
+    const enum tsi_node_kind kind = node->array->kind;
+    if (!rating->is_constant && !tsi_node_is_leaf(node->array) && kind != TSI_NODE_SOURCE &&
+        kind != TSI_NODE_VIEW) {
+        return 0;
+    }
     int depth = 1;
-    for (int i = 0; i < node->operand_count; i++) {
-        const struct tsi_division_node *operand =
-            &division->nodes[division->operands.items[node->first_operand + (uint32_t)i]];
-        const enum tsi_node_kind below = operand->array->kind;
-        is_constant = is_constant && operand->shared_depth > 0 && !operand->array->kept &&
-                      (below == TSI_NODE_CONST || below == TSI_NODE_MAP || below == TSI_NODE_CAST);
-        depth = operand->shared_depth < depth ? depth : operand->shared_depth + 1;
+    for (uint32_t i = 0; i < node->operand_count; i++) {
+        const int below =
+            division->nodes[division->operands.items[node->first_operand + i]].shared_depth;
+        depth = below < depth ? depth : below + 1;
     }
-    return (is_constant || kind == TSI_NODE_VIEW) && depth <= SHARED_DEPTH_MAX ? depth : 0;
+    return depth <= SHARED_DEPTH_MAX ? depth : 0;
 }
 
 static void
@@ -63,6 +78,7 @@ rate(const struct tsi_division *division, uint32_t index, struct rating *ratings
     struct rating *rating = &ratings[index];
     rating->bytes = elements * (int64_t)tess_dtype_bytes(x->dtype);
     if (node->operand_count > 0) {
+        rating->is_small = elements <= SMALL_ELEMENTS;
         key = tsi_hash_add(key, x->kind == TSI_NODE_MAP ? (uint64_t)x->op << 8 : x->kind);
         rating->is_narrow =
             x->kind == TSI_NODE_VIEW && elements < tsi_node_count(x->operand[0]) / 2;
@@ -88,7 +104,8 @@ list_nodes(struct tsi_division *division, const struct tsi_order *order, struct 
                 return false;
             }
         }
-        node->shared_depth = (uint8_t)find_shared_depth(division, node);
+        ratings[i].is_constant = is_constant(division, node, ratings);
+        node->shared_depth = (uint8_t)find_shared_depth(division, node, &ratings[i]);
         rate(division, i, ratings);
     }
     return true;
@@ -120,7 +137,8 @@ add_up_carried(const struct tsi_division *division, struct rating *ratings)
     for (uint32_t i = 0; i < division->count; i++) {
         const struct tsi_division_node *node = &division->nodes[i];
         struct rating *rating = &ratings[i];
-        const bool is_fit = rating->is_needed && !rating->has_results;
+        const bool is_fit =
+            (rating->is_needed || rating->is_small) && !rating->is_constant && !rating->has_results;
         const int64_t bytes =
             tsi_number_smaller(is_fit ? rating->bytes : INT64_MAX, CARRIED_BYTES_MAX);
         if (node->shared_depth == 0) {

@@ -18,12 +18,19 @@ tsi_plan_nomem(struct tsi_plan_builder *builder)
 }
 
 tess_status
+tsi_plan_too_long(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op)
+{
+    return tsi_error_set(builder->error, TESS_ELIMIT,
+                         "%s: the expression needs more than %d chunk operations; persist "
+                         "intermediate results, such as the state of a loop every 1,000 steps",
+                         op->label, TSI_PROGRAM_OPS_MAX);
+}
+
+tess_status
 tsi_plan_append(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op)
 {
     if (builder->ops.count >= TSI_PROGRAM_OPS_MAX) {
-        return tsi_error_set(builder->error, TESS_ELIMIT,
-                             "%s: the expression needs more than %d chunk operations", op->label,
-                             TSI_PROGRAM_OPS_MAX);
+        return tsi_plan_too_long(builder, op);
     }
     return tsi_vec_push(&builder->ops, *op) ? TESS_OK : tsi_plan_nomem(builder);
 }

@@ -49,6 +49,7 @@ struct tsi_plan_builder {
 // Frees all but the lists of leaves.
 void tsi_plan_builder_fini(struct tsi_plan_builder *builder);
 tess_status tsi_plan_nomem(struct tsi_plan_builder *builder);
+tess_status tsi_plan_too_long(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op);
 struct tsi_plan_node *tsi_plan_node(struct tsi_plan_builder *builder,
                                     const struct tess_array *array);
 

@@ -435,9 +435,7 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
         }
     }
     if (status == TESS_OK && parting->ops.count >= TSI_PROGRAM_OPS_MAX) {
-        return tsi_error_set(parting->builder->error, TESS_ELIMIT,
-                             "%s: the expression needs more than %d chunk operations", copy.label,
-                             TSI_PROGRAM_OPS_MAX);
+        return tsi_plan_too_long(parting->builder, &copy);
     }
     return status != TESS_OK || tsi_vec_push(&parting->ops, copy)
                ? status

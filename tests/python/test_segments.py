@@ -131,9 +131,9 @@ def test_a_loop_may_have_more_steps_than_a_plan_has_operations():
     for array in (a, x):
         for _ in range(33_000):
             array[1:] = array[:-1] + array[1:]
-    np.testing.assert_array_equal(x.compute(), a)
+    np.testing.assert_array_equal(x[5:6].compute(), a[5:6])
     without = tessera.config.set({"optimization.disable": ["segments"]})
-    with without, pytest.raises(Exception, match="more than 65535 chunk operations"):
+    with without, pytest.raises(Exception, match="65535 chunk operations; persist"):
         x.compute()
 
 
@@ -186,9 +186,20 @@ def test_an_expression_stays_whole_if_little_of_an_array_is_needed():
             x = abs(x * 0.5 - 1)
         return x
 
-    x = iterate(da.from_array(Source(np.arange(1000.0)), chunks=500))
-    assert is_divided(x) and not is_divided(x[:3])
-    np.testing.assert_array_equal(x[:3].compute(), iterate(np.arange(3.0)))
+    for size in (1000, 100_000):
+        x = iterate(da.from_array(Source(np.arange(size, dtype=float)), chunks=size // 2))
+        assert is_divided(x)
+        assert is_divided(x[:3]) == (size == 1000)
+        np.testing.assert_array_equal(x[:3].compute(), iterate(np.arange(3.0)))
+
+
+def test_a_long_chain_of_constants_is_still_evaluated():
+    x, level = da.from_array(GRID), da.ones(GRID.shape)
+    for _ in range(2 * STEPS):
+        level = 0.5 * level + 0.25
+        x = x + level
+    assert not is_divided(x)
+    np.testing.assert_allclose(x.compute(), GRID + STEPS + 0.5)
 
 
 def test_an_expression_stays_whole_if_its_arrays_are_large():

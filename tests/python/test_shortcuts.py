@@ -4,6 +4,7 @@
 import itertools
 import operator
 import os
+import pickle
 import sys
 import warnings
 from unittest import mock
@@ -197,3 +198,18 @@ def test_a_loop_can_persist_and_compute_in_each_step(anywhere):
             a[0, 0] = step
         x = x.persist()
         assert float(x.sum()) == expected.sum()
+
+
+def test_special_methods_behave_as_those_of_numpy():
+    x = array("int64")
+    for name, argument in [("__rsub__", 2), ("__mul__", 2), ("__getitem__", 1)]:
+        wanted = getattr(VALUES, name)(argument)
+        bound = pickle.loads(pickle.dumps(getattr(x, name)))
+        unbound = pickle.loads(pickle.dumps(getattr(da.Array, name)))
+        np.testing.assert_array_equal(bound(argument), wanted)
+        np.testing.assert_array_equal(unbound(x, argument), wanted)
+    np.testing.assert_array_equal(x.__pow__(3, None), VALUES**3)
+    with pytest.raises(TypeError, match="unsupported operand"):
+        pow(x, 3, 5)
+    with pytest.raises(ValueError, match="cannot delete array elements"):
+        del x[0]

@@ -328,6 +328,9 @@ class Array(_core.Array):
     def __setitem__(self, key: Any, value: Any) -> None:
         dispatch("__setitem__", keys.setitem, (self, key, value), {})
 
+    def __delitem__(self, key: Any) -> None:
+        raise ValueError("cannot delete array elements; use delete(), which returns a new array")
+
     def __len__(self) -> int:
         if self.ndim == 0:
             raise TypeError("len() of an array without axes")

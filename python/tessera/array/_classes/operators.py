@@ -57,7 +57,9 @@ def _are_unlike(x: Array, other: Any) -> bool:
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
     name = function.__name__
 
-    def operate(self: Array, other: Any) -> Any:
+    def operate(self: Array, other: Any, modulus: Any = None, /) -> Any:
+        if modulus is not None:  # of pow() with three arguments
+            return NotImplemented
         if self._backing is not None and has_grid(self):
             if has_own_way(other, self):
                 return NotImplemented
@@ -83,7 +85,9 @@ def add_operators(owner: type, functions: dict[str, Callable[..., Array]]) -> No
     """Give a class the operators for which there are functions, and shortcuts for its indexing."""
 
     def add(operator: str, name: str, method: Any, swapped: bool = False) -> None:
-        setattr(owner, f"__{operator}__", _core.Operator(shortcuts.BY_NAME, name, method, swapped))
+        method.__name__, method.__module__ = f"__{operator}__", owner.__module__
+        method.__qualname__ = f"{owner.__qualname__}.{method.__name__}"
+        setattr(owner, method.__name__, _core.Operator(shortcuts.BY_NAME, name, method, swapped))
 
     add("getitem", "slice", vars(owner)["__getitem__"])
     add("setitem", "assign", vars(owner)["__setitem__"])
