@@ -441,7 +441,7 @@ Test(plan, the_iterations_of_a_long_loop_share_their_planning)
 
     plan_one(x);
 
-    cr_assert_lt(session.next_id - first_id, 5000, "most of the 40,000 nodes are never copied");
+    cr_assert(session.next_id - first_id < 5000, "most of the 40,000 nodes are never copied");
     cr_assert_eq(plan.foreign_count, 1);
 }
 
