@@ -180,6 +180,26 @@ choose_ends(struct tsi_division *division, const struct rating *ratings)
     }
 }
 
+// Takes, sorts, histograms and others are built from different nodes, depending on the memory and
+// the threads of the session. That would move the ends of all later segments, and with them the
+// last bits of sums. Assignments, joins, sources and the user's functions have only one form.
+static bool
+has_one_form(const struct tsi_order *order)
+{
+    bool has = true;
+    for (size_t i = 0; i < order->entries.count && has; i++) {
+        const struct tsi_order_entry *entry = &order->entries.items[i];
+        if (entry->kind == TSI_HAS(CALL) && entry->array->call.input_count > 0) {
+            const char *function = tsi_call_words_function(entry->array);
+            has = strncmp(function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) != 0 ||
+                  strcmp(function, "tessera.paste") == 0 ||
+                  strcmp(function, TSI_FUNCTION_PASS) == 0 ||
+                  strcmp(function, TSI_FUNCTION_PICK) == 0;
+        }
+    }
+    return has;
+}
+
 static bool
 divide(struct tsi_division *division, const struct tsi_order *order,
        struct tess_array *const *roots, int count)
@@ -223,7 +243,7 @@ tsi_division_init(struct tsi_division *division, struct tsi_order *order,
                   struct tess_array *const *roots, int count)
 {
     *division = (struct tsi_division){0};
-    if (order->entries.count < LENGTH_MAX) {
+    if (order->entries.count < LENGTH_MAX || !has_one_form(order)) {
         return true;
     }
     if (!divide(division, order, roots, count)) {

@@ -126,6 +126,28 @@ def test_long_loops_run_on_a_cluster():
             check(loop, GRID, 1 - GRID, x, y)
 
 
+@pytest.mark.parametrize("takes", [False, True])
+def test_sums_in_a_long_loop_have_the_same_bits_on_a_cluster(takes):
+    """A take from the caller's memory consists of other operations in an embedded session."""
+    rng = np.random.default_rng(0)
+    table, start = rng.random(200_000), rng.random(20_000)
+    rows = rng.integers(0, 200_000, (4, 20_000))
+
+    def iterate():
+        source, u = da.from_array(table, chunks=50_000), da.from_array(start, chunks=10_000)
+        terms = [da.from_array(row, chunks=10_000) for row in rows]
+        terms = [source[term] if takes else term / 200_000 for term in terms]
+        for step in range(990):
+            w = abs(u * 0.7 - 0.2) + terms[step // 3 % 4] * 0.3
+            u = w / ((w * w + u).mean() + 1) + 0.1 * u
+        assert is_divided(u) != takes
+        return u.compute().tobytes()
+
+    embedded = iterate()
+    with Client(n_workers=2, threads_per_worker=1, dashboard_address=None):
+        assert iterate() == embedded
+
+
 def test_a_loop_may_have_more_steps_than_a_plan_has_operations():
     a, x = np.arange(9), da.arange(9)
     for array in (a, x):
