@@ -66,6 +66,11 @@ def is_sliced_lazily(x: Any) -> bool:
     )
 
 
+def is_container(x: Any) -> bool:
+    """Whether `x` offers its content as a lazy array, as a Dask DataFrame does."""
+    return not isinstance(x, _core.Array) and hasattr(x, "to_dask_array")
+
+
 def without_mask(x: Any, name: str) -> Any:
     """Return `x` for the operation `name`, which knows no masks, or raise if it may have one."""
     if not isinstance(x, Masked):
@@ -205,7 +210,7 @@ def check_device(device: str | None) -> None:
 def _has_arrays(a: Any) -> bool:
     if isinstance(a, (list, tuple)):
         return any(map(_has_arrays, a))
-    return isinstance(a, _core.Array) or has_mask(a)
+    return isinstance(a, _core.Array) or has_mask(a) or is_container(a)
 
 
 def _snapshot(a: Any, dtype: DTypeLike | None) -> Any:
@@ -231,6 +236,8 @@ def asarray(
     if isinstance(a, _core.Array):
         name = a.dtype_name if dtype is None else dtype_name(dtype)
         return a if name == a.dtype_name else cast(a, name)  # type: ignore[return-value]
+    if is_container(a):
+        return asarray(a.to_dask_array(), dtype)
     if dtype is None or can_be_stored(dtype):
         a = time_scalar(a)
     if has_mask(a) and can_be_stored(a.dtype) and not a.dtype.names:

@@ -15,7 +15,12 @@ from tessera._graph.order import ordered
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._ops.convert import asarray as converted
-from tessera.array._ops.convert import check_device, is_sliced_lazily, with_chunks_like
+from tessera.array._ops.convert import (
+    check_device,
+    is_container,
+    is_sliced_lazily,
+    with_chunks_like,
+)
 from tessera.array._ops.elementwise.large_integers import limited
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
 from tessera.array._ops.manipulation.shape import moveaxis
@@ -119,8 +124,8 @@ def asarray(
     Parameters
     ----------
     a : array_like
-        A Tessera array, a NumPy array, a scalar, a nested sequence of these, or an object that
-        `from_array` accepts.
+        A Tessera array, a NumPy array, a scalar, a nested sequence of these, an object with a
+        method `to_dask_array`, or an object that `from_array` accepts.
     dtype : dtype, optional
         Dtype of the result. The default is that of the input.
     chunks : int, tuple, dict or str, default "auto"
@@ -157,6 +162,7 @@ def asarray(
     """
     check_device(device)
     warn_unknown("asarray", unknown, ("allow_unknown_chunksizes", "inline_array", "like", "name"))
+    a = a.to_dask_array() if is_container(a) else a
     is_read_now = copy and (isinstance(a, np.memmap) or is_sliced_lazily(a))
     if is_read_now and not isinstance(a, ARRAYS) and not is_foreign(a):
         a, copy = np.array(a, dtype), None
