@@ -39,6 +39,12 @@ tess_array_session(const tess_array *x)
     return x != NULL ? x->session : NULL;
 }
 
+uint64_t
+tess_array_id(const tess_array *x)
+{
+    return is_sound(x) ? x->serial : 0;
+}
+
 tess_dtype
 tess_array_dtype(const tess_array *x)
 {

@@ -10,6 +10,7 @@
 #include "engine/graph/node.h"
 
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -40,6 +41,8 @@ static struct tess_array array_of_no_memory = {
     .site = "",
     .name = "",
 };
+
+static _Atomic uint64_t next_serial = 1;
 
 // Puts a node that is complete into the session's list.
 static void
@@ -319,6 +322,7 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     node->error = "";
     node->site = site != NULL ? site : "";
     node->id = session->next_id;
+    node->serial = atomic_fetch_add_explicit(&next_serial, 1, memory_order_relaxed);
     node->kept = false;
     node->kept_job = 0;
     node->takes = false;

@@ -182,6 +182,8 @@ struct tess_array {
     bool is_cell;                    // its memory is one (cells.h)
     uint32_t steps;                  // kept nodes on the longest way down, itself among them
 
+    uint64_t serial; // unique in the process, for tess_array_id(); no result depends on it
+
     struct tess_session *session; // NULL for the two arrays that stand for NULL and for no memory
     uint64_t id;                  // 0, 1, … in the order of making
     tess_status status;

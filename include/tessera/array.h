@@ -83,6 +83,11 @@ TESS_API const char *tess_array_error(const tess_array *x);
 // Returns the session of `x`. Returns NULL if `x` is NULL or a failed array without a session.
 TESS_API tess_session *tess_array_session(const tess_array *x);
 
+// Returns a positive number that no other array of this process has or will have, in any session.
+// Use it as a key in place of the pointer, which a later array may get once `x` is freed. Returns 0
+// for NULL and for a failed array.
+TESS_API uint64_t tess_array_id(const tess_array *x);
+
 // Returns the element type of `x`.
 TESS_API tess_dtype tess_array_dtype(const tess_array *x);
 

@@ -40,6 +40,7 @@ tess_status tsi_py_apply_passes(struct tsi_py_session *home);
 struct tsi_py_array {
     PyObject_HEAD struct tsi_py_session *home;
     tess_array *array;
+    int64_t key;               // for `_node`: tess_array_id(), or negative for a placeholder
     struct tsi_py_array *next; // in the same session
     struct tsi_py_array *previous;
     bool is_fortran; // it was made with order="F"

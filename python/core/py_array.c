@@ -8,13 +8,23 @@
 
 PyTypeObject *tsi_py_array_type;
 
+// Returns a key that no expression and no other placeholder has. The GIL guards the counter.
+static int64_t
+new_key(void)
+{
+    static int64_t last;
+    return --last;
+}
+
 PyObject *
 tsi_py_wrap(struct tsi_py_session *home, tess_array *array)
 {
+    const int64_t key = home->session != NULL ? (int64_t)tess_array_id(array) : new_key();
     PyTypeObject *type = tsi_py_result_type != NULL ? tsi_py_result_type : tsi_py_array_type;
     struct tsi_py_array *handle = (struct tsi_py_array *)PyType_GenericAlloc(type, 0);
     if (handle != NULL) {
         tsi_py_attach(handle, home, array);
+        handle->key = key;
     } else {
         tsi_py_free_array(home, array);
     }
@@ -59,6 +69,7 @@ clear(struct tsi_py_array *handle)
 static void
 move(struct tsi_py_array *to, struct tsi_py_array *from)
 {
+    to->key = from->key;
     to->encoded = from->encoded;
     to->hidden_axes = from->hidden_axes;
     to->origin = from->origin;
@@ -67,6 +78,7 @@ move(struct tsi_py_array *to, struct tsi_py_array *from)
     to->alternative = from->alternative;
     from->encoded = from->origin = from->backing = from->alternative = NULL;
     from->is_pending = false;
+    from->key = new_key();
     if (from->home != NULL) {
         tess_array *array = from->array;
         struct tsi_py_session *home = tsi_py_detach(from);
@@ -218,8 +230,7 @@ static PyObject *
 array_node(PyObject *self, void *unused)
 {
     const struct tsi_py_array *handle = (struct tsi_py_array *)self;
-    PyObject *number =
-        PyLong_FromVoidPtr(handle->is_pending ? (void *)handle->origin : handle->array);
+    PyObject *number = PyLong_FromLongLong(handle->key);
     (void)unused;
     return handle->encoded != NULL ? Py_BuildValue("NN", number, PyObject_Str(handle->encoded))
                                    : number;
@@ -314,7 +325,7 @@ static PyMemberDef members[] = {
 
 static PyGetSetDef properties[] = {
     {"_is_fortran", array_is_fortran, array_set_fortran, "Whether its order is F.", NULL},
-    {QUESTION("_node", array_node, "A key that living handles of one expression share.")},
+    {QUESTION("_node", array_node, "A key of the expression, never reused in this process.")},
     {QUESTION("_is_counted", array_is_counted, "False for a selection of unknown size.")},
     {QUESTION("ndim", array_ndim, "The number of axes.")},
     {"shape", answer_size, array_set_shape, "The sizes of the axes.",
@@ -408,9 +419,11 @@ alias(PyObject *module, PyObject *args)
         tsi_py_made(home, counts_anew ? (tess_cast)(x->array, tess_array_dtype(x->array))
                                       : tsi_py_copy_to(home->session, x->array));
     if (made != NULL) {
-        ((struct tsi_py_array *)made)->origin = Py_XNewRef(x->origin);
-        ((struct tsi_py_array *)made)->is_pending = x->is_pending;
-        ((struct tsi_py_array *)made)->alternative = Py_XNewRef(x->alternative);
+        struct tsi_py_array *handle = (struct tsi_py_array *)made;
+        handle->origin = Py_XNewRef(x->origin);
+        handle->is_pending = x->is_pending;
+        handle->key = x->is_pending ? x->key : handle->key;
+        handle->alternative = Py_XNewRef(x->alternative);
     }
     return tsi_py_encode_like(made, x);
 }
@@ -437,6 +450,7 @@ annotated(PyObject *module, PyObject *args)
         handle->hidden_axes = hides_axis;
         handle->origin = origin != Py_None ? Py_NewRef(origin) : NULL;
         handle->is_pending = is_pending && origin != Py_None;
+        handle->key = handle->is_pending ? new_key() : handle->key;
     }
     return made;
 }

@@ -76,6 +76,7 @@ move(struct tsi_py_array *handle, struct tsi_py_session *home)
             tess_array *old = handle->array;
             Py_DECREF((PyObject *)tsi_py_detach(handle)); // `source` holds it
             tsi_py_attach(handle, home, copy);
+            handle->key = handle->is_pending ? handle->key : (int64_t)tess_array_id(copy);
             tsi_py_free_array(source, old);
         }
     }

@@ -49,6 +49,7 @@ Test(graph_session, null_has_answers)
     cr_assert_eq(tess_array_status(NULL), TESS_EINVAL);
     cr_assert(strstr(tess_array_error(NULL), "NULL") != NULL);
     cr_assert(tess_array_session(NULL) == NULL);
+    cr_assert_eq(tess_array_id(NULL), 0);
     cr_assert_eq(tess_array_dtype(NULL), TESS_NONE);
     cr_assert_eq(tess_array_shape(NULL).ndim, 0);
     cr_assert_eq(tess_array_count(NULL), 0);
