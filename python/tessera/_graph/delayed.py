@@ -3,9 +3,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import copy
-import marshal
 import operator
 import types
 from collections.abc import Callable, Iterator
@@ -17,11 +15,13 @@ import numpy as np
 from tessera import _core, config
 from tessera._graph.annotations import annotated
 from tessera._graph.labels import labelled_key
-from tessera._graph.snapshots import ARRAY_BYTES_MAX, Captured
+from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
+from tessera._serialize.identity import claim_of, combined_key
 from tessera._serialize.registry import registered
+from tessera._serialize.tokens import key_of
 from tessera._util import hooks, mode
-from tessera._util.nested import SCALARS, leaves, parts_of
+from tessera._util.nested import leaves, parts_of
 from tessera._util.warnings import warn_unknown
 
 BINARY = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow", "matmul", "and", "or", "xor")
@@ -34,33 +34,6 @@ ITERATORS: tuple[type, ...] = (type(iter([])), type(iter(())), type(iter(set()))
 @registered
 def _itself(value: Any) -> Any:
     return value
-
-
-def _identity(value: Any, held: list[Any]) -> Any:
-    """Return plain data that is equal for equal arguments. Most objects equal only themselves.
-
-    The data names arrays by their addresses, which stay unique as long as `held` lives.
-    """
-    value = value.snapshot if isinstance(value, Captured) else value
-    kind = type(value)
-    if kind in SCALARS:
-        return hex(value) if kind is int else [value]
-    if isinstance(value, Deferred):
-        return ["call", value._key]
-    if isinstance(value, _core.Array):
-        held += [_core.alias(value), value.session]
-        return ["array", id(value.session), value._node]
-    if (kind is np.ndarray or isinstance(value, np.generic)) and not value.dtype.hasobject:
-        is_copied = value.nbytes <= ARRAY_BYTES_MAX
-        return [
-            kind.__name__,
-            str(value.dtype),
-            value.shape,
-            value.tobytes() if is_copied else id(value),
-        ]
-    if kind in (list, tuple, dict, slice):
-        return [kind.__name__, *(_identity(part, held) for part in parts_of(value) or ())]
-    return ["object", id(value)]
 
 
 class _DaskAttribute:
@@ -119,6 +92,7 @@ class Delayed(Deferred):
         self._length: int | None = None
         self._is_pure: bool | None = None  # of the calls of this value
         self._name: Any = None
+        self._held: Any = None  # the claim on an object whose identity is part of the key
         self._queued = annotated() or None
         if isinstance(function, (str, bytes, int, float, tuple)) and not callable(function):
             self._take_task(function, *args, **keywords)
@@ -133,16 +107,9 @@ class Delayed(Deferred):
         super().__init__(_itself, delayed_of(dsk, key, what="Delayed"))
         self._name, self._length = key, length
 
-    def _shared(self) -> Delayed:
-        """Give this call the key of all equal calls."""
-        import hashlib
-
-        self._held: Any = Captured([], by_reference=True)
-        with contextlib.suppress(RecursionError):  # of a list that holds itself
-            identity = marshal.dumps(_identity(self._call, self._held.snapshot), 2)
-            self._key = labelled_key(
-                self._call[0], hashlib.blake2b(identity, digest_size=16).hexdigest()
-            )
+    def _shared(self, *parts: Any) -> Delayed:
+        """Give this call the key of all calls whose `parts` are equal."""
+        self._key = labelled_key(self._call[0], key_of(*parts))
         return self
 
     def _without_optimizer(self) -> Delayed:
@@ -216,9 +183,6 @@ class Delayed(Deferred):
 
         return visualize_one(self, *args, **options)
 
-    def __dask_tokenize__(self) -> str:
-        return f"tessera-{self._key}"
-
     @property
     def _tessera_function(self) -> Any:
         function, given, _ = self._call
@@ -231,7 +195,13 @@ class Delayed(Deferred):
         made = Delayed(self._tessera_function, *map(_listed, args), **keywords)
         made._length, made._name = self._length, dask_key_name
         pure = self._is_pure if pure is None else pure
-        return made._shared() if (config.get("delayed_pure") if pure is None else pure) else made
+        if not (config.get("delayed_pure") if pure is None else pure):
+            return made
+        function, arguments = self._tessera_function, made._call[1:]
+        if self._is_pure or function is self:  # its key stands for the function
+            return made._shared(self, arguments)
+        made._held = claim_of(function)
+        return made._shared(made._held.key, arguments)
 
     def __get__(self, instance: Any, owner: type | None = None) -> Any:
         is_method = instance is not None and isinstance(self._tessera_function, types.FunctionType)
@@ -244,7 +214,9 @@ class Delayed(Deferred):
             return self.__dask_graph__()  # type: ignore[no-any-return]
         if is_dasks or name.startswith("_"):
             raise AttributeError(f"a delayed value has no attribute {name!r}")
-        return Delayed(getattr, self, name)._shared()
+        made = Delayed(getattr, self, name)
+        made._key = labelled_key(getattr, combined_key(self._key, name))
+        return made
 
     def __iter__(self) -> Iterator[Delayed]:
         if self._length is None:
@@ -407,4 +379,4 @@ def delayed(
     is_opaque = isinstance(obj, np.ndarray) or (not traverse and parts_of(obj) is not None)
     made = Delayed(_itself, Captured(obj, by_reference=True) if is_opaque else obj)
     made._length, made._is_pure, made._name = nout, pure, name
-    return made._shared() if pure and not is_opaque else made
+    return made._shared(made._call[1]) if pure else made

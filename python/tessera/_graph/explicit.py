@@ -23,7 +23,8 @@ from tessera._graph.delayed import Delayed, _itself, delayed
 from tessera._graph.nodes import FusedCall, _run_fused
 from tessera._graph.scheduling import OPTIONS
 from tessera._graph.task_graph import GRAPH_PREFIX, Constant, Deferred
-from tessera._graph.tasks import PROCESS, Task, postponed
+from tessera._graph.tasks import Task, postponed
+from tessera._serialize.identity import claim_of, combined_key
 from tessera._serialize.values import Promise
 from tessera._util import hooks, mode
 from tessera._util.nested import SCALARS, leaves
@@ -256,14 +257,16 @@ class _Converter:
             self.made[key] = part
             return
         function, args = part.flattened() if type(part) is _Call else (_itself, [part])
-        name = f"{GRAPH_PREFIX}{key!r}"
+        name, claim = f"{GRAPH_PREFIX}{key!r}", None
         if function is _itself or not self._is_hashed(
             key[0] if type(key) is tuple and key else key
         ):
-            name += f" {PROCESS} {hash((id(task), *[one._key for one in self._inputs])):x}"
+            claim = claim_of(task)
+            inputs = self._inputs and combined_key(*[one._key for one in self._inputs])
+            name += f" {claim.key} {inputs}"
         made = self.made[key] = Task(("dask", name) if self._is_tied else name, function, args)
         made._label, made._computes, made._queued = key, self._computes, self._queued
-        made._held = task  # so that no other task gets its address
+        made._held = claim
 
 
 def _flattened(keys: Any) -> list[Hashable]:

@@ -105,6 +105,9 @@ class Captured:
     def __reduce__(self) -> tuple[Any, ...]:
         return Captured, (self.snapshot, self._original is None)
 
+    def __dask_tokenize__(self) -> Any:
+        return self.snapshot
+
     @property
     def original(self) -> Any:
         """The object that was passed."""

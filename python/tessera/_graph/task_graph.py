@@ -7,13 +7,13 @@ Before a call runs, its references are resolved to chunks and to the results of 
 from __future__ import annotations
 
 import contextlib
-import os
 import weakref
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from tessera import _core
 from tessera._graph.snapshots import Captured
+from tessera._serialize.identity import serial_of, unique_key
 from tessera._serialize.values import Promise
 from tessera._util.nested import SCALARS, leaves, mapped, parts_of, rebuilt
 
@@ -51,7 +51,10 @@ class Deferred:
 
     def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
         self._call: Call = snapshot_of_call((function, args, keywords))
-        self._key: Hashable = os.urandom(12).hex()  # which no pickle from elsewhere has
+        self._key: Hashable = unique_key()
+
+    def __dask_tokenize__(self) -> str:
+        return f"tessera-{self._key}"
 
 
 class Awaited:
@@ -76,7 +79,7 @@ def _awaited(leaf: Any) -> Any:
     if not isinstance(leaf, Promise):
         return leaf
     made = Deferred(Awaited(leaf))
-    made._key = ("future", id(leaf))
+    made._key = ("future", serial_of(leaf))
     return made
 
 

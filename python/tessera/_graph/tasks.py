@@ -6,7 +6,6 @@ There may be millions of them, so their arguments are neither copied nor travers
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 
@@ -18,12 +17,13 @@ from tessera._graph.labels import labelled_key
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Deferred
 from tessera._runtime import sessions
-from tessera._serialize.tokens import tokenize
+from tessera._serialize.identity import Remembered, combined_key, expression_key
+from tessera._serialize.tokens import key_of, tokenize
 
 ChunkIndex = tuple[int, ...]
 Block = Callable[[ChunkIndex], Delayed]
 
-PROCESS = os.urandom(8).hex()  # for keys with addresses, which are unique only here
+_key_of_array = Remembered(key_of)
 
 
 class Task(Delayed):
@@ -61,6 +61,10 @@ def _as_array(chunk: Any, *earlier: Any) -> Any:
     return np.asarray(chunk) if np.isscalar(chunk) else chunk
 
 
+def _scope_of(earlier: Sequence[Deferred]) -> str:
+    return combined_key(*(one._key for one in earlier))
+
+
 class ChunkTask(Task):
     """A chunk of an expression, which is not computed before the calls in `after` have ended."""
 
@@ -69,8 +73,8 @@ class ChunkTask(Task):
     def __init__(
         self, x: Any, index: ChunkIndex, otherwise: Block | None, after: Sequence[Deferred] = ()
     ) -> None:
-        scope = hash(tuple(one._key for one in after))
-        super().__init__(f"chunk-{PROCESS}{id(x):x}{scope:x}-{index}", _as_array, after)
+        scope = f" after {_scope_of(after)}" if after else ""
+        super().__init__(f"chunk-{expression_key(x)}-{index}{scope}", _as_array, after)
         self._array, self._index, self._otherwise = x, index, otherwise
 
     @property
@@ -79,7 +83,14 @@ class ChunkTask(Task):
         return function, (self._array.blocks[self._index], *self._args), {}
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return ChunkTask, (self._array, self._index, self._otherwise, self._args)
+        args = self._array, self._index, self._otherwise, self._args
+        return ChunkTask, args, (None, {"_key": self._key})
+
+    def __dask_tokenize__(self) -> str:
+        """The chunks of equal arrays are equal, but finding that out may take long."""
+        if self._args:
+            return super().__dask_tokenize__()
+        return f"tessera-chunk-{_key_of_array(self._array)}-{self._index}"
 
 
 def task(key: Hashable, function: Callable[..., Any], *args: Any) -> Delayed:
@@ -118,7 +129,7 @@ def postponed(
     """
     if not earlier:
         return last
-    scope = hash(tuple(one._key for one in earlier))
+    scope = _scope_of(earlier)
     stack: list[Deferred] = [last]
     while stack:
         if ((one := stack.pop())._key, scope) in copies:
@@ -136,6 +147,6 @@ def postponed(
             continue
         args = [copies[x._key, scope] if isinstance(x, Deferred) else x for x in one._args]
         call = (one._function, args) if inputs else (_call_after, [one._function, args, *earlier])
-        made = copies[one._key, scope] = Task(f"{one._key} after {scope:x}", *call)
-        made._computes, made._queued, made._held = one._computes, one._queued, one
+        made = copies[one._key, scope] = Task(f"{one._key} after {scope}", *call)
+        made._computes, made._queued = one._computes, one._queued
     return copies[last._key, scope]

@@ -25,51 +25,28 @@ from typing import Any
 import numpy as np
 
 from tessera import _core, config
+from tessera._serialize.identity import Remembered, digest, serial_of, unique_key
 
 PLAIN = (type(None), bool, int, float, complex, str, bytes, range, type(...))
+DECIMAL_BITS_MAX = 2048  # Python may refuse to print longer integers in decimal digits
 SLAB_BYTES = 2**24  # of a NumPy array that has to be copied before it is hashed
 STARTED_NS = time.time_ns()
 CLOCK_SLACK_NS = 3600 * 10**9  # since the clock may be set back or ahead while a program runs
 
 _open: contextvars.ContextVar[tuple[int, ...]] = contextvars.ContextVar("open", default=())
 _is_strict = contextvars.ContextVar("is_strict", default=False)
+_is_for_key = contextvars.ContextVar("is_for_key", default=False)
+_private = weakref.WeakValueDictionary[int, Any]()
 
 
 class TokenizationError(RuntimeError):
     """An object has no token that an equal object would have too."""
 
 
-class _Remembered:
-    """A value for each object, found by identity and dropped when the object goes."""
-
-    def __init__(self, make: Callable[[Any], Any]) -> None:
-        self._make = make
-        self._known: dict[int, tuple[Any, Any]] = {}
-
-    def __call__(self, value: Any) -> Any:
-        key, known = id(value), self._known
-        if key not in known:
-            try:
-                holder = weakref.ref(value, lambda _: known.pop(key, None))
-            except TypeError:  # it is kept, so that no other object gets its address
-                holder = value
-            known.setdefault(key, (holder, self._make(value)))
-        return known[key][1]
-
-
-_serial = _Remembered(lambda _: os.urandom(16).hex())
-
-
 def _identity(value: Any) -> Any:
     if _is_strict.get():
         raise TokenizationError(f"{value!r} cannot be deterministically hashed")
-    return "identity", _serial(value)
-
-
-def _digest(data: Any) -> str:
-    import hashlib
-
-    return hashlib.sha1(data, usedforsecurity=False).hexdigest()[:32]
+    return "identity", serial_of(value)
 
 
 class _Normalizer:
@@ -142,7 +119,8 @@ class _Normalizer:
 
     def __call__(self, value: Any) -> Any:
         if type(value) in PLAIN:
-            return value
+            is_long = type(value) is int and value.bit_length() > DECIMAL_BITS_MAX
+            return ("int", hex(value)) if is_long else value
         above = _open.get()
         if id(value) in above:
             return "cycle", above.index(id(value))
@@ -194,9 +172,24 @@ def tokenize(*args: Any, ensure_deterministic: bool | None = None, **kwargs: Any
         ensure_deterministic = _is_strict.get() or config.get("tokenize.ensure-deterministic", None)
     before = _is_strict.set(bool(ensure_deterministic))
     try:
-        return _digest(repr((_each(args), _each(sorted(kwargs.items())))).encode())
+        return digest(repr((_each(args), _each(sorted(kwargs.items())))).encode())
     finally:
         _is_strict.reset(before)
+
+
+def key_of(*values: Any) -> str:
+    """Return a token that may identify a task, because equal keys mean equal results.
+
+    It differs from `tokenize` for a lazy array that reads the caller's memory. Two such arrays may
+    have equal elements now and different ones at the compute, so the memory itself counts.
+    """
+    before = _is_for_key.set(True)
+    try:
+        return tokenize(*values, ensure_deterministic=False)
+    except RecursionError:
+        return unique_key()
+    finally:
+        _is_for_key.reset(before)
 
 
 def _of_object(value: Any) -> Any:
@@ -231,7 +224,7 @@ def _import_path(value: Any) -> str | None:
 
 
 def _of_class(kind: type) -> Any:
-    return _import_path(kind) or (kind.__qualname__, _serial(kind))
+    return _import_path(kind) or (kind.__qualname__, serial_of(kind))
 
 
 def _names_in(code: types.CodeType) -> set[str]:
@@ -265,12 +258,17 @@ def file_version(path: Any) -> Any:
     return normalize_token(path)
 
 
+def _owner_of(x: Any) -> Any:
+    """Return the NumPy array that `x` is a view of, or else `x`."""
+    while isinstance(x.base, np.ndarray):
+        x = x.base
+    return x
+
+
 def _contents(x: Any) -> Any:
     import hashlib
 
-    owner = x
-    while isinstance(owner.base, np.ndarray):
-        owner = owner.base
+    owner = _owner_of(x)
     if isinstance(owner.base, mmap.mmap) and getattr(owner, "mode", "c") != "c" and owner.filename:
         place = owner.offset + x.ctypes.data - owner.ctypes.data
         return file_version(owner.filename), place, x.strides
@@ -298,7 +296,21 @@ def _of_lender(lender: Any) -> bytes:
         return os.urandom(16)
 
 
-_lender_token = _Remembered(_of_lender)
+def private(copy: Any) -> Any:
+    """Declare that the caller of the package cannot change this NumPy array, and return it."""
+    owner = _owner_of(copy)
+    _private[id(owner)] = owner
+    return copy
+
+
+def _key_of_lender(lender: Any) -> bytes:
+    if not isinstance(lender, np.ndarray) or id(owner := _owner_of(lender)) in _private:
+        return _of_lender(lender)
+    start = lender.ctypes.data - owner.ctypes.data
+    return repr((serial_of(owner), start, lender.dtype, lender.shape, lender.strides)).encode()
+
+
+_lender_token, _lender_key = Remembered(_of_lender), Remembered(_key_of_lender)
 
 
 def _without_times(words: memoryview) -> bytes:
@@ -316,7 +328,8 @@ def array_token(x: Any) -> str:
     if x._is_pending:
         return str(x._origin.token())
     packed, lenders = _core.steps(x)
-    words, tokens = memoryview(packed).cast("Q"), map(_lender_token, lenders)
+    words = memoryview(packed).cast("Q")
+    tokens = map(_lender_key if _is_for_key.get() else _lender_token, lenders)
     steps: dict[int, tuple[list[int], bytes]] = {}
     at = 0
     while at < len(words):
@@ -329,12 +342,12 @@ def array_token(x: Any) -> str:
     waiting = [words[2]]
     while waiting:  # expressions are deeper than recursion may be
         number = waiting.pop()
-        inputs, text = steps.get(number) or ([], f"{_serial(x.session)} {number}".encode())
+        inputs, text = steps.get(number) or ([], f"{serial_of(x.session)} {number}".encode())
         if missing := [one for one in inputs if one not in done]:
             waiting += [number, *missing]
         else:
-            done[number] = _digest(b"".join([text, *map(done.__getitem__, inputs)])).encode()
-    return _digest(done[words[2]] + str(x.dtype).encode())
+            done[number] = digest(b"".join([text, *map(done.__getitem__, inputs)])).encode()
+    return digest(done[words[2]] + str(x.dtype).encode())
 
 
 def array_name(x: Any) -> str:

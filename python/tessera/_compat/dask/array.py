@@ -14,7 +14,7 @@ import numpy as np
 import tessera.array as da
 from tessera._compat.dask import installed
 from tessera._compat.dask.modules import ARRAY_FILES
-from tessera._serialize.tokens import with_name
+from tessera._serialize.tokens import private, with_name
 from tessera._util import imports
 from tessera.array._base.missing import attribute_error
 
@@ -24,7 +24,7 @@ __all__ = ["asanyarray", "asarray", "eye", "from_array", "register_chunk_type"]
 def from_array(x: Any, chunks: Any = "auto", name: Any = None, *args: Any, **options: Any) -> Any:
     """Like tessera.array.from_array, but a NumPy array is copied, unless it maps a file."""
     is_copied = isinstance(x, np.ndarray) and not isinstance(x, np.memmap)
-    made = da.from_array(x.copy("K") if is_copied else x, chunks, name, *args, **options)
+    made = da.from_array(private(x.copy("K")) if is_copied else x, chunks, name, *args, **options)
     return with_name(made, name)
 
 

@@ -16,6 +16,7 @@ from types import FrameType
 from typing import Any
 
 from tessera._graph.delayed import delayed
+from tessera._serialize.identity import expression_key
 from tessera._util import hooks, mode
 
 CALLERS_MAX = 20  # how far up the stack a call from Dask is looked for
@@ -132,7 +133,7 @@ class _ArrayCollection(Collection):
     __slots__ = ()
 
     def __dask_tokenize__(self) -> str:
-        return f"tessera-array-{id(self._value)}"
+        return f"tessera-array-{expression_key(self._value)}"
 
     def _holding(self, value: Any) -> Any:
         return hooks.array.from_array(value, self._value.chunks)

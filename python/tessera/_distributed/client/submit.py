@@ -19,7 +19,8 @@ from tessera._graph.annotations import annotated
 from tessera._runtime import resources, tickets
 from tessera._runtime.errors import NOT_ON_WORKERS
 from tessera._serialize import pickling, registry
-from tessera._serialize.tokens import tokenize
+from tessera._serialize.identity import claim_of
+from tessera._serialize.tokens import key_of
 from tessera._serialize.values import Promise
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
@@ -87,7 +88,7 @@ def _described(value: Any) -> Any:
         return type(value), hex(value)
     if value is None or type(value) in (float, complex, str, bytes, bytearray):
         return value
-    return object, tokenize(value)
+    return object, key_of(value)
 
 
 def keys_of(key: str | Iterable[Any] | None, calls: Sequence[Any], *, pure: bool) -> list[Any]:
@@ -218,12 +219,13 @@ class Submission:
         key, known = self._key, self._client._by_key
         if key is None and not self._pure:
             return [self._start(row) for row in rows]
-        rows = list(rows)
+        rows, claim = list(rows), None
         if self._method == "submit" and key is not None:
             keys = [key]
         else:
             is_sent = self._pickles and self._pure
-            function = self._name or (tokenize(self._function) if is_sent else id(self._function))
+            claim = claim_of(self._function)
+            function = self._name or (key_of(self._function) if is_sent else claim.key)
             text = repr(_described((function, self._kwargs))) if self._pure else ""
             shared = hashlib.sha256(text.encode()).hexdigest()
             keys = keys_of(key, [(self._label, shared, row) for row in rows], pure=self._pure)
@@ -232,6 +234,6 @@ class Submission:
             future = known.get(own)
             if future is None or future.cancelled():
                 future = known[own] = self._start(row)
-                future.key, future._function = own, self._function  # whose address is in the key
+                future.key, future._function = own, claim
             futures.append(future)
         return futures

@@ -21,7 +21,7 @@ from tessera._graph.collections import has_grid, is_expression
 from tessera._graph.plan import run_routine
 from tessera._graph.snapshots import Captured
 from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
-from tessera._serialize.tokens import given_name, tokenize, with_name
+from tessera._serialize.tokens import given_name, key_of, tokenize, with_name
 from tessera._util.nested import leaves, mapped
 from tessera.array._base.adapt import dispatch
 from tessera.array._functions.layouts import (
@@ -151,7 +151,7 @@ class Output(Pending):
                 waiting += [call, *missing]
             elif call.token is None:
                 given = [arg.snapshot for arg in call.given]
-                call.token = tokenize(call.function, call.keywords, given, call.arrays)
+                call.token = key_of(call.function, call.keywords, given, call.arrays)
         return tokenize(self.call.token, self.index)
 
 

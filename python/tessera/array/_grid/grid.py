@@ -18,7 +18,7 @@ import numpy as np
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._graph.tasks import ChunkIndex, task
-from tessera._serialize.tokens import tokenize
+from tessera._serialize.tokens import key_of
 from tessera.array._base.chunk_types import meta_of
 from tessera.array._base.chunks import is_unknown
 
@@ -53,7 +53,7 @@ class Grid:
         self.dtype: np.dtype[Any] = np.dtype(dtype)
         self.meta = meta_of(meta, self.ndim, self.dtype)
         identity = repr(self.chunks), self.dtype, type(self.meta), build
-        self.name = name or f"array-{tokenize(identity, ensure_deterministic=False)}"
+        self.name = name or f"array-{key_of(identity)}"
         self.graph: Any = None  # the HighLevelGraph that it was made from
         self._build = build
         self._tasks: dict[ChunkIndex, Delayed] = {}
@@ -136,7 +136,7 @@ class Grid:
 def listed(chunks: Any, dtype: Any, meta: Any, blocks: Sequence[Delayed]) -> Grid:
     """Return a grid of existing tasks, which are given in C order."""
     indices = itertools.product(*(range(len(sizes)) for sizes in chunks))
-    name = f"array-{tokenize(repr((chunks, dtype, [block._key for block in blocks])))}"
+    name = f"array-{key_of(repr((chunks, dtype, [block._key for block in blocks])))}"
     return Grid(chunks, dtype, meta, dict(zip(indices, blocks, strict=True)).__getitem__, name=name)
 
 

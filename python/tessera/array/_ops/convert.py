@@ -13,7 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Masked, has_grid, lazy_variables
 from tessera._runtime.sessions import current
-from tessera._serialize.tokens import with_name
+from tessera._serialize.tokens import private, with_name
 from tessera._util import hooks
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import MaskError, has_mask, refusal
@@ -216,13 +216,13 @@ def _has_arrays(a: Any) -> bool:
 def _snapshot(a: Any, dtype: DTypeLike | None) -> Any:
     """Copy `a` into a NumPy array. A mapped file stays a file, and a broadcast stays a broadcast."""
     if not isinstance(a, np.ndarray):
-        return np.array(a, dtype)
+        return private(np.array(a, dtype))
     if isinstance(a, np.memmap) and a.filename is not None:
         return np.asarray(a, dtype)
     if all(a.strides):
-        return np.array(a, dtype)
+        return private(np.array(a, dtype))
     distinct = np.asarray(a)[(*(slice(None if step else 1) for step in a.strides), ...)]
-    return np.broadcast_to(np.array(distinct, dtype), a.shape)
+    return np.broadcast_to(private(np.array(distinct, dtype)), a.shape)
 
 
 def asarray(
