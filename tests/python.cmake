@@ -22,7 +22,7 @@ if(TESSERA_SANITIZE)
     tess_add_python_test(sanitized ${PROJECT_BINARY_DIR}
         test_client.py test_map_blocks.py test_messages.py test_persist_sessions.py
         test_snapshots.py test_pickled_functions.py test_task_control.py test_tasks.py
-        test_worker.py)
+        test_outer_arrays.py test_worker.py)
     tess_add_python_test(sanitized_arrays ${PROJECT_BINARY_DIR}
         test_array.py test_conversions.py test_index.py test_keywords.py test_objects.py
         test_requests.py test_routines.py test_select.py test_store_objects.py test_zarr.py)

@@ -15,6 +15,7 @@
 #include "engine/graph/node.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
+#include "tessera/expression.h"
 
 #define VALUES_BYTES_MAX ((size_t)256 << 20)
 
@@ -27,6 +28,7 @@ struct values {
 struct copying {
     struct tess_session *session;
     void (*keep)(void *user);
+    bool only_reads;            // the session of the original
     bool is_forgotten;          // a part of the expression is
     struct tsi_map copies;      // node → its copy
     struct tsi_map substitutes; // node → its place in `held`
@@ -137,8 +139,9 @@ copy_node(const struct copying *copying, const struct tess_array *node)
 static bool
 moves_by_value(const struct copying *copying, const struct tess_array *node)
 {
-    return node->kept && tsi_dtype_is_real((int)node->dtype) && node->session->read_kept != NULL &&
-           node->kind != TSI_NODE_ATTACHED && tess_array_bytes(node) <= VALUES_BYTES_MAX &&
+    return !copying->only_reads && node->kept && tsi_dtype_is_real((int)node->dtype) &&
+           node->session->read_kept != NULL && node->kind != TSI_NODE_ATTACHED &&
+           tess_array_bytes(node) <= VALUES_BYTES_MAX &&
            (copying->is_forgotten || (node->may_change && node->session->is_local));
 }
 
@@ -171,7 +174,7 @@ copy_values(const struct copying *copying, struct tess_array *node)
 static struct tess_array *
 find_substitute(struct copying *copying, struct tess_array *node, bool *in_memory)
 {
-    if (node->kind != TSI_NODE_CALL || node->session->substitute == NULL) {
+    if (copying->only_reads || node->kind != TSI_NODE_CALL || node->session->substitute == NULL) {
         return node;
     }
     const uint64_t key = (uint64_t)(uintptr_t)node;
@@ -231,25 +234,62 @@ copy_all(struct copying *copying, struct tess_array *x)
                      : tsi_node_fail(copying->session, TESS_ENOMEM, "copy_to", "out of memory");
 }
 
-tess_array *(tess_array_copy_to)(tess_session *session, tess_array *x, void (*keep)(void *user))
+// Takes `pairs[2 * i + 1]` as the copy of `pairs[2 * i]`. Returns a failed array, or NULL.
+static struct tess_array *
+note_pairs(struct copying *copying, tess_array *const *pairs, int pair_count)
 {
+    for (int i = 0; i < pair_count; i++, pairs += 2) {
+        const bool fits =
+            tess_array_status(pairs[0]) == TESS_OK && tess_array_status(pairs[1]) == TESS_OK &&
+            pairs[1]->session == copying->session && pairs[0]->dtype == pairs[1]->dtype &&
+            tsi_grid_equal(&pairs[0]->grid, &pairs[1]->grid);
+        if (!fits) {
+            return tsi_node_fail(copying->session, TESS_EINVAL, "copy_to",
+                                 "the copy in pair %d does not fit its original", i);
+        }
+        if (!tsi_map_put(&copying->copies, (uint64_t)(uintptr_t)pairs[0],
+                         (uint64_t)(uintptr_t)pairs[1])) {
+            return tsi_node_fail(copying->session, TESS_ENOMEM, "copy_to", "out of memory");
+        }
+    }
+    return NULL;
+}
+
+static struct tess_array *
+copy_expression(struct copying *copying, struct tess_array *x, tess_array *const *pairs,
+                int pair_count)
+{
+    struct tess_session *session = copying->session;
     struct tess_array *copy = tsi_node_bad_session(session, "copy_to");
-    if (copy == NULL && x == NULL) {
-        return tsi_owner_give(tsi_node_fail(session, TESS_EINVAL, "copy_to", "the array is NULL"));
+    if (copy == NULL && (x == NULL || (pairs == NULL && pair_count > 0))) {
+        copy = tsi_node_fail(session, TESS_EINVAL, "copy_to", "the array is NULL");
     }
     if (copy == NULL && (x->status != TESS_OK || x->session == session)) {
         copy = x;
     }
     if (copy == NULL) {
-        struct copying copying = {.session = session, .keep = keep};
-        copy = copy_all(&copying, x);
-        for (size_t i = 0; i < copying.held.count; i++) {
-            tess_array_free(copying.held.items[i]);
+        copy = note_pairs(copying, pairs, pair_count);
+        copy = copy != NULL ? copy : copy_all(copying, x);
+        for (size_t i = 0; i < copying->held.count; i++) {
+            tess_array_free(copying->held.items[i]);
         }
-        tsi_vec_fini(&copying.held);
-        tsi_map_fini(&copying.substitutes);
-        tsi_map_fini(&copying.copies);
-        tsi_vec_fini(&copying.waiting);
+        tsi_vec_fini(&copying->held);
+        tsi_map_fini(&copying->substitutes);
+        tsi_map_fini(&copying->copies);
+        tsi_vec_fini(&copying->waiting);
     }
     return tsi_owner_give(copy);
+}
+
+tess_array *(tess_array_copy_to)(tess_session *session, tess_array *x, void (*keep)(void *user))
+{
+    return copy_expression(&(struct copying){.session = session, .keep = keep}, x, NULL, 0);
+}
+
+tess_array *
+tess_array_copy_with(tess_session *session, tess_array *x, tess_array *const *pairs, int pair_count,
+                     void (*keep)(void *user))
+{
+    struct copying copying = {.session = session, .keep = keep, .only_reads = true};
+    return copy_expression(&copying, x, pairs, pair_count);
 }

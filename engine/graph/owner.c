@@ -212,15 +212,21 @@ tsi_owner_prune(struct tess_array *const *roots, int count)
     }
 }
 
-static void
-add_owner(struct tess_array *x)
+void
+tsi_owner_hold(struct tess_array *x)
 {
     const bool was_wanted = is_wanted(x);
     x->owners++;
-    tsi_scope_note(x);
     if (!was_wanted) {
         update(x);
     }
+}
+
+static void
+add_owner(struct tess_array *x)
+{
+    tsi_owner_hold(x);
+    tsi_scope_note(x);
 }
 
 struct tess_array *

@@ -25,8 +25,12 @@ void tsi_owner_begin(struct tess_session *session);
 // `x`, which the caller of a public call is one more owner of. Of any session or none.
 struct tess_array *tsi_owner_give(struct tess_array *x);
 
-// The same of a call with `count` results of one session. If one of them failed, all are that
-// failed array afterwards, whose status is returned.
+// The same for a node that was there before, while another call may be under way: no scope gets it,
+// and nothing is freed.
+void tsi_owner_hold(struct tess_array *x);
+
+// tsi_owner_give() for a call with `count` results of one session. If one of them failed, all are
+// that failed array afterwards, whose status is returned.
 tess_status tsi_owner_give_all(struct tess_array **results, int64_t count);
 
 // Frees what was made since the call began and nobody needs.

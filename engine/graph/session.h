@@ -50,6 +50,8 @@ struct tess_session {
     struct tess_session_options options;
     int (*watch)(void *user, const tess_progress *progress); // of tess_session_watch()
     void *watch_user;
+    void (*pause)(void *user, int is_waiting); // of tess_session_on_wait()
+    void *pause_user;
     tess_pack *pack; // of tess_session_ship()
     void *pack_user;
     tess_status status;   // not TESS_OK: failed or closed

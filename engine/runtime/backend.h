@@ -6,6 +6,7 @@
 #ifndef TSI_RUNTIME_BACKEND_H
 #define TSI_RUNTIME_BACKEND_H
 
+#include "engine/base/buf.h"
 #include "engine/plan/peak.h"
 #include "engine/runtime/future.h"
 
@@ -28,6 +29,14 @@ struct tsi_backend {
 
     // The same for one of its operations, which begins with task `base`.
     void (*release_part)(struct tsi_backend *backend, uint64_t job, uint32_t base);
+
+    // Gives a reference to the chunk of a task that a job keeps, with the results of
+    // tess_chunk_pin(). NULL where chunks are in other processes.
+    tess_status (*pin)(struct tsi_backend *backend, uint64_t job, uint32_t task,
+                       struct tsi_buf **chunk);
+
+    // Whether the calling thread, which may be any, runs its tasks. NULL if none does.
+    bool (*has_thread)(const struct tsi_backend *backend);
 
     // Where the stashes of its futures are made. NULL where no worker can be lost.
     struct tsi_stash_room *room;

@@ -386,6 +386,16 @@ look_for_end(struct tess_future *future, uint64_t start, uint64_t end)
     backend->asleep_left = backend->asleep;
 }
 
+// Lets other threads read the session while its own does not (tess_session_on_wait()).
+static void
+tell_waiting(const struct tess_future *future, bool is_waiting)
+{
+    const struct tess_session *session = future->session;
+    if (session != NULL && session->pause != NULL) {
+        session->pause(session->pause_user, is_waiting);
+    }
+}
+
 static tess_status
 wait_for_end(struct tess_future *future, int64_t timeout_ms)
 {
@@ -396,6 +406,10 @@ wait_for_end(struct tess_future *future, int64_t timeout_ms)
                              ? UINT64_MAX / 2
                              : start + (uint64_t)timeout_ms * TSI_MILLISECOND;
     look_for_end(future, start, end);
+    const bool waits = !future->ended && end > start;
+    if (waits) {
+        tell_waiting(future, true);
+    }
     pthread_mutex_lock(&future->lock);
     while (!future->ended && tsi_clock_ns() < end) {
         const uint64_t next = tsi_clock_ns() + PROGRESS_INTERVAL_NS;
@@ -406,6 +420,9 @@ wait_for_end(struct tess_future *future, int64_t timeout_ms)
     }
     const tess_status status = future->status;
     pthread_mutex_unlock(&future->lock);
+    if (waits) {
+        tell_waiting(future, false);
+    }
     return status;
 }
 
@@ -444,7 +461,10 @@ wait_watched(struct tess_future *future)
     for (bool asks = status == TESS_RUNNING; asks; status = wait_for_end(future, turn_ms)) {
         const tess_progress progress = tess_future_progress(future);
         asks = status == TESS_RUNNING;
-        if (future->session->watch(future->session->watch_user, &progress) == 0 && asks) {
+        tell_waiting(future, true);
+        const bool goes_on = future->session->watch(future->session->watch_user, &progress) != 0;
+        tell_waiting(future, false);
+        if (!goes_on && asks) {
             tess_future_cancel(future);
             return wait_for_end(future, -1);
         }

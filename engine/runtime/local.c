@@ -139,6 +139,39 @@ local_release_part(struct tsi_backend *backend, uint64_t number, uint32_t base)
     pthread_mutex_unlock(&local->lock);
 }
 
+static tess_status
+local_pin(struct tsi_backend *backend, uint64_t number, uint32_t task, struct tsi_buf **chunk)
+{
+    struct tsi_local *local = (struct tsi_local *)backend;
+    const tsi_key key = tsi_key_of((uint32_t)number, task);
+    uint64_t bytes = 0;
+    tess_status status = TESS_ELOST;
+    pthread_mutex_lock(&local->lock);
+    struct tsi_buf *held = tsi_worker_chunk(local->worker, key, &bytes);
+    if (held != NULL) {
+        *chunk = tsi_local_span_of(held);
+        tsi_worker_chunk_served(local->worker, key);
+        status = *chunk != NULL ? TESS_OK : TESS_ENOMEM;
+    } else if (tsi_worker_chunk_demand(local->worker, key)) {
+        tsi_local_pump(local);
+        status = TESS_RUNNING;
+    }
+    pthread_mutex_unlock(&local->lock);
+    return status;
+}
+
+static bool
+local_has_thread(const struct tsi_backend *backend)
+{
+    const struct tsi_local *local = (const struct tsi_local *)backend;
+    for (int i = 0; i < local->thread_count; i++) {
+        if (pthread_equal(local->threads[i], pthread_self()) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct tsi_estimate_crew
 local_crew(struct tsi_backend *backend)
 {
@@ -301,6 +334,8 @@ tsi_local_open(const struct tess_session_options *options, struct tsi_error *err
                                           .cancel = local_cancel,
                                           .release = local_release,
                                           .release_part = local_release_part,
+                                          .pin = local_pin,
+                                          .has_thread = local_has_thread,
                                           .crew = local_crew,
                                           .is_local = true,
                                           .close = local_close};

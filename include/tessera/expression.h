@@ -98,6 +98,60 @@ TESS_API tess_array *tess_expression_read(tess_session *session, const int64_t *
                                           int64_t count, tess_array *const *sources,
                                           int64_t source_count, const int64_t *tags);
 
+// Using an expression inside a task.
+//
+// A task cannot compute in its own session, whose threads may all be waiting for it. It can copy
+// the expression to another session and compute it there. The following functions let it do so
+// while the thread that uses the session waits for the task.
+
+// Sets a function that the thread that uses `session` calls with 1 before it waits for a
+// computation, and with 0 afterwards. Until the second call returns, one other thread at a time may
+// pass arrays of the session to tess_visit_persisted(), tess_array_copy_with(), tess_chunk_pin()
+// and tess_compute(). `pause` may be NULL.
+TESS_API void tess_session_on_wait(tess_session *session, void (*pause)(void *user, int is_waiting),
+                                   void *user);
+
+// Returns 1 if the calling thread is one of those that run the tasks of an embedded session, and
+// otherwise 0. Any thread may call it while the session is open.
+TESS_API int tess_session_has_thread(const tess_session *session);
+
+// Calls `visit` once for each persisted array that computing `x` would read. The caller owns
+// `persisted`, which belongs to no scope and has the stored form, as in tess_visit_results().
+// `visit` must not use the session.
+//
+// Fails with TESS_EINVAL for a NULL argument, with TESS_ENOMEM, or with the status of a failed
+// array.
+TESS_NODISCARD TESS_API tess_status tess_visit_persisted(
+    tess_array *x, void (*visit)(void *context, tess_array *persisted), void *context);
+
+// Like tess_array_copy_to(), with `pairs[2 * i + 1]` as the copy of `pairs[2 * i]`. It computes
+// nothing and changes nothing in the session of `x`. A persisted array that has no pair is copied
+// as an expression.
+//
+// Also fails with TESS_EINVAL if a copy is not in `session`, or has another dtype or other chunks.
+TESS_API tess_array *tess_array_copy_with(tess_session *session, tess_array *x,
+                                          tess_array *const *pairs, int pair_count,
+                                          void (*keep)(void *user));
+
+// A chunk that stays in memory until tess_chunk_unpin() is called.
+typedef struct tess_pinned_chunk {
+    const void *data; // the elements, in C order
+    size_t bytes;
+    void *handle; // private
+} tess_pinned_chunk;
+
+// Gives access to a chunk of an array from tess_visit_persisted(), without running a task. Chunks
+// are counted in C order. Returns TESS_RUNNING if the chunk is being read back from disk; call the
+// function again later.
+//
+// Fails with TESS_EINVAL unless `x` is persisted in an embedded session and has that chunk, with
+// TESS_ELOST, or with TESS_ENOMEM.
+TESS_NODISCARD TESS_API tess_status tess_chunk_pin(tess_array *x, int64_t chunk,
+                                                   tess_pinned_chunk *pinned);
+
+// Ends the access to a pinned chunk. Any thread may call it, even after the session is closed.
+TESS_API void tess_chunk_unpin(tess_pinned_chunk *pinned);
+
 #ifdef __cplusplus
 }
 #endif

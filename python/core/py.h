@@ -23,6 +23,7 @@
 struct tsi_py_session {
     PyObject_HEAD tess_session *session; // NULL once it is closed
     PyThread_type_lock lock;
+    PyThread_type_lock pause;    // free while the thread that has `lock` only waits (py_nested.c)
     int generation;              // of processes: each fork() begins one
     bool is_inner;               // it was opened for a function on chunks
     bool is_foreign;             // it was opened by a parent process
@@ -43,7 +44,8 @@ struct tsi_py_array {
     int64_t key;               // for `_node`: tess_array_id(), or negative for a placeholder
     struct tsi_py_array *next; // in the same session
     struct tsi_py_array *previous;
-    bool is_fortran; // it was made with order="F"
+    struct tsi_py_array *twin; // the first in a chain of its copies in inner sessions, or NULL
+    bool is_fortran;           // it was made with order="F"
 
     // What the package adds to the expression (tessera/array/_encodings/dispatch.py).
     PyObject *encoded; // the dtype that its integers stand for, such as datetime64; or NULL
@@ -85,6 +87,7 @@ extern PyMethodDef tsi_py_netcdf3_methods[];
 extern PyMethodDef tsi_py_apply_methods[];
 extern PyMethodDef tsi_py_transport_methods[];
 extern PyMethodDef tsi_py_stage_methods[];
+extern PyMethodDef tsi_py_nested_methods[];
 int tsi_py_function_init(PyObject *module);
 int tsi_py_operation_init(PyObject *module);
 int tsi_py_routine_init(PyObject *module);
@@ -117,6 +120,27 @@ struct tsi_py_session *tsi_py_join_unsettled(struct tsi_py_array *const *arrays,
 bool tsi_py_settle(PyObject *self);
 bool tsi_py_join_in(struct tsi_py_session *home, struct tsi_py_array *const *arrays, int count);
 
+// The array of a handle in the session that this thread has just joined it in.
+tess_array *tsi_py_joined(const struct tsi_py_array *handle);
+
+// The handle itself if it is in `home`, or else its copy there; NULL if it has none.
+const struct tsi_py_array *tsi_py_find_in(const struct tsi_py_array *handle,
+                                          const struct tsi_py_session *home);
+
+// Gives a handle a copy in the inner session `home`, unless another thread changes the handle
+// meanwhile. Returns false with an exception set if that fails.
+bool tsi_py_make_twin(struct tsi_py_array *handle, struct tsi_py_session *home);
+
+// For tess_session_on_wait(), whose `user` is the session of the extension. The GIL must be free
+// when the pause ends.
+void tsi_py_pause(void *user, int is_waiting);
+
+// Gets access to a session whose thread may be waiting for this one, for the calls that
+// tess_session_on_wait() lists. Returns the lock to give to tsi_py_end_visit(), or NULL with an
+// exception set if the session is closed.
+PyThread_type_lock tsi_py_visit(struct tsi_py_session *home);
+void tsi_py_end_visit(PyThread_type_lock lock);
+
 // tsi_py_join_in() for a tuple of handles. Returns their arrays, which the caller frees by
 // PyMem_Free(), or NULL with an exception set.
 tess_array **tsi_py_join_tuple(struct tsi_py_session *home, PyObject *tuple);
@@ -134,9 +158,11 @@ struct tsi_py_session *tsi_py_current_session(void);
 void tsi_py_attach(struct tsi_py_array *handle, struct tsi_py_session *home, tess_array *array);
 struct tsi_py_session *tsi_py_detach(struct tsi_py_array *handle);
 
-// tess_array_copy_to() for arrays that read memory of Python objects, and the end of what nobody
-// reads any more. The second needs the GIL and no session.
+// tess_array_copy_to() and tess_array_copy_with() for arrays that read memory of Python objects,
+// and the end of what nobody reads any more. The last needs the GIL and no session.
 tess_array *tsi_py_copy_to(tess_session *session, tess_array *array);
+tess_array *tsi_py_copy_with(tess_session *session, tess_array *array, tess_array *const *pairs,
+                             int pair_count);
 void tsi_py_give_back(void);
 
 // An array of the bytes of `object`, made in a session that is entered; NULL with an exception set.
@@ -174,9 +200,10 @@ PyObject *tsi_py_attribute(PyObject *object, struct tsi_py_name *name);
 // Calls a function of the package; takes the reference to `args`, which is NULL after a failure.
 PyObject *tsi_py_call_back(const char *module_name, const char *name, PyObject *args);
 
-// Whether this thread runs Python for the library. It may wait only for inner sessions then; the
-// second sets an exception for others.
+// Whether this thread runs Python for the library, and how many such calls are nested. It may wait
+// only for inner sessions then; the last function sets an exception for others.
 bool tsi_py_is_called_back(void);
+int tsi_py_call_back_depth(void);
 void tsi_py_count_call_back(int change);
 bool tsi_py_may_wait_for(const struct tsi_py_session *home);
 

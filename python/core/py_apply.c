@@ -76,9 +76,9 @@ call_library(tess_session *session, struct declaration *declared)
 {
     tess_array *inputs[TESS_INPUTS_MAX];
     const int count = declared->input_count;
-    declared->apply.tied = declared->handles[0]->array;
+    declared->apply.tied = tsi_py_joined(declared->handles[0]);
     for (int i = 0; i < count; i++) {
-        inputs[i] = declared->handles[1 + i]->array;
+        inputs[i] = tsi_py_joined(declared->handles[1 + i]);
     }
     PyThreadState *thread = PyEval_SaveThread();
     tess_array *first =
@@ -201,7 +201,7 @@ lay_out(struct tsi_py_session *home, const struct declaration *declared,
     tess_array *arrays[OPERANDS_MAX] = {NULL};
     tess_gufunc_operands all;
     for (int i = 0; i < declared->input_count; i++) {
-        arrays[i] = declared->handles[1 + i]->array;
+        arrays[i] = tsi_py_joined(declared->handles[1 + i]);
     }
     arrays[0] = (tess_gufunc_layout)(home->session, gufunc->signature, arrays,
                                      declared->input_count, &gufunc->options, &all);

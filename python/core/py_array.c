@@ -59,6 +59,7 @@ clear(struct tsi_py_array *handle)
         tsi_py_free_array(home, array);
         Py_DECREF((PyObject *)home);
     }
+    Py_CLEAR(handle->twin);
     Py_CLEAR(handle->encoded);
     Py_CLEAR(handle->origin);
     Py_CLEAR(handle->backing);
@@ -79,6 +80,8 @@ move(struct tsi_py_array *to, struct tsi_py_array *from)
     from->encoded = from->origin = from->backing = from->alternative = NULL;
     from->is_pending = false;
     from->key = new_key();
+    to->twin = from->twin;
+    from->twin = NULL;
     if (from->home != NULL) {
         tess_array *array = from->array;
         struct tsi_py_session *home = tsi_py_detach(from);
@@ -97,10 +100,25 @@ array_dealloc(PyObject *self)
     Py_DECREF((PyObject *)type);
 }
 
+// A function on chunks counts its own copy of a selection, so that copy answers its questions.
+static const struct tsi_py_array *
+counted_twin(const struct tsi_py_array *handle)
+{
+    struct tsi_py_session *own = tsi_py_current_session();
+    const struct tsi_py_array *twin = own != NULL ? tsi_py_find_in(handle, own) : NULL;
+    Py_XDECREF((PyObject *)own);
+    PyErr_Clear();
+    return twin != NULL && tess_array_is_settled(twin->array) ? twin : handle;
+}
+
 static const tess_array *
 array_of(PyObject *self)
 {
     const struct tsi_py_array *handle = (struct tsi_py_array *)self;
+    if (handle->twin != NULL && tsi_py_is_called_back() && tsi_py_is_usable(handle->home) &&
+        !tess_array_is_settled(handle->array)) {
+        handle = counted_twin(handle);
+    }
     return handle->home != NULL && handle->home->session != NULL ? handle->array : NULL;
 }
 
@@ -223,6 +241,9 @@ array_session(PyObject *self, void *unused)
 {
     struct tsi_py_array *handle = (struct tsi_py_array *)self;
     (void)unused;
+    if (handle->home != NULL && tsi_py_is_called_back()) {
+        return (PyObject *)tsi_py_current_session();
+    }
     return Py_NewRef(handle->home != NULL ? (PyObject *)handle->home : Py_None);
 }
 
@@ -334,7 +355,7 @@ static PyGetSetDef properties[] = {
     {SIZE_QUESTION("numblocks", array_numblocks, "The number of chunks on each axis.")},
     {QUESTION("dtype_name", array_dtype_name,
               "NumPy's name of the element type, or the dtype itself if it is encoded.")},
-    {"session", array_session, NULL, "The session that the array lives in.", NULL},
+    {"session", array_session, NULL, "The session in which this thread uses the array.", NULL},
     {NULL, NULL, NULL, NULL, NULL},
 };
 
@@ -415,9 +436,9 @@ alias(PyObject *module, PyObject *args)
         return NULL;
     }
     // A cast of a selection is a selection of its own, even if the dtype stays.
-    PyObject *made =
-        tsi_py_made(home, counts_anew ? (tess_cast)(x->array, tess_array_dtype(x->array))
-                                      : tsi_py_copy_to(home->session, x->array));
+    tess_array *array = tsi_py_joined(x);
+    PyObject *made = tsi_py_made(home, counts_anew ? (tess_cast)(array, tess_array_dtype(array))
+                                                   : tsi_py_copy_to(home->session, array));
     if (made != NULL) {
         struct tsi_py_array *handle = (struct tsi_py_array *)made;
         handle->origin = Py_XNewRef(x->origin);
@@ -443,7 +464,7 @@ annotated(PyObject *module, PyObject *args)
     }
     struct tsi_py_session *home = tsi_py_join_unsettled(&x, 1);
     PyObject *made =
-        home != NULL ? tsi_py_made(home, tsi_py_copy_to(home->session, x->array)) : NULL;
+        home != NULL ? tsi_py_made(home, tsi_py_copy_to(home->session, tsi_py_joined(x))) : NULL;
     if (made != NULL) {
         struct tsi_py_array *handle = (struct tsi_py_array *)made;
         handle->encoded = encoded != Py_None ? Py_NewRef(encoded) : NULL;
@@ -468,7 +489,7 @@ selection_operands(PyObject *module, PyObject *handle)
     if (home == NULL) {
         return NULL;
     }
-    const int axis = tess_selection_operands(x->array, operands);
+    const int axis = tess_selection_operands(tsi_py_joined(x), operands);
     Py_INCREF((PyObject *)home);
     tsi_py_leave(home);
     PyObject *found =

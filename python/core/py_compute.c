@@ -134,7 +134,7 @@ compute_job(struct job *job)
         return NULL;
     }
     for (int i = 0; i < job->count; i++) {
-        job->arrays[i] = job->handles[i]->array;
+        job->arrays[i] = tsi_py_joined(job->handles[i]);
     }
     const bool ended = run(job, &status);
     if (status != TESS_OK) {
@@ -192,7 +192,7 @@ persist_handles(struct tsi_py_session *home, struct tsi_py_array *const *handles
         return NULL;
     }
     for (int i = 0; i < count; i++) {
-        arrays[i] = handles[i]->array;
+        arrays[i] = tsi_py_joined(handles[i]);
     }
     PyThreadState *thread = PyEval_SaveThread();
     const tess_status status = (tess_persisted)(arrays, arrays + count, count);

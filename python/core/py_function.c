@@ -19,6 +19,12 @@ tsi_py_is_called_back(void)
     return calls_back > 0;
 }
 
+int
+tsi_py_call_back_depth(void)
+{
+    return calls_back;
+}
+
 void
 tsi_py_count_call_back(int change)
 {
@@ -30,8 +36,8 @@ tsi_py_may_wait_for(const struct tsi_py_session *home)
 {
     if (calls_back > 0 && !home->is_inner) {
         PyErr_SetString(PyExc_RuntimeError,
-                        "a function on chunks cannot use Tessera arrays that were created outside "
-                        "it, since it would wait for itself; pass them as arguments");
+                        "a function on chunks cannot use a session or a client that was opened "
+                        "outside it, since it would wait for itself");
         return false;
     }
     return true;

@@ -2,11 +2,31 @@
 //
 // Arrays that change their session. Each is in one, but users do not see that: operands of
 // different sessions, and those of a session that is closed or was a parent process's, are brought
-// to the current one, where the C library makes the same expression again.
+// to the current one, where the C library makes the same expression again. An inner
+// session only gets a copy, since the original may be in use elsewhere (py_nested.c).
 
 #include "python/core/py.h"
 
 PyObject *tsi_py_current; // calls back for the current session
+
+static _Thread_local const struct tsi_py_session *last_joined;
+
+const struct tsi_py_array *
+tsi_py_find_in(const struct tsi_py_array *handle, const struct tsi_py_session *home)
+{
+    while (handle != NULL && handle->home != home) {
+        handle = handle->twin;
+    }
+    return handle;
+}
+
+tess_array *
+tsi_py_joined(const struct tsi_py_array *handle)
+{
+    const struct tsi_py_array *found =
+        handle->twin != NULL ? tsi_py_find_in(handle, last_joined) : NULL;
+    return found != NULL ? found->array : handle->array;
+}
 
 static void
 link_to(struct tsi_py_array *handle, struct tsi_py_session *home)
@@ -58,9 +78,6 @@ move(struct tsi_py_array *handle, struct tsi_py_session *home)
 {
     char text[TSI_PY_TEXT_MAX] = "the session is closed";
     tess_status status = TESS_ECLOSED;
-    if (!tsi_py_may_wait_for(handle->home)) {
-        return false;
-    }
     struct tsi_py_session *source = (struct tsi_py_session *)Py_NewRef((PyObject *)handle->home);
     lock_both(source, home);
     // Another thread may have moved it while this one waited.
@@ -104,11 +121,12 @@ tsi_py_current_session(void)
     return (struct tsi_py_session *)session;
 }
 
-// A new reference to the session that all arrays are in, or else to the current one.
+// A new reference to the session that all arrays are in, or else to the current one. A function on
+// chunks uses no other than its own.
 static struct tsi_py_session *
 choose(struct tsi_py_array *const *arrays, int count)
 {
-    struct tsi_py_session *home = arrays[0]->home;
+    struct tsi_py_session *home = tsi_py_is_called_back() ? NULL : arrays[0]->home;
     for (int i = 1; i < count && home != NULL; i++) {
         home = arrays[i]->home == home ? home : NULL;
     }
@@ -121,11 +139,21 @@ static bool
 are_in(struct tsi_py_array *const *arrays, int count, const struct tsi_py_session *home)
 {
     for (int i = 0; i < count; i++) {
-        if (arrays[i]->home != home) {
+        if (tsi_py_find_in(arrays[i], home) == NULL) {
             return false;
         }
     }
     return true;
+}
+
+static bool
+bring(struct tsi_py_array *handle, struct tsi_py_session *home)
+{
+    if (tsi_py_find_in(handle, home) != NULL) {
+        return true;
+    }
+    const bool is_shared = home->is_inner && tsi_py_is_usable(handle->home);
+    return is_shared ? tsi_py_make_twin(handle, home) : move(handle, home);
 }
 
 bool
@@ -133,11 +161,12 @@ tsi_py_join_in(struct tsi_py_session *home, struct tsi_py_array *const *arrays, 
 {
     while (tsi_py_enter(home)) {
         if (are_in(arrays, count, home)) {
+            last_joined = home;
             return true;
         }
         tsi_py_leave(home);
         for (int i = 0; i < count; i++) {
-            if (arrays[i]->home != home && !move(arrays[i], home)) {
+            if (!bring(arrays[i], home)) {
                 return false;
             }
         }

@@ -53,6 +53,12 @@ tsi_py_copy_to(tess_session *session, tess_array *array)
     return (tess_array_copy_to)(session, array, keep);
 }
 
+tess_array *
+tsi_py_copy_with(tess_session *session, tess_array *array, tess_array *const *pairs, int pair_count)
+{
+    return tess_array_copy_with(session, array, pairs, pair_count, keep);
+}
+
 PyObject *
 tsi_py_lender(void *user)
 {
@@ -157,7 +163,7 @@ tsi_py_join_tuple(struct tsi_py_session *home, PyObject *tuple)
     }
     is_good = is_good && tsi_py_join_in(home, handles, count);
     for (int i = 0; is_good && i < count; i++) {
-        arrays[i] = handles[i]->array;
+        arrays[i] = tsi_py_joined(handles[i]);
     }
     PyMem_Free(handles);
     if (!is_good) {
@@ -250,7 +256,7 @@ steps(PyObject *module, PyObject *handle)
     if (home == NULL) {
         return NULL;
     }
-    const tess_status status = tess_visit_steps(x->array, "python", add_step, &found);
+    const tess_status status = tess_visit_steps(tsi_py_joined(x), "python", add_step, &found);
     tsi_py_leave(home);
     const bool is_good = status == TESS_OK && !found.lenders.has_failed;
     PyObject *list = list_of(&found.lenders, is_good || PyErr_NoMemory() != NULL);

@@ -137,7 +137,7 @@ tsi_py_operand_array(const struct tsi_py_operand *operand, tess_session *session
 {
     switch (operand->kind) {
     case TSI_PY_ARRAY:
-        return operand->array->array;
+        return tsi_py_joined(operand->array);
     case TSI_PY_REAL:
         return operand->dtype == TESS_NONE
                    ? (tess_scalar)(session, operand->real)
@@ -293,7 +293,7 @@ reduce(PyObject *module, PyObject *args)
         return NULL;
     }
     axes |= keepdims != 0 ? TESS_KEEPDIMS : 0;
-    tess_array *array = x->array;
+    tess_array *array = tsi_py_joined(x);
     PyThreadState *state = leave_python(&array, 1);
     tess_array *made = tsi_py_reduction_apply(index, array, axes, ddof);
     return_to_python(state);

@@ -60,7 +60,7 @@ read_handles(struct call *call, struct tsi_py_array **handles)
             PyObject *item = PyTuple_GetItem(call->values[i].kept, k);
             if (item != Py_None && handles != NULL) {
                 handles[found] = (struct tsi_py_array *)item;
-                ((tess_array **)call->values[i].list)[k] = handles[found]->array;
+                ((tess_array **)call->values[i].list)[k] = tsi_py_joined(handles[found]);
             }
             found += item != Py_None;
         }

@@ -70,6 +70,7 @@ void
 tsi_py_leave(struct tsi_py_session *home)
 {
     tess_site_leave(NULL);
+    free_left(home);
     PyThread_release_lock(home->lock);
     Py_DECREF((PyObject *)home);
     tsi_py_give_back();
@@ -116,10 +117,12 @@ session_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
     options.connect_timeout_ms = timeout_ms;
     options.worker_timeout_ms = awaits_workers != 0 ? -1 : timeout_ms;
     struct tsi_py_session *home = (struct tsi_py_session *)PyType_GenericAlloc(type, 0);
-    if (home == NULL || (home->lock = PyThread_allocate_lock()) == NULL) {
+    if (home == NULL || (home->lock = PyThread_allocate_lock()) == NULL ||
+        (home->pause = PyThread_allocate_lock()) == NULL) {
         Py_XDECREF((PyObject *)home);
         return PyErr_NoMemory();
     }
+    PyThread_acquire_lock(home->pause, NOWAIT_LOCK);
     home->generation = generation;
     home->is_inner = tsi_py_is_called_back();
     Py_BEGIN_ALLOW_THREADS home->session = tess_session_open_with(where, &options);
@@ -130,6 +133,7 @@ session_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
         return NULL;
     }
     tess_session_watch(home->session, tsi_py_watch, NULL);
+    tess_session_on_wait(home->session, tsi_py_pause, home);
     tess_session_ship(home->session, tsi_py_pack, home);
     return (PyObject *)home;
 }
@@ -171,6 +175,9 @@ session_dealloc(PyObject *self)
     if (home->lock != NULL) {
         PyThread_free_lock(home->lock);
     }
+    if (home->pause != NULL) {
+        PyThread_free_lock(home->pause);
+    }
     PyObject_Free(self);
     Py_DECREF((PyObject *)type);
     tsi_py_give_back();
@@ -183,7 +190,17 @@ session_closed(PyObject *self, void *unused)
     return PyBool_FromLong(((struct tsi_py_session *)self)->session == NULL);
 }
 
+static PyObject *
+session_has_thread(PyObject *self, PyObject *unused)
+{
+    const struct tsi_py_session *home = (struct tsi_py_session *)self;
+    (void)unused;
+    return PyBool_FromLong(tsi_py_is_usable(home) && tess_session_has_thread(home->session) != 0);
+}
+
 static PyMethodDef methods[] = {
+    {"has_thread", session_has_thread, METH_NOARGS,
+     "has_thread()\n--\n\nWhether this thread is one that runs the session's tasks."},
     {"close", session_close, METH_NOARGS, "close()\n--\n\nFrees the session and all its arrays."},
     {NULL, NULL, 0, NULL},
 };
@@ -235,7 +252,17 @@ is_called_back(PyObject *module, PyObject *unused)
     return PyBool_FromLong(tsi_py_is_called_back());
 }
 
+static PyObject *
+call_back_depth(PyObject *module, PyObject *unused)
+{
+    (void)module;
+    (void)unused;
+    return PyLong_FromLong(tsi_py_call_back_depth());
+}
+
 PyMethodDef tsi_py_session_methods[] = {
+    {"call_back_depth", call_back_depth, METH_NOARGS,
+     "call_back_depth()\n--\n\nHow many calls for the library are nested on this thread."},
     {"is_called_back", is_called_back, METH_NOARGS,
      "is_called_back()\n--\n\nWhether this thread runs Python for the library."},
     {"forked", forked, METH_NOARGS, "forked()\n--\n\nTells that this process is a new child."},

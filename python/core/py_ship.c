@@ -19,11 +19,25 @@ ask_cluster(PyObject *self, PyObject *unused)
 {
     const char *json = NULL;
     (void)unused;
+    PyThread_type_lock visit = tsi_py_visit((struct tsi_py_session *)self);
+    if (visit == NULL) {
+        return NULL;
+    }
     PyThreadState *state = PyEval_SaveThread();
     const tess_status status =
         tess_session_cluster(((struct tsi_py_session *)self)->session, &json);
     PyEval_RestoreThread(state);
+    tsi_py_end_visit(visit);
     return PyUnicode_FromString(status == TESS_OK ? json : "{}");
+}
+
+// The packer runs during a pause, since it visits the session for the arrays that functions use.
+static void
+end_pause(struct tsi_py_session *home)
+{
+    PyThreadState *state = PyEval_SaveThread();
+    tsi_py_pause(home, false);
+    PyEval_RestoreThread(state);
 }
 
 static bool
@@ -35,9 +49,11 @@ begin(struct tsi_py_session *home)
         return PyErr_NoMemory() != NULL;
     }
     packing->arrays = PyDict_New();
+    tsi_py_pause(home, true);
     packing->packer =
         tsi_py_call_back("tessera.array._functions.shipping", "Packer",
                          Py_BuildValue("ON", home, PyCFunction_New(&asking, (PyObject *)home)));
+    end_pause(home);
     return packing->arrays != NULL && packing->packer != NULL;
 }
 
@@ -89,8 +105,10 @@ fill(struct tsi_py_session *home, void *lender, int parts_max, tess_shipment *sh
     PyObject *parts = NULL;
     Py_ssize_t byte_count = 0;
     Py_XDECREF(packing->packed);
+    tsi_py_pause(home, true);
     packing->packed =
         PyObject_CallMethod(packing->packer, "pack", "Oi", tsi_py_lender(lender), parts_max);
+    end_pause(home);
     if (packing->packed == NULL || packing->packed == Py_None) {
         return packing->packed != NULL;
     }

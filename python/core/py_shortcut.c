@@ -60,7 +60,7 @@ take_array(struct call *call, Py_ssize_t position)
 static tess_array *
 array_at(const struct call *call, int operand)
 {
-    return call->operands[operand].array->array;
+    return tsi_py_joined(call->operands[operand].array);
 }
 
 static bool

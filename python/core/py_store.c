@@ -407,9 +407,9 @@ store_begin(PyObject *module, PyObject *args)
     PyObject *made = NULL;
     if ((tuple == NULL || dimensions != NULL) && tsi_py_join_in(home, &x, 1)) {
         writing.options.dimensions = dimensions;
+        tess_array *array = tsi_py_joined(x);
         PyThreadState *state = PyEval_SaveThread();
-        tess_array *bytes =
-            (tess_store_begin)(x->array, location, name, &writing.options, &storing);
+        tess_array *bytes = (tess_store_begin)(array, location, name, &writing.options, &storing);
         PyEval_RestoreThread(state);
         made = leave_with(home, bytes);
     }

@@ -183,8 +183,9 @@ keep_array(PyObject *module, PyObject *args)
         !tsi_py_join_in(home, &x, 1)) {
         return NULL;
     }
+    tess_array *array = tsi_py_joined(x);
     PyThreadState *state = PyEval_SaveThread();
-    const tess_status status = tess_value_keep(x->array, &value);
+    const tess_status status = tess_value_keep(array, &value);
     PyEval_RestoreThread(state);
     snprintf(text, sizeof text, "%s", tess_session_error(home->session));
     tsi_py_leave(home);

@@ -70,7 +70,7 @@ write_expression(PyObject *module, PyObject *handle)
     if (home == NULL) {
         return NULL;
     }
-    const tess_status status = tess_expression_write(x->array, put, add_source, &found);
+    const tess_status status = tess_expression_write(tsi_py_joined(x), put, add_source, &found);
     Py_INCREF((PyObject *)home);
     tsi_py_leave(home);
     PyObject *list = list_of(home, &found);

@@ -120,7 +120,6 @@ def test_what_was_not_declared_is_refused(x):
         (lambda b: b[:1], ValueError, "declared"),
         (lambda b: None, TypeError, "None"),
         (lambda b: b + 0.5, TypeError, "does not fit"),
-        (lambda b: x.sum().compute(), RuntimeError, "wait for itself"),
     ]:
         with pytest.raises(kind, match=words):
             x.map_blocks(function, dtype=int).persist()

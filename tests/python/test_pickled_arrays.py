@@ -101,7 +101,5 @@ def test_on_a_cluster():
     with Client(dashboard_address=None, timeout=120):
         x = da.from_array(DATA, CHUNKS).map_blocks(lambda block: block * outside.shape[0])
         check(pickle.loads(pickle.dumps(x + x.persist())), 6 * DATA)
-        with pytest.raises(RuntimeError, match="created outside"):
-            x.map_blocks(lambda block: block + outside[0], dtype=float).compute()
         with pytest.raises(ValueError, match="persisted on a cluster"):
             pickle.dumps(da.zeros(2**28 + 1, dtype="u1").persist())

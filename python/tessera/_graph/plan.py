@@ -78,14 +78,14 @@ def _attached(
             _warn_of_repeats(sharing, results)
         sharing = []
     try:
-        for handle in handles:
+        for handle in handles if gate else ():
             handle.gate = gate
         for handle in sharing:
             results.expect(handle)
             handle.calls.shared = results
         yield
     finally:
-        for handle in handles:
+        for handle in handles if gate else ():
             handle.gate = None
         for handle in sharing:
             handle.calls.shared = None

@@ -43,7 +43,7 @@ class Scheduling(NamedTuple):
     @property
     def threads(self) -> int:
         """The number of threads for delayed calls."""
-        return self.limit or processors()
+        return 1 if _core.is_called_back() else self.limit or processors()
 
 
 def _session_of(scheduler: Any) -> _core.Session:
@@ -116,6 +116,8 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     limit = options.get("num_workers") or config.get("num_workers")
     if limit is not None and limit < 1:
         raise ValueError(f"compute: num_workers must be positive, not {limit}")
+    if _core.is_called_back():  # a compute inside a task runs one task at a time, in this process
+        scheduler = limit = None
     session = _session_of(scheduler)
     if options.get("num_workers") and not sessions.is_local(session):
         warn("compute: num_workers does not limit the workers of a cluster")

@@ -15,7 +15,7 @@ from tessera._runtime import settings
 _embedded: list[_core.Session] = []
 _own: list[_core.Session] = []
 _clients: list[_core.Session] = []
-_inner: dict[int, _core.Session] = {}  # by the threads that run functions on chunks
+_inner: dict[tuple[int, int], _core.Session] = {}  # by thread, and by the depth of its calls
 _chosen = contextvars.ContextVar[_core.Session | None]("session", default=None)
 
 
@@ -42,10 +42,18 @@ def local() -> _core.Session:
 
 def of_thread() -> _core.Session:
     """Return a session for this thread alone, for work that tasks of other sessions may wait for."""
-    thread = threading.get_ident()
-    if thread not in _inner:
-        _inner[thread] = _core.run_called_back(lambda: _core.Session("embedded", threads=1))
-    return _inner[thread]
+    key = threading.get_ident(), _core.call_back_depth()
+    if key not in _inner:
+        spill = settings.temporary_directory()
+        _inner[key] = _core.run_called_back(
+            lambda: _core.Session("embedded", threads=1, spill_directory=spill)
+        )
+    return _inner[key]
+
+
+def is_inner_thread() -> bool:
+    """Whether this thread runs the tasks of a compute that a function on chunks has started."""
+    return any(session.has_thread() for session in list(_inner.values()))
 
 
 def current() -> _core.Session:
@@ -76,7 +84,7 @@ def is_local(session: _core.Session) -> bool:
         "",
         "embedded",
     )
-    return is_default or session in _own or session in _inner.values()
+    return is_default or session in _own or session in list(_inner.values())
 
 
 def clients() -> int:

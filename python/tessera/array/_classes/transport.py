@@ -7,6 +7,7 @@ persisted arrays. Nothing else is computed or read for it.
 
 from __future__ import annotations
 
+import contextvars
 import zlib
 from typing import Any
 
@@ -20,11 +21,23 @@ from tessera.array._ops.convert import from_array
 
 FETCHED_BYTES_MAX = 2**28  # of the arrays that are persisted on a cluster
 
+_pickling = contextvars.ContextVar[tuple[int, ...]]("pickling", default=())  # tokens of functions
+
+
+def _pickled_kernel(handle: Any) -> bytes:
+    if handle.token in _pickling.get():
+        raise ValueError("pickle: a function on chunks refers to an array that is made from its results")
+    before = _pickling.set((*_pickling.get(), handle.token))
+    try:
+        return pickling.dumps(handle.kernel)
+    finally:
+        _pickling.reset(before)
+
 
 def _source(x: Any, lender: Any) -> tuple[Any, ...]:
     """Return a function that makes the source `x` again, and its arguments."""
     if hasattr(lender, "kernel"):
-        return _function, pickling.dumps(lender.kernel), lender.task_count, lender.is_source
+        return _function, _pickled_kernel(lender), lender.task_count, lender.is_source
     is_in_memory = lender is not None
     how = Scheduling(sessions.local() if is_in_memory else x.session, is_chosen=is_in_memory)
     return _values, elements([x], how)[0], x.chunks

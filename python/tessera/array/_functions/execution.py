@@ -25,7 +25,7 @@ from tessera._graph.collections import has_grid
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
-from tessera._runtime import errors, memory
+from tessera._runtime import errors, memory, sessions
 from tessera._util import mode
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
@@ -272,7 +272,8 @@ def run_own(token: int, description: bytes, *task: Any) -> str | None:
     attempt = functools.partial(_attempt, lambda: handle.kernel, errors.keep, *task)
     if (context := handle.context) is not None:
         attempt = functools.partial(context.copy().run, attempt)
-    return attempt() if handle.gate is None else handle.gate(attempt)
+    gate = handle.gate  # of the outer compute, whose task has passed it already if this one is inner
+    return attempt() if gate is None or sessions.is_inner_thread() else gate(attempt)
 
 
 def run_described(token: int, description: bytes, *task: Any) -> str | None:

@@ -25,27 +25,42 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Calls, Stored
 from tessera._serialize import pickling, registry
 from tessera._serialize.secrets import for_cluster
+from tessera.array._base.encoded import stored
 
 PART_BYTES_MIN = 2**12  # of a function or an argument
 INLINE_BYTES_MAX = 2**16  # of the rest
+SENT_BYTES_MAX = 2**28  # of the memory that an array reads, if a function refers to it
 LINGER_BYTES_MIN, LINGER_SECONDS = 2**20, 2.0  # for parts that are slow to unpickle
 
 CANDIDATES = (types.FunctionType, np.ndarray, bytes, Captured, Stored)
 
 
 class _Outside:
-    """Stands for an array that a function refers to. As in the client, it cannot be computed."""
+    """Stands for an array that cannot be sent. The function may need only its shape, or nothing."""
 
-    def __init__(self, shape: Any, dtype: Any) -> None:
+    def __init__(self, shape: Any, dtype: Any, reason: str = "it was not sent") -> None:
         self.shape, self.dtype, self.ndim = shape, dtype, len(shape or ())
+        self._reason = reason
 
     def _refuse(self, *unused: Any, **keywords: Any) -> NoReturn:
         raise RuntimeError(
-            "a function on chunks cannot use arrays of Tessera that were created outside it; pass "
-            "them as arguments"
+            "a function on chunks cannot use this array, which was created outside it, on a worker: "
+            f"{self._reason}; pass the array as an argument, or store it"
         )
 
     __array__ = __array_function__ = __array_ufunc__ = __getitem__ = __getattr__ = _refuse
+
+
+def _reduced_array(x: Any) -> tuple[Any, ...]:
+    """Pickle an array that a function refers to, with its sources in memory."""
+    try:
+        if x._backing is None:
+            size = sum(one.nbytes for one, _ in _core.write_expression(stored(x))[1])
+            if size > SENT_BYTES_MAX:
+                raise ValueError(f"it reads {size} bytes in memory, and the limit is {SENT_BYTES_MAX}")
+        return pickling.loads, (pickling.dumps(x),)
+    except Exception as error:
+        return _Outside, (x.shape if x._is_counted else None, x.dtype, str(error))
 
 
 class _Pickler(pickling.pickler_class()):  # type: ignore[misc]
@@ -67,8 +82,7 @@ class _Pickler(pickling.pickler_class()):  # type: ignore[misc]
         if type(value) is Calls:  # without the state of a compute
             return list, (value.for_workers(),)
         if isinstance(value, _core.Array):
-            array: Any = value
-            return _Outside, (array.shape if array._is_counted else None, array.dtype)
+            return _reduced_array(value)
         return super().reducer_override(value)
 
     def dumps(self, value: Any) -> bytes:
@@ -111,12 +125,12 @@ class Packer:
             self._digests[key] = value, self._added(part) if len(part) >= PART_BYTES_MIN else None
         return self._digests[key][1]
 
-    def _pickled(self, kernel: Any, parts_max: int, stored: int) -> tuple[bytes, list[bytes]]:
+    def _pickled(self, kernel: Any, parts_max: int, held: int) -> tuple[bytes, list[bytes]]:
         digests: list[bytes] = []
 
         def as_part(value: Any) -> int | None:
             digest = self._digest_of(value)
-            capacity = parts_max - (1 if type(value) is Stored else 1 + stored)
+            capacity = parts_max - (1 if type(value) is Stored else 1 + held)
             if digest is not None and digest not in digests and len(digests) < capacity:
                 digests.append(digest)
             return digests.index(digest) if digest in digests else None
@@ -132,8 +146,8 @@ class Packer:
             return None
         try:
             values = [one.value for one in handle.calls.constants.values()]
-            stored = len({id(value) for value in values if type(value) is Stored})
-            main, digests = self._pickled(handle.kernel, parts_max, stored)
+            held = len({id(value) for value in values if type(value) is Stored})
+            main, digests = self._pickled(handle.kernel, parts_max, held)
         except Exception as error:
             raise TypeError(
                 f"compute: a function on chunks, one of its arguments or a source of from_array "
