@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Functions of complex numbers as expressions of their two parts. Where there is a cut, it lies
-// where the C standard has it, and the side follows from the sign of a zero; the formulas are
+// where the C standard has it, and the side follows from the sign of a zero; most formulas are
 // Kahan's ("Branch Cuts for Complex Elementary Functions", 1987). Infinite numbers and NaN give
-// what Annex G of the C standard says, as NumPy's functions do.
+// what Annex G of the C standard says, as NumPy's functions do. Near the ends of the range,
+// operands are scaled by powers of 2, so that no intermediate value overflows or underflows.
 
 #include <math.h>
 
@@ -53,7 +54,6 @@ ONE(SQUARE, square)
 ONE(ISINF, isinf)
 ONE(ISNAN, isnan)
 ONE(ISFINITE, isfinite)
-ONE(LOGICAL_NOT, not )
 TWO(ADD, add)
 TWO(SUBTRACT, subtract)
 TWO(MULTIPLY, multiply)
@@ -61,10 +61,11 @@ TWO(DIVIDE, divide)
 TWO(HYPOT, hypot)
 TWO(ATAN2, atan2)
 TWO(COPYSIGN, copysign)
+TWO(MAXIMUM, maximum)
+TWO(MINIMUM, minimum)
 TWO(LESS, less)
 TWO(EQUAL, equal)
 TWO(GREATER_EQUAL, greater_equal)
-TWO(LOGICAL_AND, and)
 TWO(LOGICAL_OR, or)
 
 static real
@@ -73,18 +74,26 @@ where_of(real condition, real x, real y)
     return tsi_elementwise_map(TSI_OP_WHERE, (real[]){condition, x, y});
 }
 
-// A number that takes the type of what it meets.
+// A number of the type of `like`.
 static real
 scalar(real like, double value)
 {
+    const tess_dtype dtype = like->dtype == TESS_F32 ? TESS_F32 : TESS_F64;
     const struct tess_array draft = {
         .name = "scalar",
         .kind = TSI_NODE_CONST,
-        .dtype = TESS_F64,
+        .dtype = dtype,
         .weak = true,
-        .constant = tsi_scalar_from_f64(TESS_F64, value),
+        .constant = tsi_scalar_from_f64(dtype, value),
     };
     return like->session != NULL ? tsi_node_make(like->session, &draft) : like;
+}
+
+// A number that depends on the range of the type of `like`.
+static real
+bound(real like, double for_f32, double for_f64)
+{
+    return scalar(like, like->dtype == TESS_F32 ? for_f32 : for_f64);
 }
 
 static real
@@ -117,12 +126,24 @@ is_infinite(struct tsi_complex z)
     return or_of(isinf_of(z.x), isinf_of(z.y));
 }
 
+// Whether the squares of the parts may overflow.
+static real
+is_huge(struct tsi_complex z)
+{
+    return less_of(bound(z.x, 0x1p60, 0x1p500), add_of(abs_of(z.x), abs_of(z.y)));
+}
+
+static struct tsi_complex
+scale_by(struct tsi_complex z, real factor)
+{
+    return (struct tsi_complex){multiply_of(factor, z.x), multiply_of(factor, z.y)};
+}
+
 // An angle that is no number does not matter where `is_free`: it counts as 0 then.
 static real
 settled(real is_free, real angle)
 {
-    const real is_none = and_of(is_free, not_of(isfinite_of(angle)));
-    return where_of(is_none, scalar(angle, 0), angle);
+    return where_of(is_free, where_of(isfinite_of(angle), angle, scalar(angle, 0)), angle);
 }
 
 // size·sin(angle) of a size above 0. Without an angle it is 0, whatever the size.
@@ -166,57 +187,149 @@ tsi_complex_divide(struct tsi_complex a, struct tsi_complex b)
                                 multiply_of(where_of(is_none, a.y, y), scale)};
 }
 
-// The root whose real part is not negative. Halves keep the sum of magnitudes finite.
+// z times a power of 4 that lets the parts be squared, and the sum of those squares.
+struct scaled {
+    struct tsi_complex z;
+    real squared;
+    real is_large;
+    real is_small;
+};
+
+// `power(exponent)`, where z has been multiplied by 2^exponent.
+static real
+of_exponent(struct scaled s, double (*power)(double))
+{
+    const real up = bound(s.z.x, power(90), power(600));
+    const real down = bound(s.z.x, power(-70), power(-600));
+    return where_of(s.is_large, down, where_of(s.is_small, up, scalar(s.z.x, power(0))));
+}
+
+static double
+factor_of(double exponent)
+{
+    return ldexp(1, (int)exponent);
+}
+
+static double
+inverse_root_of(double exponent)
+{
+    return factor_of(-exponent / 2);
+}
+
+static double
+inverse_square_log_of(double exponent)
+{
+    return -2 * M_LN2 * exponent;
+}
+
+static struct scaled
+scaled_of(struct tsi_complex z)
+{
+    const real sum = add_of(abs_of(z.x), abs_of(z.y));
+    struct scaled s = {.z = z,
+                       .is_large = less_of(bound(z.x, 0x1p50, 0x1p450), sum),
+                       .is_small = less_of(sum, bound(z.x, 0x1p-50, 0x1p-450))};
+    s.z = scale_by(z, of_exponent(s, factor_of));
+    s.squared =
+        where_of(is_infinite(z), scalar(z.x, INFINITY), add_of(square_of(s.z.x), square_of(s.z.y)));
+    return s;
+}
+
+// The root whose real part is not negative. Its larger part is the root of (|x| + |z|)/2.
 static struct tsi_complex
 root(struct tsi_complex z)
 {
-    const real half = add_of(times(0.5, abs_of(z.x)), times(0.5, hypot_of(z.x, z.y)));
-    const real large = sqrt_of(where_of(isinf_of(z.y), abs_of(z.y), half));
-    const real is_none = is_zero(large);
-    const real rest = divide_of(times(0.5, abs_of(z.y)), large);
-    const real small =
-        where_of(is_none, scalar(large, 0), where_of(isinf_of(z.y), abs_of(z.y), rest));
+    const struct scaled s = scaled_of(z);
+    const struct tsi_complex size = {abs_of(z.x), abs_of(z.y)};
+    const real is_steep = isinf_of(z.y);
+    const real half = times(0.5, add_of(abs_of(s.z.x), sqrt_of(s.squared)));
+    const real large =
+        multiply_of(sqrt_of(where_of(is_steep, size.y, half)), of_exponent(s, inverse_root_of));
+    const real rest = divide_of(size.y, add_of(large, large));
+    const real small = where_of(or_of(is_zero(large), is_steep), size.y, rest);
     const real is_right = greater_equal_of(z.x, scalar(z.x, 0));
     return (struct tsi_complex){where_of(is_right, large, small),
                                 copysign_of(where_of(is_right, small, large), z.y)};
 }
 
-// Next to the unit circle the logarithm of the magnitude is that of 1 + (x² − 1 + y²).
+// log|z|. Next to the unit circle it is taken from `beyond`, which is |z|² − 1, with a correction
+// for the digits that the sum with 1 loses.
+static real
+logarithm_of_size(struct tsi_complex z, real beyond)
+{
+    const struct scaled s = scaled_of(z);
+    const real is_near = less_of(abs_of(plus(-1.25, beyond)), scalar(z.x, 1.75));
+    const real squared = where_of(is_near, plus(1, beyond), s.squared);
+    const real lost = divide_of(subtract_of(beyond, plus(-1, squared)), squared);
+    const real rest = where_of(is_near, lost, of_exponent(s, inverse_square_log_of));
+    return times(0.5, add_of(rest, log_of(squared)));
+}
+
 static struct tsi_complex
 logarithm(struct tsi_complex z)
 {
-    const real size = hypot_of(z.x, z.y);
-    const real most = of_two(TSI_OP_MAXIMUM, abs_of(z.x), abs_of(z.y));
-    const real least = of_two(TSI_OP_MINIMUM, abs_of(z.x), abs_of(z.y));
+    const real most = maximum_of(abs_of(z.x), abs_of(z.y));
+    const real least = minimum_of(abs_of(z.x), abs_of(z.y));
     const real beyond = add_of(multiply_of(plus(-1, most), plus(1, most)), square_of(least));
-    const real is_near = and_of(less_of(scalar(size, 0.5), size), less_of(size, scalar(size, 2)));
-    return (struct tsi_complex){where_of(is_near, times(0.5, log1p_of(beyond)), log_of(size)),
-                                atan2_of(z.y, z.x)};
+    return (struct tsi_complex){logarithm_of_size(z, beyond), atan2_of(z.y, z.x)};
 }
 
-// The number of that size and angle, where the size is the exponential of `power`.
-static struct tsi_complex
-polar(real power, real size, real angle)
+// An exponential may overflow although its product with a sine does not. Where `size` is that
+// large, it is therefore taken of half of `x`, and a second factor is applied after the sine.
+static real
+halved(real x, real size)
 {
-    const real turned = settled(isinf_of(power), angle);
-    return (struct tsi_complex){multiply_of(size, cos_of(turned)), height(size, angle, turned)};
+    return where_of(less_of(bound(x, 88, 709), size), times(0.5, x), x);
+}
+
+// The number with that angle whose size is `exponential(power)`.
+static struct tsi_complex
+polar(real (*exponential)(real), real power, real angle)
+{
+    const real part = halved(power, power);
+    const real size = exponential(part);
+    const real again = where_of(less_of(part, power), size, scalar(size, 1));
+    const real turned = settled(isinf_of(part), angle);
+    const real y = multiply_of(multiply_of(sin_of(turned), size), again);
+    return (struct tsi_complex){multiply_of(multiply_of(cos_of(turned), size), again),
+                                where_of(is_zero(angle), angle, y)};
+}
+
+// sinh(x) and cosh(x) are `odd` and `even` times `again`.
+struct growth {
+    real odd;
+    real even;
+    real again;
+};
+
+static struct growth
+growth_of(real x)
+{
+    const real part = halved(x, abs_of(x));
+    const real even = cosh_of(part);
+    const real again = where_of(equal_of(part, x), scalar(x, 1), times(2, even));
+    return (struct growth){sinh_of(part), even, again};
 }
 
 static struct tsi_complex
 hyperbolic_sine(struct tsi_complex z)
 {
+    const struct growth g = growth_of(z.x);
     const real is_free = or_of(isinf_of(z.x), is_zero(z.x));
-    return (struct tsi_complex){multiply_of(sinh_of(z.x), cos_of(settled(is_free, z.y))),
-                                height(cosh_of(z.x), z.y, z.y)};
+    const real x = multiply_of(g.odd, cos_of(settled(is_free, z.y)));
+    const real y = multiply_of(multiply_of(g.even, sin_of(z.y)), g.again);
+    return (struct tsi_complex){multiply_of(x, g.again), where_of(is_zero(z.y), z.y, y)};
 }
 
 static struct tsi_complex
 hyperbolic_cosine(struct tsi_complex z)
 {
-    const real x = multiply_of(cosh_of(z.x), cos_of(settled(isinf_of(z.x), z.y)));
-    const real y = multiply_of(sinh_of(z.x), sin_of(settled(is_zero(z.x), z.y)));
+    const struct growth g = growth_of(z.x);
+    const real x = multiply_of(g.even, cos_of(settled(isinf_of(z.x), z.y)));
+    const real y = multiply_of(g.odd, sin_of(settled(is_zero(z.x), z.y)));
     const real none = multiply_of(copysign_of(scalar(z.x, 1), z.x), z.y);
-    return (struct tsi_complex){x, where_of(is_zero(z.y), none, y)};
+    return (struct tsi_complex){multiply_of(x, g.again),
+                                where_of(is_zero(z.y), none, multiply_of(y, g.again))};
 }
 
 // Far from the imaginary axis it is ±1 and an imaginary part that is next to nothing.
@@ -239,24 +352,41 @@ hyperbolic_tangent(struct tsi_complex z)
                                 where_of(is_zero(z.y), z.y, value.y)};
 }
 
-// The roots of 1 − z and 1 + z, from which the inverse functions follow.
-static struct tsi_complex
-root_below(struct tsi_complex z)
-{
-    return root((struct tsi_complex){subtract_of(scalar(z.x, 1), z.x), negative_of(z.y)});
-}
+// The inverse sine of z has the angle atan2(x, leg) as its real part, and an imaginary part whose
+// magnitude is `distance`.
+struct arc {
+    real x;
+    real leg;
+    real distance;
+};
 
-static struct tsi_complex
-root_above(struct tsi_complex z)
+// With A the mean of the distances of z from 1 and −1, the leg is the root of A² − x², and the
+// distance is acosh(A). A − 1 and A − |x| are written as sums, which lose no digits (Hull,
+// Fairgrieve and Tang, 1997). A huge z is first divided by 16, which changes no angle.
+static struct arc
+arc_of(struct tsi_complex z)
 {
-    return root((struct tsi_complex){plus(1, z.x), z.y});
-}
-
-// The imaginary part of the conjugate of a, times b.
-static real
-cross(struct tsi_complex a, struct tsi_complex b)
-{
-    return subtract_of(multiply_of(a.x, b.y), multiply_of(a.y, b.x));
+    const real one = scalar(z.x, 1);
+    const real huge = is_huge(z);
+    const struct tsi_complex w = scale_by(z, where_of(huge, scalar(z.x, 0x1p-4), one));
+    const real x = abs_of(w.x);
+    const real y = abs_of(w.y);
+    const real gap = abs_of(subtract_of(x, one));
+    const real far = hypot_of(add_of(x, one), y);
+    const real near = hypot_of(gap, y);
+    const real of_far = divide_of(one, add_of(far, add_of(x, one)));
+    const real of_near = add_of(near, gap);
+    const real thin = multiply_of(y, sqrt_of(add_of(of_far, divide_of(one, of_near))));
+    const real wide = sqrt_of(add_of(multiply_of(y, multiply_of(y, of_far)), of_near));
+    const real mean = times(0.5, add_of(far, near));
+    const real leg =
+        multiply_of(where_of(less_of(one, x), thin, wide), sqrt_of(times(0.5, add_of(mean, x))));
+    const real rise =
+        multiply_of(where_of(less_of(x, one), thin, wide), sqrt_of(times(0.5, add_of(mean, one))));
+    const real lost = where_of(huge, scalar(z.x, 4 * M_LN2), scalar(z.x, 0));
+    const real is_end = isinf_of(far);
+    return (struct arc){w.x, where_of(is_zero(z.x), one, where_of(is_end, y, leg)),
+                        add_of(lost, asinh_of(where_of(is_end, far, rise)))};
 }
 
 // The quarter of a circle, with the sign of `side`.
@@ -269,48 +399,46 @@ quarter(real side)
 static struct tsi_complex
 inverse_sine(struct tsi_complex z)
 {
-    const struct tsi_complex a = root_below(z);
-    const struct tsi_complex b = root_above(z);
-    const real below = subtract_of(multiply_of(a.x, b.x), multiply_of(a.y, b.y));
-    const real x = where_of(is_zero(z.x), z.x, atan2_of(z.x, below));
-    const struct tsi_complex end = {copysign_of(atan2_of(abs_of(z.x), abs_of(z.y)), z.x),
-                                    copysign_of(scalar(z.y, INFINITY), z.y)};
-    return either(is_infinite(z), end, (struct tsi_complex){x, asinh_of(cross(a, b))});
+    const struct arc arc = arc_of(z);
+    return (struct tsi_complex){atan2_of(arc.x, arc.leg), copysign_of(arc.distance, z.y)};
 }
 
 static struct tsi_complex
 inverse_cosine(struct tsi_complex z)
 {
-    const struct tsi_complex a = root_below(z);
-    const struct tsi_complex b = root_above(z);
-    const real x = where_of(is_zero(z.x), abs_of(quarter(z.x)), times(2, atan2_of(a.x, b.x)));
-    const struct tsi_complex end = {abs_of(atan2_of(z.y, z.x)),
-                                    negative_of(copysign_of(scalar(z.y, INFINITY), z.y))};
-    return either(is_infinite(z), end, (struct tsi_complex){x, asinh_of(cross(b, a))});
+    const struct arc arc = arc_of(z);
+    return (struct tsi_complex){atan2_of(arc.leg, arc.x),
+                                negative_of(copysign_of(arc.distance, z.y))};
 }
 
 static struct tsi_complex
 inverse_hyperbolic_cosine(struct tsi_complex z)
 {
-    const struct tsi_complex a = root((struct tsi_complex){plus(-1, z.x), z.y});
-    const struct tsi_complex b = root_above(z);
-    const real x = add_of(multiply_of(a.x, b.x), multiply_of(a.y, b.y));
-    const real y = where_of(is_zero(z.x), quarter(z.y), times(2, atan2_of(a.y, b.x)));
-    const struct tsi_complex end = {scalar(z.x, INFINITY), atan2_of(z.y, z.x)};
-    return either(is_infinite(z), end, (struct tsi_complex){asinh_of(x), y});
+    const struct arc arc = arc_of(z);
+    return (struct tsi_complex){arc.distance, copysign_of(atan2_of(arc.leg, arc.x), z.y)};
 }
 
+// The real part is log(1 + 4|x|/d)/4, where d is the squared distance from the nearer pole. A huge
+// z is scaled along with the 1. So close to a pole that d underflows, the distance itself is used.
 static struct tsi_complex
 inverse_hyperbolic_tangent(struct tsi_complex z)
 {
-    const real below = subtract_of(scalar(z.x, 1), z.x);
-    const real ratio = divide_of(times(4, z.x), add_of(square_of(below), square_of(z.y)));
-    const real x = where_of(is_zero(z.x), z.x, times(0.25, log1p_of(ratio)));
-    const real across = subtract_of(multiply_of(below, plus(1, z.x)), square_of(z.y));
-    const real y = times(0.5, atan2_of(times(2, z.y), across));
+    const real one = where_of(is_huge(z), bound(z.x, 0x1p-66, 0x1p-520), scalar(z.x, 1));
+    const struct tsi_complex w = scale_by((struct tsi_complex){abs_of(z.x), z.y}, one);
+    const real below = subtract_of(one, w.x);
+    const real squared = add_of(square_of(below), square_of(w.y));
+    const real is_close = less_of(squared, bound(z.x, 0x1p-120, 0x1p-1000));
+    const real d =
+        where_of(is_close, multiply_of(bound(z.x, 0x1p30, 0x1p60), abs_of(z.y)), squared);
+    const real steep = log1p_of(multiply_of(divide_of(times(4, w.x), d), one));
+    const real close = times(0.5, add_of(bound(z.x, 29 * M_LN2, 59 * M_LN2), steep));
+    const real x = where_of(is_close, close, times(0.25, steep));
+    const real across = subtract_of(multiply_of(below, add_of(one, w.x)), square_of(w.y));
+    const real y = times(0.5, atan2_of(multiply_of(times(2, w.y), one), across));
+    const real is_end = is_infinite(z);
     const real side = where_of(isnan_of(z.y), z.y, quarter(z.y));
-    const struct tsi_complex end = {copysign_of(scalar(z.x, 0), z.x), side};
-    return either(is_infinite(z), end, (struct tsi_complex){x, y});
+    const real size = where_of(or_of(is_end, is_zero(z.x)), scalar(z.x, 0), x);
+    return (struct tsi_complex){copysign_of(size, z.x), where_of(is_end, side, y)};
 }
 
 // exp(z) − 1 and log(1 + z) with their digits next to 0.
@@ -328,31 +456,38 @@ static struct tsi_complex
 logarithm_of_more(struct tsi_complex z)
 {
     const real beyond = add_of(multiply_of(z.x, plus(2, z.x)), square_of(z.y));
-    const real size = hypot_of(plus(1, z.x), z.y);
-    const real is_far = less_of(scalar(size, 8), size);
-    return (struct tsi_complex){where_of(is_far, log_of(size), times(0.5, log1p_of(beyond))),
-                                atan2_of(z.y, plus(1, z.x))};
+    const struct tsi_complex more = {plus(1, z.x), z.y};
+    return (struct tsi_complex){logarithm_of_size(more, beyond), atan2_of(more.y, more.x)};
 }
 
-static struct tsi_complex
-scale(struct tsi_complex z, double factor)
-{
-    return (struct tsi_complex){times(factor, z.x), times(factor, z.y)};
-}
-
+// An infinite number points along its infinite part, unless it has two.
 static struct tsi_complex
 unit(struct tsi_complex z)
 {
-    const real size = hypot_of(z.x, z.y);
-    const real is_none = is_zero(size);
-    return (struct tsi_complex){where_of(is_none, size, divide_of(z.x, size)),
-                                where_of(is_none, size, divide_of(z.y, size))};
+    const struct scaled s = scaled_of(z);
+    const struct tsi_complex w = s.z;
+    const real size = sqrt_of(s.squared);
+    const real none = scalar(z.x, 0);
+    const real one = scalar(z.x, 1);
+    const real is_flat = isinf_of(z.x);
+    const real is_steep = isinf_of(z.y);
+    const struct tsi_complex end = {where_of(is_flat, copysign_of(one, z.x), none),
+                                    where_of(is_steep, copysign_of(one, z.y), none)};
+    const real is_end = or_of(is_zero(size), of_two(TSI_OP_LOGICAL_XOR, is_flat, is_steep));
+    return either(is_end, end, (struct tsi_complex){divide_of(w.x, size), divide_of(w.y, size)});
 }
 
 static struct tsi_complex
 reciprocal(struct tsi_complex z)
 {
-    return tsi_complex_divide((struct tsi_complex){scalar(z.x, 1), scalar(z.x, 0)}, z);
+    const real is_flat = greater_equal_of(abs_of(z.x), abs_of(z.y));
+    const real large = where_of(is_flat, z.x, z.y);
+    const real small = where_of(is_flat, z.y, z.x);
+    const real ratio = divide_of(small, large);
+    const real one = scalar(ratio, 1);
+    const real below = add_of(large, multiply_of(small, ratio));
+    return (struct tsi_complex){divide_of(where_of(is_flat, one, ratio), below),
+                                divide_of(negative_of(where_of(is_flat, ratio, one)), below)};
 }
 
 static struct tsi_complex
@@ -368,10 +503,10 @@ conjugate(struct tsi_complex z)
         return value;                                                                              \
     }
 
-ALSO(exponential, polar(z.x, exp_of(z.x), z.y))
-ALSO(exponential_2, polar(z.x, exp2_of(z.x), times(0x1.62e42fefa39efp-1, z.y)))
-ALSO(logarithm_2, scale(logarithm(z), 0x1.71547652b82fep0))
-ALSO(logarithm_10, scale(logarithm(z), 0x1.bcb7b1526e50ep-2))
+ALSO(exponential, polar(exp_of, z.x, z.y))
+ALSO(exponential_2, polar(exp2_of, z.x, times(0x1.62e42fefa39efp-1, z.y)))
+ALSO(logarithm_2, scale_by(logarithm(z), scalar(z.x, M_LOG2E)))
+ALSO(logarithm_10, scale_by(logarithm(z), scalar(z.x, M_LOG10E)))
 ALSO(sine, turn_back(hyperbolic_sine(turn(z))))
 ALSO(cosine, hyperbolic_cosine(turn(z)))
 ALSO(tangent, turn_back(hyperbolic_tangent(turn(z))))

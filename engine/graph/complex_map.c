@@ -113,6 +113,38 @@ power_by_constant(struct tess_array *x, struct tess_array *y)
                                  tsi_cast_to(y, tsi_dtype_part(x->dtype)));
 }
 
+// Whether `a` comes before `b`. As in NumPy, the real parts decide first, and a number with NaN in
+// either part is unordered. `op` is TSI_OP_LESS or TSI_OP_LESS_EQUAL.
+static struct tess_array *
+precedes(enum tsi_op op, struct tsi_complex a, struct tsi_complex b)
+{
+    struct tess_array *is_ordered =
+        of_two(TSI_OP_LOGICAL_AND, of_two(TSI_OP_EQUAL, a.y, a.y), of_two(TSI_OP_EQUAL, b.y, b.y));
+    return of_two(TSI_OP_LOGICAL_OR,
+                  of_two(TSI_OP_LOGICAL_AND, of_two(TSI_OP_LESS, a.x, b.x), is_ordered),
+                  of_two(TSI_OP_LOGICAL_AND, of_two(TSI_OP_EQUAL, a.x, b.x), of_two(op, a.y, b.y)));
+}
+
+// minimum, maximum, fmin or fmax.
+static struct tess_array *
+extreme(enum tsi_op op, struct tess_array *x, struct tess_array *y)
+{
+    const bool is_least = op == TSI_OP_MINIMUM || op == TSI_OP_FMIN;
+    const bool skips_nan = op == TSI_OP_FMIN || op == TSI_OP_FMAX;
+    struct tess_array *is_first =
+        of_two(TSI_OP_LOGICAL_OR, of_one(TSI_OP_ISNAN, skips_nan ? y : x),
+               of_two(is_least ? TSI_OP_LESS_EQUAL : TSI_OP_GREATER_EQUAL, x, y));
+    return tsi_complex_apply(TSI_OP_WHERE, (struct tess_array *[]){is_first, x, y});
+}
+
+static struct tess_array *
+clip(struct tess_array *const *operands, tess_dtype met)
+{
+    struct tess_array *x = tsi_complex_cast(operands[0], met);
+    return of_two(TSI_OP_MINIMUM, of_two(TSI_OP_MAXIMUM, x, operands[1]), operands[2]);
+}
+
+// NULL if `op` is not defined for complex numbers.
 static struct tess_array *
 map_two(enum tsi_op op, struct tess_array *const *operands, tess_dtype met)
 {
@@ -143,8 +175,22 @@ map_two(enum tsi_op op, struct tess_array *const *operands, tess_dtype met)
     }
     case TSI_OP_EQUAL:
         return of_two(TSI_OP_LOGICAL_AND, of_two(op, a.x, b.x), of_two(op, a.y, b.y));
-    default:
+    case TSI_OP_NOT_EQUAL:
         return of_two(TSI_OP_LOGICAL_OR, of_two(op, a.x, b.x), of_two(op, a.y, b.y));
+    case TSI_OP_LESS:
+    case TSI_OP_LESS_EQUAL:
+        return precedes(op, a, b);
+    case TSI_OP_GREATER:
+        return precedes(TSI_OP_LESS, b, a);
+    case TSI_OP_GREATER_EQUAL:
+        return precedes(TSI_OP_LESS_EQUAL, b, a);
+    case TSI_OP_MINIMUM:
+    case TSI_OP_MAXIMUM:
+    case TSI_OP_FMIN:
+    case TSI_OP_FMAX:
+        return extreme(op, x, y);
+    default:
+        return NULL;
     }
 }
 
@@ -207,14 +253,6 @@ choose(struct tess_array *const *operands, tess_dtype met)
         "where");
 }
 
-static bool
-has_two(enum tsi_op op)
-{
-    return op == TSI_OP_ADD || op == TSI_OP_SUBTRACT || op == TSI_OP_MULTIPLY ||
-           op == TSI_OP_DIVIDE || op == TSI_OP_POWER || op == TSI_OP_EQUAL ||
-           op == TSI_OP_NOT_EQUAL;
-}
-
 // The complex dtype in which the operands meet. A weak one makes a float32 complex64.
 static tess_dtype
 meet(struct tess_array *const *operands, int count)
@@ -259,8 +297,8 @@ tsi_complex_map(enum tsi_op op, struct tess_array *const *operands)
         result = choose(operands, met);
     } else if (row->arity == 1) {
         result = map_one(op, operands[0]);
-    } else if (has_two(op)) {
-        result = map_two(op, operands, met);
+    } else {
+        result = op == TSI_OP_CLIP ? clip(operands, met) : map_two(op, operands, met);
     }
     char text[TSI_OPERANDS_TEXT_MAX];
     return result != NULL ? result

@@ -15,11 +15,11 @@
 // the logarithm of −1, the result is NaN. Unless stated otherwise, the error is at most 1.02 ulp in
 // float64 and 0.6 ulp in float32.
 //
-// Complex arrays are supported where that is meaningful: in arithmetic, tess_equal(),
-// tess_not_equal(), tess_where(), the logical operations, and all mathematical functions of one
-// operand except tess_cbrt() and tess_i0(). Branch cuts follow the C standard. The error is small
-// relative to the magnitude of the result, not to each part. A real operand multiplies or divides
-// both parts.
+// Complex arrays are supported where that is meaningful: in arithmetic, comparisons, extrema,
+// tess_clip(), tess_where(), the logical operations, and all mathematical functions of one operand
+// except tess_cbrt() and tess_i0(). As in NumPy, they are ordered by their real parts, and then by
+// their imaginary parts. Branch cuts follow the C standard. The error is small relative to the
+// magnitude of the result, not to each part. A real operand multiplies or divides both parts.
 //
 // Comparisons return bool. They compare integers by value regardless of their types, even if a
 // scalar is outside the range of the other operand's type. NaN is unordered and is not equal to

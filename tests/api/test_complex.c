@@ -340,7 +340,7 @@ Test(api_complex, dtypes_meet_as_their_parts_do)
     cr_assert_eq(tess_array_dtype(tess_complex(f32, f32)), TESS_C64);
     cr_assert_eq(tess_array_dtype(tess_cast(f32, TESS_C128)), TESS_C128);
     cr_assert_eq(tess_array_status(tess_cast(narrow, TESS_F32)), TESS_EDTYPE);
-    cr_assert_eq(tess_array_status(tess_less(narrow, narrow)), TESS_EDTYPE);
+    cr_assert_eq(tess_array_dtype(tess_less(narrow, narrow)), TESS_BOOL);
     cr_assert_eq(tess_array_status(tess_max(narrow, TESS_AXES_ALL)), TESS_EDTYPE);
 }
 

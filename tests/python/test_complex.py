@@ -16,14 +16,12 @@ from test_operations import folds, numpy_function
 
 COMPLEX = ("complex64", "complex128")
 
-# NumPy orders complex numbers by their real parts first; here they have no order. The others are
-# refused by NumPy too.
-UNORDERED = {"less", "less_equal", "greater", "greater_equal", "minimum", "maximum", "clip"}
-REFUSED = UNORDERED | {
+# NumPy refuses these too.
+REFUSED = {
     *("floor_divide", "remainder", "floor", "ceil", "trunc", "copysign", "nextafter", "signbit"),
     *("cbrt", "hypot", "atan2", "logaddexp", "bitwise_and", "bitwise_or", "bitwise_xor"),
     *("bitwise_invert", "bitwise_left_shift", "bitwise_right_shift"),
-    *("fmin", "fmax", "fmod", "heaviside", "gcd", "lcm", "logaddexp2", "i0"),
+    *("fmod", "heaviside", "gcd", "lcm", "logaddexp2", "i0"),
 }
 REDUCTIONS_REFUSED = {
     *("min", "max", "argmin", "argmax", "ptp", "nanmin", "nanmax", "nanargmin", "nanargmax"),
@@ -100,7 +98,7 @@ def test_composed_function_is_numpys_or_refuses(name):
                 want = getattr(np, name)(*operands)
             except TypeError:
                 want = None
-        if want is None or name in ("fmax", "fmin"):  # which are of ordered numbers
+        if want is None:
             with pytest.raises(TypeError, match=f"not defined for {dtype}"):
                 getattr(da, name)(*arrays)
         else:
@@ -182,6 +180,54 @@ def test_ends_of_the_plane_are_numpys(name):
             np.where(open_signs, abs(expected), expected),
             rtol=1e-14,
         )
+
+
+def extremes(dtype):
+    """Numbers whose parts are near the ends of the range, a pole, or the overflow of exp."""
+    info = np.finfo(dtype)
+    steep = np.log(info.max)
+    small = [0, info.smallest_subnormal, info.smallest_subnormal * 1001, np.sqrt(info.tiny) / 1e3]
+    large = [steep + 0.3, steep + 1, 1.5 * steep, 4 * np.sqrt(info.max), 0.95 * info.max]
+    sizes = [*small, 1e-10, 0.3, 1 - info.eps, 1, 1 + info.eps, 1.5, *large]
+    parts = [sign * float(size) for size in sizes for sign in (1, -1)]
+    return np.array([complex(x, y) for x, y in itertools.product(parts, parts)], dtype)
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+@pytest.mark.parametrize("dtype", COMPLEX)
+@pytest.mark.parametrize(
+    "name",
+    [
+        *("exp", "sinh", "cosh", "tanh", "sin", "cos", "tan", "asin", "acos", "atan", "asinh"),
+        *("acosh", "atanh", "log", "log2", "log10", "sqrt", "reciprocal"),
+    ],
+)
+def test_each_part_is_accurate_at_extreme_values(name, dtype):
+    z, info = extremes(dtype), np.finfo(dtype)
+    z = z[z != 0] if name == "reciprocal" else z
+    got = getattr(da, name)(da.from_array(z, chunks=333)).compute()
+    wanted = numpy_function(name)(z if name == "reciprocal" else z.astype(np.clongdouble))
+    tolerances = {"rtol": 16 * info.eps, "atol": 4 * float(info.smallest_subnormal)}
+    for part in np.real, np.imag:
+        np.testing.assert_allclose(part(got), part(wanted.astype(dtype)), **tolerances)
+
+
+def test_log1p_next_to_its_pole_and_the_sign_of_extreme_numbers():
+    z = np.array([-1 + 1e-200j, 1.7e308 + 1.7e308j])
+    np.testing.assert_allclose(da.log1p(z).compute(), np.log(1 + z), rtol=1e-15)
+    z = np.array([5e-324 + 5e-324j, 1.7e308 - 1.7e308j, complex(-np.inf, 2), complex(3, np.inf), 0])
+    wanted = [(1 + 1j) / 2**0.5, (1 - 1j) / 2**0.5, -1, 1j, 0]
+    np.testing.assert_allclose(da.sign(z).compute(), wanted, rtol=1e-15)
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+@pytest.mark.parametrize(
+    "name", ["less", "less_equal", "greater", "greater_equal", "minimum", "maximum", "fmin", "fmax"]
+)
+def test_numbers_are_ordered_by_their_real_parts_first(name):
+    z = np.array([complex(x, y) for x, y in itertools.product([0, 1, -np.inf, np.nan], repeat=2)])
+    got = getattr(da, name)(da.from_array(z[:, None], 5), da.from_array(z, 7)).compute()
+    np.testing.assert_array_equal(got, getattr(np, name)(z[:, None], z), strict=True)
 
 
 def test_expm1_follows_the_standard_at_the_ends():

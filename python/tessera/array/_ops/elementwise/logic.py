@@ -61,7 +61,7 @@ def less() -> None:
 
     Notes
     -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
+    Complex numbers are ordered by their real parts, and then by their imaginary parts.
     """
 
 
@@ -71,7 +71,7 @@ def less_equal() -> None:
 
     Notes
     -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
+    Complex numbers are ordered by their real parts, and then by their imaginary parts.
     """
 
 
@@ -81,7 +81,7 @@ def greater() -> None:
 
     Notes
     -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
+    Complex numbers are ordered by their real parts, and then by their imaginary parts.
 
     Examples
     --------
@@ -97,7 +97,7 @@ def greater_equal() -> None:
 
     Notes
     -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
+    Complex numbers are ordered by their real parts, and then by their imaginary parts.
     """
 
 

@@ -65,10 +65,6 @@ def clip(x: Any, /, min: Any = None, max: Any = None, out: Any = None, **names: 
     Array
         The array with smaller elements replaced by `min` and larger ones by `max`.
 
-    Notes
-    -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
-
     Examples
     --------
     >>> import tessera.array as da
