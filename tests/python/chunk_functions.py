@@ -69,3 +69,7 @@ def every_other_row(block):
 
 def masked_below(block, least):
     return np.ma.masked_less(block, least)
+
+
+def hardened(block, is_hard=True):
+    return np.ma.masked_array(block, copy=True, hard_mask=is_hard)

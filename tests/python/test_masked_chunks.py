@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Masked arrays as sources, as the chunks of functions, and in targets."""
 
+import pickle
+
 import netCDF4
 import numpy as np
 import pytest
 import tessera
 import tessera.array as da
-from chunk_functions import copied, masked_below, smooth
+from chunk_functions import copied, hardened, masked_below, smooth
 from places import Source
 
 DATA = np.ma.masked_array(np.arange(35.0).reshape(5, 7), fill_value=-1)
@@ -83,3 +85,75 @@ def test_functions_of_masks_find_a_mask_that_was_not_declared():
         found = getattr(da.ma, name)(x).compute()
         assert not np.ma.is_masked(found)
         np.testing.assert_array_equal(found, getattr(np.ma, name)(a))
+
+
+def later(data):
+    return da.from_delayed(tessera.delayed(hardened)(data), data.shape, meta=data[:0, :0])
+
+
+HARD_ARRAYS = {
+    "source": lambda: da.from_array(hardened(DATA), (2, 3)),
+    "sliced source": lambda: da.from_array(Source(hardened(DATA)), (2, 3)),
+    "keyword": lambda: da.ma.masked_array(da.from_array(DATA.data, 3), DATA.mask, hard_mask=True),
+    "function": lambda: da.from_array(DATA, (2, 3)).map_blocks(hardened),
+    "declared function": lambda: da.from_array(DATA, 3).map_blocks(hardened, meta=DATA[:0]),
+    "passed on": lambda: da.from_array(hardened(DATA), 3).map_blocks(copied, meta=DATA[:0]),
+    "task": lambda: later(DATA),
+    "objects": lambda: da.from_array(hardened(DATA.astype(object)), (2, 3)),
+}
+
+
+@pytest.mark.parametrize("make", HARD_ARRAYS.values(), ids=HARD_ARRAYS)
+def test_assignments_leave_a_hard_mask(make):
+    x, want = make(), hardened(DATA)
+    row = np.ma.masked_array(np.arange(7.0), np.arange(7) == 2)
+    for key, value in [
+        ((0, 0), np.ma.masked),
+        (slice(None, 2), 50),
+        (3, row),
+        ((slice(None), [1, 2]), 60),
+        (DATA.data > 25, 70),
+        (([0, 4], [1, 0]), 80),
+    ]:
+        x[key] = want[key] = value
+    got = x.compute()
+    assert got.tolist() == want.tolist()
+    assert got.data[DATA.mask].tolist() == DATA.data[DATA.mask].tolist()
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda x: (2 * x.T[1:] + np.ones((3, 1, 1))).astype("f4"),
+        lambda x: x.rechunk(4).reshape(-1)[[5, 2, 1]],
+        lambda x: da.ma.masked_greater(x, 30),
+        lambda x: x.persist(),
+    ],
+)
+def test_derived_arrays_keep_a_hard_mask(anywhere, change):
+    x = change(da.from_array(DATA, (2, 3)).map_blocks(hardened))
+    before = x.compute().mask
+    x[...] = 9
+    np.testing.assert_array_equal(x.compute().mask, before)
+
+
+def test_each_part_of_an_array_has_its_own_hardness():
+    hard = pickle.loads(pickle.dumps(da.from_array(hardened(DATA), 3)))
+    x = da.concatenate([hard, hard.map_blocks(hardened, False), DATA])
+    assert [one.compute().hardmask for one in x.to_delayed()[::2, 0]] == [True, False, False]
+    x[...] = 9
+    np.testing.assert_array_equal(x.compute().mask, np.vstack([DATA.mask, np.zeros((10, 7))]))
+
+
+def test_put_leaves_a_hard_mask():
+    for dtype in float, object:
+        x = da.from_array(hardened(DATA.astype(dtype)), 3)
+        x.put([0, 1], [-5, -6])
+        assert x.compute()[0, :3].tolist() == [-5, None, 2]
+
+
+def test_a_persisted_array_keeps_its_hardness_without_its_source():
+    source = Source(hardened(DATA))
+    x = da.from_array(source, 3).persist()
+    x[...] = 9
+    assert x.count().compute() == DATA.count() and source.count == DATA.size

@@ -81,7 +81,7 @@ def with_arrays_changed(change: Callable[[Any], Any], value: Any) -> Any:
     """Apply `change` to an array, or to the arrays in a masked array or an object of xarray."""
     if isinstance(value, Masked):
         masked: Any = value
-        return masked.like(change(masked.data), change(masked.mask))
+        return masked._with_parts(change)
     if isinstance(value, _core.Array):
         return change(value)
     data = [with_arrays_changed(change, one._data) for one in lazy_variables(value)]

@@ -41,6 +41,7 @@ def masked_array(
     *,
     dtype: Any = None,
     keep_mask: bool = True,
+    hard_mask: bool | None = None,
     copy: bool = False,
     **unknown: Any,
 ) -> MaskedArray:
@@ -58,6 +59,9 @@ def masked_array(
         Dtype to which the elements are cast.
     keep_mask : bool, default True
         Combine `mask` with the mask of `data`, instead of replacing that.
+    hard_mask : bool, optional
+        If true, assignments leave the missing elements as they are. The default is the setting of
+        `data`, or false if that has no mask.
     copy : bool, default False
         Accepted for compatibility with NumPy, and ignored.
     **unknown
@@ -70,7 +74,7 @@ def masked_array(
 
     Notes
     -----
-    NumPy's other keywords, such as `hard_mask`, are not supported; Dask accepts them.
+    NumPy's other keywords, such as `ndmin`, are not supported; Dask accepts them.
 
     Examples
     --------
@@ -88,7 +92,9 @@ def masked_array(
             f"masked_array: the mask has the shape {hidden.shape}, but the data has the shape "
             f"{x.shape}"
         )
-    made = x.like(da.asarray(x.data, dtype), hidden | x.mask if keep_mask else hidden)
+    made = x._view(da.asarray(x.data, dtype), hidden | x.mask if keep_mask else hidden)
+    if hard_mask is not None:
+        made._hardened(hard_mask or None)
     made._was_clear = False
     if fill_value is not None:
         made.fill_value = fill_value
@@ -359,7 +365,7 @@ def fix_invalid(a: Any, fill_value: Any = None) -> MaskedArray:
         The masked array.
     """
     x = masked_invalid(a)
-    return x.like(x.like(x.data, ~da.isfinite(x.data)).filled(fill_value), x.mask)
+    return x._view(x.like(x.data, ~da.isfinite(x.data)).filled(fill_value), x.mask)
 
 
 def filled(a: Any, fill_value: Any = None) -> Array:
@@ -557,7 +563,7 @@ def ones_like(a: Any, **options: Any) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return _masked(a).like(da.ones_like(getdata(a), **options), getmaskarray(a))
+    return _masked(a)._view(da.ones_like(getdata(a), **options), getmaskarray(a))
 
 
 def zeros_like(a: Any, **options: Any) -> MaskedArray:
@@ -577,7 +583,7 @@ def zeros_like(a: Any, **options: Any) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return _masked(a).like(da.zeros_like(getdata(a), **options), getmaskarray(a))
+    return _masked(a)._view(da.zeros_like(getdata(a), **options), getmaskarray(a))
 
 
 empty_like = zeros_like

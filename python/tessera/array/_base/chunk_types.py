@@ -193,7 +193,7 @@ def concatenated(parts: Sequence[Any], axis: int) -> Any:
     made: Any = np.ma.concatenate(parts, axis)  # type: ignore[no-untyped-call]
     if made.dtype == masked[0].dtype and len({repr(x.fill_value) for x in masked}) == 1:
         made.fill_value = masked[0].fill_value
-    return made
+    return made.harden_mask() if all(x.hardmask for x in masked) else made
 
 
 def nested(parts: Sequence[Any], counts: Sequence[int]) -> Any:

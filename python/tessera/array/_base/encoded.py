@@ -113,7 +113,7 @@ def cast(x: Any, dtype: Any) -> Array:
     if has_grid(x) or not can_be_stored(kind):
         return hooks.grid.cast(x, kind)  # type: ignore[no-any-return]
     if x._backing is not None:  # it is masked
-        return x.like(cast(x.data, kind), x.mask)  # type: ignore[no-any-return]
+        return x._view(cast(x.data, kind), x.mask)  # type: ignore[no-any-return]
     if x._encoded is None and x._origin is None and not is_encoded(kind):
         return make.cast(x, dtype_name(kind))
     made: Array = hooks.encodings.converted(x, kind)

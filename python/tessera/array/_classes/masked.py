@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A masked array is two arrays, of elements and of bool. So its operations are fused, and run on
-workers without Python, as all others do."""
+workers without Python, as all others do. A third array tells where the mask is hard, unless it is
+known to be soft."""
 
 from __future__ import annotations
 
@@ -18,6 +19,7 @@ from tessera._serialize.registry import registered
 from tessera._serialize.tokens import tokenize
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves, mapped
+from tessera.array._base import mask_flags
 from tessera.array._base.adapt import MASKS, Masked, MaskError, become, dispatch, has_mask, need_of
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import cast_exactly, constant
@@ -42,6 +44,7 @@ PARTIAL = (*DIVIDING, "acos", "acosh", "asin", "atanh", "log", "log10", "log2", 
 PRESERVING = ("add", "subtract", "multiply", "divide", "floor_divide", "power")
 PRODUCTS = ("dot", "matmul", "outer", "tensordot")
 UNMASKING = ("histogram", "linalg.", "stats.")  # their formulas assume that nothing is missing
+ASSIGNING = ("assign", "put", "put_along_axis", "setitem")
 OF_ELEMENTS = {*FUNCTIONS, "around", "isclose", "nan_to_num", "ufunc"}
 
 # Values of `_was_clear`, with which functions that know no masks take a masked array. It is CLEAR
@@ -60,13 +63,25 @@ def _run_unmask(task: Task) -> list[Any]:
     return [task.blocks[0].data]
 
 
-def _computed(data: Any, mask: Any, fill_value: Any) -> Any:
-    made: Any = np.ma.masked_array(data, mask, fill_value=fill_value)
+def _computed(data: Any, flags: Any, fill_value: Any) -> Any:
+    made = mask_flags.chunk_of(data, np.asarray(flags), fill_value)
     return made if made.ndim > 0 else made[()]
+
+
+def _spread(truths: Any, data: Array) -> Array:
+    """Return a new array of bool with the shape and the chunks of `data`."""
+    made = expression_of(asarray(truths, bool), "masked_array").copy()
+    if not data._is_counted and not made.ndim:
+        made = da.zeros_like(data, bool) | made
+    elif (data._is_counted or made._is_counted) and made.chunks != data.chunks:
+        made = da.broadcast_to(made, data.shape).rechunk(data.chunks)
+    return made
 
 
 class _Parts:
     """The backing of a masked array."""
+
+    hardness: Array | None = None
 
     def __init__(self, data: Array, mask: Array, fill: Any = None, was_clear: int = 0) -> None:
         self.data, self.mask, self.fill, self.was_clear = data, mask, fill, was_clear
@@ -75,12 +90,17 @@ class _Parts:
         property(operator.attrgetter(f"data.{name}"))
         for name in ("chunks", "dtype_name", "ndim", "numblocks", "shape", "_is_counted")
     )
-    name = property(lambda self: f"array-{tokenize(self.data, self.mask, self.fill)}")
-    _node = property(lambda self: (self.data._node, self.mask._node, repr(self.fill)))
+    arrays = property(
+        lambda self: [x for x in (self.data, self.mask, self.hardness) if x is not None]
+    )
+    name = property(lambda self: f"array-{tokenize(*self.arrays, self.fill)}")
+    _node = property(lambda self: (*(x._node for x in self.arrays), repr(self.fill)))
     meta = property(lambda self: np.ma.masked_array(self.data._meta, False, fill_value=self.fill))
 
     def copy(self) -> _Parts:
-        return _Parts(self.data.copy(), self.mask.copy(), self.fill, self.was_clear)
+        made = _Parts(self.data.copy(), self.mask.copy(), self.fill, self.was_clear)
+        made.hardness = self.hardness  # which is never changed in place
+        return made
 
 
 def _part(name: str, doc: str) -> Any:
@@ -135,19 +155,28 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
     data: Array = _part("data", "The elements, without the mask.")
     mask: Array = _part("mask", "An array that is true where an element is missing.")
     _fill: Any = _part("fill", "The fill value, or None for NumPy's default.")
+    _hardness: Any = _part("hardness", "An array that is true where the mask is hard, or None.")
     _was_clear: int = _part("was_clear", "0, PRESUMED or CLEAR.")
 
     def __new__(cls, data: Any, mask: Any = False, fill_value: Any = None) -> Self:
-        data, mask = (
-            expression_of(x, "masked_array").copy() for x in (asarray(data), asarray(mask, bool))
-        )
-        if not data._is_counted and not mask.ndim:
-            mask = da.zeros_like(data, bool) | mask
-        elif (data._is_counted or mask._is_counted) and mask.chunks != data.chunks:
-            mask = da.broadcast_to(mask, data.shape).rechunk(data.chunks)
-        made: Self = _core.backed(cls, _Parts(data, mask))
+        data = expression_of(asarray(data), "masked_array").copy()
+        made: Self = _core.backed(cls, _Parts(data, _spread(mask, data)))
         made.fill_value = fill_value
         return made
+
+    def _hardened(self, hardness: Any) -> Self:
+        """Set the hardness of a new array, and return the array. None stands for a soft mask."""
+        self._hardness = None if hardness is None else _spread(hardness, self.data)
+        return self
+
+    def _view(self, data: Any, mask: Any) -> MaskedArray:
+        """Like `like`, but the result has the hardness too, which is broadcast to `data`."""
+        return self.like(data, mask)._hardened(self._hardness)
+
+    def _with_parts(self, change: Callable[[Any], Any]) -> MaskedArray:
+        """Apply `change` to each of the arrays that this one consists of."""
+        data, mask, *hardness = map(change, self._backing.arrays)
+        return self.like(data, mask)._hardened(hardness[0] if hardness else None)
 
     def _unmasked(self) -> Any:
         """The elements for a function that knows no masks. Its compute fails if one is masked."""
@@ -254,7 +283,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         """
         if has_grid(data := self.data.astype(dtype, **options)):
             return hooks.grid.cast(self, data.dtype)  # type: ignore[no-any-return]
-        return self.like(data, self.mask)
+        return self._view(data, self.mask)
 
     def store(self, target: Any, **options: Any) -> Any:
         """Compute the array and write it into a target that can hold a mask.
@@ -282,10 +311,10 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         Delayed
             A value that computes to the result of `compute`.
         """
-        return Delayed(_computed, self.data, self.mask, self._fill)
+        return Delayed(_computed, *mask_flags.parts_of(self), self._fill)
 
     def _whole(self) -> Deferred:
-        return Deferred(_computed, self.data, self.mask, self._fill)
+        return Deferred(_computed, *mask_flags.parts_of(self), self._fill)
 
     def __bool__(self) -> bool:
         return bool(self.filled(0))
@@ -333,7 +362,15 @@ def of_numpy(x: Any, convert: Callable[[Any], Any]) -> MaskedArray:
     if x is not np.ma.masked and x.fill_value != made.fill_value:
         made.fill_value = x.fill_value
     made._was_clear = clearness(x)
-    return made
+    return made._hardened(True) if x.hardmask else made
+
+
+def of_result(data: Array, flags: Array, kind: marshal.MaskedType) -> MaskedArray:
+    """The masked array whose chunks a function has returned."""
+    if kind.is_hard is not None:
+        return MaskedArray(data, flags, kind.fill_value)._hardened(kind.is_hard or None)
+    made = MaskedArray(data, flags & mask_flags.MISSING, kind.fill_value)
+    return made._hardened(flags & mask_flags.HARD)
 
 
 def masked(x: Any) -> MaskedArray:
@@ -363,6 +400,19 @@ def as_index(x: Any) -> Any:
     )
 
 
+def _hardness_of(x: Any) -> Any:
+    hardness = (x := masked(x))._hardness
+    return _spread(False, x.data) if hardness is None else hardness
+
+
+def _protected(old: MaskedArray, new: MaskedArray) -> MaskedArray:
+    """Undo an assignment where the mask is hard, and the element was or has become missing."""
+    is_kept = old._hardness & (old.mask | new.mask)
+    made = old._view(da.where(is_kept, old.data, new.data), new.mask | is_kept)
+    made._was_clear = new._was_clear
+    return made
+
+
 def moved(name: str, letters: str, args: Any) -> Any:
     """Apply an operation that only moves elements to the data and to the masks.
 
@@ -379,15 +429,20 @@ def moved(name: str, letters: str, args: Any) -> Any:
     if not (found := leaves(pairs, MaskedArray)):
         return call(data_of)
 
-    def joined(data: Array, mask: Array) -> Any:
-        made = found[0].like(data, mask)
+    def joined(data: Array, mask: Array, hardness: Array | None = None) -> Any:
+        made = found[0].like(data, mask)._hardened(hardness)
         made._was_clear = clearness(*found)
         if letters[0] == "X" and mode.is_dask and len({repr(x.fill_value) for x in found}) > 1:
             made.fill_value = None
         return made
 
-    data, mask = call(data_of), call(lambda x: masked(x).mask)
-    return tuple(map(joined, data, mask)) if type(data) is tuple else joined(data, mask)
+    parts = [call(data_of), call(lambda x: masked(x).mask)]
+    if name in ASSIGNING:
+        is_soft = getattr(args[0], "_hardness", None) is None
+        return joined(*parts) if is_soft else _protected(args[0], joined(*parts))
+    if any(x._hardness is not None for x in found):
+        parts.append(call(_hardness_of))
+    return tuple(map(joined, *parts)) if type(parts[0]) is tuple else joined(*parts)
 
 
 def _assign(function: Any, x: Any, key: Any, value: Any) -> None:
@@ -415,9 +470,9 @@ def _of_elements(name: str, function: Any, args: Any, options: dict[str, Any]) -
     if name in DIVIDING:
         mask = mask | da.equal(data_of(args[1]), 0)
     return (
-        tuple(first.like(x, mask) for x in made)
+        tuple(first._view(x, mask) for x in made)
         if isinstance(made, tuple)
-        else first.like(made, mask)
+        else first._view(made, mask)
     )
 
 
@@ -497,4 +552,4 @@ def operate(name: str, *operands: Any) -> Any:
     if name not in PRESERVING or made._was_clear == CLEAR:
         return made
     before = asarray(data_of(operands[0])).astype(made.dtype)
-    return made.like(da.where(made.mask, before, made.data), made.mask)
+    return made._view(da.where(made.mask, before, made.data), made.mask)

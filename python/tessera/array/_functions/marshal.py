@@ -17,6 +17,7 @@ from tessera import _core
 from tessera._graph.collections import has_grid, tasks_of
 from tessera._serialize.registry import registered
 from tessera._util import hooks
+from tessera.array._base import mask_flags
 from tessera.array._base.adapt import Masked
 from tessera.array._base.chunk_types import ChunkType, is_foreign
 from tessera.array._base.dtypes import dtype_of, fitted, is_encoded
@@ -40,6 +41,7 @@ class MaskedType(NamedTuple):
 
     dtype: np.dtype[Any]
     fill_value: Any = None
+    is_hard: bool | None = None  # None if each chunk tells that
 
 
 def parts_of(x: Any) -> list[Any]:
@@ -66,15 +68,17 @@ def plain_type(kind: Any) -> np.dtype[Any]:
 
 
 # How an array travels, as plain data: the description of its dtype if that is encoded, whether a
-# mask follows it, and its fill value.
-Form = tuple[Any, bool, Any]
+# mask follows it, and its fill value. A mask travels as bool, or as flags with its hardness.
+Form = tuple[Any, int, Any]
+AS_FLAGS = 2
 
 
 def _form(kind: Any) -> Form:
     dtype, is_masked = plain_type(kind), isinstance(kind, MaskedType)
     descr = np.lib.format.dtype_to_descr(dtype) if is_encoded(dtype) else None
     has_fill = is_masked and kind.fill_value is not None
-    return descr, is_masked, np.array(kind.fill_value, dtype).tobytes() if has_fill else None
+    fill = np.array(kind.fill_value, dtype).tobytes() if has_fill else None
+    return descr, is_masked and (AS_FLAGS if kind.is_hard is None else True), fill
 
 
 def _unpacked(blocks: Any, form: Form, has_extra_axis: bool) -> Any:
@@ -87,17 +91,18 @@ def _unpacked(blocks: Any, form: Form, has_extra_axis: bool) -> Any:
     if not is_masked:
         return block
     fill_value = None if fill is None else np.frombuffer(fill, block.dtype)[0]
-    return np.ma.masked_array(block, next(blocks).reshape(block.shape), fill_value=fill_value)
+    return mask_flags.chunk_of(block, next(blocks).reshape(block.shape), fill_value)
 
 
 def _packed(value: Any, form: Form) -> list[Any]:
     descr, is_masked, _ = form
     if value is None or is_foreign(value) or (not is_masked and np.ma.is_masked(value)):
-        return [value] * (1 + is_masked)  # which the task refuses
+        return [value] * (1 + bool(is_masked))  # which the task refuses
     data = np.ma.getdata(value)
     if descr is not None:
         data = as_stored(fitted(data, np.lib.format.descr_to_dtype(descr)))
-    return [data, np.ma.getmaskarray(value)] if is_masked else [data]
+    mask_of = mask_flags.of_chunk if is_masked == AS_FLAGS else np.ma.getmaskarray
+    return [data, mask_of(value)] if is_masked else [data]
 
 
 @registered
@@ -122,7 +127,9 @@ def _run_marshalled(
 def _declared(kind: Any, chunks: Any) -> list[Result]:
     unit, inner = storage_of(plain_type(kind))
     data = (unit, (*chunks, *((size,) for size in inner)))
-    return [data, (bool, chunks)] if isinstance(kind, MaskedType) else [data]
+    if not isinstance(kind, MaskedType):
+        return [data]
+    return [data, (np.uint8 if kind.is_hard is None else bool, chunks)]
 
 
 def needs_grid(inputs: Sequence[Any], kinds: Sequence[Any]) -> bool:
@@ -144,7 +151,7 @@ def apply(
         return _apply.apply(kernel, inputs, results, is_sliceable=is_sliceable)
     forms = list(map(_form, kinds))
     declared = [part for result in results for part in _declared(*result)]
-    parts = [part for x in inputs for part in parts_of(x)]
+    parts = [part for x in inputs for part in mask_flags.parts_of(x)]
     # Chunks are matched from the last axis on, so all inputs get a hidden axis if one has it.
     has_extra_axis = any(storage_of(x.dtype)[1] for x in parts)
     arrays = [
@@ -170,7 +177,7 @@ def _result(made: Any, kind: Any, inputs: Sequence[Any]) -> Any:
     data = encoded(next(made), plain_type(kind))
     if not isinstance(kind, MaskedType):
         return data
-    masked = hooks.masked.MaskedArray(data, next(made), kind.fill_value)
+    masked = hooks.masked.of_result(data, next(made), kind)
     masked._was_clear = min(hooks.masked.PRESUMED, hooks.masked.clearness(*inputs))
     return masked
 

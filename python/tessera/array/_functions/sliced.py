@@ -61,6 +61,14 @@ def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[
         return [part if is_foreign(part) else np.asanyarray(part)]
 
 
+def _masked_type(dtype: np.dtype[Any], meta: Any) -> MaskedType:
+    """The hardness is declared, since the optimizer narrows a source only if its mask is a result."""
+    if isinstance(meta, type):
+        return MaskedType(dtype, is_hard=False)
+    fill_value = type_of(meta).fill_value if meta.dtype == dtype else None
+    return MaskedType(dtype, fill_value, bool(meta.hardmask))
+
+
 def _type_of_chunks(source: Any, getitem: Any, lock: Any, meta: Any) -> Any:
     """Find out the type of the chunks: from `meta`, or from an empty slice, as Dask does."""
     if not can_be_stored(source.dtype) or is_scipy(source):
@@ -70,14 +78,14 @@ def _type_of_chunks(source: Any, getitem: Any, lock: Any, meta: Any) -> Any:
         with contextlib.suppress(Exception), lock:
             meta = source[(slice(0, 0),) * len(source.shape)]
             if isinstance(meta, np.ma.MaskedArray):
-                return type_of(meta)  # netCDF4 scales integers to floats
+                return _masked_type(meta.dtype, meta)  # netCDF4 scales integers to floats
     if declares_foreign(meta) or (meta is None and is_foreign(source)):
         return ChunkType(source.dtype, meta)
     if meta is None and library == "netCDF4" and getattr(source, "mask", False):
         meta = np.ma.MaskedArray  # it has no axes, or masks only chunks with missing elements
     is_masked = meta is np.ma.MaskedArray or isinstance(meta, np.ma.MaskedArray)
     dtype = np.dtype(source.dtype).newbyteorder("=")
-    return MaskedType(dtype) if is_masked else dtype
+    return _masked_type(dtype, meta) if is_masked else dtype
 
 
 def read_lazily(

@@ -29,6 +29,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkIndex, chunk_task, task
 from tessera._util import mode
+from tessera.array._base import mask_flags
 from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, leading, meta_of
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.dtypes import cast_exactly, dtype_name
@@ -201,8 +202,8 @@ def constant_of(x: Any) -> Any:
     return x._alternative if isinstance(x._alternative, np.ndarray) else None
 
 
-def _masked_chunk(fill_value: Any, data: Any, mask: Any) -> Any:
-    return np.ma.masked_array(data, mask, fill_value=fill_value)
+def _masked_chunk(fill_value: Any, data: Any, flags: Any) -> Any:
+    return mask_flags.chunk_of(data, flags, fill_value)
 
 
 def block_of(x: Any, index: ChunkIndex) -> Delayed:
@@ -212,7 +213,7 @@ def block_of(x: Any, index: ChunkIndex) -> Delayed:
         return grid_of(x).block(index)
     if isinstance(x, Masked):
         masked: Any = x
-        data, mask = block_of(masked.data, index), block_of(masked.mask, index)
+        data, mask = (block_of(part, index) for part in mask_flags.parts_of(x))
         key = f"masked-{data._key}-{mask._key}-{masked._fill!r}"
         return task(key, _masked_chunk, masked._fill, data, mask)
     return chunk_task(x, index, partial(_undeclared_block, other) if callable(other) else None)

@@ -76,7 +76,7 @@ def _through_mask(function: Any, chunk: Any, *args: Any) -> Any:
     if not isinstance(chunk, np.ma.MaskedArray):
         return function(chunk, *args, **({"subok": True} if isinstance(chunk, np.ndarray) else {}))
     data, mask = function(chunk.data, *args), function(np.ma.getmaskarray(chunk), *args)
-    return np.ma.masked_array(data, mask, fill_value=chunk.fill_value)
+    return np.ma.masked_array(data, mask, fill_value=chunk.fill_value, hard_mask=chunk.hardmask)
 
 
 def _broadcast(shape: tuple[Any, ...], chunk: Any) -> Any:

@@ -172,6 +172,24 @@ def _setitem(x: Any, key: Any, arrays: list[Any], ellipsis: int, order: int, val
     return _gathered("setitem", x, key, arrays, ellipsis, order, values)
 
 
+def _protected(old: Any, new: Any) -> Any:
+    """Return the chunk `new` that an assignment has made of `old`, whose mask may be hard."""
+    if not (np.ma.isMaskedArray(old) and old.hardmask):
+        return new
+    made = old.copy()
+    made[...] = new
+    return made
+
+
+def _assigning(rule: Callable[..., Any], x: Any, *args: Any) -> Any:
+    """Apply an assignment whose rule builds new chunks, and so ignores hard masks."""
+    made = rule(x, *args)
+    if not isinstance(x._meta, np.ma.MaskedArray):
+        return made
+    new = made if isinstance(made, Grid) else grid_of(made)
+    return blockwise.elementwise(_protected, grid_of(x), new)
+
+
 def _unique_of(equal_nan: bool, counts: Any, *parts: Any) -> Any:
     return np.unique(concatenated(parts, 0), equal_nan=equal_nan)
 
@@ -217,7 +235,9 @@ ROUTINES: dict[str, Callable[..., Any]] = {
     **{name: partial(_on_grids, rule) for name, rule in ON_GRIDS.items()},
     **composed.ROUTINES,
     "getitem": _getitem,
-    "setitem": _setitem,
+    "put": partial(_assigning, partial(_gathered, "put")),
+    "put_along_axis": partial(_assigning, partial(_gathered, "put_along_axis")),
+    "setitem": partial(_assigning, _setitem),
     "take": _take,
 }
 

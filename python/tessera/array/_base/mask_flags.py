@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How the mask of a chunk passes between the engine and Python: as a byte of flags for each element.
+
+A hard mask protects its elements from assignment. Any function may harden or soften the chunks that
+it returns, and nothing declares that, so the hardness is computed along with the mask. A soft mask
+may also pass as an array of bool.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from tessera._graph.collections import Masked
+
+MISSING, HARD = 1, 2
+
+
+def parts_of(x: Any) -> list[Any]:
+    """Return the elements and the flags of a lazy masked array, or else just the array."""
+    if not isinstance(x, Masked):
+        return [x]
+    masked: Any = x
+    if masked._hardness is None:
+        return [masked.data, masked.mask]
+    return [masked.data, masked._hardness.astype(np.uint8) * HARD | masked.mask]
+
+
+def of_chunk(chunk: Any) -> Any:
+    """Return the flags of a chunk, which need not be masked."""
+    flags = np.ma.getmaskarray(chunk).astype(np.uint8)  # type: ignore[no-untyped-call]
+    if np.ma.isMaskedArray(chunk) and chunk.hardmask:  # type: ignore[no-untyped-call]
+        flags |= np.uint8(HARD)
+    return flags
+
+
+def chunk_of(data: Any, flags: Any, fill_value: Any) -> Any:
+    """Return a masked array of NumPy. It is hard if all of its elements are."""
+    is_hard = False
+    if flags.dtype != bool:
+        is_hard = flags.size > 0 and bool(flags.min() >= HARD)
+        flags = (flags & MISSING).astype(bool)
+    return np.ma.masked_array(data, flags, fill_value=fill_value, hard_mask=is_hard)
