@@ -335,3 +335,9 @@ def test_a_norm_of_small_integers_does_not_overflow(order):
     values = abs(VALUES * 50).astype("u1")
     found = da.linalg.norm(da.from_array(scipy.sparse.csr_array(values), CHUNKS), order, 1)
     assert_same(found.compute(), np.linalg.norm(values, order, 1))
+
+
+def test_two_selections_of_sparse_rows_are_combined_by_position():
+    x, i = da.from_array(sparse.COO.from_numpy(VALUES), CHUNKS), da.arange(6, chunks=CHUNKS[:1])
+    made = (x[i < 3] - x[i > 2]).compute()
+    np.testing.assert_array_equal(made.todense(), VALUES[:3] - VALUES[3:])

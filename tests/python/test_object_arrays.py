@@ -253,3 +253,25 @@ def test_from_array_keeps_a_name_until_the_array_changes():
     assert (x + y).compute().tolist() == ["az", "bb"]
     x[0] = "c"
     assert x.name != "words"
+
+
+def test_two_selections_are_combined_by_position():
+    i = da.arange(8, chunks=4)
+    x = i.astype(object)
+    first, last = x[i < 5], x[i > 2]
+    assert (first + last).compute().tolist() == [3, 5, 7, 9, 11]
+    assert (i[i < 5] * last).compute().tolist() == [0, 4, 10, 18, 28]
+    assert first[last > 4].compute().tolist() == [2, 3, 4]
+    assert da.dot(first, last).compute() == 60
+    assert da.concatenate([first[None], last[None]]).compute()[:, 1].tolist() == [1, 4]
+    with pytest.raises(ValueError, match="different lengths"):
+        (first + x[i > 4]).compute()
+
+
+def test_selections_by_one_mask_are_combined_without_counting():
+    source = Source(np.arange(8))
+    i = da.from_array(source, 3)
+    x, y = i.astype(object)[i > 1], (-2 * i).astype(object)[i > 1]
+    made = (x + y * x)[x > 5]
+    assert source.count == 0
+    assert made.compute().tolist() == [-66, -91]

@@ -9,7 +9,7 @@ import math
 import operator
 import re
 from array import array
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import Any, SupportsIndex
 
 import numpy as np
@@ -72,6 +72,25 @@ def axes_in(axes: Any, ndim: int, what: str) -> tuple[int, ...]:
 def is_unknown(sizes: Iterable[Any]) -> bool:
     """Whether one of some sizes is NaN, which stands for a size that is not known."""
     return any(size != size for size in sizes)
+
+
+class UnknownSizes(tuple[Any, ...]):
+    """NaN for each chunk of an axis. Axes with equal causes have equal sizes."""
+
+    cause: Hashable
+
+    @classmethod
+    def of(cls, count: int, cause: Hashable) -> UnknownSizes:
+        made = cls([np.nan] * count)
+        made.cause = cause
+        return made
+
+
+def grid_sizes(sizes: Iterable[Any]) -> tuple[Any, ...]:
+    """Return the sizes of the chunks along an axis as integers and NaN."""
+    if type(sizes) is UnknownSizes:
+        return sizes
+    return tuple(np.nan if size != size else int(size) for size in sizes)
 
 
 def packed(chunks: Sequence[Sequence[int]]) -> AxisChunks:

@@ -15,7 +15,7 @@ from tessera.array._base.chunk_types import as_chunk, is_scipy, meta_of, sample_
 from tessera.array._base.chunks import is_unknown
 from tessera.array._functions.apply import quietly
 from tessera.array._grid.grid import Grid
-from tessera.array._grid.indexing import rechunked
+from tessera.array._grid.indexing import are_paired, rechunked, sizes_of
 from tessera.array._ops.apply.blockwise import Chunking, common_chunking
 
 Function = Callable[..., Any]
@@ -29,22 +29,24 @@ def common_dtype(*dtypes: Any) -> Any:
     return np.dtype(found.kind) if is_open and found.kind in "SU" else found
 
 
-def _is_paired(operands: Sequence[Operand]) -> bool:
-    """Whether axes of unknown size can be matched chunk by chunk without counting them."""
-    found: dict[Hashable, set[tuple[int, bool]]] = {}
+def _axes_by_label(operands: Sequence[Operand]) -> dict[Hashable, list[tuple[Grid, int]]]:
+    """Return the axes that have each label, except those that are broadcast."""
+    found: dict[Hashable, list[tuple[Grid, int]]] = {}
     for x, labels in operands:
-        for label, sizes in zip(labels or (), x.chunks if labels else (), strict=True):
-            if sum(sizes) != 1:
-                is_counted_later = is_unknown(sizes) and x.counts_on_demand
-                found.setdefault(label, set()).add((len(sizes), is_counted_later))
-    return all(len(kinds) == 1 or not any(kind[1] for kind in kinds) for kinds in found.values())
+        for axis, label in enumerate(labels or ()):
+            if x.shape[axis] != 1:
+                found.setdefault(label, []).append((x, axis))
+    return found
 
 
 def aligned(operands: Sequence[Operand]) -> tuple[Chunking, list[Operand]]:
     """Rechunk grids so that axes of one label agree. Return that chunking and the operands."""
-    if not _is_paired(operands):
+    if not all(map(are_paired, _axes_by_label(operands).values())):
         operands = [(x.counted if own and x.counts_on_demand else x, own) for x, own in operands]
     chunking = common_chunking([(x, tuple(own)) for x, own in operands if own is not None])
+    for label, axes in _axes_by_label(operands).items():
+        if is_unknown(chunking[label]) and all(x.counts_on_demand for x, _ in axes):
+            chunking[label] = sizes_of(*axes[0])
 
     def fitted(x: Grid, labels: Sequence[Hashable]) -> Grid:
         axes = zip(labels, x.shape, strict=True)

@@ -20,7 +20,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.tasks import ChunkIndex, task
 from tessera._serialize.tokens import key_of
 from tessera.array._base.chunk_types import meta_of
-from tessera.array._base.chunks import is_unknown
+from tessera.array._base.chunks import grid_sizes, is_unknown
 
 DEPTH_MAX = 24  # of grids whose tasks are made by recursion
 
@@ -42,9 +42,7 @@ class Grid:
         reads: Sequence[Grid] = (),
         name: str | None = None,
     ) -> None:
-        self.chunks: tuple[tuple[Any, ...], ...] = tuple(
-            tuple(np.nan if size != size else int(size) for size in sizes) for sizes in chunks
-        )
+        self.chunks: tuple[tuple[Any, ...], ...] = tuple(map(grid_sizes, chunks))
         self.shape: tuple[Any, ...] = tuple(
             np.nan if is_unknown(x) else sum(x) for x in self.chunks
         )

@@ -18,7 +18,7 @@ import numpy as np
 from tessera._graph.tasks import ChunkIndex, task
 from tessera._serialize.tokens import tokenize
 from tessera.array._base.chunk_types import as_chunk, indexed, is_scipy, joined, sample_like
-from tessera.array._base.chunks import is_unknown
+from tessera.array._base.chunks import UnknownSizes, is_unknown
 from tessera.array._grid.grid import Grid, replaced, spans_of
 
 WHOLE = slice(None)
@@ -203,6 +203,28 @@ def taken(grid: Grid, indices: Any, axis: int) -> Grid:
     return regrouped(collected, {axis: sorting}, "sorted")
 
 
+def sizes_of(grid: Grid, axis: int) -> tuple[Any, ...]:
+    """Return the sizes of the chunks along an axis. Unknown ones tell what determines them."""
+    sizes = grid.chunks[axis]
+    if type(sizes) is UnknownSizes or not is_unknown(sizes):
+        return sizes
+    return UnknownSizes.of(len(sizes), (grid.name, axis))
+
+
+def are_paired(axes: Sequence[tuple[Grid, int]]) -> bool:
+    """Whether axes of grids can be matched without counting their unknown sizes.
+
+    Those that a graph has declared as unknown are matched chunk by chunk, as in Dask. Others must
+    be known to be equal.
+    """
+    if not any(x.counts_on_demand and is_unknown(x.chunks[axis]) for x, axis in axes):
+        return True
+    sizes = [sizes_of(x, axis) for x, axis in axes]
+    if all(len(one) == 1 and is_unknown(one) for one in sizes):
+        return True
+    return len({getattr(one, "cause", None) for one in sizes}) == 1
+
+
 def _chosen(axis: int, chunk: Any, mask: Any) -> Any:
     return indexed(chunk, along(axis, mask.nonzero()[0]))
 
@@ -213,6 +235,8 @@ def _selection_task(grid: Grid, mask: Grid, axis: int, index: ChunkIndex) -> Any
 
 def selected(grid: Grid, mask: Grid, axis: int) -> Grid:
     """Keep the positions of an axis at which a lazy vector is true. The new sizes are unknown."""
+    if not are_paired([(grid, axis), (mask, 0)]):
+        grid, mask = (x.counted if x.counts_on_demand else x for x in (grid, mask))
     lengths = grid.shape[axis], mask.shape[0]
     if not is_unknown(lengths) or mask.numblocks[0] != grid.numblocks[axis]:
         grid, mask = grid.sized("x[…]", [axis]), mask.sized("x[…]")
@@ -221,7 +245,7 @@ def selected(grid: Grid, mask: Grid, axis: int) -> Grid:
                 f"x[…]: a mask of shape {mask.shape} does not fit axis {axis} of {grid.shape}"
             )
         mask = rechunked(mask, [grid.chunks[axis]])
-    chunks = replaced(grid.chunks, axis, [np.nan] * grid.numblocks[axis])
+    chunks = replaced(grid.chunks, axis, UnknownSizes.of(grid.numblocks[axis], mask.name))
     return Grid(
         chunks, grid.dtype, grid.meta, partial(_selection_task, grid, mask, axis), [grid, mask]
     )
