@@ -65,3 +65,8 @@ def test_shuffled_groups_lie_each_in_one_chunk():
     got = da.from_array(a, (2, 4)).shuffle([[6, 5, 2], [4, 1], [3, 0, 7]], axis=1)
     same(got, a[:, [6, 5, 2, 4, 1, 3, 0, 7]])
     assert got.chunks[1] == (5, 3)
+
+
+def test_take_reads_booleans_as_the_indices_0_and_1():
+    a, truths = np.arange(10, 14), np.array([True, False, True, True])
+    np.testing.assert_array_equal(da.take(da.from_array(a, 3), truths).compute(), a.take(truths))

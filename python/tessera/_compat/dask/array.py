@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import array
 import contextlib
 import importlib
 import inspect
@@ -14,24 +15,37 @@ import numpy as np
 import tessera.array as da
 from tessera._compat.dask import installed
 from tessera._compat.dask.modules import ARRAY_FILES
+from tessera._graph.collections import lazy_variables
 from tessera._serialize.tokens import private, with_name
 from tessera._util import imports
+from tessera.array._base.chunk_types import PROTOCOLS, is_scipy, is_wrapper
 from tessera.array._base.missing import attribute_error
 
 __all__ = ["asanyarray", "asarray", "eye", "from_array", "register_chunk_type"]
 
 
+def _own(x: Any) -> Any:
+    """Return a copy of an array in memory, which its owner may change. Other sources are kept."""
+    if isinstance(x, (np.memmap, da.Array)) or is_wrapper(x) or lazy_variables(x):
+        return x
+    if isinstance(x, np.ndarray):
+        return private(x.copy("K"))
+    if isinstance(x, (memoryview, bytearray, array.array)):
+        return np.array(x)
+    is_array = is_scipy(x) or any(hasattr(x, name) for name in PROTOCOLS)
+    return x.copy() if is_array and hasattr(x, "shape") and hasattr(x, "copy") else x
+
+
 def from_array(x: Any, chunks: Any = "auto", name: Any = None, *args: Any, **options: Any) -> Any:
-    """Like tessera.array.from_array, but a NumPy array is copied, unless it maps a file."""
-    is_copied = isinstance(x, np.ndarray) and not isinstance(x, np.memmap)
-    made = da.from_array(private(x.copy("K")) if is_copied else x, chunks, name, *args, **options)
-    return with_name(made, name)
+    """Like tessera.array.from_array, but an array in memory is copied."""
+    return with_name(da.from_array(_own(x), chunks, name, *args, **options), name)
 
 
 def asarray(a: Any, *args: Any, **options: Any) -> Any:
-    """Like tessera.array.asarray, but a NumPy array is copied by default, unless it maps a file."""
-    is_copied = isinstance(a, np.ndarray) and not isinstance(a, np.memmap)
-    return da.asarray(a, *args, **({"copy": True} if is_copied else {}) | options)
+    """Like tessera.array.asarray, but an array in memory is copied by default."""
+    if isinstance(a, (np.ndarray, list, tuple)) and not isinstance(a, np.memmap):
+        return da.asarray(a, *args, **{"copy": True} | options)
+    return da.asarray(a if "copy" in options else _own(a), *args, **options)
 
 
 asanyarray = asarray

@@ -12,18 +12,22 @@ import collections
 import functools
 import importlib
 import importlib.util
+import opcode
 import os
 import re
 import sys
 import threading
+from collections.abc import Iterator
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from types import ModuleType
+from types import CodeType, ModuleType
 from typing import Any
 
 SHIMS = os.path.join(os.path.dirname(__file__), "shims")
 
 # The modules of dask.array import each other, which works only if this one comes first.
 CORE = "dask.array.core"
+
+Place = tuple[str, str]  # a module and one of its names
 
 _originals: dict[str, ModuleType] = {}
 _replaced: dict[tuple[str, str], Any] = {}
@@ -64,24 +68,56 @@ def _words_of(name: str) -> frozenset[str]:
         return frozenset(re.findall(r"\w+", file.read()))
 
 
+def _named_steps(code: CodeType) -> Iterator[tuple[str, str]]:
+    """Yield the instructions that import or store a name. `dis` takes ten times as long."""
+    high = 0
+    for operation, low in zip(code.co_code[::2], code.co_code[1::2], strict=True):
+        argument, name = high | low, opcode.opname[operation]
+        high = argument << 8 if name == "EXTENDED_ARG" else 0
+        if name in ("IMPORT_NAME", "IMPORT_FROM", "STORE_NAME", "STORE_GLOBAL"):
+            yield name, code.co_names[argument]
+
+
 @functools.cache
-def _homes() -> dict[str, set[str]]:
-    """Return the modules from which `dask.array` imports each of its names."""
-    import ast
+def _bindings(module: str) -> dict[str, set[Place]]:
+    """Return, for each global name of Dask's module, where it is defined or imported from.
 
-    spec, homes = spec_of("dask.array"), collections.defaultdict[str, set[str]](set)
-    with open(str(spec and spec.origin), encoding="utf-8") as file:
-        for node in ast.walk(ast.parse(file.read())):
-            if isinstance(node, ast.ImportFrom):
-                for alias in node.names:
-                    homes[alias.name].add(str(node.module))
-    return dict(homes)
+    This is read from the compiled code, because running that would import most of Dask.
+    """
+    if (spec := spec_of(module)) is None:
+        return {}
+    loader: Any = spec.loader
+    found, source, imported = collections.defaultdict[str, set[Place]](set), "", None
+    for step, name in _named_steps(loader.get_code(module)):
+        if step == "IMPORT_NAME":
+            source = name
+        elif step != "IMPORT_FROM":
+            found[name].add(imported or (module, name))
+        imported = (source, name) if step == "IMPORT_FROM" else None
+    return dict(found)
 
 
-def _is_namesake(module: str, name: str) -> bool:
-    """Whether a helper only shares its name with a public function, as `reductions.divide` does."""
-    is_flat = module.startswith("dask.array.") and any(module in x for x in _homes().values())
-    return is_flat and module not in _homes().get(name, [module])
+def binds(module: str, name: str) -> bool:
+    """Whether Dask's module defines or imports a name. It is not loaded."""
+    return name in _bindings(module)
+
+
+def _origins(module: str, name: str) -> set[Place]:
+    """Follow the imports of a name within `dask.array`, and return all places that they pass."""
+    found, waiting = set[Place](), [(module, name)]
+    while waiting:
+        if (place := waiting.pop()) not in found:
+            found.add(place)
+            if place[0].startswith("dask.array"):
+                waiting += _bindings(place[0]).get(place[1], ())
+    return found
+
+
+def is_exported(module: str, name: str) -> bool:
+    """Whether a name of Dask's module is the object that `dask.array` has under that name."""
+    if not _bindings("dask.array").get(name, set()).isdisjoint(_bindings(module)[name]):
+        return True
+    return not _origins("dask.array", name).isdisjoint(_origins(module, name))
 
 
 def original(name: str) -> ModuleType:
@@ -99,8 +135,7 @@ def original(name: str) -> ModuleType:
                 del _originals[name]
                 raise
             for key, value in list(vars(module).items()):
-                is_defined_here = getattr(value, "__module__", None) == name
-                if key in vars(ours) and is_defined_here and not _is_namesake(name, key):
+                if key in vars(ours) and getattr(value, "__module__", None) == name:
                     _replaced[name, key] = value
                     setattr(module, key, vars(ours)[key])
             if name == CORE:  # it dispatches on the types that this registers

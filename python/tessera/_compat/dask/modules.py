@@ -42,6 +42,11 @@ ARRAY_PARTS = (
 )
 ARRAY_FILES = """blockwise core creation einsumfuncs gufunc percentile rechunk reductions reshape
     routines ufunc wrap"""
+# Tessera implements these functions of its modules, although `dask.array` does not export them.
+ARRAY_HELPERS = (
+    *("conjugate", "cumreduction", "normalize_chunks", "slices_from_chunks"),
+    "sliding_window_view",
+)
 JOBQUEUE_PARTS = ",.core,.htcondor,.local,.lsf,.moab,.oar,.pbs,.sge,.slurm"
 
 # The modules of Tessera whose names each module of Dask has.
@@ -96,6 +101,24 @@ def _missing(name: str) -> str:
     return f"neither Tessera nor the installed Dask has {name}"
 
 
+def _serves(module: str, source: ModuleType, name: str) -> bool:
+    """Whether an attribute of our module `source` has the meaning of that name in Dask's `module`.
+
+    The modules of `dask.array` have helpers that only share a name with one of our functions. For
+    example, `reductions.divide` works on chunks, and `core.concat` chains iterators.
+    """
+    part, value = module.removeprefix("dask.array."), getattr(source, name)
+    if name in ARRAY_HELPERS or part not in (*ARRAY_PARTS, *ARRAY_FILES.split()):
+        return True
+    if part in ARRAY_PARTS:
+        is_defined_there = getattr(value, "__module__", None) == source.__name__
+        if is_defined_there or name in getattr(source, "__all__", ()):
+            return True
+        if value is not vars(sys.modules["tessera.array"]).get(name):  # a helper of ours
+            return not installed.binds(module, name)
+    return not installed.binds(module, name) or installed.is_exported(module, name)
+
+
 class _Module(ModuleType):
     def __getattr__(self, name: str) -> Any:
         """Look for a submodule, a name that a source loads on demand, or one of Dask's own."""
@@ -103,7 +126,8 @@ class _Module(ModuleType):
         if full in SOURCES:
             return importlib.import_module(full)
         for source in () if name.startswith("_") else SOURCES[self.__name__]:
-            if hasattr(module := sys.modules[f"tessera.{source}"], name):
+            module = sys.modules[f"tessera.{source}"]
+            if hasattr(module, name) and _serves(self.__name__, module, name):
                 return getattr(module, name)
         if not name.startswith("__") and self.__name__ != "dask.distributed":
             if installed.spec_of(full):
@@ -150,7 +174,8 @@ class _Finder:
                 for name, value in vars(found).items()
                 if not name.startswith("_") and not isinstance(value, ModuleType)
             ]
-            vars(module).update({name: getattr(found, name) for name in names})
+            served = (name for name in names if _serves(module.__name__, found, name))
+            vars(module).update({name: getattr(found, name) for name in served})
             module.__doc__ = module.__doc__ or found.__doc__
         if (spec := installed.spec_of(module.__name__)) is not None:
             module.__path__ = list(spec.submodule_search_locations or ())

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera import _core
+from tessera._util import mode as _mode
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray, index_array
@@ -39,6 +41,13 @@ def bounded(indices: Any, size: int, mode: str) -> Array:
     return found % size if mode == "wrap" else FUNCTIONS["clip"](found, 0, size - 1)
 
 
+def _is_key(a: Any, indices: Any) -> bool:
+    """Dask's `take` is plain indexing, unless lazy indices select from a NumPy array."""
+    if not _mode.is_dask or (isinstance(a, np.ndarray) and isinstance(indices, _core.Array)):
+        return False
+    return isinstance(indices, slice) or index_array(indices).dtype == bool
+
+
 def take(a: Any, indices: Any, axis: int | None = 0, *, mode: str = "raise") -> Array:
     """Select elements by their indices along an axis.
 
@@ -64,6 +73,9 @@ def take(a: Any, indices: Any, axis: int | None = 0, *, mode: str = "raise") -> 
     The default axis is 0, as in Dask. NumPy and the method `Array.take` flatten by default. Dask
     does not accept indices with several axes, or `mode`.
 
+    Booleans stand for the indices 0 and 1, as in NumPy. Under `python -m tessera` they select the
+    positions where they are true, as in Dask.
+
     If `axis` is too long for one chunk, the call may compute lazy indices to plan the shuffle. If
     they are expensive to compute, persist them first.
 
@@ -74,6 +86,8 @@ def take(a: Any, indices: Any, axis: int | None = 0, *, mode: str = "raise") -> 
     array([40,  0,  0])
     """
     x, axis = along(a, axis, "take")
+    if _is_key(a, indices) and mode == "raise":
+        return x[(*[slice(None)] * axis, indices)]
     return make.take(x, bounded(indices, x.shape[axis], mode), axis)
 
 
@@ -262,4 +276,5 @@ def _take_method(
     -----
     Dask does not have this method. The function `tessera.array.take` has the default axis 0.
     """
-    return take(self, indices, axis, mode=mode)
+    x, axis = along(self, axis, "take")
+    return make.take(x, bounded(indices, x.shape[axis], mode), axis)

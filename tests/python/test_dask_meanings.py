@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Names and calls whose meaning in Dask is not that of NumPy or of `tessera.array`.
+
+The file imports only Dask. It runs on Dask itself, which shows that the expectations are Dask's,
+and under `python -m tessera`.
+"""
+
+import importlib
+import json
+import subprocess
+import sys
+
+import dask.array as da
+import numpy as np
+import pandas as pd
+import pytest
+import scipy.sparse
+import xarray as xr
+from numpy.testing import assert_array_equal
+
+VALUES = np.arange(12.0).reshape(3, 4)
+KEEP = np.array([False, True, False, True])
+
+MODULES = """blockwise core creation einsumfuncs fft gufunc linalg ma overlap percentile random
+    rechunk reductions reshape routines stats ufunc utils wrap"""
+
+# Prints, for each global name of Dask's modules, whether `dask.array` has the same object.
+EXPORTS = """
+import importlib, json, sys, dask.array
+modules = {name: importlib.import_module(f"dask.array.{name}") for name in sys.argv[1:]}
+print(json.dumps({
+    name: {key: getattr(dask.array, key, None) is value for key, value in vars(module).items()}
+    for name, module in modules.items()
+}))
+"""
+
+
+def test_a_helper_is_not_the_public_function_of_its_name():
+    command = [sys.executable, "-I", "-c", EXPORTS, *MODULES.split()]
+    exports = json.loads(subprocess.check_output(command))
+    wrong = [
+        f"{module}.{name}"
+        for module, names in exports.items()
+        for name, is_public in names.items()
+        if name in vars(da) and callable(public := getattr(da, name)) and name[0] != "_"
+        if (getattr(importlib.import_module(f"dask.array.{module}"), name) is public) != is_public
+    ]
+    # These mean the same, although only one of the two libraries exports them.
+    implemented = {"Any", "conjugate", "cumreduction", "persist", "sliding_window_view"}
+    assert [one for one in wrong if one.partition(".")[2] not in implemented] == []
+
+
+def test_helpers_work_on_chunks_and_iterators():
+    from dask.array.core import broadcast_shapes, concat
+    from dask.array.overlap import constant
+    from dask.array.reductions import divide
+
+    assert divide(np.ma.masked_less([1, 4], 2), 2, dtype="f8").tolist() == [None, 2]
+    assert list(concat([[1], [2]])) == [1, 2]
+    assert np.isnan(broadcast_shapes((np.nan,), (1,))[0])
+    assert constant(da.zeros(1), 0, 1, 7).compute().tolist() == [7, 0, 7]
+
+
+@pytest.mark.parametrize("keep", [KEEP, KEEP.tolist(), da.from_array(KEEP, 3), slice(1, None, 2)])
+@pytest.mark.parametrize("take", [da.take, np.take])
+def test_take_selects_where_booleans_are_true(take, keep):
+    assert_array_equal(take(da.from_array(VALUES, 2), keep, axis=-1).compute(), VALUES[:, KEEP])
+
+
+def test_lazy_booleans_are_indices_into_a_numpy_array():
+    assert_array_equal(da.take(VALUES[0], da.from_array(KEEP, 3)).compute(), [0, 1, 0, 1])
+
+
+@pytest.mark.parametrize("convert", [da.from_array, da.asarray, da.asanyarray])
+@pytest.mark.parametrize("kind", ["csr_matrix", "csc_array"])
+def test_a_sparse_matrix_is_copied(convert, kind):
+    matrix = getattr(scipy.sparse, kind)(VALUES)
+    x = convert(matrix)
+    matrix.data *= 10
+    assert_array_equal(x.compute().toarray(), VALUES)
+
+
+@pytest.mark.parametrize("convert", [da.from_array, da.asarray])
+@pytest.mark.parametrize(
+    "wrap", [memoryview, np.ma.masked_array, xr.DataArray, lambda a: pd.Series(a, copy=False)]
+)
+def test_any_array_in_memory_is_copied(convert, wrap):
+    a = np.arange(4.0)
+    x = convert(wrap(a))
+    a += 10
+    assert_array_equal(x.compute(), np.arange(4.0))
