@@ -6,6 +6,7 @@
 // that nothing has changed, and that the Python code has to handle the call. That includes all
 // invalid calls, so errors are raised in one place only.
 
+#include "engine/base/op.h"
 #include "python/core/py_plain.h"
 
 struct call {
@@ -63,6 +64,22 @@ array_at(const struct call *call, int operand)
     return tsi_py_joined(call->operands[operand].array);
 }
 
+// NumPy has rules of its own for powers of bool, for the exponent 0.5, and for negative powers of
+// integers.
+static bool
+is_special_power(const struct call *call)
+{
+    const struct tsi_py_operand *base = &call->operands[0];
+    const struct tsi_py_operand *exponent = &call->operands[1];
+    const tess_dtype dtype =
+        base->kind == TSI_PY_ARRAY ? tess_array_dtype(base->array->array) : TESS_NONE;
+    if (exponent->kind == TSI_PY_WHOLE) {
+        return dtype == TESS_BOOL ||
+               (exponent->whole < 0 && dtype != TESS_F32 && dtype != TESS_F64);
+    }
+    return exponent->kind == TSI_PY_REAL && exponent->real == 0.5;
+}
+
 static bool
 read_map(struct call *call)
 {
@@ -71,7 +88,7 @@ read_map(struct call *call)
     for (int i = 1; i < arity && is_plain; i++) {
         is_plain = take_operand(call, i);
     }
-    return is_plain;
+    return is_plain && !(call->row == TSI_OP_POWER && is_special_power(call));
 }
 
 static tess_array *

@@ -108,7 +108,6 @@ def test_dtypes_and_operands_are_numpys(use):
         lambda x: da.add(x, 1, dtype=int),
         lambda x: da.concatenate([x, x], dtype=int),
         lambda x: da.ediff1d(x.astype(int), to_begin=[0.5]),
-        lambda x: x == fractions.Fraction(1, 3),
         lambda x: da.from_array(np.ones(4, ">i2"))[1:].view("u1"),
     ],
 )

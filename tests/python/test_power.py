@@ -37,10 +37,20 @@ def test_special_values_are_those_of_pow(dtype):
     for n in [*WHOLE, 0.5]:
         # With an array of exponents NumPy calls pow(), and not sqrt() for 0.5.
         wanted = np.power(a.astype(np.longdouble), np.full(a.shape, n)).astype(dtype)
-        got = raised(a, n)
+        got = (da.from_array(a, chunks=7) ** da.full(a.shape, n, dtype)).compute()
         np.testing.assert_allclose(got, wanted, rtol=info.eps)
         numbers = ~np.isnan(wanted)
         np.testing.assert_array_equal(np.signbit(got[numbers]), np.signbit(wanted[numbers]))
+
+
+@pytest.mark.parametrize("dtype", FLOATS)
+def test_the_scalar_exponent_one_half_is_a_square_root(dtype):
+    a = np.array([-0.0, -np.inf, np.inf, 2], dtype)
+    x = da.from_array(a, chunks=3)
+    for made in x**0.5, np.power(x, 0.5), x ** a.dtype.type(0.5):
+        got = made.compute()
+        np.testing.assert_array_equal(got, np.sqrt(a), strict=True)
+        assert np.signbit(got[0])
 
 
 @pytest.mark.parametrize("dtype", FLOATS)

@@ -42,7 +42,7 @@ from tessera.array._ops.io import store as _store
 from tessera.array._ops.linalg import products
 from tessera.array._ops.manipulation import join, routines, shape
 from tessera.array._ops.manipulation import rechunk as _rechunk
-from tessera.array._ops.reduction import extremes, sums, table
+from tessera.array._ops.reduction import extremes, sums
 from tessera.array._ops.scan import scans
 from tessera.array._ops.sort import sorting
 from tessera.array._ops.statistics import descriptive
@@ -348,7 +348,7 @@ class Array(_core.Array):
         return (self[i] for i in range(len(self)))
 
     def __contains__(self, value: Any) -> bool:
-        return bool(table.FUNCTIONS_OF_TABLE["any"](FUNCTIONS["equal"](self, value)))
+        return bool(hooks.array.any(self == value))
 
     def __copy__(self) -> Array:
         return self.copy("K")

@@ -3,20 +3,19 @@
 
 from __future__ import annotations
 
+import numbers
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-import numpy as np
-
 from tessera import _core
 from tessera._graph.collections import has_grid
+from tessera._graph.task_graph import Deferred
 from tessera._util import hooks
 from tessera.array._base import shortcuts
 from tessera.array._base.adapt import MASKS, dispatch, dispatching, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._classes.protocol import has_own_way
 from tessera.array._ops import convert
-from tessera.array._ops.manipulation import shape as _shape
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -48,14 +47,54 @@ COMPARISONS = {
 SIGNS = {"neg": "negative", "pos": "positive", "abs": "abs", "invert": "bitwise_invert"}
 
 
+def _converted(x: Array, other: Any, compares: bool) -> Any:
+    """Convert an operand that NumPy takes but `is_operand` does not, or return NotImplemented.
+
+    If the operator `compares` for equality, any object is an operand. Otherwise Python would
+    compare the identities, and return a single bool.
+    """
+    if hasattr(type(other), "__array_ufunc__") or hasattr(other, "__array_priority__"):
+        return NotImplemented
+    if isinstance(other, Deferred) or hasattr(type(other), "__dask_graph__"):
+        return NotImplemented
+    if isinstance(other, (str, bytes)):
+        is_taken = is_encoded(x.dtype)
+    else:
+        is_sequence = hasattr(other, "__len__") and hasattr(other, "__getitem__")
+        is_taken = isinstance(other, numbers.Number) or (is_sequence and not hasattr(other, "keys"))
+    return convert.asarray(other) if is_taken or compares else NotImplemented
+
+
+def _is_no_element(x: Array, other: Any) -> bool:
+    """Whether `other` is an object such as None, which no number or string is equal to."""
+    kind: Any = type(other)
+    is_plain = kind.__eq__ is object.__eq__ and not hasattr(kind, "__len__")
+    return is_plain and x.dtype.kind in "biufcSU" and not hasattr(kind, "__array__")
+
+
 def _are_unlike(x: Array, other: Any) -> bool:
     """Whether two operands are of kinds that NumPy's operators call unequal, as dates and floats."""
     kinds = {x.dtype.kind, convert.asarray(other, copy=None).dtype.kind}
     return len(kinds) == 2 and "V" not in kinds and not kinds.isdisjoint("mMSU")
 
 
+def _unequal(name: str, *operands: Any) -> Array:
+    """The result of == or != if no elements are equal. It has the operands' shape and masks."""
+    never: Any = False
+    for x in operands:
+        never = (x != x) & never
+    made: Array = ~never if name == "not_equal" else never
+    return made
+
+
+def _squares_truths(x: Array, exponent: Any) -> bool:
+    """NumPy computes `x ** 2` by `square`, which converts bool to int8 and not to int64."""
+    return type(exponent) is int and exponent == 2 and x.dtype == bool
+
+
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
     name = function.__name__
+    compares = name in ("equal", "not_equal")
 
     def operate(self: Array, other: Any, modulus: Any = None, /) -> Any:
         if modulus is not None:  # of pow() with three arguments
@@ -64,19 +103,21 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
             if has_own_way(other, self):
                 return NotImplemented
         elif not convert.is_operand(other):
-            other = convert.unusual_operand(other, is_encoded(self.dtype))
-            if other is NotImplemented:
+            if compares and _is_no_element(self, other) and not has_own_way(other, self):
+                return _unequal(name, self)
+            if (other := _converted(self, other, compares)) is NotImplemented:
                 return NotImplemented
+        elif name == "power" and not swapped and _squares_truths(self, other):
+            self = self.astype("int8")
         operands = (other, self) if swapped else (self, other)
-        if (need := need_of(operands)) == MASKS:
-            return hooks.masked.operate(name, *operands)
         try:
+            if (need := need_of(operands)) == MASKS:
+                return hooks.masked.operate(name, *operands)
             return dispatch(name, function, operands, {}) if need else function(*operands)
         except TypeError:
-            if name not in ("equal", "not_equal") or not _are_unlike(self, other):
+            if not compares or not _are_unlike(self, other):
                 raise
-        shape = np.broadcast_shapes(self.shape, np.shape(other))
-        return _shape.broadcast_to(name == "not_equal", shape)
+        return _unequal(name, self, convert.asarray(other))
 
     return operate
 

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import numbers
 import operator
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -313,23 +312,6 @@ def operands(*values: Any) -> list[Any]:
 def is_operand(x: Any) -> bool:
     """Whether an operator takes `x`, or leaves it to the other's own operator."""
     return isinstance(x, OPERANDS) or is_operand_type(type(x))
-
-
-def unusual_operand(x: Any, takes_text: bool = False) -> Any:
-    """Convert an operand that NumPy takes but `is_operand` does not, or return NotImplemented.
-
-    Without this, Python would answer `array == x` with False.
-    """
-    if hasattr(type(x), "__array_ufunc__") or hasattr(x, "__array_priority__"):
-        return NotImplemented
-    if isinstance(x, numbers.Number):
-        value: Any = x
-        if complex(value) != value:
-            raise TypeError(f"{x!r} is not exactly a float; convert it with float()")
-        return int(value) if value == int(value) else float(value)
-    is_sequence = hasattr(x, "__len__") and hasattr(x, "__getitem__") and not hasattr(x, "keys")
-    is_taken = takes_text if isinstance(x, (str, bytes)) else is_sequence
-    return asarray(x) if is_taken else NotImplemented
 
 
 def index_array(given: Any) -> Array:

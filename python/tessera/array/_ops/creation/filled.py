@@ -68,6 +68,8 @@ def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks)
     if kind.hasobject:
         return _full(shape, fill_value, kind, chunks)
     value = fill_value if isinstance(fill_value, (int, float)) else np.asarray(fill_value).item()
+    if value is None:
+        value = np.array(None, kind).item()
     if kind.kind in "iu" and isinstance(value, float) and not math.isfinite(value):
         raise ValueError(f"full: {value} cannot be represented in {kind}")
     chunking = normalize(chunks, sizes, kind.itemsize)

@@ -149,8 +149,9 @@ def divmod() -> None:
 def power() -> None:
     """Raise `x1` to the power `x2`, as `x1 ** x2` does.
 
-    For integers, a negative exponent gives the result rounded towards zero, where NumPy and Dask
-    raise an error. `pow` is another name for this function.
+    For integers, a negative scalar exponent raises ValueError. Negative elements of an array of
+    exponents give the result rounded towards zero, where NumPy and Dask raise an error. `pow` is
+    another name for this function.
 
     Examples
     --------
@@ -234,7 +235,7 @@ def minimum() -> None:
 
     Notes
     -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
+    Complex numbers are ordered by their real parts, and then by their imaginary parts.
 
     Examples
     --------
@@ -252,7 +253,7 @@ def maximum() -> None:
 
     Notes
     -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
+    Complex numbers are ordered by their real parts, and then by their imaginary parts.
 
     Examples
     --------
@@ -270,7 +271,7 @@ def fmin() -> None:
 
     Notes
     -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
+    Complex numbers are ordered by their real parts, and then by their imaginary parts.
     """
 
 
@@ -282,7 +283,7 @@ def fmax() -> None:
 
     Notes
     -----
-    Unlike in NumPy and Dask, complex numbers are not ordered and raise TypeError.
+    Complex numbers are ordered by their real parts, and then by their imaginary parts.
     """
 
 

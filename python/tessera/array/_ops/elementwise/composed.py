@@ -10,8 +10,8 @@ import numpy as np
 
 from tessera import _core
 from tessera.array._base.calls import make
-from tessera.array._ops.convert import asarray
-from tessera.array._ops.elementwise.large_integers import INT64
+from tessera.array._ops.convert import asarray, operand
+from tessera.array._ops.elementwise.large_integers import INT64, with_integers_fitted
 from tessera.array._ops.elementwise.table import FUNCTIONS, Function, assigned_to_out, ufunc
 
 if TYPE_CHECKING:
@@ -60,9 +60,14 @@ def _weak(x: Any) -> Array:
     return make.scalar(x) if type(x) is float else asarray(x)
 
 
+def _meeting(name: str, *values: Any) -> list[Array]:
+    """The operands of the operation `name` as arrays, of which numbers of Python are weak."""
+    return list(map(_weak, with_integers_fitted(name, list(map(operand, values)))))
+
+
 def _of_routine(name: str) -> Function:
     routine = getattr(_core.routines, name)
-    return ufunc(name, UFUNCS[name], lambda *operands: routine(*map(_weak, operands)))
+    return ufunc(name, UFUNCS[name], lambda *operands: routine(*_meeting(name, *operands)))
 
 
 FUNCTIONS |= {name: _of_routine(name) for name in UFUNCS}
@@ -189,7 +194,7 @@ def isclose(a: Any, b: Any, rtol: Any = 1e-5, atol: Any = 1e-8, equal_nan: bool 
     >>> da.isclose(da.asarray([1.0, 1.1]), 1 + 1e-9).compute()
     array([ True, False])
     """
-    x, y = _weak(a), _weak(b)
+    x, y = _meeting("isclose", a, float(b) if type(b) is int else b)
     if np.isscalar(rtol) and np.isscalar(atol):
         return make.isclose(x, y, rtol, atol, equal_nan)
     near = FUNCTIONS["abs"](x - y * 1.0) <= FUNCTIONS["abs"](y * 1.0) * rtol + atol
@@ -250,7 +255,7 @@ def select(condlist: Sequence[Any], choicelist: Sequence[Any], default: Any = 0)
     array([100,  10,  20,  -1,  -1])
     """
     conditions = [asarray(x) for x in condlist]
-    choices = [_weak(x) for x in choicelist]
+    *choices, otherwise = _meeting("select", *choicelist, default)
     if len(conditions) != len(choices):
         raise ValueError(
             f"select: got {len(conditions)} conditions and {len(choices)} choices; the numbers "
@@ -258,7 +263,7 @@ def select(condlist: Sequence[Any], choicelist: Sequence[Any], default: Any = 0)
         )
     if any(x.dtype != bool for x in conditions):
         raise TypeError("select: the conditions must be boolean arrays")
-    return make.select(conditions, choices, _weak(default))
+    return make.select(conditions, choices, otherwise)
 
 
 def piecewise(x: Any, condlist: Any, funclist: Sequence[Any], *args: Any, **options: Any) -> Array:
@@ -327,7 +332,7 @@ def choose(a: Any, choices: Any, out: Any = None, mode: str = "raise") -> Array:
     """
     if mode not in MODES:
         raise ValueError(f"choose: mode must be one of {', '.join(MODES)}, not {mode!r}")
-    made = make.choose(asarray(a), [_weak(x) for x in choices], MODES.index(mode))
+    made = make.choose(asarray(a), _meeting("choose", *choices), MODES.index(mode))
     return assigned_to_out("choose", made, out)
 
 

@@ -167,7 +167,22 @@ def ufunc(name: str, arity: int, apply: Function) -> Function:
     return function
 
 
+def _power(x: Any, y: Any) -> Any:
+    """As in NumPy, the scalar exponent 0.5 means `sqrt`, which differs from `pow` at -0 and -inf."""
+    base, exponent = fitted("power", x, y)
+    made = _core.map(_core.ELEMENTWISE["power"][0], base, exponent)
+    if isinstance(y, (int, np.integer)) and y < 0 and made.dtype.kind in "iu":
+        raise ValueError(f"power: integers cannot be raised to the negative power {y}; use floats")
+    if isinstance(y, (float, np.floating)) and y == 0.5 and made.dtype.kind == "f":
+        return FUNCTIONS["sqrt"](asarray(base, made.dtype))
+    if type(y) is complex and y.imag == 0:  # whole exponents then need only products
+        return _power(asarray(base, made.dtype), y.real)
+    return made
+
+
 def _make(name: str, number: int, arity: int) -> Function:
+    if name == "power":
+        return ufunc(name, arity, _power)
     return ufunc(name, arity, lambda *operands: _core.map(number, *fitted(name, *operands)))
 
 

@@ -120,6 +120,8 @@ def pad(
     if mode not in MODES:
         raise ValueError(f"pad: mode {mode!r} is not supported; the modes are {', '.join(MODES)}")
     number, option = MODES[mode]
+    if option == "constant_values" and kwargs.get(option, 0) is None:
+        kwargs[option] = [None]  # a value, and not the default
     given = kwargs.pop(option, None) if option else None
     if kwargs:
         raise ValueError(f"pad: unsupported keyword arguments for mode {mode!r}: {set(kwargs)}")

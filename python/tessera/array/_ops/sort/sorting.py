@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._util import hooks
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import shape_of
 from tessera.array._ops.convert import asarray
@@ -361,5 +362,8 @@ def isin(
     >>> da.isin(da.arange(4, chunks=2), [1, 3, 8]).compute()
     array([False,  True, False,  True])
     """
-    found = make.isin(asarray(element), asarray(test_elements))
+    x, tests = asarray(element), asarray(test_elements)
+    if tests.dtype.kind == "O":  # such as a list with None
+        return hooks.array.isin(x, tests, invert=invert)  # type: ignore[no-any-return]
+    found = make.isin(x, tests)
     return FUNCTIONS["logical_not"](found) if invert else found
