@@ -176,6 +176,13 @@ def _concatenated_scipy(parts: Sequence[Any], axis: int, model: Any) -> Any:
     return (sparse.hstack if axis else sparse.vstack)(parts, format=model.format)
 
 
+def _in_order_of(parts: Sequence[Any], made: Any) -> Any:
+    """Restore the byte order of the parts, which NumPy makes native when it joins them."""
+    dtype = getattr(parts[0], "dtype", made.dtype)
+    is_lost = not getattr(dtype, "isnative", True) and all(x.dtype == dtype for x in parts)
+    return made.astype(dtype, copy=False) if is_lost else made
+
+
 def concatenated(parts: Sequence[Any], axis: int) -> Any:
     """Join chunks of any type. If only some are NumPy arrays, the result is like the others."""
     if len(parts) == 1:
@@ -189,7 +196,7 @@ def concatenated(parts: Sequence[Any], axis: int) -> Any:
         return np.concatenate(parts, axis=axis)
     masked: Any = [x for x in parts if isinstance(x, np.ma.MaskedArray)]
     if not masked:
-        return np.concatenate(parts, axis)
+        return _in_order_of(parts, np.concatenate(parts, axis))
     made: Any = np.ma.concatenate(parts, axis)  # type: ignore[no-untyped-call]
     if made.dtype == masked[0].dtype and len({repr(x.fill_value) for x in masked}) == 1:
         made.fill_value = masked[0].fill_value
@@ -206,7 +213,7 @@ def nested(parts: Sequence[Any], counts: Sequence[int]) -> Any:
 def joined(counts: Sequence[int], *parts: Any) -> Any:
     """Join chunks that are listed in C order, with `counts` of them along the axes."""
     if sum(count > 1 for count in counts) > 1 and all(type(x) is np.ndarray for x in parts):
-        return np.block(nested(parts, counts))  # which copies only once
+        return _in_order_of(parts, np.block(nested(parts, counts)))  # which copies only once
     rows: Sequence[Any] = parts
     for axis, count in reversed(list(enumerate(counts))):
         rows = [concatenated(rows[at : at + count], axis) for at in range(0, len(rows), count)]

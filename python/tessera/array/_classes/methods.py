@@ -113,7 +113,9 @@ def astype(
         np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
         return self.real.astype(dtype, order=order)
     is_same = not copy and self.dtype == dtype
-    made = self if is_same else cast(self, dtype)
+    kind = dtype_of(dtype)
+    convert_to = cast if kind.isnative or has_mask(self) else hooks.grid.cast
+    made = self if is_same else convert_to(self, kind)
     return ordered("astype", made, order, self)
 
 
@@ -146,7 +148,7 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
     Parameters
     ----------
     dtype : dtype, optional
-        The new dtype, in native byte order. The default is the current dtype.
+        The new dtype, in either byte order. The default is the current dtype.
     order : {"C", "F"}, default "C"
         Which axis changes its length if the item size changes: the last for "C", the first for "F".
 
@@ -168,10 +170,13 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
     if order not in ("C", "F"):
         raise ValueError(f"view: order must be 'C' or 'F', not {order!r}")
     kind = np.dtype(self.dtype if dtype is None else dtype)
-    self = expression_of(self, "view")
-    if kind != self.dtype:
+    native = kind.newbyteorder("=")
+    if convert.is_swapped(self):
+        self = expression_of(hooks.grid.viewed(self, self.dtype.newbyteorder("=")), "view")
+    elif kind != (self := expression_of(self, "view")).dtype:
         convert.refuse_swapped(self)
-    return reinterpreted(self, kind) if order == "C" else reinterpreted(self.T, kind).T
+    made = reinterpreted(self, native) if order == "C" else reinterpreted(self.T, native).T
+    return made if kind.isnative else hooks.grid.viewed(made, kind)
 
 
 def to_svg(self: Array, size: int = 500) -> str:

@@ -84,8 +84,6 @@ def reinterpreted(x: Array, dtype: np.dtype[Any]) -> Array:
     """The bytes of `x` as elements of `dtype`."""
     if dtype.kind == "b":  # kernels rely on truths that are 0 or 1
         return reinterpreted(x, np.dtype("uint8")).astype(bool)
-    if not dtype.isnative:
-        raise TypeError(f"view: {dtype} does not have the native byte order")
     if dtype.itemsize == x.itemsize:
         return pass_on(x, (dtype, x.chunks))
     if x.ndim == 0 or x.shape[-1] * x.itemsize % dtype.itemsize != 0:

@@ -134,7 +134,10 @@ def _declared(kind: Any, chunks: Any) -> list[Result]:
 
 def needs_grid(inputs: Sequence[Any], kinds: Sequence[Any]) -> bool:
     """Whether a function on chunks runs in Python tasks, as it does if those make an input."""
-    are_dense = all(type(x) is not ChunkType and has_fixed_size(plain_type(x)) for x in kinds)
+    are_dense = all(
+        type(x) is not ChunkType and has_fixed_size(plain_type(x)) and plain_type(x).isnative
+        for x in kinds
+    )
     return not are_dense or any(map(tasks_of, inputs))
 
 

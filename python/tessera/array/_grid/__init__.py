@@ -12,7 +12,14 @@ from tessera.array._grid.arrays import (
 )
 from tessera.array._grid.from_graph import array_from_graph, declared_chunks, redeclared
 from tessera.array._grid.functions import applied, reduction
-from tessera.array._grid.primitives import cast, chosen_chunks, converted, rechunk, widened
+from tessera.array._grid.primitives import (
+    cast,
+    chosen_chunks,
+    converted,
+    rechunk,
+    viewed,
+    widened,
+)
 from tessera.array._grid.rules import apply, in_memory
 
 __all__ = [
@@ -33,6 +40,7 @@ __all__ = [
     "redeclared",
     "reduction",
     "sliced",
+    "viewed",
     "widened",
     "with_blocks",
 ]

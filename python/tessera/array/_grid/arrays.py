@@ -63,11 +63,14 @@ def _element(block: Any) -> Any:
 class Backing(Tasks):
     """Answers the questions of an array handle for a grid."""
 
+    inputs: Sequence[Any] = ()  # the arguments of its function on chunks, for the layers of a graph
+
     def __init__(self, grid: Grid, may_count: bool = True) -> None:
         self.grid, self._may_count = grid, may_count and grid.counts_on_demand
         self.ndim, self.numblocks, self.meta = grid.ndim, grid.numblocks, grid.meta
         self.name = self._node = grid.name
-        self.dtype_name = grid.dtype if grid.dtype.metadata else dtype_name(grid.dtype)
+        has_name = grid.dtype.isnative and not grid.dtype.metadata
+        self.dtype_name = dtype_name(grid.dtype) if has_name else grid.dtype
 
     def _asked(self) -> Grid:
         if self._may_count and not self.grid.is_sized:
@@ -79,7 +82,12 @@ class Backing(Tasks):
     _is_counted = property(lambda self: self.grid.is_sized)
 
     def copy(self) -> Backing:
-        return copy.copy(self)
+        made = copy.copy(self)
+        made.inputs = self.inputs
+        return made
+
+    def __getstate__(self) -> dict[str, Any]:
+        return vars(self) | {"inputs": ()}
 
     def whole(self, *, as_array: bool = False) -> Deferred:
         grid = self.grid

@@ -30,7 +30,7 @@ from tessera.array._grid.gather import gathered
 from tessera.array._grid.grid import Grid
 from tessera.array._grid.indexing import WHOLE
 from tessera.array._grid.trees import partials, tree
-from tessera.array._ops.convert import asarray, without_mask
+from tessera.array._ops.convert import asarray, in_native_order, is_swapped, without_mask
 from tessera.array._ops.creation.basic import zeros
 from tessera.array._ops.elementwise.composed import UFUNCS
 from tessera.array._ops.indexing.keys import FIRST, NUMPY
@@ -66,6 +66,17 @@ def reduction(name: str, args: tuple[Any, ...]) -> Any:
 
 def cast(x: Any, dtype: np.dtype[Any]) -> Any:
     return array_of(blockwise.cast(grid_of(x), dtype))
+
+
+def _viewed(old: np.dtype[Any], new: np.dtype[Any], chunk: Any) -> Any:
+    return chunk.astype(old, casting="equiv", copy=False).view(new)
+
+
+def viewed(x: Any, dtype: np.dtype[Any]) -> Any:
+    """Return the bytes of `x` as a dtype that differs only in its byte order."""
+    return array_of(
+        blockwise.elementwise(partial(_viewed, x.dtype, dtype), grid_of(x), dtype=dtype)
+    )
 
 
 def converted(x: Any, meta: Any) -> Any:
@@ -254,6 +265,8 @@ def routine(name: str, *args: Any) -> Any:
     made = ROUTINES[name](*args) if name in ROUTINES and not is_fast else NotImplemented
     if made is not NotImplemented:
         return array_of(made) if isinstance(made, Grid) else made
+    if any(map(is_swapped, leaves(args, _core.Array))):
+        return getattr(make, name)(*mapped(in_native_order, args))
     if not has_only_masks:
         raise refusal(name, next(filter(has_grid, leaves(args, _core.Array))))
     return getattr(make, name)(*mapped(lambda x: without_mask(x, name), args))

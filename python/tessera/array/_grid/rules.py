@@ -25,7 +25,7 @@ from tessera.array._base.chunk_types import is_foreign, is_wrapper
 from tessera.array._classes import masked
 from tessera.array._grid.primitives import converted, elementwise
 from tessera.array._ops.apply.blockwise import blockwise
-from tessera.array._ops.convert import asarray
+from tessera.array._ops.convert import asarray, in_native_order
 from tessera.array._ops.elementwise.table import FUNCTIONS
 
 Function = Callable[..., Any]
@@ -114,6 +114,8 @@ def _of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
 
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     """Call the public function `name`, whose implementation for expressions is `function`."""
+    if name.startswith("ma."):  # masked arrays are always in this machine's byte order
+        args = mapped(in_native_order, args)
     try:
         return _called(name, function, args, options)
     except ValueError:  # Dask's function may not need the sizes

@@ -83,9 +83,19 @@ def without_mask(x: Any, name: str) -> Any:
     return masked._unmasked()
 
 
+def is_swapped(x: Any) -> bool:
+    """Whether `x` is an array in the other byte order, whose chunks only Python tasks can hold."""
+    return has_grid(x) and not x.dtype.isnative
+
+
+def in_native_order(x: Any) -> Any:
+    """Return `x` with the same values in this machine's byte order."""
+    return cast(x, x.dtype.newbyteorder("=")) if is_swapped(x) else x
+
+
 def expression_of(x: Any, name: str) -> Array:
     """Convert `x` for the operation `name`, which takes only dense chunks without a mask."""
-    if has_grid(made := asarray(x, copy=None)):
+    if has_grid(made := in_native_order(asarray(x, copy=None))):
         raise refusal(name, made)
     return without_mask(made, name)  # type: ignore[no-any-return]
 
@@ -101,7 +111,12 @@ class _Swapped(np.ndarray[Any, Any]):
 
 
 def refuse_swapped(x: Array) -> None:
-    """Raise if the bytes of `x` may not be those that its source has."""
+    """Raise if the bytes of `x` may not be those that its source has.
+
+    A function on chunks gets native chunks, so the bytes of its result are those that it returns.
+    """
+    if any(one._node == x._node for _, _, one in _core.function_results(current(), (x,))):
+        return
     sources = _core.lenders(current(), (x,))
     if any(type(source) is _Swapped and source.dtype == stored(x).dtype for source in sources):
         raise TypeError(

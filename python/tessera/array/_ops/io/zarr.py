@@ -20,7 +20,7 @@ from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base import adapt
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import Chunks
-from tessera.array._ops.convert import asarray, from_array, without_mask
+from tessera.array._ops.convert import asarray, from_array, in_native_order, without_mask
 from tessera.array._ops.io import zarr2, zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of, is_lacking
 from tessera.array._ops.io.files import is_url, native_text, text_of
@@ -345,7 +345,8 @@ def to_zarr(
     >>> da.from_zarr("series.zarr").compute()
     array([ 0,  1,  2,  3,  0, 10, 20, 30])
     """
-    x: Any = without_mask(asarray(arr, copy=None if compute else True), "to_zarr")
+    x: Any = in_native_order(asarray(arr, copy=None if compute else True))
+    x = without_mask(x, "to_zarr")
     if is_foreign(x._meta):
         raise adapt.refusal("to_zarr", x)
     if mode not in ("a", "w", "w-", "r+"):
