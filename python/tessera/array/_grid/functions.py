@@ -20,6 +20,7 @@ from tessera._util.nested import mapped
 from tessera.array._base.chunk_types import ChunkType, boxed, is_foreign, joined, nested
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions.apply import Kernel, Result, Task, quietly
+from tessera.array._functions.infer import keywords_of
 from tessera.array._functions.marshal import MaskedType, plain_type
 from tessera.array._grid.arrays import array_of, grid_of
 from tessera.array._grid.blockwise import sample_of
@@ -27,7 +28,6 @@ from tessera.array._grid.grid import Grid
 from tessera.array._grid.indexing import merged
 from tessera.array._grid.trees import partials, tree
 from tessera.array._ops.apply.blockwise import Chunking, Labelled
-from tessera.array._ops.apply.map_blocks import keywords_of
 
 Function = Callable[..., Any]
 

@@ -26,11 +26,12 @@ from tessera._graph.task_graph import (
     snapshot_of_call,
 )
 from tessera._serialize.registry import registered
+from tessera._serialize.tokens import given_name, with_name
 from tessera._util import hooks, mode
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
 from tessera.array._functions.apply import Kernel, Result, Task
-from tessera.array._functions.infer import result_type
+from tessera.array._functions.infer import Trial, result_type
 from tessera.array._functions.marshal import apply, needs_grid
 from tessera.array._functions.unsized import applied
 from tessera.array._ops.convert import asarray
@@ -48,7 +49,7 @@ Chunking = dict[Hashable, tuple[int, ...]]
 def as_input(x: Any) -> Any:
     """Convert `x` to an array. The unknown sizes of a grid are not computed for a function."""
     made = asarray(x)
-    return hooks.grid.as_declared(made) if has_grid(made) else made
+    return with_name(hooks.grid.as_declared(made), given_name(made)) if has_grid(made) else made
 
 
 def as_inputs(values: Sequence[Any]) -> list[Any]:
@@ -95,7 +96,12 @@ def aligned(inputs: Sequence[Labelled]) -> tuple[Chunking, list[Labelled]]:
     def wanted(label: Hashable, size: int) -> Any:
         return chunking[label] if size == sum(chunking[label]) else -1 if size == 1 else None
 
-    return chunking, [(x.rechunk(list(map(wanted, own, x.shape))), own) for x, own in inputs]
+    def fitted(x: Array, labels: Sequence[Hashable]) -> Array:
+        made = x.rechunk(list(map(wanted, labels, x.shape)))
+        name = given_name(x)
+        return with_name(made, name) if name and made.chunks == x.chunks else made  # type: ignore[no-any-return]
+
+    return chunking, [(fitted(x, own), own) for x, own in inputs]
 
 
 def finest_chunking(inputs: Sequence[Labelled]) -> Chunking:
@@ -218,11 +224,18 @@ def apply_to_chunks(
         once = _Once(make_grid)
         made = applied(partial(apply_by_labels, kept=kept), kernel, inputs, dtype, chunks, once)
         made._alternative = once
+    pairs = zip(inputs, copies, strict=True)
+    maker = made._backing if has_grid(made) else made._alternative
+    maker.inputs = [with_name(copy, given_name(x)) for (x, _), (copy, _) in pairs]
+    if type(calls := next(iter(getattr(kernel, "args", ())), None)) is Calls:
+        maker.inputs += [calls.origins[number] for number in calls.reads[-1]]
     return made
 
 
 class _Once:
     """Calls a function at most once, and can be pickled."""
+
+    inputs: Sequence[Any] = ()  # the arguments of the function on chunks, for the layers of a graph
 
     def __init__(self, function: Callable[[], Any]) -> None:
         self._function, self._made = function, None
@@ -361,9 +374,8 @@ def blockwise(
     ]
     calls, inputs = with_references((func, tuple(values), kwargs), inputs)
     kernel = partial(_run_blockwise, calls, borders)
-    dtype = result_type(
-        "blockwise", dtype, meta, [x for x, _ in inputs], kernel, is_cheap=len(calls) == 1
-    )
+    trial = Trial(kernel, [x for x, _ in inputs], is_told=dtype is None)
+    dtype = result_type("blockwise", dtype, meta, trial)
     return apply_to_chunks(kernel, inputs, kept, dtype, len(borders))
 
 

@@ -15,7 +15,7 @@ from tessera._runtime.sessions import current
 from tessera._serialize.registry import registered
 from tessera.array._base.chunks import auto_bytes, shape_of, sizes_of
 from tessera.array._functions.apply import Task, declared_dtype
-from tessera.array._functions.infer import declared_type, result_types
+from tessera.array._functions.infer import Trial, declared_type, result_types
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
     Chunking,
@@ -180,9 +180,7 @@ def apply_gufunc(
         dtypes = list(map(declared_type, dtypes, metas))
     elif dtypes is None or any(x._backing is not None for x in arrays):
         arrays, shapes = [x for x, _ in inputs], [_sample_shape(*one) for one in inputs]
-        dtypes = result_types(
-            "apply_gufunc", dtypes, arrays, kernel, shapes, is_cheap=len(calls) == 1
-        )
+        dtypes = result_types("apply_gufunc", dtypes, Trial(kernel, arrays, shapes))
     results = [(dtype, like.chunks) for dtype, (like, _, _) in zip(dtypes, outs, strict=True)]
     made = apply_by_labels(kernel, inputs, kept, results)
     moved = tuple(_transposed(x, order) for x, (_, order, _) in zip(made, outs, strict=True))

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import inspect
 import operator
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -15,7 +14,7 @@ from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._serialize.registry import registered
 from tessera.array._base.chunks import Sizes, axes_in, normalize_chunks, shape_of
 from tessera.array._functions.apply import Kernel, Task, chunk_index, tried
-from tessera.array._functions.infer import result_type
+from tessera.array._functions.infer import Trial, keywords_of, result_type
 from tessera.array._functions.marshal import plain_type
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
@@ -42,14 +41,6 @@ __all__ = ["apply_along_axis", "fromfunction", "map_blocks"]
 # For each array among the arguments, by its position: its chunks, and the result's axis, or None,
 # for each of its own.
 Layouts = dict[int, tuple[Sizes, list[int | None]]]
-
-
-def keywords_of(function: Any, *names: str) -> list[str]:
-    """Those of the names that the function has as parameters."""
-    try:
-        return [name for name in names if name in inspect.signature(function).parameters]
-    except (TypeError, ValueError):
-        return []
 
 
 def _info(chunks: Sizes, index: tuple[int, ...]) -> dict[str, Any]:
@@ -174,7 +165,8 @@ def map_blocks(
         Accepted for compatibility with Dask, and ignored.
     dtype : dtype, optional
         Dtype of the result. If you omit both `dtype` and `meta`, Tessera infers it by calling
-        `func` on arrays of ones.
+        `func` on arrays of ones, or of zeros if that fails. NumPy arrays among `args` are then
+        replaced by such samples too.
     chunks : tuple, optional
         Chunk sizes of the result, if `func` changes the shape. For each axis, give one length for
         all chunks or a tuple of all lengths. NaN stands for an unknown length.
@@ -232,7 +224,7 @@ def map_blocks(
     calls, inputs = with_references((func, values, kwargs), list(given.values()))
     layouts = {i: _layout(x, labels, kept) for i, (x, labels) in given.items()}
 
-    def kernel_for(kind: Any) -> Callable[[Task], list[Any]]:
+    def kernel_for(kind: Any) -> partial[list[Any]]:
         if is_ufunc_call(calls):
             return partial(run_ufunc, calls)
         tellers = {
@@ -242,10 +234,9 @@ def map_blocks(
         told = {keyword: tellers[keyword] for keyword in keywords_of(func, *tellers)}
         return partial(_run_blocks, calls, told)
 
-    is_cheap = len(calls) == 1 and not keywords_of(func, "block_id", "block_info")
-    dtype = result_type(
-        "map_blocks", dtype, meta, [x for x, _ in inputs], kernel_for(None), is_cheap=is_cheap
-    )
+    is_told = bool(keywords_of(func, "block_id", "block_info"))
+    trial = Trial(kernel_for(None), [x for x, _ in inputs], is_told=is_told)
+    dtype = result_type("map_blocks", dtype, meta, trial, is_cheap=not is_told)
     kernel: Kernel = kernel_for(plain_type(dtype))
     kernel = partial(_run_checking_ndim, kernel, len(kept)) if enforce_ndim else kernel
     return apply_to_chunks(kernel, inputs, kept, dtype)

@@ -16,10 +16,10 @@ from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import axes_in, sizes_of
 from tessera.array._functions.apply import quietly, sample_of
-from tessera.array._functions.infer import declared_type
+from tessera.array._functions.infer import declared_type, keywords_of
 from tessera.array._functions.marshal import needs_grid
 from tessera.array._ops.apply.blockwise import as_input
-from tessera.array._ops.apply.map_blocks import keywords_of, map_blocks
+from tessera.array._ops.apply.map_blocks import map_blocks
 from tessera.array._ops.convert import is_of_numbers
 from tessera.array._ops.creation.basic import zeros
 from tessera.array._ops.elementwise.table import assigned_to_out
@@ -52,7 +52,8 @@ def _fold(function: Function, axes: tuple[int, ...], size: int, x: Array, *more:
         tuple(min(size, max(1, n)) for n in sizes) if axis in axes else sizes
         for axis, sizes in enumerate(x.chunks)
     ]
-    return map_blocks(function, x, *more, chunks=chunks, dtype=dtype)
+    meta = None if dtype is None else np.ndarray  # so that the function is not tried again
+    return map_blocks(function, x, *more, chunks=chunks, dtype=dtype, meta=meta)
 
 
 def _grouped(x: Array, axes: tuple[int, ...], split_every: Any) -> Array:
