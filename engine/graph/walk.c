@@ -6,7 +6,9 @@
 
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
+#include "engine/graph/half.h"
 #include "tessera/create.h"
+#include "tessera/expression.h"
 
 struct walk {
     struct tsi_map seen;
@@ -79,4 +81,55 @@ tess_visit_lenders(tess_array *const *arrays, int count, void (*visit)(void *con
     }
     struct lenders lenders = {visit, context};
     return tsi_walk_nodes(arrays, count, visit_lender, &lenders) ? TESS_OK : TESS_ENOMEM;
+}
+
+enum { CANDIDATE = 1, VISITED = 2 };
+
+static uint64_t
+mark_of(const struct tsi_map *marks, const struct tess_array *node)
+{
+    const uint64_t *found = tsi_map_get(marks, (uint64_t)(uintptr_t)node);
+    return found != NULL ? *found : 0;
+}
+
+// Marks the operands of `x` as visited, and theirs in turn, as far as the candidates.
+static bool
+mark_operands(struct walk *walk, const struct tess_array *x)
+{
+    bool has_memory = tsi_vec_push(&walk->waiting, x);
+    while (has_memory && walk->waiting.count > 0) {
+        const struct tess_array *node = tsi_vec_pop(&walk->waiting);
+        for (int i = 0; has_memory && i < tsi_node_input_count(node); i++) {
+            const struct tess_array *operand = node->operand[i];
+            const uint64_t mark = mark_of(&walk->seen, operand);
+            has_memory = tsi_map_put(&walk->seen, (uint64_t)(uintptr_t)operand, mark | VISITED) &&
+                         (mark != 0 || tsi_vec_push(&walk->waiting, operand));
+        }
+    }
+    return has_memory;
+}
+
+tess_status
+tess_find_inputs(tess_array *x, tess_array *const *candidates, size_t count, uint8_t *is_input)
+{
+    const tess_status status =
+        count == 0 || (candidates != NULL && is_input != NULL) ? tess_array_status(x) : TESS_EINVAL;
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct walk walk = {0};
+    bool has_memory = true;
+    for (size_t i = 0; has_memory && i < count; i++) {
+        has_memory =
+            tess_array_status(candidates[i]) != TESS_OK ||
+            tsi_map_put(&walk.seen, (uint64_t)(uintptr_t)tsi_half_stored(candidates[i]), CANDIDATE);
+    }
+    has_memory = has_memory && mark_operands(&walk, tsi_half_stored(x));
+    for (size_t i = 0; has_memory && i < count; i++) {
+        is_input[i] = tess_array_status(candidates[i]) == TESS_OK &&
+                      (mark_of(&walk.seen, tsi_half_stored(candidates[i])) & VISITED) != 0;
+    }
+    tsi_map_fini(&walk.seen);
+    tsi_vec_fini(&walk.waiting);
+    return has_memory ? TESS_OK : TESS_ENOMEM;
 }

@@ -46,6 +46,14 @@ TESS_NODISCARD TESS_API tess_status tess_visit_results(
     tess_array *const *arrays, int count,
     void (*visit)(void *context, tess_array *result, int number, void *user), void *context);
 
+// Finds the nearest of `candidates` that `x` is computed from: those that a compute of `x` reaches
+// without passing another one, or a persisted array. Sets `is_input[i]` to 1 for each, and to 0 for
+// the others, for `x` itself and for arrays of other sessions.
+//
+// Fails with TESS_EINVAL for a NULL argument, with TESS_ENOMEM, or with the status of a failed `x`.
+TESS_NODISCARD TESS_API tess_status tess_find_inputs(tess_array *x, tess_array *const *candidates,
+                                                     size_t count, uint8_t *is_input);
+
 // Stores in `results` the expressions of `arrays` with `pairs[2 * i + 1]` in place of
 // `pairs[2 * i]`. A substitute must be the result of a function, with the same dtype and chunks.
 // `results` may be `arrays`.

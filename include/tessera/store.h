@@ -285,6 +285,14 @@ TESS_API void tess_storing_free(tess_storing *storing);
 // Persisted arrays read nothing, and reads by user-defined functions are not detected.
 TESS_API bool tess_store_is_source(tess_array *const *arrays, int count, const char *location);
 
+// Calls `visit` with the location of each Zarr array that computing `x` would read, possibly more
+// than once. It finds the same reads as tess_store_is_source(). `visit` must not use the session.
+//
+// Fails with TESS_EINVAL for a NULL argument, with TESS_ENOMEM, or with the status of a failed
+// array.
+TESS_NODISCARD TESS_API tess_status tess_store_visit_sources(
+    tess_array *x, void (*visit)(void *context, const char *location), void *context);
+
 // Creates a Zarr group if it does not exist, and sets the `attributes` given in the options, if
 // any.
 TESS_NODISCARD TESS_API tess_status tess_store_group(tess_session *session, const char *location,

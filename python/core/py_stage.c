@@ -149,7 +149,101 @@ planned_tasks(PyObject *module, PyObject *args)
     return answer;
 }
 
+// Adds to `found` the handles that are inputs of `x`, with a reference each. The session is locked.
+static bool
+find_inputs(const struct tsi_py_session *home, tess_array *x, PyObject ***found, size_t *count)
+{
+    size_t total = 0;
+    for (const struct tsi_py_array *one = home->arrays; one != NULL; one = one->next) {
+        total++;
+    }
+    PyObject **handles = *found = PyMem_Calloc(total, sizeof(PyObject *));
+    tess_array **arrays = PyMem_Calloc(total, sizeof(tess_array *));
+    uint8_t *is_input = PyMem_Calloc(total, sizeof *is_input);
+    bool is_good = handles != NULL && arrays != NULL && is_input != NULL;
+    total = 0;
+    for (struct tsi_py_array *one = home->arrays; one != NULL && is_good; one = one->next) {
+        if (Py_REFCNT((PyObject *)one) > 0 && !one->is_pending) { // or else it is being freed
+            handles[total] = (PyObject *)one;
+            arrays[total++] = one->array;
+        }
+    }
+    is_good = is_good && tess_find_inputs(x, arrays, total, is_input) == TESS_OK;
+    for (size_t i = 0; i < total && is_good; i++) {
+        if (is_input[i] != 0) {
+            handles[(*count)++] = Py_NewRef(handles[i]);
+        }
+    }
+    PyMem_Free(arrays);
+    PyMem_Free(is_input);
+    return is_good;
+}
+
+static PyObject *
+input_handles(PyObject *module, PyObject *handle)
+{
+    struct tsi_py_array *x = NULL;
+    PyObject **found = NULL;
+    size_t count = 0;
+    (void)module;
+    struct tsi_py_session *home =
+        tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
+    if (home == NULL) {
+        return NULL;
+    }
+    const bool is_good = find_inputs(home, tsi_py_joined(x), &found, &count);
+    tsi_py_leave(home);
+    PyObject *list = is_good ? PyList_New(0) : PyErr_NoMemory();
+    for (size_t i = 0; i < count; i++) {
+        list = append(list, found[i]);
+    }
+    PyMem_Free(found);
+    return list;
+}
+
+struct locations {
+    TSI_VEC(char) text; // each ends with a zero
+    bool has_failed;
+};
+
+static void
+add_location(void *context, const char *location)
+{
+    struct locations *found = context;
+    const size_t bytes = strlen(location) + 1;
+    found->has_failed = found->has_failed || !tsi_vec_reserve(&found->text, bytes);
+    if (!found->has_failed) {
+        memcpy(found->text.items + found->text.count, location, bytes);
+        found->text.count += bytes;
+    }
+}
+
+static PyObject *
+zarr_sources(PyObject *module, PyObject *handle)
+{
+    struct tsi_py_array *x = NULL;
+    struct locations found = {0};
+    (void)module;
+    struct tsi_py_session *home =
+        tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
+    if (home == NULL) {
+        return NULL;
+    }
+    const tess_status status = tess_store_visit_sources(tsi_py_joined(x), add_location, &found);
+    tsi_py_leave(home);
+    PyObject *text = status == TESS_OK && !found.has_failed
+                         ? PyBytes_FromStringAndSize(found.text.items, (Py_ssize_t)found.text.count)
+                         : PyErr_NoMemory();
+    tsi_vec_fini(&found.text);
+    return text;
+}
+
 PyMethodDef tsi_py_stage_methods[] = {
+    {"input_handles", input_handles, METH_O,
+     "input_handles(x, /)\n--\n\nThe living handles of the nearest arrays that `x` is made of."},
+    {"zarr_sources", zarr_sources, METH_O,
+     "zarr_sources(x, /)\n--\n\nThe locations of the Zarr arrays that `x` reads, each ended by a "
+     "zero."},
     {"function_results", function_results, METH_VARARGS,
      "function_results(session, arrays, /)\n--\n\n"
      "The lender, the number and the array of each result of a function, inputs first."},

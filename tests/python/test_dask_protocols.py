@@ -17,6 +17,7 @@ import dask.threaded
 import numpy as np
 import pytest
 import xarray as xr
+import zarr
 from dask.base import DaskMethodsMixin, get_scheduler
 from dask.callbacks import Callback
 from dask.diagnostics import CacheProfiler, Profiler, ProgressBar
@@ -169,3 +170,54 @@ def test_assert_eq_compares_values_and_dtypes(dtype):
 def test_values_that_the_declared_dtype_cannot_hold_are_kept(change):
     x = array().map_blocks(lambda chunk: np.where(chunk == 3, np.nan, chunk), dtype="i4")
     np.testing.assert_array_equal(change(x).compute(), change(np.array([1, 2, np.nan])))
+
+
+READERS = {
+    "arithmetic": lambda x: x + 1,
+    "slice": lambda x: x[1:],
+    "reduction": lambda x: x.sum(0),
+    "rechunk": lambda x: x.rechunk(3),
+    "map_blocks": lambda x: x.map_blocks(np.negative, dtype=x.dtype),
+    "blockwise": lambda x: da.blockwise(np.transpose, "ji", x, "ij", dtype=x.dtype),
+    "objects": lambda x: x.map_blocks(lambda block: block.astype(object), dtype=object),
+}
+
+
+@pytest.mark.parametrize("name", READERS)
+@pytest.mark.parametrize("dtype", ["f8", "c8"])
+def test_a_graph_has_the_layers_of_the_inputs(name, dtype):
+    values = np.arange(16).reshape(4, 4).astype(dtype)
+    first = da.from_array(values, 2, name="first")
+    second = first * 2
+    result = READERS[name](second)
+    graph = result.__dask_graph__()
+
+    def upstream(layer):
+        found = graph.dependencies[layer]
+        return set(found).union(*map(upstream, found))
+
+    assert second.name in upstream(result.name) and "first" in upstream(second.name)
+    assert graph.dependencies.keys() == graph.layers.keys() >= upstream(result.name)
+    np.testing.assert_array_equal(dask.get(dict(graph), (second.name, 1, 0)), 2 * values[2:, :2])
+    rebuilt = da.Array(graph, result.name, result.chunks, result.dtype)
+    np.testing.assert_array_equal(rebuilt.compute(), result.compute())
+
+
+def test_the_graph_of_a_delayed_value_has_the_layers_of_the_inputs():
+    first = dask.delayed(np.ones)(3)
+    second = dask.delayed(np.negative)(first)
+    assert second.dask.dependencies[second.key] == {first.key}
+    x = da.from_delayed(second, (3,), float)
+    assert x.dask.dependencies[x.name] == {second.key} and first.key in x.dask.layers
+
+
+@pytest.mark.parametrize("zarr_format", [2, 3])
+def test_a_graph_names_the_zarr_array_that_it_reads(tmp_path, zarr_format):
+    if zarr_format > int(zarr.__version__[0]):
+        pytest.skip("this zarr-python does not have the format")
+    path = str(tmp_path.resolve() / "a.zarr")
+    options = {"zarr_format": zarr_format} if zarr.__version__ >= "3" else {}
+    zarr.open_array(path, mode="w", shape=(4,), chunks=(2,), dtype="i4", **options)[:] = 7
+    graph = (da.from_zarr(path) + 1).dask
+    (found,) = (x for key, x in graph.items() if str(key).startswith("original-from-zarr"))
+    assert str(getattr(found.store, "root", None) or found.store.path) == path

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "engine/base/excerpt.h"
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
 #include "engine/graph/call_words.h"
@@ -133,4 +134,43 @@ tess_store_is_source(tess_array *const *arrays, int count, const char *location)
     }
     struct search search = search_for(path);
     return !tsi_walk_nodes(arrays, count, look_at, &search) || search.is_found;
+}
+
+struct visitor {
+    void (*visit)(void *context, const char *location);
+    void *context;
+};
+
+// The first text of a recipe is its location. That of a Zarr array also names its metadata.
+static void
+visit_zarr(void *context, const tess_array *node)
+{
+    const struct visitor *visitor = context;
+    if (node->kind != TSI_NODE_CALL || strncmp(tsi_call_words_function(node), TSI_EXCERPT_PREFIX,
+                                               strlen(TSI_EXCERPT_PREFIX)) != 0) {
+        return;
+    }
+    struct tsi_call_words words;
+    tsi_call_words_take(node, &words);
+    const char *text = words.call.arguments.bytes;
+    size_t left = words.call.arguments.byte_count;
+    for (size_t length = 0; left > 0 && (length = strnlen(text, left)) < left; left -= length + 1) {
+        if (strcmp(text, "zarr.json") == 0 || strcmp(text, ".zarray") == 0) {
+            visitor->visit(visitor->context, words.call.arguments.bytes);
+            return;
+        }
+        text += length + 1;
+    }
+}
+
+tess_status
+tess_store_visit_sources(tess_array *x, void (*visit)(void *context, const char *location),
+                         void *context)
+{
+    const tess_status status = visit != NULL ? tess_array_status(x) : TESS_EINVAL;
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct visitor visitor = {visit, context};
+    return tsi_walk_nodes(&x, 1, visit_zarr, &visitor) ? TESS_OK : TESS_ENOMEM;
 }

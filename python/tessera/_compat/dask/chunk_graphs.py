@@ -2,7 +2,8 @@
 """Arrays and delayed values of Tessera as task graphs, so that other graphs can refer to them.
 
 The graph of an array has one task for each chunk, under the key `(name, i, j, ...)`. The task only
-stands for that chunk: when Tessera runs the graph, the engine computes it.
+stands for that chunk: when Tessera runs the graph, the engine computes it. So a layer depends
+on the layers of its inputs, but its tasks do not name their keys.
 """
 
 from __future__ import annotations
@@ -12,17 +13,20 @@ import functools
 import importlib
 import itertools
 import math
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._compat.dask import installed
-from tessera._graph.collections import tasks_of
+from tessera._compat.dask.lineage import inputs_of, originals_of
+from tessera._graph.collections import has_grid, tasks_of
 from tessera._graph.explicit import Lazy
 from tessera._graph.task_graph import Deferred
 from tessera._graph.visualize import Graph
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import hooks
+
+INPUT_LAYERS_MAX, INPUT_TASKS_MAX = 64, 20_000
 
 
 class _Chunks(Mapping[Hashable, Any]):
@@ -87,6 +91,64 @@ def _given_graph(x: Any) -> Any:
     return graph if graph is not None and x.name in graph.layers else None
 
 
+class _Layering:
+    """The layers of some collections and of their inputs, the nearest first.
+
+    Inputs are only there to be looked at, so those that would make the graph large are left out.
+    """
+
+    def __init__(self, collections: Sequence[Any]) -> None:
+        self.layers: dict[str, Any] = {}
+        self.dependencies: dict[str, set[str]] = {}
+        self._waiting: list[tuple[str, Any]] = []
+        self._room = INPUT_TASKS_MAX
+        for x in collections:
+            self._add(layer_name(x), x)
+        for reader, x in self._waiting:  # which grows
+            self._add_inputs(reader, x, len(collections) + INPUT_LAYERS_MAX)
+        for x in collections:
+            for key, source in originals_of(x).items() if _given_graph(x) is None else ():
+                self.layers[key], self.dependencies[key] = _materialized({key: source}), set()
+                self.dependencies[layer_name(x)].add(key)
+
+    def _add(self, name: str, x: Any) -> None:
+        if (graph := _given_graph(x)) is not None:
+            for key in [key for key in graph.layers if key not in self.layers]:
+                self.layers[key] = graph.layers[key]
+                self.dependencies[key] = set(graph.dependencies[key])
+        else:
+            self.layers[name], self.dependencies[name] = _materialized(_layer(x)), set()
+            self._waiting.append((name, x))
+
+    def _add_inputs(self, reader: str, x: Any, layers_max: int) -> None:
+        for one in inputs_of(x) if len(self._waiting) < layers_max else ():
+            if len(self._waiting) >= layers_max or (count := _task_count(one)) > self._room:
+                continue
+            if (name := layer_name(one)) not in self.layers:
+                self._room -= count
+                self._add(name, one if isinstance(one, Deferred) else _snapshot(one))
+            if not self._reads(name, reader):  # names that a program has chosen may repeat
+                self.dependencies[reader].add(name)
+
+    def _reads(self, reader: str, name: str) -> bool:
+        found, waiting = {reader}, [reader]
+        while waiting:
+            waiting += (new := self.dependencies.get(waiting.pop(), set()) - found)
+            found |= new
+        return name in found
+
+
+def _materialized(tasks: Mapping[Hashable, Any]) -> Any:
+    return _dask.MaterializedLayer(tasks) if _dask else tasks
+
+
+def _task_count(x: Any) -> float:
+    """An array whose chunks could be counted only by a compute has too many."""
+    if isinstance(x, Deferred):
+        return 1
+    return math.prod(x.numblocks) if x._is_counted or has_grid(x) else math.inf
+
+
 class ChunkGraph(Base):
     """The graph of arrays and delayed values. It costs nothing until its tasks are looked at.
 
@@ -99,21 +161,16 @@ class ChunkGraph(Base):
         self.key_dependencies: dict[Hashable, Any] = {}
 
     @functools.cached_property
+    def _layering(self) -> _Layering:
+        return _Layering(self._snapshots)
+
+    @functools.cached_property
     def layers(self) -> dict[str, Any]:  # type: ignore[override]
-        found: dict[str, Any] = {}
-        for x in self._snapshots:
-            if (graph := _given_graph(x)) is not None:
-                found |= graph.layers
-            else:
-                found[layer_name(x)] = _dask.MaterializedLayer(_layer(x)) if _dask else _layer(x)
-        return found
+        return self._layering.layers
 
     @functools.cached_property
     def dependencies(self) -> dict[str, set[str]]:
-        found: dict[str, set[str]] = {name: set() for name in self.layers}
-        for graph in map(_given_graph, self._snapshots):
-            found |= {} if graph is None else graph.dependencies
-        return found
+        return self._layering.dependencies
 
     def __len__(self) -> int:
         return len(Graph(self._snapshots))
