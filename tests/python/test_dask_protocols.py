@@ -5,6 +5,7 @@ The file imports only Dask. It runs on Dask itself, which shows that the expecta
 and under `python -m tessera`, with the oldest and the newest supported release.
 """
 
+import inspect
 import io
 import operator
 import threading
@@ -221,3 +222,36 @@ def test_a_graph_names_the_zarr_array_that_it_reads(tmp_path, zarr_format):
     graph = (da.from_zarr(path) + 1).dask
     (found,) = (x for key, x in graph.items() if str(key).startswith("original-from-zarr"))
     assert str(getattr(found.store, "root", None) or found.store.path) == path
+
+
+def test_positional_arguments_are_in_the_order_of_dask():
+    values = np.arange(24.0).reshape(6, 4) ** 2
+    x = da.from_array(values, (3, 4), None, False, True)
+    assert da.ones_like(x, "i2", "C", (2, 2)).chunks == ((2, 2, 2), (2, 2))
+    assert da.full_like(x, 7, "C", "i2").dtype == da.asarray(x, False, "i2").dtype == "i2"
+    assert da.reshape(x, (24,), False).chunks == ((4,) * 6,)
+    assert da.random.default_rng(0).standard_normal(4, 2).chunks == ((2, 2),)
+    assert da.random.default_rng(0).random(4, "f4", None, 2).chunks == ((2, 2),)
+    assert [part.shape for part in da.linalg.svd(x, True)] == [(6, 4), (4,), (4, 4)]
+    assert dask.threaded.get({"a": (abs, -1)}, "a", None, 1) == 1
+
+
+def test_settings_go_to_the_dict_that_is_given():
+    own = {}
+    with dask.config.set({"a.b": 1}, config=own):
+        assert own == {"a": {"b": 1}} and dask.config.get("a.b", None) is None
+
+
+def test_to_zarr_takes_the_arguments_of_the_installed_release(tmp_path):
+    x, path = da.arange(6, chunks=3), str(tmp_path / "a.zarr")
+    parameters = inspect.signature(da.to_zarr).parameters.values()
+    names = [one.name for one in parameters if one.kind == one.POSITIONAL_OR_KEYWORD]
+    given = {"overwrite": True, "region": None, "compute": False}
+    settings = {"fill_value": 9}
+    settings = {"zarr_array_kwargs": settings} if "zarr_array_kwargs" in names else settings
+    write = x.to_zarr(
+        path, "x", None, *(given[name] for name in names if name in given), **settings
+    )
+    np.testing.assert_array_equal(da.from_zarr(path, "x", mode="r"), [9] * 6)
+    write.compute()
+    np.testing.assert_array_equal(da.from_zarr(path, "x"), range(6))

@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 import dask
+import dask_signatures
 import flox
 import fsspec
 import numpy as np
@@ -22,6 +23,7 @@ import zarr
 from places import Source
 from release_work import CHUNKS, GROUPED, OTHER, weather
 from tessera._serialize.secrets import for_cluster
+from tessera._util import mode
 from tessera.distributed import Client
 
 pytestmark = pytest.mark.filterwarnings("ignore", "error:Tessera is not compatible")
@@ -279,3 +281,9 @@ def test_process_gives_no_warning_in_any_order_of_imports(order):
     done = subprocess.run(command, capture_output=True, text=True, timeout=240, check=False)
     assert done.stdout == "True [5 2] True\n", done.stderr
     assert "Tessera" not in done.stderr
+
+
+def test_dask_mode_has_the_signatures_of_the_installed_dask():
+    if mode.is_dask:
+        pytest.skip("the comparison starts both kinds of process itself")
+    assert dask_signatures.compared() == []

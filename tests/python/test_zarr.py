@@ -406,3 +406,20 @@ def test_a_writer_that_is_killed_at_any_moment_leaves_whole_chunks(tmp_path):
                 os.kill(writer.pid, signal.SIGCONT)
         finally:
             writer.kill()
+
+
+def test_settings_may_come_in_the_forms_of_any_release_of_dask(tmp_path):
+    x, path = da.arange(6, chunks=3), tmp_path / "a.zarr"
+    settings = {"name": "x", "chunks": (2,), "shape": (6,), "overwrite": True}
+    for _ in range(2):
+        da.to_zarr(x, path, zarr_array_kwargs=settings, zarr_read_kwargs={"mode": "a"})
+    assert da.from_zarr(path, "x").chunks == ((2, 2, 2),) and len(settings) == 4
+    da.to_zarr(x.reshape(2, 3), tmp_path / "b.zarr", dimension_separator="/")
+    assert (tmp_path / "b.zarr" / "0" / "0").is_file()
+    for wrong, words in [
+        ({"zarr_read_kwargs": {"mode": "r"}}, "read-only"),
+        ({"component": "y", "name": "z"}, "component and name"),
+        ({"component": "y", "shape": (7,)}, "shape"),
+    ]:
+        with pytest.raises(ValueError, match=words):
+            da.to_zarr(x, path, **wrong)

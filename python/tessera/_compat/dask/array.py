@@ -15,13 +15,36 @@ import numpy as np
 import tessera.array as da
 from tessera._compat.dask import installed
 from tessera._compat.dask.modules import ARRAY_FILES
+from tessera._compat.dask.orders import (
+    empty_like,
+    full_like,
+    ones_like,
+    percentile,
+    reshape,
+    to_zarr,
+    zeros_like,
+)
 from tessera._graph.collections import lazy_variables
 from tessera._serialize.tokens import private, with_name
 from tessera._util import imports
+from tessera._util.positions import with_positions
 from tessera.array._base.chunk_types import PROTOCOLS, is_scipy, is_wrapper
 from tessera.array._base.missing import attribute_error
 
-__all__ = ["asanyarray", "asarray", "eye", "from_array", "register_chunk_type"]
+__all__ = [
+    "asanyarray",
+    "asarray",
+    "empty_like",
+    "eye",
+    "from_array",
+    "full_like",
+    "ones_like",
+    "percentile",
+    "register_chunk_type",
+    "reshape",
+    "to_zarr",
+    "zeros_like",
+]
 
 
 def _own(x: Any) -> Any:
@@ -48,7 +71,14 @@ def asarray(a: Any, *args: Any, **options: Any) -> Any:
     return da.asarray(a if "copy" in options else _own(a), *args, **options)
 
 
-asanyarray = asarray
+asanyarray = with_positions(asarray, "a | dtype order")
+asanyarray.__name__ = asanyarray.__qualname__ = "asanyarray"
+asarray = with_positions(
+    asarray, "a | allow_unknown_chunksizes dtype order", lambda value: type(value) is not bool
+)
+from_array = with_positions(
+    from_array, "x chunks name | lock asarray fancy getitem meta inline_array"
+)
 
 
 def eye(N: int, chunks: Any = "auto", M: int | None = None, k: int = 0, dtype: Any = float) -> Any:

@@ -5,11 +5,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from tessera import config as _config
 from tessera._compat.dask import installed
 from tessera._runtime import settings, settings_known
 from tessera._runtime.settings_sources import collect, merge, search_path, spelling
 
-__all__ = ["collect", "get", "merge", "no_default", "paths"]
+__all__ = ["collect", "get", "merge", "no_default", "paths", "set"]
 
 no_default = "__no_default__"
 _ABSENT = object()
@@ -42,10 +43,30 @@ def get(key: str, default: Any = no_default, config: Any = None, override_with: 
     return value
 
 
+class set(_config.set):
+    """Change settings, or entries of the nested dicts `config`, also for a with-statement."""
+
+    def __new__(cls, arg: Any = None, config: Any = None, lock: Any = None, **settings: Any) -> Any:
+        if config is None or (installed.is_installed() and config is _own("config")):
+            return super().__new__(cls)
+        if not installed.is_installed():
+            raise TypeError("config.set: the argument config needs Dask to be installed")
+        return _own("set")(arg, config, **settings)
+
+    def __init__(
+        self, arg: Any = None, config: Any = None, lock: Any = None, **settings: Any
+    ) -> None:
+        super().__init__(arg, **settings)
+
+
+def _own(name: str) -> Any:
+    return installed.own("dask.config", name)
+
+
 def _setting(key: str) -> Any:
     value: Any = settings.get(key, DEFAULTS.get(key.replace("_", "-"), no_default))
     if (value is no_default or isinstance(value, dict)) and installed.is_installed():
-        defaults = merge(*installed.own("dask.config", "defaults"))  # libraries add their own
+        defaults = merge(*_own("defaults"))  # libraries add their own
         theirs = get(key, _ABSENT, defaults)
         if value is no_default:
             return no_default if theirs is _ABSENT else theirs

@@ -14,8 +14,11 @@ from warnings import warn
 from tessera import distributed
 from tessera._distributed.client import futures as _futures
 from tessera._distributed.client import waiting
+from tessera._util.positions import with_positions
 
 __all__ = ["Client", "Future", "as_completed", "print", "wait", "warn"]
+
+PLACEMENT = "workers allow_other_workers resources retries priority fifo_timeout actors"
 
 _open: set[Client] = set()
 
@@ -35,6 +38,24 @@ class Client(distributed.Client):
         super().__init__(address, timeout=timeout, **options)
         _open.add(self)
         self._workers()
+
+    compute = with_positions(
+        distributed.Client.compute, f"self collections sync | optimize_graph {PLACEMENT} traverse"
+    )
+    persist = with_positions(
+        distributed.Client.persist, f"self collections | optimize_graph {PLACEMENT}"
+    )
+    get = with_positions(
+        distributed.Client.get,
+        "self dsk keys | workers allow_other_workers resources sync asynchronous direct retries "
+        "priority fifo_timeout actors",
+        lambda value: isinstance(value, bool),
+    )
+    gather = with_positions(distributed.Client.gather, "self futures errors direct | asynchronous")
+    retry = with_positions(distributed.Client.retry, "self futures | asynchronous")
+    scatter = with_positions(
+        distributed.Client.scatter, "self data workers broadcast direct hash timeout | asynchronous"
+    )
 
     def scheduler_info(self, n_workers: int = -1) -> dict[str, Any]:
         """The same as in Tessera, but the workers are a dict by address."""

@@ -19,6 +19,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import sessions
 from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
+from tessera._util.warnings import warn_unknown
 from tessera.array import Array
 from tessera.base import annotate, compute, optimize, persist
 
@@ -147,9 +148,18 @@ def visualize(*args: Any, **options: Any) -> Any:
     return base.visualize(*collections.as_delayed(args), **options)
 
 
-def get(dsk: Any, keys: Any, **options: Any) -> Any:
+def get(
+    dsk: Any,
+    keys: Any,
+    cache: Any = None,
+    num_workers: int | None = None,
+    pool: Any = None,
+    **options: Any,
+) -> Any:
     """Run a task graph on the threads of this process, and return the values of `keys`."""
-    return explicit.get(dsk, keys, **{"scheduler": "threads", **options})
+    warn_unknown("get", [] if cache is None else ["cache"])
+    given = {"scheduler": "threads", "num_workers": num_workers, "pool": pool}
+    return explicit.get(dsk, keys, **given | options)
 
 
 _threaded_get = get  # for functions with a parameter of that name

@@ -10,6 +10,6 @@ from tessera._compat.dask import graphs
 __all__ = ["get"]
 
 
-def get(dsk: Any, keys: Any, **options: Any) -> Any:
+def get(dsk: Any, keys: Any, num_workers: int | None = None, **options: Any) -> Any:
     """Run a task graph on the threads of this process. Open a `Client` to use several processes."""
-    return graphs.get(dsk, keys, **options)
+    return graphs.get(dsk, keys, num_workers=num_workers, **options)

@@ -78,7 +78,7 @@ def from_zarr(
     inline_array: bool = False,
     *,
     zarr_format: int | None = None,
-    **options: bool,
+    **options: Any,
 ) -> Array:
     """Open a Zarr array as a lazy array.
 
@@ -104,7 +104,8 @@ def from_zarr(
     zarr_format : {2, 3}, optional
         The format that the store must have. By default either is accepted.
     **options
-        `decode_cf` and `missing_is_error`, as in `open_store`.
+        `decode_cf` and `missing_is_error`, as in `open_store`. zarr-python's `mode` may be "r",
+        "r+" or "a"; the array must exist, and is only read.
 
     Returns
     -------
@@ -126,6 +127,8 @@ def from_zarr(
     >>> x[2:5].compute()
     array([2, 3, 4])
     """
+    if options.pop("mode", "r") not in ("r", "r+", "a"):
+        raise ValueError("from_zarr: the mode must be one that opens an existing array")
     if unknown := options.keys() - {"decode_cf", "missing_is_error"}:
         raise TypeError(f"from_zarr: unexpected keyword argument {min(unknown)!r}")
     location = _location_of(url, storage_options)
@@ -267,6 +270,23 @@ def _write_through_zarr(x: Any, how: _Request, settings: dict[str, Any]) -> Any:
     return store(zarr_python.aligned(x, array), array, False, **ends)
 
 
+def _flattened(settings: dict[str, Any], component: str | None) -> tuple[dict[str, Any], Any]:
+    """Return the settings and the component, from the forms that releases of Dask take them in."""
+    opening = dict(settings.pop("zarr_read_kwargs", None) or {})
+    if opening.pop("mode", "a") == "r" or opening.pop("read_only", False):
+        raise ValueError("to_zarr: the store cannot be opened in read-only mode")
+    warn_unknown("to_zarr", opening)
+    settings = dict(settings.pop("zarr_array_kwargs", None) or {}) | settings
+    if component is not None and "name" in settings:
+        raise ValueError("to_zarr: only one of component and name may be given")
+    if (version := settings.pop("zarr_version", None)) is not None:
+        settings["zarr_format"] = version
+    if (separator := settings.pop("dimension_separator", None)) is not None:
+        settings["chunk_key_encoding"] = {"name": "v2", "separator": separator}
+        settings.setdefault("zarr_format", 2)
+    return settings, settings.pop("name", component)
+
+
 def to_zarr(
     arr: Any,
     url: Any,
@@ -324,6 +344,8 @@ def to_zarr(
         which also stores chunks that hold only the fill value; and `durable`, which waits until the
         data is on disk.
 
+        As in some releases of Dask, the settings may also come as one dict, `zarr_array_kwargs`.
+
     Returns
     -------
     None, Delayed or Array
@@ -345,10 +367,14 @@ def to_zarr(
     >>> da.from_zarr("series.zarr").compute()
     array([ 0,  1,  2,  3,  0, 10, 20, 30])
     """
+    settings, component = _flattened(settings, component)
+    overwrite = settings.pop("overwrite", overwrite)
     x: Any = in_native_order(asarray(arr, copy=None if compute else True))
     x = without_mask(x, "to_zarr")
     if is_foreign(x._meta):
         raise adapt.refusal("to_zarr", x)
+    if tuple(settings.pop("shape", x.shape)) != x.shape:
+        raise ValueError(f"to_zarr: the setting shape must be that of the array, {x.shape}")
     if mode not in ("a", "w", "w-", "r+"):
         raise ValueError(f"to_zarr: cannot write with the mode {mode!r}")
     overwrite = overwrite or (mode == "w" and not hasattr(url, "shape"))
