@@ -99,7 +99,7 @@ struct tsi_completion {
     uint64_t bytes;
     uint64_t peak_bytes; // of chunk memory that the worker took since it got the job's program
     const void *data;
-    uint64_t checksum; // of an output that tsi_program_is_checked() holds of; otherwise 0
+    uint64_t checksum; // of an output that tsi_target_is_checked() holds of; otherwise 0
 };
 
 // The most chunk memory that one worker was promised for a job, by the scheduler's books, and took,

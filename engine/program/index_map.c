@@ -270,6 +270,24 @@ tsi_map_axis_box(const struct tsi_map_axis *rule, const struct tsi_grid *loop, c
                : tsi_number_larger(tsi_number_smaller(box.to, source->size) - *start, 0);
 }
 
+bool
+tsi_map_axis_reach(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
+                   const struct tsi_axis *source, int64_t *low, int64_t *high)
+{
+    const struct tsi_axis *named = rule->axis < 0 ? NULL : &loop->axis[rule->axis];
+    const int64_t count = named == NULL ? 1 : rule->by_chunks ? named->count : named->size;
+    const struct interval span = span_of(rule, (struct interval){0, count});
+    const struct interval box = rule->by_chunks ? elements_of(source, span) : span;
+    const int64_t first = tsi_number_larger(box.from, 0);
+    const int64_t last = tsi_number_smaller(box.to, source->size) - 1;
+    if (count == 0 || first > last) {
+        return false;
+    }
+    *low = tsi_axis_find(source, first);
+    *high = tsi_axis_find(source, last);
+    return true;
+}
+
 // The range of the chunks on `axis` that hold `elements`.
 static bool
 set_range_of(struct tsi_chunk_set *set, int axis, struct interval elements)
@@ -428,7 +446,7 @@ tsi_index_map_users(const struct tsi_index_map *map, const struct tsi_grid *loop
 }
 
 // Moves on by one place: the last axis first, and the axes before it when it is at its end.
-static void
+static inline void
 advance(struct tsi_chunk_set *set)
 {
     for (int i = set->ndim - 1; i >= 0; i--) {
@@ -454,6 +472,34 @@ tsi_chunk_set_next(struct tsi_chunk_set *set, int64_t *chunk)
     *chunk = set->chunk;
     advance(set);
     return true;
+}
+
+void
+tsi_chunk_set_skip(struct tsi_chunk_set *set, int64_t chunk)
+{
+    if (set->done || set->chunk >= chunk) {
+        return;
+    }
+    if (set->ndim == 0 || chunk >= tsi_grid_chunk_count(set->grid)) {
+        set->done = true;
+        return;
+    }
+    int64_t wanted[TESS_NDIM_MAX];
+    bool is_beyond = false; // by an earlier axis
+    tsi_grid_coords(set->grid, chunk, wanted);
+    for (int i = 0; i < set->ndim; i++) {
+        const int64_t from = is_beyond ? set->low[i] : tsi_number_larger(wanted[i], set->low[i]);
+        set->at[i] = next_place(set, i, from);
+        if (set->at[i] > set->high[i]) {
+            for (int k = i; k < set->ndim; k++) {
+                set->at[k] = set->high[k];
+            }
+            advance(set);
+            return;
+        }
+        is_beyond = is_beyond || set->at[i] > wanted[i];
+    }
+    set->chunk = tsi_grid_chunk_at(set->grid, set->at);
 }
 
 // How many places axis `axis` has from `place` on.

@@ -83,6 +83,9 @@ struct tsi_chunk_set tsi_index_map_users(const struct tsi_index_map *map,
 // The next chunk of the set in `*chunk`, or false at its end. The chunks rise.
 bool tsi_chunk_set_next(struct tsi_chunk_set *set, int64_t *chunk);
 
+// Leaves out the chunks of the set that come before `chunk`, without stepping through them.
+void tsi_chunk_set_skip(struct tsi_chunk_set *set, int64_t chunk);
+
 // How many chunks are left in the set. Closed form where the set has no gaps.
 int64_t tsi_chunk_set_count(const struct tsi_chunk_set *set);
 
@@ -95,6 +98,11 @@ bool tsi_map_axis_touches_one(const struct tsi_map_axis *rule, const struct tsi_
 // `*start`; returns how many.
 int64_t tsi_map_axis_box(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
                          const int64_t *place, const struct tsi_axis *source, int64_t *start);
+
+// Gives a range of chunks of `source`, both ends inclusive, outside of which the whole loop reads
+// none. Returns false if it reads none at all.
+bool tsi_map_axis_reach(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
+                        const struct tsi_axis *source, int64_t *low, int64_t *high);
 
 // Whether the map keeps the rules above for these grids; for maps that came from a peer. The
 // message says which rule is broken.

@@ -188,19 +188,14 @@ may_change(const struct tsi_chunk_op *op)
              strncmp(op->call.function, reader, sizeof reader - 1) == 0));
 }
 
-bool
-tsi_program_is_checked(const struct tsi_program *program, int op)
+int
+tsi_program_first_changing(const struct tsi_program *program)
 {
-    bool is_kept = false;
-    for (int i = 0; i < program->target_count && !is_kept; i++) {
-        is_kept = program->targets[i].op == op && program->targets[i].mode == TSI_TARGET_KEEP;
+    int op = 0;
+    while (op < program->op_count && !may_change(&program->ops[op])) {
+        op++;
     }
-    for (int i = 0; i <= op && is_kept; i++) {
-        if (may_change(&program->ops[i])) {
-            return true;
-        }
-    }
-    return false;
+    return op;
 }
 
 bool

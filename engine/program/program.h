@@ -225,9 +225,17 @@ bool tsi_chunk_op_has_output(const struct tsi_chunk_op *op);
 // Whether the chunks of some target stay after the job.
 bool tsi_program_keeps(const struct tsi_program *program);
 
-// Whether operation `op` is kept, and might give other elements if it ran again on the same
-// inputs: the program reads a file or a store, or calls a function that is not the library's.
-bool tsi_program_is_checked(const struct tsi_program *program, int op);
+// Returns the first operation that reads a file or a store, or calls a function that is not the
+// library's; `op_count` if there is none. From there on, operations might give other elements if
+// they ran again on the same inputs.
+int tsi_program_first_changing(const struct tsi_program *program);
+
+// Whether the chunks of a target get checksums, because it is kept and might change.
+static inline bool
+tsi_target_is_checked(const struct tsi_target *target, int first_changing)
+{
+    return target->mode == TSI_TARGET_KEEP && target->op >= first_changing;
+}
 
 // Whether `op` is a call of `function`.
 bool tsi_chunk_op_calls(const struct tsi_chunk_op *op, const char *function);

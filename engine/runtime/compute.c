@@ -230,6 +230,7 @@ start(const char *call, const struct tsi_plan_target *targets, int count,
     for (int i = 0; i < count && outputs != NULL; i++) {
         (*future)->outputs[i] = outputs[i];
     }
+    tsi_future_link_targets(*future);
     (*future)->is_awaited = is_awaited && targets[0].array->session->options.on_progress == NULL;
     tsi_compute_start(*future);
     return TESS_OK;

@@ -120,6 +120,7 @@ tsi_future_unref(struct tess_future *future)
     tsi_free(future->foreign);
     tsi_outputs_free(future);
     tsi_free(future->outputs);
+    tsi_free(future->target_links);
     tsi_free(future->worker_reports);
     tsi_free(future->tally);
     tsi_free(future);
@@ -292,13 +293,56 @@ tsi_future_set_costs(struct tess_future *future, const struct tsi_job_costs *cos
     pthread_mutex_unlock(&future->lock);
 }
 
+void
+tsi_future_link_targets(struct tess_future *future)
+{
+    enum { SEARCHED_MAX = 16 };
+    if (future->target_count <= SEARCHED_MAX) {
+        return;
+    }
+    const int op_count = future->plan.program->op_count;
+    int *links = tsi_calloc((size_t)op_count + (size_t)future->target_count, sizeof *links);
+    if (links == NULL) {
+        return;
+    }
+    for (int op = 0; op < op_count; op++) {
+        links[op] = -1;
+    }
+    for (int i = future->target_count - 1; i >= 0; i--) {
+        links[op_count + i] = links[future->plan.target_ops[i]];
+        links[future->plan.target_ops[i]] = i;
+    }
+    future->target_links = links;
+}
+
+// Returns the next target of `op` after `last`, which is −1 at first; −1 if there is none.
+static int
+next_target(const struct tess_future *future, int op, int last)
+{
+    if (future->target_links != NULL) {
+        return future->target_links[last < 0 ? op : future->plan.program->op_count + last];
+    }
+    for (int i = last + 1; i < future->target_count; i++) {
+        if (future->plan.target_ops[i] == op) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+bool
+tsi_future_has_target(const struct tess_future *future, int op)
+{
+    return next_target(future, op, -1) >= 0;
+}
+
 // Where chunks that `op` makes may be written in place; NULL if nowhere, or to several outputs.
 static void *
 find_output(const struct tess_future *future, int op)
 {
     void *found = NULL;
-    for (int i = 0; i < future->target_count; i++) {
-        if (future->plan.target_ops[i] == op && future->outputs[i].out != NULL) {
+    for (int i = next_target(future, op, -1); i >= 0; i = next_target(future, op, i)) {
+        if (future->outputs[i].out != NULL) {
             if (found != NULL || (future->cares != NULL && future->cares[i].comes_whole)) {
                 return NULL;
             }
@@ -324,8 +368,8 @@ tsi_future_deliver(struct tess_future *future, int op, int64_t chunk, const void
     if (bytes != tsi_chunk_op_bytes(source, chunk)) {
         return false;
     }
-    for (int i = 0; i < future->target_count; i++) {
-        if (future->plan.target_ops[i] == op && future->outputs[i].out != NULL) {
+    for (int i = next_target(future, op, -1); i >= 0; i = next_target(future, op, i)) {
+        if (future->outputs[i].out != NULL) {
             tsi_scatter_chunk(&source->array, chunk, tess_dtype_bytes((tess_dtype)source->dtype),
                               data, future->outputs[i].out, helper);
         }

@@ -45,11 +45,14 @@ struct tess_future {
     int foreign_count;
     int target_count;
     struct tsi_future_output *outputs; // by target
-    struct tsi_future_care *cares;     // likewise; NULL: none needs any
-    uint64_t aside_bytes;              // of outputs that are put aside
-    void *backend_data;                // the backend's own, while it runs
-    bool detached;                     // it ends when the scheduler has it
-    uint64_t token;                    // of the job, on a cluster
+    // For each operation its first target, then for each target the next one of its operation, or
+    // −1. NULL if the targets are searched instead.
+    int *target_links;
+    struct tsi_future_care *cares; // likewise; NULL: none needs any
+    uint64_t aside_bytes;          // of outputs that are put aside
+    void *backend_data;            // the backend's own, while it runs
+    bool detached;                 // it ends when the scheduler has it
+    uint64_t token;                // of the job, on a cluster
     // Of a persist on a cluster: copies of what it reads of the caller's memory (checkpoint.h).
     TSI_VEC(struct tsi_stash *) snapshots;
     // Of a checkpoint: where its target goes, and the job that keeps those chunks.
@@ -98,6 +101,12 @@ void tsi_future_set_costs(struct tess_future *future, const struct tsi_job_costs
 // The caller's memory for the whole array that target operation `op` makes, if it goes there and
 // nowhere else, and its elements are aligned there; else NULL.
 void *tsi_future_place(const struct tess_future *future, int op);
+
+// Speeds up finding the targets of an operation, if the plan has many and memory allows it.
+void tsi_future_link_targets(struct tess_future *future);
+
+// Whether operation `op` is a target.
+bool tsi_future_has_target(const struct tess_future *future, int op);
 
 // Copies chunk `chunk` of target operation `op` into the outputs of all targets that are this
 // operation. `data` is the chunk in C order, `bytes` long; nothing is copied if it is in its place.

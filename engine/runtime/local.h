@@ -12,6 +12,7 @@
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
 #include "engine/exec/waiters.h"
+#include "engine/program/readers.h"
 #include "engine/program/tally.h"
 #include "engine/runtime/backend.h"
 #include "engine/storage/spill/spill.h"
@@ -24,6 +25,7 @@ struct tsi_local_job {
     uint32_t number;            // once accepted
     struct tess_future *future; // NULL once it has ended
     struct tsi_plan plan;       // taken over from the future, which may go first
+    struct tsi_readers readers; // zeroed until local_place.c needs them
     bool used_by_sched;
     bool used_by_worker;
     // Threads that copy its results or read the caller's memory just now, and its chunks there.

@@ -55,18 +55,6 @@ unpin_apart(void *owner)
     unpin(job);
 }
 
-static int
-count_readers(const struct tsi_program *program, int op)
-{
-    int count = 0;
-    for (int i = op + 1; i < program->op_count; i++) {
-        for (int k = 0; k < program->ops[i].input_count; k++) {
-            count += program->ops[i].inputs[k].op == op;
-        }
-    }
-    return count;
-}
-
 static bool
 is_join(const struct tsi_chunk_op *op)
 {
@@ -97,27 +85,21 @@ find_joined(const struct tsi_chunk_op *join, const struct tsi_index_map *map,
 
 // The chunk of a result that the task of `slot` makes, itself or for a join; else its own chunk.
 static struct destination
-find_destination(const struct tsi_program *program, const struct tsi_attempt_slot *slot)
+find_destination(const struct tsi_local_job *job, const struct tsi_attempt_slot *slot)
 {
+    const struct tsi_program *program = job->plan.program;
+    const struct tsi_edge_range *readers = &job->readers.ranges[slot->op];
     const struct destination own = {slot->op, slot->chunk};
-    struct destination found = own;
-    for (int t = 0; t < program->target_count; t++) {
-        const int op = program->targets[t].op;
-        const struct tsi_chunk_op *join = &program->ops[op];
-        if (op == slot->op) {
-            return own;
-        }
-        for (int k = 0; is_join(join) && k < join->input_count; k++) {
-            int64_t chunk = 0;
-            if (join->inputs[k].op == slot->op && count_readers(program, slot->op) == 1 &&
-                count_readers(program, op) == 0 &&
-                find_joined(join, &join->inputs[k].map, &program->ops[slot->op], slot->chunk,
-                            &chunk)) {
-                found = (struct destination){op, chunk};
-            }
-        }
+    if (readers->count != 1 || tsi_future_has_target(job->future, slot->op)) {
+        return own;
     }
-    return found;
+    const struct tsi_edge *edge = &job->readers.edges[readers->first];
+    const struct tsi_chunk_op *join = &program->ops[edge->op];
+    struct destination found = {edge->op, 0};
+    const bool is_joined = is_join(join) && job->readers.ranges[edge->op].count == 0 &&
+                           find_joined(join, &join->inputs[edge->input].map,
+                                       &program->ops[slot->op], slot->chunk, &found.chunk);
+    return is_joined ? found : own;
 }
 
 // A buffer over the place of a chunk in parts of rows of `array`; NULL if there is no memory.
@@ -159,7 +141,10 @@ tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot,
         !tsi_exec_makes_in_place(&program->ops[slot->op])) {
         return;
     }
-    const struct destination to = find_destination(program, slot);
+    if (job->readers.program == NULL && !tsi_readers_init(&job->readers, program)) {
+        return;
+    }
+    const struct destination to = find_destination(job, slot);
     const struct tsi_chunk_op *made = &program->ops[to.op];
     void *array = tsi_future_place(job->future, to.op);
     if (array == NULL) {
@@ -170,8 +155,8 @@ tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot,
         const size_t item_bytes = tess_dtype_bytes((tess_dtype)made->dtype);
         void *place = tsi_scatter_place(&made->array, to.chunk, item_bytes, array);
         slot->place = tsi_buf_wrap(place, bytes, unpin, job);
-    } else if (is_span ||
-               (tsi_exec_takes_strides(program, slot->op) && count_readers(program, to.op) == 0)) {
+    } else if (is_span || (tsi_exec_takes_strides(program, slot->op) &&
+                           job->readers.ranges[to.op].count == 0)) {
         slot->place = wrap_apart(job, slot, to, array);
         slot->is_apart = slot->is_apart && !is_span;
     }

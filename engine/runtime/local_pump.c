@@ -45,6 +45,7 @@ void
 tsi_local_free_job(struct tsi_local_job *job)
 {
     tsi_files_remove_temporaries(NULL, job->plan.program);
+    tsi_readers_fini(&job->readers);
     tsi_plan_fini(&job->plan);
     tsi_free(job);
 }

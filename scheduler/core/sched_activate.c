@@ -19,6 +19,7 @@
 // tag.
 
 #include "engine/base/check.h"
+#include "engine/base/hash.h"
 #include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_place.h"
 #include "scheduler/core/sched_state.h"
@@ -27,8 +28,10 @@
 
 enum {
     VISITS_OF_TURN = 64,
-    // Uses beyond which those who wait are looked for among the active tasks instead of all users.
+    // Uses of a chunk beyond which it activates none of its users ahead of their turn.
     USERS_WALKED_MAX = 4096,
+    // Inputs of a task that are simply looked at again whenever another one comes.
+    INPUTS_UNWATCHED = 4,
     // What a step of ranks stands for, and the most steps from one task to the next. Ranks wrap
     // around, so those of all tasks that are waited for have to be within 2³¹ steps.
     RANK_US = 1024,
@@ -69,9 +72,9 @@ find_place(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
         }
         return;
     }
-    const bool has_inputs = job->program->ops[op].input_count > 0;
+    const bool reads = job->program->ops[op].input_count > 0;
     const uint32_t slot =
-        has_inputs && !is_loose ? tsi_sched_place_best(sched, job, op, task) : TSI_SLOT_NONE;
+        reads && !is_loose ? tsi_sched_place_best(sched, job, op, task) : TSI_SLOT_NONE;
     const bool in_stripe = slot == TSI_SLOT_NONE && !is_loose && is_new;
     const bool pushed = in_stripe ? tsi_sched_ready_push_stripe(sched, job, op, task)
                                   : tsi_sched_ready_push(sched, job, task, slot);
@@ -97,41 +100,45 @@ input_came(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
     }
 }
 
-// How often `user` reads `task`, which is of operation `op`.
-static uint32_t
-count_uses(const struct tsi_sched_job *job, uint32_t user_op, uint32_t user, uint32_t task)
+// Notes one of the missing inputs of a task, from `missing` on, so that the task is not looked at
+// again before that one is there. The first choice is the last input, since inputs mostly come in
+// order. Later choices are scattered, so that in any order n inputs take about ln n looks.
+static void
+watch_input(struct tsi_sched_job *job, struct tsi_sched_walk *walk, uint32_t task, uint32_t missing)
 {
-    struct tsi_sched_walk walk;
+    struct tsi_sched_task *record = &job->tasks[task];
+    uint64_t best = 0;
     uint32_t dep = 0;
-    uint32_t uses = 0;
-    tsi_sched_walk_deps(&walk, job, user_op, user);
-    while (tsi_sched_walk_next_dep(&walk, &dep)) {
-        uses += dep == task ? 1 : 0;
+    while (tsi_sched_walk_next_dep(walk, &dep)) {
+        const uint64_t score = record->link == 0 ? 0 : tsi_hash_add(task, dep);
+        if (score >= best && !tsi_sched_task_is_there(&job->tasks[dep])) {
+            best = score;
+            missing = dep;
+        }
     }
-    return uses;
+    record->link = missing + 1;
 }
 
-// Tells the waiting tasks of one operation that read `task`.
-static void
-tell_active(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t user_op, uint32_t task,
-            uint32_t rank)
+// Whether all inputs of a RELEASED task are there. This is asked whenever one of them comes.
+static bool
+has_inputs(struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
-    const struct tsi_sched_op *info = &job->ops[user_op];
-    const uint32_t end = info->base + info->count;
-    uint32_t user = info->base;
-    while (user < end) {
-        if (job->active[user / TSI_SCHED_BLOCK] == 0) {
-            const uint64_t next = (uint64_t)(user / TSI_SCHED_BLOCK + 1) * TSI_SCHED_BLOCK;
-            user = next < end ? (uint32_t)next : end;
-            continue;
-        }
-        if (tsi_sched_task_state(&job->tasks[user]) == TSI_TASK_WAITING) {
-            for (uint32_t uses = count_uses(job, user_op, user, task); uses > 0; uses--) {
-                input_came(sched, job, user_op, user, rank);
-            }
-        }
-        user++;
+    const uint32_t watched = job->tasks[task].link;
+    if (watched != 0 && !tsi_sched_task_is_there(&job->tasks[watched - 1])) {
+        return false;
     }
+    struct tsi_sched_walk walk;
+    uint32_t dep = 0;
+    tsi_sched_walk_deps(&walk, job, op, task);
+    for (uint32_t there = 0; tsi_sched_walk_next_dep(&walk, &dep); there++) {
+        if (!tsi_sched_task_is_there(&job->tasks[dep])) {
+            if (there >= INPUTS_UNWATCHED) {
+                watch_input(job, &walk, task, dep);
+            }
+            return false;
+        }
+    }
+    return true;
 }
 
 // Whether `user` makes much less of its inputs, can do so at once, and will have to some time. Then
@@ -139,36 +146,36 @@ tell_active(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t user_op
 static bool
 is_worth_now(struct tsi_sched_job *job, uint32_t user_op, uint32_t user)
 {
-    if (!job->ops[user_op].shrinks || job->ops[user_op].is_saved ||
-        tsi_sched_job_is_retired(job, user) || !tsi_sched_want(job, user_op, user)) {
-        return false;
-    }
-    struct tsi_sched_walk walk;
-    uint32_t dep = 0;
-    tsi_sched_walk_deps(&walk, job, user_op, user);
-    while (tsi_sched_walk_next_dep(&walk, &dep)) {
-        if (!tsi_sched_task_is_there(&job->tasks[dep])) {
-            return false;
-        }
-    }
-    return true;
+    return job->ops[user_op].shrinks && !job->ops[user_op].is_saved &&
+           !tsi_sched_job_is_retired(job, user) && tsi_sched_want(job, user_op, user) &&
+           has_inputs(job, user_op, user);
 }
 
-// Tells the users that wait for a chunk that it is there; with `visits`, begins others too.
+// Tells the users that wait for a chunk that it is there. Blocks without an active task are
+// skipped, so a chunk that a whole large job reads costs little.
 static void
-tell_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
-           uint32_t rank, bool visits)
+tell_waiting(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
+             uint32_t rank)
+{
+    struct tsi_sched_walk walk;
+    uint32_t user = 0;
+    tsi_sched_walk_users(&walk, job, op, task);
+    while (tsi_sched_walk_next_user(&walk, &user)) {
+        const uint64_t block = user / TSI_SCHED_BLOCK;
+        if (job->active[block] == 0) {
+            tsi_sched_walk_skip(&walk, (block + 1) * TSI_SCHED_BLOCK);
+        } else if (tsi_sched_task_state(&job->tasks[user]) == TSI_TASK_WAITING) {
+            input_came(sched, job, walk.op, user, rank);
+        }
+    }
+}
+
+void
+tsi_sched_activate_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
+                         uint32_t task, uint32_t rank)
 {
     if (job->tasks[task].users_left > USERS_WALKED_MAX) {
-        const struct tsi_sched_op *info = &job->ops[op];
-        uint32_t last = UINT32_MAX;
-        for (uint32_t i = 0; i < info->edge_count; i++) {
-            const uint32_t user_op = job->edges[info->edge_first + i].op;
-            if (user_op != last) { // edges of one user are neighbours
-                tell_active(sched, job, user_op, task, rank);
-            }
-            last = user_op;
-        }
+        tell_waiting(sched, job, op, task, rank);
         return;
     }
     struct tsi_sched_walk walk;
@@ -178,18 +185,11 @@ tell_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
         const enum tsi_task_state state = tsi_sched_task_state(&job->tasks[user]);
         if (state == TSI_TASK_WAITING) {
             input_came(sched, job, walk.op, user, rank);
-        } else if (visits && state == TSI_TASK_RELEASED && is_worth_now(job, walk.op, user)) {
+        } else if (state == TSI_TASK_RELEASED && is_worth_now(job, walk.op, user)) {
             const struct tsi_sched_visit item = {user, rank, true};
             visit(sched, job, &item, false);
         }
     }
-}
-
-void
-tsi_sched_activate_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
-                         uint32_t task, uint32_t rank)
-{
-    tell_users(sched, job, op, task, rank, true);
 }
 
 // A task that does not run is there.
@@ -209,14 +209,12 @@ provide(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_
 void
 tsi_sched_activate_waiters(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task)
 {
-    size_t kept = 0;
-    const size_t count = job->waiters.count;
-    for (size_t i = 0; i < count; i++) {
-        const struct tsi_sched_waiter waiter = job->waiters.items[i];
-        if (waiter.source != task) {
-            job->waiters.items[kept++] = waiter;
-            continue;
-        }
+    const uint64_t *first = tsi_map_get(&job->awaited, task);
+    size_t at = first != NULL ? (size_t)*first : 0;
+    tsi_map_remove(&job->awaited, task);
+    while (at != 0) {
+        const struct tsi_sched_waiter waiter = job->waiters.items[at - 1];
+        at = waiter.next;
         struct tsi_sched_job *user = tsi_sched_job_find(sched, waiter.job);
         if (user != NULL && tsi_sched_task_state(&user->tasks[waiter.task]) == TSI_TASK_WAITING) {
             const uint32_t op = tsi_sched_job_op(user, waiter.task);
@@ -224,7 +222,20 @@ tsi_sched_activate_waiters(struct tsi_sched *sched, struct tsi_sched_job *job, u
             tsi_sched_activate_users(sched, user, op, waiter.task, user->next_rank);
         }
     }
-    job->waiters.count = kept;
+    if (job->awaited.count == 0) {
+        tsi_vec_clear(&job->waiters);
+    }
+}
+
+// Returns false when memory is out.
+static bool
+add_waiter(const struct tsi_sched_chunk *chunk, uint32_t job, uint32_t task)
+{
+    struct tsi_sched_job *maker = chunk->job;
+    const uint64_t *first = tsi_map_get(&maker->awaited, chunk->task);
+    const struct tsi_sched_waiter waiter = {job, task, first != NULL ? (size_t)*first : 0};
+    return tsi_vec_push(&maker->waiters, waiter) &&
+           tsi_map_put(&maker->awaited, chunk->task, maker->waiters.count);
 }
 
 // A kept chunk that is cut for one task is cut for all, while it is in memory.
@@ -232,12 +243,7 @@ static void
 visit_parts(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
             uint32_t rank)
 {
-    const struct tsi_sched_op *info = &job->ops[op];
-    bool is_cut = false;
-    for (uint32_t i = 0; i < info->edge_count; i++) {
-        is_cut = is_cut || job->ops[job->edges[info->edge_first + i].op].cuts;
-    }
-    if (!is_cut || job->tasks[task].users_left > USERS_WALKED_MAX) {
+    if (!job->ops[op].is_cut || job->tasks[task].users_left > USERS_WALKED_MAX) {
         return;
     }
     struct tsi_sched_walk walk;
@@ -265,13 +271,12 @@ visit_kept(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
         const uint32_t rank = job->tasks[task].where;
         provide(sched, job, op, task);
         if (job->disturbed) { // it may have been lost, and be back before this visit
-            tell_users(sched, job, op, task, rank, false);
+            tell_waiting(sched, job, op, task, rank);
         }
         visit_parts(sched, job, op, task, rank);
         return;
     }
-    const struct tsi_sched_waiter waiter = {chunk.task, job->id, task};
-    if (!tsi_vec_push(&chunk.job->waiters, waiter)) {
+    if (!add_waiter(&chunk, job->id, task)) {
         tsi_sched_job_doom_memory(sched, job);
         return;
     }

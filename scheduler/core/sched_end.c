@@ -276,11 +276,13 @@ tsi_sched_target_moved(struct tsi_sched *sched, struct tsi_sched_job *job, uint3
         if (user == NULL || user->dropping) {
             continue;
         }
-        for (int k = 0; k < user->program->op_count; k++) {
-            const struct tsi_sched_op *info = &user->ops[k];
-            const uint32_t chunk = task - user->program->ops[k].kept.base;
-            if (info->kept_slot == job->slot && chunk < info->count) {
-                tell_again(sched, user, (uint32_t)k, info->base + chunk);
+        const tsi_key key = tsi_key_of(job->id, task);
+        const struct tsi_alias *alias = NULL;
+        for (uint32_t left = tsi_readers_aliases(&user->readers, key, &alias); left > 0;
+             left--, alias++) {
+            const struct tsi_sched_op *info = &user->ops[alias->op];
+            if (info->kept_slot == job->slot) {
+                tell_again(sched, user, alias->op, info->base + (uint32_t)(key - alias->first));
             }
         }
     }

@@ -26,19 +26,6 @@ has_claim(struct tsi_sched_job *job, uint32_t op, uint32_t task)
     return !tsi_sched_job_is_retired(job, task) && tsi_sched_want(job, op, task);
 }
 
-// Whether all users of an operation will be demanded.
-static bool
-are_users_wanted(const struct tsi_sched_job *job, uint32_t op)
-{
-    const struct tsi_sched_op *info = &job->ops[op];
-    for (uint32_t i = 0; i < info->edge_count && job->answers != NULL; i++) {
-        if (!job->ops[job->edges[info->edge_first + i].op].all_wanted) {
-            return false;
-        }
-    }
-    return true;
-}
-
 uint64_t
 tsi_sched_hold_claims(struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
@@ -52,7 +39,7 @@ tsi_sched_hold_claims(struct tsi_sched_job *job, uint32_t op, uint32_t task)
     if (!tsi_sched_walk_has_users(job, op)) {
         return claims;
     }
-    if (!job->disturbed && are_users_wanted(job, op)) {
+    if (!job->disturbed && job->ops[op].are_users_wanted) {
         // No user can be done before the first time that its input is made.
         return claims + tsi_sched_walk_user_count(job, op, task);
     }

@@ -57,25 +57,6 @@ active_bytes(const struct tsi_sched_job *job)
            sizeof *job->active;
 }
 
-// Whether chunk c of the operation reads chunk c of the source and no other, plainly.
-static bool
-is_identity(const struct tsi_index_map *map, const struct tsi_grid *loop,
-            const struct tsi_grid *source)
-{
-    if (loop->ndim != source->ndim) {
-        return false;
-    }
-    for (int i = 0; i < loop->ndim; i++) {
-        const struct tsi_map_axis *axis = &map->axis[i];
-        if (axis->axis != i || axis->offset != 0 || axis->stride != 1 || axis->extent != 1 ||
-            loop->axis[i].size == 0 || loop->axis[i].bounds != NULL ||
-            source->axis[i].bounds != NULL || !tsi_axis_equal(&loop->axis[i], &source->axis[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
 // Whether it is fair to take every chunk of the operation for the largest one.
 static bool
 is_even(const struct tsi_chunk_op *op)
@@ -105,35 +86,20 @@ describe_op(struct tsi_sched_job *job, uint32_t i)
     info->kept_slot = TSI_SLOT_NONE;
 }
 
-// Turns inputs around: for each operation, who uses it.
 static void
 describe_edges(struct tsi_sched_job *job)
 {
     const struct tsi_program *program = job->program;
-    for (int i = 0; i < program->op_count; i++) {
-        for (int k = 0; k < program->ops[i].input_count; k++) {
-            job->ops[program->ops[i].inputs[k].op].edge_count++;
-        }
-    }
-    uint32_t first = 0;
     uint32_t inputs = 0;
     for (int i = 0; i < program->op_count; i++) {
-        job->ops[i].edge_first = first;
+        job->ops[i].edge_first = job->readers.ranges[i].first;
+        job->ops[i].edge_count = job->readers.ranges[i].count;
         job->ops[i].input_first = inputs;
-        first += job->ops[i].edge_count;
         inputs += (uint32_t)program->ops[i].input_count;
-        job->ops[i].edge_count = 0;
     }
-    for (int i = 0; i < program->op_count; i++) {
-        for (int k = 0; k < program->ops[i].input_count; k++) {
-            const struct tsi_input *input = &program->ops[i].inputs[k];
-            struct tsi_sched_op *source = &job->ops[input->op];
-            const bool identity =
-                is_identity(&input->map, &program->ops[i].loop, &program->ops[input->op].array);
-            job->identity_inputs[job->ops[i].input_first + (uint32_t)k] = identity;
-            job->edges[source->edge_first + source->edge_count++] =
-                (struct tsi_sched_edge){(uint16_t)i, (uint8_t)k, identity};
-        }
+    for (uint32_t i = 0; i < inputs; i++) {
+        const struct tsi_edge *edge = &job->readers.edges[i];
+        job->identity_inputs[job->ops[edge->op].input_first + edge->input] = edge->is_identity;
     }
 }
 
@@ -162,6 +128,9 @@ describe_size(struct tsi_sched_job *job, uint32_t op)
     const bool frees = (bytes > 0 && info->bytes_max <= bytes / SHRINK_BY) ||
                        tsi_chunk_op_is_between(job->program, (int)op);
     info->shrinks = info->cuts || (frees && !tsi_sched_walk_next_dep(&walk, &dep));
+    for (int k = 0; k < job->program->ops[op].input_count && info->cuts; k++) {
+        job->ops[job->program->ops[op].inputs[k].op].is_cut = true;
+    }
 }
 
 // Whether all blocks of a product together are much less than its factors, as those of X.T @ X are
@@ -184,11 +153,12 @@ goes_by_inner(const struct tsi_sched_job *job, int op)
 static void
 describe_targets(struct tsi_sched_job *job)
 {
+    const int first_changing = tsi_program_first_changing(job->program);
     for (int i = 0; i < job->program->target_count; i++) {
         const struct tsi_target *target = &job->program->targets[i];
         struct tsi_sched_op *op = &job->ops[target->op];
         op->target_mode = target->mode;
-        op->is_checked = tsi_program_is_checked(job->program, target->op);
+        op->is_checked = tsi_target_is_checked(target, first_changing);
         if (op->count > 0) {
             job->cursors[job->cursor_count++] =
                 (struct tsi_sched_cursor){.op = target->op, .next = 0, .count = op->count};
@@ -234,7 +204,6 @@ tsi_sched_job_new(const struct tsi_program *program)
     job->program = program;
     job->open_stripe = TSI_STRIPE_NONE;
     job->ops = tsi_calloc((size_t)program->op_count, sizeof *job->ops);
-    job->edges = tsi_calloc(inputs, sizeof *job->edges);
     job->identity_inputs = tsi_calloc(inputs, sizeof *job->identity_inputs);
     job->cursors = tsi_calloc((size_t)program->target_count, sizeof *job->cursors);
     job->tasks = tsi_alloc_pages(tasks_bytes(job));
@@ -242,9 +211,10 @@ tsi_sched_job_new(const struct tsi_program *program)
     job->opened = tsi_alloc_pages(bits_bytes(job));
     job->satisfied = tsi_alloc_pages(bits_bytes(job));
     job->active = tsi_alloc_pages(active_bytes(job));
-    if (job->ops == NULL || job->edges == NULL || job->identity_inputs == NULL ||
-        job->cursors == NULL || job->tasks == NULL || job->retired == NULL || job->opened == NULL ||
-        job->satisfied == NULL || job->active == NULL) {
+    if (job->ops == NULL || !tsi_readers_init(&job->readers, program) ||
+        job->identity_inputs == NULL || job->cursors == NULL || job->tasks == NULL ||
+        job->retired == NULL || job->opened == NULL || job->satisfied == NULL ||
+        job->active == NULL) {
         tsi_sched_job_free(job);
         return NULL;
     }
@@ -278,12 +248,13 @@ tsi_sched_job_free(struct tsi_sched_job *job)
     tsi_free_pages(job->active, active_bytes(job));
     tsi_sched_want_fini(job);
     tsi_free(job->ops);
-    tsi_free(job->edges);
+    tsi_readers_fini(&job->readers);
     tsi_free(job->identity_inputs);
     tsi_free(job->cursors);
     tsi_vec_fini(&job->stack);
     tsi_vec_fini(&job->ready);
     tsi_vec_fini(&job->waiters);
+    tsi_map_fini(&job->awaited);
     for (size_t i = 0; i < job->deaths.count; i++) {
         tsi_free(job->deaths.items[i].text);
     }

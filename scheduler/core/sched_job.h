@@ -13,6 +13,7 @@
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
 #include "engine/program/program.h"
+#include "engine/program/readers.h"
 #include "scheduler/core/sched_task.h"
 
 struct tsi_sched;
@@ -22,13 +23,6 @@ struct tsi_sched;
 // Tasks that share one counter of active tasks, by which sweeps skip what is not active.
 enum { TSI_SCHED_BLOCK = 1024 };
 
-// One use of an operation's chunks: input `input` of operation `op`.
-struct tsi_sched_edge {
-    uint16_t op;
-    uint8_t input;
-    bool is_identity; // chunk c is used by chunk c alone
-};
-
 // What the scheduler keeps for each operation.
 struct tsi_sched_op {
     uint32_t base;
@@ -37,18 +31,20 @@ struct tsi_sched_op {
     uint32_t edge_count;
     uint32_t input_first; // of `inputs` of the job: whether input i is an identity
     uint8_t work;
-    uint8_t target_mode;  // or TSI_SCHED_NO_TARGET
-    bool is_even;         // all chunks are taken to have bytes_max
-    bool shrinks;         // a task makes much less of its inputs, or cuts one
-    bool cuts;            // a task makes a part of its chunks, and does nothing else (move.h)
-    bool gathers;         // several such parts
-    bool by_inner;        // a product whose blocks are opened in the order of its inner axis
-    uint8_t waits;        // tasks that may wait for a server for each thread; 0: they do not wait
-    bool all_wanted;      // every task will be demanded
-    bool is_measured;     // duration_us is not only from the cost model
-    uint32_t duration_us; // of its tasks, averaged; from the cost model at first
-    uint32_t kept_slot;   // of the job that made the chunks, if KEPT
-    uint32_t kept_op;     // and its operation
+    uint8_t target_mode;   // or TSI_SCHED_NO_TARGET
+    bool is_even;          // all chunks are taken to have bytes_max
+    bool shrinks;          // a task makes much less of its inputs, or cuts one
+    bool cuts;             // a task makes a part of its chunks, and does nothing else (move.h)
+    bool is_cut;           // one of its users cuts
+    bool are_users_wanted; // `all_wanted` holds for all of them
+    bool gathers;          // several such parts
+    bool by_inner;         // a product whose blocks are opened in the order of its inner axis
+    uint8_t waits;         // tasks that may wait for a server for each thread; 0: they do not wait
+    bool all_wanted;       // every task will be demanded
+    bool is_measured;      // duration_us is not only from the cost model
+    uint32_t duration_us;  // of its tasks, averaged; from the cost model at first
+    uint32_t kept_slot;    // of the job that made the chunks, if KEPT
+    uint32_t kept_op;      // and its operation
     // Of a kept target (sched_lineage.h).
     bool is_checked;    // its chunks might be others if they were made again
     bool is_released;   // by itself; all are if the job is
@@ -77,9 +73,9 @@ struct tsi_sched_cursor {
 
 // A task of another job that waits for a kept chunk of this one.
 struct tsi_sched_waiter {
-    uint32_t source; // task of this job
-    uint32_t job;
+    uint32_t job; // TSI_JOB_NONE if it has stopped waiting
     uint32_t task;
+    size_t next; // 1 + the index of another waiter for the same chunk, or 0
 };
 
 // How a worker died while it ran a task.
@@ -115,7 +111,7 @@ struct tsi_sched_job {
     const struct tsi_program *program;
 
     struct tsi_sched_op *ops;
-    struct tsi_sched_edge *edges;
+    struct tsi_readers readers;
     bool *identity_inputs;
     uint32_t last_op;     // the operation that was looked up last
     uint32_t open_stripe; // takes more tasks, or TSI_STRIPE_NONE; it may have an owner already
@@ -135,6 +131,7 @@ struct tsi_sched_job {
     struct tsi_sched_cursor *cursors;
     uint32_t cursor_count;
     uint32_t cursors_open;
+    uint32_t cursor_first; // all before it are at their end
     uint64_t targets_total;
     uint64_t targets_done;   // taken, kept, or run
     uint64_t targets_active; // demanded and not there yet
@@ -147,8 +144,9 @@ struct tsi_sched_job {
     struct tsi_map attempts;       // trouble of tasks
     struct tsi_map fetch_failures; // by task and slot of the holder: reports
     TSI_VEC(struct tsi_sched_death) deaths;
-    TSI_VEC(struct tsi_sched_waiter) waiters;
-    uint32_t refs; // jobs that use kept chunks of this one
+    TSI_VEC(struct tsi_sched_waiter) waiters; // emptied when no chunk is awaited
+    struct tsi_map awaited; // by task of this job: 1 + the index of its first waiter
+    uint32_t refs;          // jobs that use kept chunks of this one
 
     uint64_t tasks_total;
     uint64_t tasks_done;

@@ -34,14 +34,12 @@ tsi_sched_lineage_unlink(struct tsi_sched *sched, struct tsi_sched_job *job, uin
 {
     struct tsi_sched_op *info = &job->ops[op];
     struct tsi_sched_job *maker = sched->jobs.items[info->kept_slot];
-    size_t kept = 0;
     for (size_t i = 0; i < maker->waiters.count; i++) {
-        const struct tsi_sched_waiter waiter = maker->waiters.items[i];
-        if (waiter.job != job->id || waiter.task - info->base >= info->count) {
-            maker->waiters.items[kept++] = waiter;
+        struct tsi_sched_waiter *waiter = &maker->waiters.items[i];
+        if (waiter->job == job->id && waiter->task - info->base < info->count) {
+            waiter->job = TSI_JOB_NONE;
         }
     }
-    maker->waiters.count = kept;
     maker->refs--;
     maker->ops[info->kept_op].readers--;
     info->kept_slot = TSI_SLOT_NONE;

@@ -72,12 +72,14 @@ lose_aliases(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task)
         if (user == NULL || user->dropping) {
             continue;
         }
-        for (int op = 0; op < user->program->op_count; op++) {
-            const struct tsi_sched_op *info = &user->ops[op];
-            const uint32_t chunk = task - user->program->ops[op].kept.base;
-            if (info->kept_slot == job->slot && chunk < info->count &&
-                tsi_sched_task_is_there(&user->tasks[info->base + chunk])) {
-                lose(sched, user, (uint32_t)op, info->base + chunk);
+        const tsi_key key = tsi_key_of(job->id, task);
+        const struct tsi_alias *alias = NULL;
+        for (uint32_t left = tsi_readers_aliases(&user->readers, key, &alias); left > 0;
+             left--, alias++) {
+            const struct tsi_sched_op *info = &user->ops[alias->op];
+            const uint32_t own = info->base + (uint32_t)(key - alias->first);
+            if (info->kept_slot == job->slot && tsi_sched_task_is_there(&user->tasks[own])) {
+                lose(sched, user, alias->op, own);
             }
         }
     }

@@ -26,13 +26,13 @@ free_job_slot(struct tsi_sched *sched)
 int
 tsi_sched_job_kept_op(const struct tsi_sched_job *job, uint32_t base)
 {
-    for (uint32_t i = 0; i < job->cursor_count; i++) {
-        const struct tsi_sched_op *op = &job->ops[job->cursors[i].op];
-        if (op->target_mode == TSI_TARGET_KEEP && op->base == base && tsi_sched_op_runs(op)) {
-            return (int)job->cursors[i].op;
-        }
+    if (base >= job->program->task_count) {
+        return -1;
     }
-    return -1;
+    const int found = tsi_program_op_of(job->program, base);
+    const struct tsi_sched_op *op = &job->ops[found];
+    const bool is_kept = op->target_mode == TSI_TARGET_KEEP && tsi_sched_op_runs(op);
+    return is_kept && op->base == base ? found : -1;
 }
 
 uint32_t

@@ -5,7 +5,8 @@
 // cost nothing until they are touched, and that go back when all their tasks are done.
 //
 //     state      where                      link                  count
-//     RELEASED   –                          –                     –
+//     RELEASED   –                          missing input + 1,    –
+//                                           or 0 (only a hint)
 //     WAITING    rank                       –                     inputs that are not there
 //     QUEUED     rank                       ticket of its place   0
 //     ASSIGNED   slot of the worker         its attempt           0

@@ -71,12 +71,13 @@ is_crowded(struct tsi_sched *sched)
 
 // The targets of which the smallest part is open; NULL if all are.
 static struct tsi_sched_cursor *
-next_cursor(const struct tsi_sched_job *job)
+next_cursor(struct tsi_sched_job *job)
 {
     struct tsi_sched_cursor *best = NULL;
-    for (uint32_t i = 0; i < job->cursor_count && job->cursors_open > 0; i++) {
+    for (uint32_t i = job->cursor_first; i < job->cursor_count && job->cursors_open > 0; i++) {
         struct tsi_sched_cursor *cursor = &job->cursors[i];
         if (cursor->next == cursor->count) {
+            job->cursor_first += best == NULL ? 1 : 0;
             continue;
         }
         if (best == NULL ||

@@ -87,10 +87,11 @@ check_kept(struct tsi_verify *verify, struct tsi_sched_job *job, uint32_t op, ui
     tsi_verify_that(verify, there == tsi_sched_task_is_there(chunk.record),
                     "I3: memory has a holder");
     bool waits = false;
-    for (size_t i = 0; i < chunk.job->waiters.count; i++) {
-        const struct tsi_sched_waiter *waiter = &chunk.job->waiters.items[i];
-        waits = waits ||
-                (waiter->source == chunk.task && waiter->job == job->id && waiter->task == task);
+    const uint64_t *first = tsi_map_get(&chunk.job->awaited, chunk.task);
+    for (size_t at = first != NULL ? (size_t)*first : 0; at != 0;) {
+        const struct tsi_sched_waiter *waiter = &chunk.job->waiters.items[at - 1];
+        waits = waits || (waiter->job == job->id && waiter->task == task);
+        at = waiter->next;
     }
     const bool worked_for =
         tsi_sched_task_is_pending(tsi_sched_task_state(chunk.record)) ||

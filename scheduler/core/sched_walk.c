@@ -46,8 +46,7 @@ tsi_sched_walk_step_dep(struct tsi_sched_walk *walk, uint32_t *task)
 }
 
 static struct tsi_chunk_set
-users_of(const struct tsi_sched_job *job, uint32_t op, uint32_t chunk,
-         const struct tsi_sched_edge *edge)
+users_of(const struct tsi_sched_job *job, uint32_t op, uint32_t chunk, const struct tsi_edge *edge)
 {
     const struct tsi_chunk_op *user = &job->program->ops[edge->op];
     return tsi_index_map_users(&user->inputs[edge->input].map, &user->loop,
@@ -62,10 +61,11 @@ tsi_sched_walk_step_user(struct tsi_sched_walk *walk, uint32_t *task)
         if (step_in_set(walk, task)) {
             return true;
         }
+        walk->at = tsi_readers_next(&job->readers, walk->from, walk->chunk, walk->at);
         if (walk->at == walk->end) {
             return false;
         }
-        const struct tsi_sched_edge *edge = &job->edges[walk->at++];
+        const struct tsi_edge *edge = &job->readers.edges[walk->at++];
         walk->op = edge->op;
         if (edge->is_identity) {
             *task = job->ops[walk->op].base + walk->chunk;
@@ -80,13 +80,16 @@ uint64_t
 tsi_sched_walk_user_count(const struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
     const struct tsi_sched_op *info = &job->ops[op];
+    const uint32_t chunk = task - info->base;
+    const uint32_t end = info->edge_first + info->edge_count;
     uint64_t count = 0;
-    for (uint32_t i = 0; i < info->edge_count; i++) {
-        const struct tsi_sched_edge *edge = &job->edges[info->edge_first + i];
+    for (uint32_t at = info->edge_first;
+         (at = tsi_readers_next(&job->readers, op, chunk, at)) < end; at++) {
+        const struct tsi_edge *edge = &job->readers.edges[at];
         if (edge->is_identity) {
             count++;
         } else {
-            const struct tsi_chunk_set set = users_of(job, op, task - info->base, edge);
+            const struct tsi_chunk_set set = users_of(job, op, chunk, edge);
             count += (uint64_t)tsi_chunk_set_count(&set);
         }
     }

@@ -88,6 +88,15 @@ tsi_sched_walk_next_user(struct tsi_sched_walk *walk, uint32_t *task)
     return !tsi_sched_walk_is_over(walk) && tsi_sched_walk_step_user(walk, task);
 }
 
+// Leaves out the users before `task` that come through the same input as the last one.
+static inline void
+tsi_sched_walk_skip(struct tsi_sched_walk *walk, uint64_t task)
+{
+    if (walk->in_set) {
+        tsi_chunk_set_skip(&walk->set, (int64_t)task - walk->job->ops[walk->op].base);
+    }
+}
+
 // How many uses there are, without stepping through them where there is a closed form.
 uint64_t tsi_sched_walk_user_count(const struct tsi_sched_job *job, uint32_t op, uint32_t task);
 

@@ -97,7 +97,7 @@ is_all_wanted(const struct tsi_sched_job *job, uint32_t op)
         }
     }
     for (uint32_t i = 0; i < info->edge_count; i++) {
-        const struct tsi_sched_edge *edge = &job->edges[info->edge_first + i];
+        const struct tsi_edge *edge = &job->readers.edges[info->edge_first + i];
         const struct tsi_chunk_op *user = &job->program->ops[edge->op];
         if (job->ops[edge->op].all_wanted &&
             (edge->is_identity ||
@@ -106,6 +106,19 @@ is_all_wanted(const struct tsi_sched_job *job, uint32_t op)
         }
     }
     return false;
+}
+
+static bool
+are_users_wanted(const struct tsi_sched_job *job, uint32_t op)
+{
+    const struct tsi_sched_op *info = &job->ops[op];
+    for (uint32_t i = 0; i < info->edge_count; i++) {
+        const struct tsi_sched_op *user = &job->ops[job->readers.edges[info->edge_first + i].op];
+        if (!user->all_wanted && user->count > 0) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static size_t
@@ -120,6 +133,7 @@ tsi_sched_want_init(struct tsi_sched_job *job)
     bool all = true;
     for (int op = job->program->op_count - 1; op >= 0; op--) {
         job->ops[op].all_wanted = is_all_wanted(job, (uint32_t)op);
+        job->ops[op].are_users_wanted = are_users_wanted(job, (uint32_t)op);
         all = all && (job->ops[op].all_wanted || job->ops[op].count == 0);
     }
     if (!all) {

@@ -462,12 +462,17 @@ reads_lost_job(const struct sim_world *world, const struct sim_job *job)
 static bool
 needs_checksums(const struct sim_world *world, const struct sim_job *job)
 {
+    const int first_changing = tsi_program_first_changing(job->program);
+    for (int i = 0; i < job->program->target_count && !job->detached; i++) {
+        if (tsi_target_is_checked(&job->program->targets[i], first_changing)) {
+            return true;
+        }
+    }
     for (int i = 0; i < job->program->op_count; i++) {
         const struct tsi_chunk_op *op = &job->program->ops[i];
         const struct sim_job *maker =
             op->work == TSI_WORK_KEPT ? sim_job_by_number(world, (uint32_t)op->kept.job) : NULL;
-        if ((!job->detached && tsi_program_is_checked(job->program, i)) ||
-            (maker != NULL && needs_checksums(world, maker))) {
+        if (maker != NULL && needs_checksums(world, maker)) {
             return true;
         }
     }

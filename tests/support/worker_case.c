@@ -83,6 +83,13 @@ void
 worker_case_init_disk(struct worker_case *c, int threads, uint64_t memory_bytes,
                       uint64_t spill_bytes)
 {
+    worker_case_init_with(c, threads, memory_bytes, spill_bytes, worker_case_program());
+}
+
+void
+worker_case_init_with(struct worker_case *c, int threads, uint64_t memory_bytes,
+                      uint64_t spill_bytes, struct tsi_program *program)
+{
     memset(c, 0, sizeof *c);
     const struct tsi_worker_config config = {
         .threads = threads,
@@ -91,7 +98,7 @@ worker_case_init_disk(struct worker_case *c, int threads, uint64_t memory_bytes,
         .spill_bytes = spill_bytes,
     };
     c->worker = tsi_worker_new(&config);
-    c->program = worker_case_program();
+    c->program = program;
     c->actions = tsi_calloc(CASE_ACTIONS_MAX, sizeof *c->actions);
     TSI_CHECK(c->worker != NULL && c->actions != NULL);
     worker_case_feed(c, (struct tsi_worker_event){

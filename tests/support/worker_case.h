@@ -66,6 +66,9 @@ void worker_case_init(struct worker_case *c, int threads, uint64_t memory_bytes)
 // The same with room for `spill_bytes` on a disk.
 void worker_case_init_disk(struct worker_case *c, int threads, uint64_t memory_bytes,
                            uint64_t spill_bytes);
+// The same with a variant of worker_case_program(), which the case frees.
+void worker_case_init_with(struct worker_case *c, int threads, uint64_t memory_bytes,
+                           uint64_t spill_bytes, struct tsi_program *program);
 // Frees it; every handle that was given must have come back.
 void worker_case_fini(struct worker_case *c);
 

@@ -97,6 +97,31 @@ fill_oracle(const struct tsi_index_map *map, const struct tsi_grid *loop,
     mark_all(0, index, 0);
 }
 
+// Skips to each chunk in turn, from the start of the set and from its second member.
+static void
+check_skips(const struct tsi_chunk_set *whole, int64_t count, uint64_t seed)
+{
+    struct tsi_chunk_set stepped = *whole;
+    int64_t first = -1;
+    int64_t expected = -1;
+    bool has_more = tsi_chunk_set_next(&stepped, &expected);
+    const int64_t least = expected;
+    for (int64_t to = 0; to <= count + 1; to++) {
+        struct tsi_chunk_set set = *whole;
+        int64_t found = -1;
+        has_more = has_more && (expected >= to || tsi_chunk_set_next(&stepped, &expected));
+        if (to > least && to % 2 == 0) {
+            (void)tsi_chunk_set_next(&set, &first);
+        }
+        tsi_chunk_set_skip(&set, to);
+        if (tsi_chunk_set_next(&set, &found) != has_more || (has_more && found != expected) ||
+            tsi_chunk_set_count(&set) != tsi_chunk_set_count(&stepped)) {
+            cr_assert_fail("seed %llu: skipping to %lld gives %lld", (unsigned long long)seed,
+                           (long long)to, (long long)found);
+        }
+    }
+}
+
 // Steps through `set` and compares it with one row or column of the oracle.
 static void
 check_set(struct tsi_chunk_set set, bool of_deps, int64_t chunk, uint64_t seed)
@@ -104,6 +129,7 @@ check_set(struct tsi_chunk_set set, bool of_deps, int64_t chunk, uint64_t seed)
     const int64_t count = of_deps ? oracle.source_count : oracle.loop_count;
     const char *name = of_deps ? "deps" : "users";
     int64_t left = 0;
+    check_skips(&set, count, seed);
     for (int64_t other = 0; other < count; other++) {
         left += of_deps ? *pair(chunk, other) : *pair(other, chunk);
     }
@@ -132,10 +158,32 @@ check_set(struct tsi_chunk_set set, bool of_deps, int64_t chunk, uint64_t seed)
 }
 
 static void
+check_reach(uint64_t seed)
+{
+    const struct tsi_grid *source = oracle.source;
+    for (int a = 0; a < source->ndim; a++) {
+        int64_t low = 0;
+        int64_t high = -1;
+        (void)tsi_map_axis_reach(&oracle.map->axis[a], oracle.loop, &source->axis[a], &low, &high);
+        for (int64_t i = 0; i < oracle.loop_count * oracle.source_count; i++) {
+            int64_t place[TESS_NDIM_MAX];
+            if (!oracle.touched[i]) {
+                continue;
+            }
+            tsi_grid_coords(source, i % oracle.source_count, place);
+            if (place[a] < low || place[a] > high) {
+                cr_assert_fail("seed %llu: axis %d reaches further", (unsigned long long)seed, a);
+            }
+        }
+    }
+}
+
+static void
 check_sets(const struct tsi_index_map *map, const struct tsi_grid *loop,
            const struct tsi_grid *source, uint64_t seed)
 {
     fill_oracle(map, loop, source);
+    check_reach(seed);
     for (int64_t chunk = 0; chunk < oracle.loop_count; chunk++) {
         check_set(tsi_index_map_deps(map, loop, source, chunk), true, chunk, seed);
     }

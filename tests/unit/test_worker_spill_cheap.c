@@ -20,8 +20,9 @@ own(uint32_t task)
 static void
 init(struct worker_case *c, int chunks)
 {
-    worker_case_init_disk(c, 1, (uint64_t)chunks * CASE_CHUNK_BYTES, UINT64_MAX);
-    c->program->target_count = 0;
+    struct tsi_program *program = worker_case_program();
+    program->target_count = 0;
+    worker_case_init_with(c, 1, (uint64_t)chunks * CASE_CHUNK_BYTES, UINT64_MAX, program);
 }
 
 static bool
@@ -170,8 +171,7 @@ Test(worker_spill_cheap, what_was_fetched_is_never_dropped)
 Test(worker_spill_cheap, a_target_is_written)
 {
     struct worker_case c;
-    init(&c, 1);
-    c.program->target_count = 1;
+    worker_case_init_disk(&c, 1, CASE_CHUNK_BYTES, UINT64_MAX);
     make(&c, 0);
     worker_case_assign(&c, 1, 1);
     worker_case_poll(&c);

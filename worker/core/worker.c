@@ -19,6 +19,7 @@ free_records(struct tsi_worker *worker)
     while (worker->job_list != NULL) {
         struct tsi_worker_job *job = worker->job_list;
         worker->job_list = job->next;
+        tsi_readers_fini(&job->readers);
         tsi_free(job->needs);
         tsi_free(job->drops);
         for (struct tsi_worker_task *task = job->tasks; task != NULL; task = task->next) {
@@ -187,6 +188,13 @@ take_program(struct tsi_worker *worker, uint32_t number, uint64_t token,
     }
     for (int i = 0; i < program->op_count; i++) {
         needs[i].workspace = UINT64_MAX;
+    }
+    const int first_changing = tsi_program_first_changing(program);
+    for (int i = 0; i < program->target_count; i++) {
+        const struct tsi_target *target = &program->targets[i];
+        needs[target->op].is_target = true;
+        needs[target->op].is_delivered = target->mode == TSI_TARGET_DELIVER;
+        needs[target->op].is_checked = tsi_target_is_checked(target, first_changing);
     }
     fold_peaks(worker);
     job->program = program;

@@ -19,25 +19,14 @@
 // How fast a disk is guessed to be, both ways: one byte a nanosecond.
 #define DISK_NS_PER_BYTE 1
 
-static bool
-is_target(const struct tsi_program *program, int op)
-{
-    for (int i = 0; i < program->target_count; i++) {
-        if (program->targets[i].op == op) {
-            return true;
-        }
-    }
-    return false;
-}
-
 // Whether the tasks of `op` read nothing and write nothing else, and nobody but tasks of the job
 // wants what they make.
 static bool
-is_made_from_nothing(const struct tsi_program *program, int op)
+is_made_from_nothing(const struct tsi_worker_job *job, int op)
 {
-    const struct tsi_chunk_op *chunk_op = &program->ops[op];
+    const struct tsi_chunk_op *chunk_op = &job->program->ops[op];
     return chunk_op->work == TSI_WORK_TILE && chunk_op->input_count == 0 &&
-           chunk_op->tile.sink != TSI_SINK_WRITE && !is_target(program, op);
+           chunk_op->tile.sink != TSI_SINK_WRITE && !job->needs[op].is_target;
 }
 
 static bool
@@ -50,8 +39,7 @@ is_cheap(const struct tsi_worker_chunk *chunk)
     }
     const int op = tsi_program_op_of(job->program, task);
     const uint64_t disk_ns = 2 * DISK_NS_PER_BYTE * chunk->bytes;
-    return is_made_from_nothing(job->program, op) &&
-           tsi_worker_job_needs(job, op)->cost_ns < disk_ns;
+    return is_made_from_nothing(job, op) && tsi_worker_job_needs(job, op)->cost_ns < disk_ns;
 }
 
 // Whether the chunk is dropped for the first time; notes that it is. False when memory is out.

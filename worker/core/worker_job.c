@@ -71,6 +71,7 @@ tsi_worker_job_settle(struct tsi_worker *worker, struct tsi_worker_job *job)
         (void)tsi_vec_push(&worker->programs, job->program); // reserved when it came
         worker->programs_live--;
         job->program = NULL;
+        tsi_readers_fini(&job->readers);
         tsi_free(job->needs);
         job->needs = NULL;
         tsi_free(job->drops);
@@ -165,7 +166,6 @@ tsi_worker_job_needs(struct tsi_worker_job *job, int op)
         needs->even_bytes = even_bytes(chunk_op);
         needs->is_short = needs->cost_ns <= SHORT_NS;
         needs->waits = chunk_op->call.waits;
-        needs->is_checked = tsi_program_is_checked(job->program, op);
     }
     return needs;
 }

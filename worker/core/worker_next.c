@@ -12,8 +12,6 @@
 #include "engine/program/move.h"
 #include "worker/core/worker_state.h"
 
-enum { USERS_LOOKED_AT = 64 };
-
 // Later than all tasks that are here: from here on by distance, up to UINT64_MAX for never.
 #define LATER (UINT64_MAX - UINT32_MAX)
 
@@ -24,14 +22,9 @@ distance_by(const struct tsi_chunk_op *op, const struct tsi_input *input,
             const struct tsi_chunk_op *source, int64_t chunk, int64_t frontier)
 {
     struct tsi_chunk_set users = tsi_index_map_users(&input->map, &op->loop, &source->array, chunk);
-    int64_t user = 0;
-    int64_t next = INT64_MAX;
-    for (int i = 0; i < USERS_LOOKED_AT && tsi_chunk_set_next(&users, &user); i++) {
-        if (user >= frontier && user < next) {
-            next = user;
-        }
-    }
-    if (next == INT64_MAX || op->task_count == 0) {
+    int64_t next = 0;
+    tsi_chunk_set_skip(&users, frontier);
+    if (!tsi_chunk_set_next(&users, &next) || op->task_count == 0) {
         return UINT32_MAX;
     }
     const double part = (double)(next - frontier) / (double)op->task_count;
@@ -48,22 +41,22 @@ is_moved_at_once(const struct tsi_program *program, int source, int user)
 
 // The distance over all operations of a job that read `chunk` of operation `source`.
 static uint32_t
-distance_in(const struct tsi_worker_job *job, int source, int64_t chunk)
+distance_in(const struct tsi_worker_job *job, uint32_t source, uint32_t chunk)
 {
     const struct tsi_program *program = job->program;
+    const struct tsi_readers *readers = &job->readers;
+    const uint32_t end = readers->ranges[source].first + readers->ranges[source].count;
     uint32_t least = UINT32_MAX;
-    for (int i = source + 1; i < program->op_count; i++) {
-        const struct tsi_chunk_op *op = &program->ops[i];
-        for (int k = 0; k < op->input_count; k++) {
-            if (op->inputs[k].op == source) {
-                if (is_moved_at_once(program, source, i)) {
-                    return 0;
-                }
-                const uint32_t distance = distance_by(op, &op->inputs[k], &program->ops[source],
-                                                      chunk, job->needs[i].frontier);
-                least = distance < least ? distance : least;
-            }
+    uint32_t at = tsi_readers_next(readers, source, chunk, readers->ranges[source].first);
+    for (; at < end; at = tsi_readers_next(readers, source, chunk, at + 1)) {
+        const struct tsi_edge *edge = &readers->edges[at];
+        const struct tsi_chunk_op *op = &program->ops[edge->op];
+        if (is_moved_at_once(program, (int)source, edge->op)) {
+            return 0;
         }
+        const uint32_t distance = distance_by(op, &op->inputs[edge->input], &program->ops[source],
+                                              chunk, job->needs[edge->op].frontier);
+        least = distance < least ? distance : least;
     }
     return least;
 }
@@ -72,29 +65,24 @@ distance_in(const struct tsi_worker_job *job, int source, int64_t chunk)
 static uint32_t
 distance_as_kept(const struct tsi_worker_job *job, tsi_key key)
 {
-    const struct tsi_program *program = job->program;
+    const struct tsi_alias *aliases = NULL;
+    const uint32_t count = tsi_readers_aliases(&job->readers, key, &aliases);
     uint32_t least = UINT32_MAX;
-    for (int i = 0; i < program->op_count; i++) {
-        const struct tsi_chunk_op *op = &program->ops[i];
-        const uint32_t chunk = tsi_key_task(key) - op->kept.base;
-        if (op->work == TSI_WORK_KEPT && op->kept.job == tsi_key_job(key) &&
-            chunk < op->task_count) {
-            const uint32_t distance = distance_in(job, i, chunk);
-            least = distance < least ? distance : least;
-        }
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t distance =
+            distance_in(job, aliases[i].op, (uint32_t)(key - aliases[i].first));
+        least = distance < least ? distance : least;
     }
     return least;
 }
 
+// Most jobs never spill, so their readers are found only now. Without memory for that, or without
+// a program, a job counts as reading nothing.
 static bool
-is_delivered(const struct tsi_program *program, int op)
+find_readers(struct tsi_worker_job *job)
 {
-    for (int i = 0; i < program->target_count; i++) {
-        if (program->targets[i].op == op && program->targets[i].mode == TSI_TARGET_DELIVER) {
-            return true;
-        }
-    }
-    return false;
+    return job->program != NULL &&
+           (job->readers.program != NULL || tsi_readers_init(&job->readers, job->program));
 }
 
 static uint64_t
@@ -103,15 +91,15 @@ later(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
     uint32_t least = UINT32_MAX;
     const struct tsi_program *program = chunk->job->program;
     const uint32_t task = tsi_key_task(chunk->key);
-    if (program != NULL && task < program->task_count) {
+    if (find_readers(chunk->job) && task < program->task_count) {
         const int op = tsi_program_op_of(program, task);
-        if (is_delivered(program, op)) {
+        if (chunk->job->needs[op].is_delivered) {
             return LATER; // the client takes it as soon as it can
         }
-        least = distance_in(chunk->job, op, (int64_t)(task - program->ops[op].task_base));
+        least = distance_in(chunk->job, (uint32_t)op, task - program->ops[op].task_base);
     }
-    for (const struct tsi_worker_job *job = worker->job_list; job != NULL; job = job->next) {
-        if (job != chunk->job && job->program != NULL) {
+    for (struct tsi_worker_job *job = worker->job_list; job != NULL; job = job->next) {
+        if (job != chunk->job && find_readers(job)) {
             const uint32_t distance = distance_as_kept(job, chunk->key);
             least = distance < least ? distance : least;
         }

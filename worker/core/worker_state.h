@@ -19,6 +19,7 @@
 #include "engine/base/map.h"
 #include "engine/base/table.h"
 #include "engine/base/vec.h"
+#include "engine/program/readers.h"
 #include "worker/core/worker.h"
 #include "worker/core/worker_pool.h"
 #include "worker/core/worker_queue.h"
@@ -38,8 +39,10 @@ struct tsi_worker_needs {
     uint64_t even_bytes;  // of each output; UINT64_MAX: not all have the same
     int64_t frontier;     // no task of this chunk number or a higher one was assigned here
     uint32_t reported_us; // duration of the last task that was reported; 0: none was
-    bool is_short;
+    bool is_target;       // this and the next two are known from the start
+    bool is_delivered;
     bool is_checked;
+    bool is_short;
     bool waits;
 };
 
@@ -53,6 +56,7 @@ struct tsi_worker_job {
     const struct tsi_program *program; // NULL: none came, or it was given back
     uint64_t token;                    // of the program
     struct tsi_worker_needs *needs;    // of each operation
+    struct tsi_readers readers;        // zeroed until a chunk has to leave (worker_next.c)
     uint64_t *drops;                   // a bit of each task; NULL: none is set (worker_cheap.c)
     struct tsi_worker_chunk *chunks;
     struct tsi_worker_task *tasks;
