@@ -47,3 +47,17 @@ target_compile_definitions(sim_planted_main PRIVATE TSI_PLANT)
 if(TESSERA_SANITIZE STREQUAL "")
     tess_add_test(sim.planted sim COMMAND sim_planted_main)
 endif()
+
+# The cores and the index maps a third time, with a call in each basic block that counts it.
+add_library(tess_counted OBJECT ${scheduler_sources} ${worker_sources}
+            ${PROJECT_SOURCE_DIR}/engine/program/index_map.c
+            ${PROJECT_SOURCE_DIR}/engine/program/program.c
+            ${PROJECT_SOURCE_DIR}/engine/program/readers.c)
+target_link_libraries(tess_counted PRIVATE tess_warnings tess_settings tess_program)
+target_compile_options(tess_counted PRIVATE -fsanitize-coverage=trace-pc)
+target_sources(sim_scale_main PRIVATE $<TARGET_OBJECTS:tess_counted>)
+if(TESSERA_SANITIZE STREQUAL "")
+    foreach(setting IN ITEMS one four loss spill)
+        tess_add_test(sim.scale_${setting} sim COMMAND sim_scale_main all all ${setting})
+    endforeach()
+endif()
