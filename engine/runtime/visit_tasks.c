@@ -5,6 +5,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
+#include "engine/program/needed.h"
 #include "engine/program/user.h"
 #include "engine/runtime/compute.h"
 #include "tessera/expression.h"
@@ -21,6 +22,13 @@ struct walk {
     void *context;
 };
 
+static int64_t
+tag_of(const struct tsi_chunk_op *op)
+{
+    const bool has_tag = tsi_user_is_called(op) && op->call.arguments.integer_count > 0;
+    return has_tag ? op->call.arguments.integers[0] : 0;
+}
+
 static tess_status
 reach(struct walk *walk, int op_index, int64_t chunk)
 {
@@ -34,14 +42,12 @@ reach(struct walk *walk, int op_index, int64_t chunk)
         return TESS_ELIMIT;
     }
     walk->marks[task] = walk->target + 1;
-    const bool has_tag = tsi_user_is_called(op) && op->call.arguments.integer_count > 0;
-    walk->visit(walk->context,
-                &(tess_planned_task){.target = walk->target,
-                                     .tag = has_tag ? op->call.arguments.integers[0] : 0,
-                                     .chunk = chunk,
-                                     .chunk_count = op->task_count,
-                                     .cost_ns = walk->costs_ns[op_index],
-                                     .is_repeated = mark != 0});
+    walk->visit(walk->context, &(tess_planned_task){.target = walk->target,
+                                                    .tag = tag_of(op),
+                                                    .chunk = chunk,
+                                                    .chunk_count = op->task_count,
+                                                    .cost_ns = walk->costs_ns[op_index],
+                                                    .is_repeated = mark != 0});
     return tsi_vec_push(&walk->waiting, task) ? TESS_OK : TESS_ENOMEM;
 }
 
@@ -98,13 +104,11 @@ walk_plan(struct walk *walk, const struct tsi_plan *plan, int count)
     return status;
 }
 
-tess_status
-tess_visit_tasks(tess_array *const *arrays, int count, int64_t limit,
-                 void (*visit)(void *context, const tess_planned_task *task), void *context)
+static tess_status
+plan_arrays(const char *name, tess_array *const *arrays, int count, struct tsi_plan *plan)
 {
-    tess_status status = arrays == NULL || count <= 0 || limit < 0 || visit == NULL
-                             ? TESS_EINVAL
-                             : tsi_compute_check_all("visit_tasks", arrays, count);
+    tess_status status =
+        arrays == NULL || count <= 0 ? TESS_EINVAL : tsi_compute_check_all(name, arrays, count);
     if (status != TESS_OK) {
         return status;
     }
@@ -115,15 +119,54 @@ tess_visit_tasks(tess_array *const *arrays, int count, int64_t limit,
     for (int i = 0; i < count; i++) {
         targets[i] = (struct tsi_plan_target){.array = arrays[i], .mode = TSI_TARGET_DELIVER};
     }
-    struct tsi_plan plan = {0};
     struct tsi_error error = {.status = TESS_OK};
-    struct walk walk = {.limit = limit, .visit = visit, .context = context};
     tsi_compute_note_room(arrays[0]->session);
-    status = tsi_plan_make(targets, count, &plan, &error);
+    status = tsi_plan_make(targets, count, plan, &error);
+    tsi_free(targets);
+    return status;
+}
+
+tess_status
+tess_visit_tasks(tess_array *const *arrays, int count, int64_t limit,
+                 void (*visit)(void *context, const tess_planned_task *task), void *context)
+{
+    struct tsi_plan plan = {0};
+    struct walk walk = {.limit = limit, .visit = visit, .context = context};
+    tess_status status =
+        limit < 0 || visit == NULL ? TESS_EINVAL : plan_arrays("visit_tasks", arrays, count, &plan);
     if (status == TESS_OK) {
         status = walk_plan(&walk, &plan, count);
     }
     tsi_plan_fini(&plan);
-    tsi_free(targets);
+    return status;
+}
+
+static tess_status
+find_least(const struct tsi_program *program, int64_t tag, int64_t *least)
+{
+    struct tsi_needed *needed = tsi_needed_new(program);
+    if (needed == NULL) {
+        return TESS_ENOMEM;
+    }
+    *least = 0;
+    for (int i = 0; i < program->op_count; i++) {
+        if (tag_of(&program->ops[i]) == tag && needed[i].count > *least) {
+            *least = needed[i].count;
+        }
+    }
+    tsi_free(needed);
+    return TESS_OK;
+}
+
+tess_status
+tess_least_tasks(tess_array *const *arrays, int count, int64_t tag, int64_t *least)
+{
+    struct tsi_plan plan = {0};
+    tess_status status =
+        least == NULL ? TESS_EINVAL : plan_arrays("least_tasks", arrays, count, &plan);
+    if (status == TESS_OK) {
+        status = find_least(plan.program, tag, least);
+    }
+    tsi_plan_fini(&plan);
     return status;
 }

@@ -83,6 +83,11 @@ TESS_NODISCARD TESS_API tess_status
 tess_visit_tasks(tess_array *const *arrays, int count, int64_t limit,
                  void (*visit)(void *context, const tess_planned_task *task), void *context);
 
+// Sets `*least` to a lower bound of the number of tasks with the tag `tag` that computing `arrays`
+// would run. Its time does not depend on the number of tasks. Fails like tess_visit_tasks().
+TESS_NODISCARD TESS_API tess_status tess_least_tasks(tess_array *const *arrays, int count,
+                                                     int64_t tag, int64_t *least);
+
 // Serializes the expression of `x` as 64-bit words, and passes them to `put` in pieces.
 //
 // In-memory and persisted arrays are the sources of the expression, and the words only refer to

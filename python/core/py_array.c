@@ -171,6 +171,21 @@ array_shape(PyObject *self, void *unused)
     return result;
 }
 
+// Whether the package's limit allows a tuple of `count` sizes. If not, an exception is set.
+static bool
+may_list(int64_t count)
+{
+    enum { ALWAYS_LISTED = 1 << 16 };
+    if (count <= ALWAYS_LISTED) {
+        return true;
+    }
+    PyObject *none =
+        tsi_py_call_back("tessera._runtime.limits", "check_chunk_objects",
+                         Py_BuildValue("sLs", "x.chunks", (long long)count, "sizes along an axis"));
+    Py_XDECREF(none);
+    return none != NULL;
+}
+
 // The sizes of the chunks of one axis.
 static PyObject *
 axis_chunks(const tess_array *array, int axis)
@@ -191,6 +206,11 @@ array_chunks(PyObject *self, void *unused)
 {
     if (!tsi_py_settle(self)) {
         return NULL;
+    }
+    for (int i = 0; i < tess_array_ndim(array_of(self)); i++) {
+        if (!may_list(tess_array_chunk_count(array_of(self), i))) {
+            return NULL;
+        }
     }
     const tess_array *array = array_of(self);
     const int ndim = tess_array_shape(array).ndim - hidden_axes(self);

@@ -149,6 +149,30 @@ planned_tasks(PyObject *module, PyObject *args)
     return answer;
 }
 
+static PyObject *
+least_tasks(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    PyObject *tuple = NULL;
+    tess_array **arrays = NULL;
+    long long tag = 0;
+    int64_t least = 0;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O!L", tsi_py_home, &home, &PyTuple_Type, &tuple, &tag) ||
+        (arrays = tsi_py_join_tuple(home, tuple)) == NULL) {
+        return NULL;
+    }
+    const int count = (int)PyTuple_Size(tuple);
+    PyThreadState *thread = PyEval_SaveThread();
+    const tess_status status = tess_least_tasks(arrays, count, tag, &least);
+    PyEval_RestoreThread(thread);
+    tsi_py_leave(home);
+    PyMem_Free(arrays);
+    return status == TESS_ELIMIT ? Py_NewRef(Py_None)
+           : status != TESS_OK   ? tsi_py_raise(status, "the arrays cannot be planned")
+                                 : PyLong_FromLongLong(least);
+}
+
 // Adds to `found` the handles that are inputs of `x`, with a reference each. The session is locked.
 static bool
 find_inputs(const struct tsi_py_session *home, tess_array *x, PyObject ***found, size_t *count)
@@ -244,6 +268,9 @@ PyMethodDef tsi_py_stage_methods[] = {
     {"zarr_sources", zarr_sources, METH_O,
      "zarr_sources(x, /)\n--\n\nThe locations of the Zarr arrays that `x` reads, each ended by a "
      "zero."},
+    {"least_tasks", least_tasks, METH_VARARGS,
+     "least_tasks(session, arrays, tag, /)\n--\n\n"
+     "A lower bound of the number of tasks with a tag; None if the program exceeds a limit."},
     {"function_results", function_results, METH_VARARGS,
      "function_results(session, arrays, /)\n--\n\n"
      "The lender, the number and the array of each result of a function, inputs first."},

@@ -7,10 +7,12 @@ too.
 
 from __future__ import annotations
 
+import math
 from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING
 
 import tessera.array
+from tessera._runtime.limits import check_chunk_objects
 from tessera.array._base.chunks import Sizes
 from tessera.array._base.chunks import normalize_chunks as normalize_chunks
 
@@ -34,6 +36,7 @@ def slices_from_chunks(chunks: Sizes) -> list[tuple[slice, ...]]:
     >>> da.core.slices_from_chunks(((2, 1),))
     [(slice(0, 2, None),), (slice(2, 3, None),)]
     """
+    check_chunk_objects("slices_from_chunks", math.prod(map(len, chunks)), "indices")
     axes = ([slice(*span) for span in pairwise([0, *accumulate(sizes)])] for sizes in chunks)
     return list(product(*axes))
 

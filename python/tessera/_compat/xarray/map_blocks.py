@@ -27,6 +27,7 @@ from tessera._graph.collections import has_grid, is_of_dask, lazy_variables, wit
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import LAZY
+from tessera._runtime.limits import check_chunk_objects
 from tessera._util.nested import leaves
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.encoded import has_fixed_size
@@ -242,6 +243,7 @@ def _by_calls(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _Ex
     pieces: list[dict[tuple[int, ...], Any]] = [{} for _ in expected.lazy]
     call = partial(Delayed, _call) if (is_deferred := runs_python()) else _call
     shared = Captured(expected, by_reference=True) if is_deferred else expected
+    check_chunk_objects("map_blocks", math.prod(map(len, chunks.values())))
     for numbers in product(*(range(len(sizes)) for sizes in chunks.values())):
         index = dict(zip(chunks, numbers, strict=True))
         made: Any = call(func, shared, index, kwargs, *(_block(x, chunks, index) for x in inputs))  # type: ignore[arg-type]

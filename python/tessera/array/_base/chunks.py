@@ -15,6 +15,7 @@ from typing import Any, SupportsIndex
 import numpy as np
 
 from tessera import _core, config
+from tessera._runtime.limits import check_chunk_objects
 from tessera.utils import parse_bytes
 
 # Entries are Any, since mypy infers `object` for a list or a dict such as {0: "auto", 1: -1}.
@@ -189,6 +190,7 @@ def normalize(chunks: Chunks, shape: tuple[int, ...], itemsize: int) -> AxisChun
 def _sizes(part: Any, size: int) -> tuple[int, ...]:
     if not isinstance(part, tuple):
         step: int = part
+        check_chunk_objects("chunks", -(-size // step), "sizes along an axis")
         return (step,) * (size // step) + ((size % step,) if size % step or size == 0 else ())
     if sum(part) != size or min(part, default=-1) < 0:
         raise ValueError(

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import itertools
+import math
 from typing import Any
 
 import numpy as np
@@ -11,6 +12,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Masked
 from tessera._graph.explicit import Lazy, delayed_of, tasks_of
+from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import with_name
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._classes.array import Array
@@ -41,6 +43,7 @@ def array_from_graph(
     dtype = np.dtype(dtype)
     layered = graph if name in getattr(graph, "layers", ()) else None
     chunks, graph = normalize_chunks(chunks, shape, dtype=dtype), tasks_of(graph)
+    check_chunk_objects("Array", math.prod(map(len, chunks)))
     keys = list(itertools.product([name], *(range(len(sizes)) for sizes in chunks)))
     if (made := _same_array(graph, keys, chunks, dtype, meta)) is None:
         grid = listed(chunks, dtype, meta, delayed_of(graph, keys, what="Array"))

@@ -162,8 +162,8 @@ def applied(
     build, reads = _Application(kernel, grids, kept, results, listed), [x for x, _ in grids]
     if len(results) == 1:
         ((kind, chunks),) = results
-        return [Grid(chunks, plain_type(kind), _meta(kind), build, reads)]
-    tasks = Grid(list(kept.values()), object, None, build, reads)
+        return [Grid(chunks, plain_type(kind), _meta(kind), build, reads, coverage=1)]
+    tasks = Grid(list(kept.values()), object, None, build, reads, coverage=1)
     return [
         Grid(chunks, plain_type(kind), _meta(kind), partial(_result, tasks, number), [tasks])
         for number, (kind, chunks) in enumerate(results)

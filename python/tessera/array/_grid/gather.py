@@ -135,5 +135,7 @@ def gathered(name: str, move: Callable[..., Any], grids: Sequence[Grid], is_lazy
     with contextlib.nullcontext() if is_lazy else sessions.using(sessions.local()):
         build = _Gathering(sources, move(*(_positions_of(*one) for one in sources)), is_lazy)
     made = Grid(build.positions.chunks, grids[0].dtype, build.meta, build, grids)
+    if build.is_lazy:  # each chunk has a task for every chunk of the sources
+        made.tasks_per_chunk = max(made.tasks_per_chunk, sum(x.chunk_count for x in grids))
     made.has_dates = all(x.has_dates for x in grids) or made.has_dates
     return made

@@ -4,12 +4,17 @@
 The engine needs the size in bytes of each chunk before it runs. A grid holds the chunks for which
 that is not known: foreign arrays, Python objects, and the results of graphs with unknown sizes. It
 makes the task of a chunk when that is first needed, so a slice of a large grid is cheap.
+
+A grid also estimates how many tasks one of its chunks takes, so that a compute with too many is
+refused before they are made. The estimate counts only the largest step, such as the chunks that a
+reduction starts from.
 """
 
 from __future__ import annotations
 
 import functools
 import itertools
+import math
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -18,6 +23,7 @@ import numpy as np
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._graph.tasks import ChunkIndex, task
+from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import key_of
 from tessera.array._base.chunk_types import meta_of
 from tessera.array._base.chunks import grid_sizes, is_unknown
@@ -30,8 +36,11 @@ class Grid:
 
     `build(index)` returns a function followed by its arguments, or an existing task. It determines
     the name of the grid, unless one is given. Equal grids have equal names, and share their tasks.
-    `reads` are the grids whose tasks it asks for.
+    `reads` are the grids whose tasks it asks for. If a chunk may combine several of theirs,
+    `coverage` is the fraction of their chunks that the whole grid reads.
     """
+
+    tasks_per_chunk: float = 1
 
     def __init__(
         self,
@@ -41,6 +50,7 @@ class Grid:
         build: Callable[[ChunkIndex], Any],
         reads: Sequence[Grid] = (),
         name: str | None = None,
+        coverage: float | None = None,
     ) -> None:
         self.chunks: tuple[tuple[Any, ...], ...] = tuple(map(grid_sizes, chunks))
         self.shape: tuple[Any, ...] = tuple(
@@ -64,8 +74,10 @@ class Grid:
         is_from_caller = reads and all(x.has_dates is False for x in reads)
         self.has_dates: bool | None = False if is_from_caller else None
 
+        self.tasks_per_chunk = max(1, _tasks_per_chunk(self.chunk_count, reads, coverage))
         self._depth: int = 1 + max((x._depth for x in reads), default=0)
         if self._depth > DEPTH_MAX:
+            check_chunk_objects(f"a chain of more than {DEPTH_MAX} operations", self.task_count)
             built = dict(zip(self.indices(), self.blocks(), strict=True))
             self._build, self._depth = built.__getitem__, 1
 
@@ -80,12 +92,23 @@ class Grid:
         """For each axis, the positions at which its chunks start, and its length."""
         return [np.array([0, *itertools.accumulate(sizes)]) for sizes in self.chunks]
 
+    @property
+    def chunk_count(self) -> int:
+        return math.prod(self.numblocks)
+
+    @property
+    def task_count(self) -> float:
+        return self.chunk_count * self.tasks_per_chunk
+
     def indices(self) -> Iterator[ChunkIndex]:
+        """Return the indices of all chunks, for a caller that needs all their tasks."""
+        check_chunk_objects("compute", self.task_count)
         return itertools.product(*map(range, self.numblocks))
 
     def block(self, index: ChunkIndex) -> Delayed:
         """Return the task of a chunk."""
         if index not in self._tasks:
+            check_chunk_objects("compute", self.tasks_per_chunk)
             made = self._build(index)
             self._tasks[index] = (
                 task(f"{self.name}-{index}", *made) if type(made) is tuple else made
@@ -96,9 +119,11 @@ class Grid:
         """Return the tasks of all chunks in C order."""
         return list(map(self.block, self.indices()))
 
-    def moved(self, chunks: Any, build: Callable[[ChunkIndex], Any]) -> Grid:
+    def moved(
+        self, chunks: Any, build: Callable[[ChunkIndex], Any], coverage: float | None = None
+    ) -> Grid:
         """Return a grid that has elements of this one in other places."""
-        made = Grid(chunks, self.dtype, self.meta, build, [self])
+        made = Grid(chunks, self.dtype, self.meta, build, [self], coverage=coverage)
         made.has_dates = self.has_dates
         return made
 
@@ -113,6 +138,8 @@ class Grid:
             return task(f"{self.name}-shape-{index}", np.shape, self.block(index))
 
         unknown = [axis for axis, sizes in enumerate(self.chunks) if is_unknown(sizes)]
+        count = sum(self.numblocks[axis] for axis in unknown)
+        check_chunk_objects("compute_chunk_sizes", count * self.tasks_per_chunk)
         rows = compute(*([shape_task(a, i) for i in range(self.numblocks[a])] for a in unknown))
         chunks = list(self.chunks)
         for axis, shapes in zip(unknown, rows, strict=True):
@@ -129,6 +156,17 @@ class Grid:
                 "x.compute_chunk_sizes() first"
             )
         return self.counted
+
+
+def _tasks_per_chunk(count: int, reads: Sequence[Grid], coverage: float | None) -> float:
+    """Estimate this for a grid of `count` chunks. Where it is in doubt, the estimate is low."""
+    if count == 0 or not reads:
+        return 1
+    if coverage is not None:
+        return coverage * max(x.task_count for x in reads) / count
+    if paired := [x.tasks_per_chunk for x in reads if x.chunk_count == count]:
+        return max(paired)
+    return min(min(x.tasks_per_chunk, x.task_count / count) for x in reads)
 
 
 def listed(chunks: Any, dtype: Any, meta: Any, blocks: Sequence[Delayed]) -> Grid:

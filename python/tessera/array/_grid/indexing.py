@@ -65,11 +65,12 @@ def _length(size: Any, key: Any) -> Any:
 
 def regrouped(grid: Grid, plans: Mapping[int, Plan], recipe: Any) -> Grid:
     """Apply plans to some axes. `recipe` is a short value that determines the plans."""
-    chunks = list(grid.chunks)
+    chunks, coverage = list(grid.chunks), 1.0
     for axis, plan in plans.items():
         sizes = grid.chunks[axis]
         chunks[axis] = tuple(sum(_length(sizes[i], key) for i, key in pieces) for pieces in plan)
-    return grid.moved(chunks, _Regrouping(grid, plans, recipe)) if plans else grid
+        coverage *= len({i for pieces in plan for i, _ in pieces}) / max(1, len(sizes))
+    return grid.moved(chunks, _Regrouping(grid, plans, recipe), coverage) if plans else grid
 
 
 def pieces_of(borders: Any, span: range) -> list[Piece]:

@@ -54,14 +54,12 @@ def tree(
     widths = {axis: max(2, split_every.get(axis, 2)) for axis in axes}
     while any(grid.numblocks[axis] > width for axis, width in widths.items()):
         chunks = [sizes[:: widths.get(axis, 1)] for axis, sizes in enumerate(grid.chunks)]
-        grid = Grid(
-            chunks, object, None, partial(_combine_task, combine, grid, widths, True), [grid]
-        )
+        build = partial(_combine_task, combine, grid, widths, True)
+        grid = Grid(chunks, object, None, build, [grid], coverage=1)
     chunks = [
         (output_size,) if axis in widths else sizes
         for axis, sizes in enumerate(grid.chunks)
         if keepdims or axis not in widths
     ]
-    return Grid(
-        chunks, dtype, meta, partial(_combine_task, aggregate, grid, widths, keepdims), [grid]
-    )
+    build = partial(_combine_task, aggregate, grid, widths, keepdims)
+    return Grid(chunks, dtype, meta, build, [grid], coverage=1)

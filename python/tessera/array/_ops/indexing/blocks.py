@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._graph.collections import is_expression, tasks_of
+from tessera._runtime.limits import check_chunk_objects
 from tessera._util import hooks
 from tessera.array._base.calls import make
 from tessera.array._functions.layouts import Layout, axes_of_chunks, declared_chunks
@@ -22,6 +23,7 @@ def _take(x: Array, axis: int, part: Any) -> Array:
     """The chunks of one axis that `part` names."""
     if part is None:
         raise ValueError("x.blocks[…]: None and np.newaxis are not valid chunk indices")
+    check_chunk_objects("x.blocks[…]", x.numblocks[axis], "sizes along an axis")
     try:
         chosen = np.atleast_1d(np.arange(x.numblocks[axis])[part])
     except IndexError:
@@ -89,4 +91,5 @@ class Blocks:
         list of Array
             One array for each chunk.
         """
+        check_chunk_objects("x.blocks.ravel", self.size, "arrays")
         return [self[index] for index in np.ndindex(self.shape)]
