@@ -26,6 +26,7 @@ from tessera._graph.task_graph import (
     Deferred,
 )
 from tessera._runtime.errors import UndeclaredError
+from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.values import Promise
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves, mapped, parts_of
@@ -177,6 +178,7 @@ def _persisted(values: Any, options: dict[str, Any]) -> tuple[Any, ...]:
     for leaf in leaves(values, object):
         with_arrays_changed(lambda x: found.setdefault(id(x), x), leaf)
     arrays = {key: x for key, x in found.items() if not has_grid(x)}
+    check_chunk_objects("persist", sum(x.npartitions for x in found.values() if has_grid(x)))
     blocks = {key: list(x.to_delayed().flat) for key, x in found.items() if key not in arrays}
     calls = leaves([values, list(blocks.values())], Deferred)
     results, held = evaluate(

@@ -12,6 +12,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.scheduling import Scheduling, without_passes
+from tessera._runtime import limits
 from tessera._util import hooks
 
 TARGET, TOKEN, CHUNK, CHUNK_COUNT, COST, IS_REPEATED = range(6)  # as in tess_planned_task
@@ -52,11 +53,25 @@ def planned_tasks(arrays: Sequence[Any], how: Scheduling, limit: int = 0) -> Pla
     return PlannedTasks(rows, found[1], found[3] / max(found[2], 1))
 
 
+def _check_task_count(arrays: Sequence[Any], handle: Any, how: Scheduling) -> None:
+    """Refuse a compute that needs too many tasks of a source, without listing them."""
+    each = handle.source.tasks_per_chunk if handle.source else 1
+    if handle.task_count * each > limits.CHUNK_OBJECTS_MAX:
+        unfused, session = (*how.disabled, "calls"), how.session
+        asked = session, tuple(arrays), handle.token
+        least = without_passes(unfused, session, _core.least_tasks, *asked)
+        limits.check_chunk_objects(
+            "compute", each * (handle.task_count if least is None else least)
+        )
+
+
 def needed_chunks(
     arrays: Sequence[Any], handles: Sequence[Any], how: Scheduling
 ) -> dict[int, list[int]]:
     """Return the chunks that the arrays need of each function, by its token, in order of use."""
     counted = [part for x in arrays for part in (_core.selection_operands(x) or [x])[:2]]
+    for handle in handles:
+        _check_task_count(counted, handle, how)
     if (tasks := planned_tasks(counted, how)) is None:
         return {handle.token: list(range(handle.task_count)) for handle in handles}
     return {one.token: rows[:, CHUNK].tolist() for one, rows in tasks.by_function(handles)}

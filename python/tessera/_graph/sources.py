@@ -15,6 +15,7 @@ from tessera._graph.collections import as_deferred, is_expression
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkTask
+from tessera._runtime.limits import check_chunk_objects
 from tessera._runtime.sessions import current
 from tessera._util.locations import file_locations, identity, is_zarr_array, location_of
 from tessera._util.nested import leaves
@@ -75,6 +76,9 @@ class Sources:
                     waiting += leaves(parts, (_core.Array, Deferred, Captured))
             for lender in _core.lenders(current(), tuple(new)):
                 if id(lender) not in lenders and getattr(lender, "source", None):
+                    check_chunk_objects(
+                        "compute", lender.task_count * lender.source.tasks_per_chunk
+                    )
                     waiting += map(lender.source.task, range(lender.task_count))
                 lenders[id(lender)] = lender
         return tuple(arrays.values()), list(lenders.values()), arguments

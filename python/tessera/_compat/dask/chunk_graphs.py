@@ -23,6 +23,7 @@ from tessera._graph.collections import has_grid, tasks_of
 from tessera._graph.explicit import Lazy
 from tessera._graph.task_graph import Deferred
 from tessera._graph.visualize import Graph
+from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import hooks
 
@@ -39,6 +40,7 @@ class _Chunks(Mapping[Hashable, Any]):
         return math.prod(self._counts)
 
     def __iter__(self) -> Iterator[Hashable]:
+        check_chunk_objects("__dask_graph__", len(self), "keys")
         return itertools.product([self._name], *map(range, self._counts))
 
     def __getitem__(self, key: Any) -> Any:

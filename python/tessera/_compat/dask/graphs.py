@@ -18,6 +18,7 @@ from tessera._graph.collections import ARRAYS, lazy_variables
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import sessions
+from tessera._runtime.limits import check_chunk_objects
 from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
 from tessera._util.warnings import warn_unknown
 from tessera.array import Array
@@ -106,6 +107,7 @@ class ArrayProtocol(_Protocol):
         def keys(prefix: tuple[Any, ...], counts: tuple[int, ...]) -> Any:
             return [keys((*prefix, i), counts[1:]) for i in range(counts[0])] if counts else prefix
 
+        check_chunk_objects("__dask_keys__", self._collection.npartitions, "keys")
         found = keys((self._collection.name,), self._collection.numblocks)
         return found if type(found) is list else [found]
 

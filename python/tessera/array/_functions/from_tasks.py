@@ -67,6 +67,7 @@ class TaskSource(SourceKernel):
     """The kernel of `from_tasks`. It is called only by a compute that was not staged."""
 
     __name__ = "tasks"
+    tasks_per_chunk: float = 1
 
     def __init__(self, name: str, block: Block, chunks: Sizes, kind: Any) -> None:
         self._name, self._block, self._chunks = name, block, chunks
@@ -90,12 +91,16 @@ class TaskSource(SourceKernel):
         return self._name
 
 
-def from_tasks(name: str, block: Block, chunks: Sizes, kind: Any) -> Any:
+def from_tasks(
+    name: str, block: Block, chunks: Sizes, kind: Any, tasks_per_chunk: float = 1
+) -> Any:
     """Return an array whose chunk `index` is the result of `block(index)`.
 
     `kind` is a dtype of fixed size or a MaskedType. `name` identifies the calls in tokens.
     """
-    return marshal.apply(TaskSource(name, block, chunks, kind), [], [(kind, chunks)])[0]
+    source = TaskSource(name, block, chunks, kind)
+    source.tasks_per_chunk = tasks_per_chunk
+    return marshal.apply(source, [], [(kind, chunks)])[0]
 
 
 def tasks(form: ChunkForm, chunk: Callable[..., Any], numbers: set[int], task: Task) -> list[Any]:

@@ -110,7 +110,7 @@ def array_of(grid: Grid, *, is_certain: bool = False) -> Any:
     """
     if not is_dense(grid):
         return _core.backed(Array, Backing(grid))
-    made = from_tasks(grid.name, grid.block, grid.chunks, type_of(grid.meta))
+    made = from_tasks(grid.name, grid.block, grid.chunks, type_of(grid.meta), grid.tasks_per_chunk)
     if not is_certain and made._backing is None:
         made = with_fallback(made, partial(probed, grid), ())
     made._alternative = Backing(grid)

@@ -27,6 +27,7 @@ from tessera._graph.sources import Sources, unwrapped
 from tessera._graph.task_graph import TaskGraph
 from tessera._graph.writes import Write, deferred
 from tessera._runtime import sessions
+from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize import pickling
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import with_name
@@ -446,6 +447,7 @@ def to_delayed(x: Array, optimize_graph: bool = True) -> Any:
     array([3, 4])
     """
     x = x.copy() if x._is_counted else hooks.grid.as_declared(x)
+    check_chunk_objects("to_delayed", x.npartitions)
     found = np.empty(x.numblocks, object)
     for index in np.ndindex(x.numblocks):
         block = x._chunk_task(index)
