@@ -157,3 +157,8 @@ def test_a_persisted_array_keeps_its_hardness_without_its_source():
     x = da.from_array(source, 3).persist()
     x[...] = 9
     assert x.count().compute() == DATA.count() and source.count == DATA.size
+
+
+def test_the_truth_of_a_missing_element_is_numpys():
+    a = np.ma.masked_array([3], [True])
+    assert (bool(da.from_array(a)), bool(da.from_array(a)[0])) == (bool(a), bool(a[0]))

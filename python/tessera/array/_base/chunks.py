@@ -127,7 +127,7 @@ def _by_axes(chunks: Any, shape: tuple[int, ...]) -> list[Any]:
         parts = list(chunks)
         if len(shape) == 1 and len(parts) > 1 and not isinstance(parts[0], Sequence):
             parts = [parts]
-        elif (not parts and not any(shape)) or (not shape and parts in ([1], [(1,)])):
+        elif (not parts and not any(shape)) or (not shape and len(parts) == 1):
             parts = [WHOLE] * len(shape)
     elif isinstance(chunks, Mapping):
         named = dict(zip(axes_in(list(chunks), len(shape), "chunks"), chunks.values(), strict=True))

@@ -317,7 +317,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         return Deferred(_computed, *mask_flags.parts_of(self), self._fill)
 
     def __bool__(self) -> bool:
-        return bool(self.filled(0))
+        return bool(self.data if self.ndim else self.filled(0))  # only `masked` itself is false
 
     def __int__(self) -> int:
         return int(self.reshape(()).compute())

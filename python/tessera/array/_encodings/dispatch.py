@@ -70,6 +70,19 @@ def _routine(name: str, *args: Any) -> Any:
     return getattr(_core.routines, name)(*args)
 
 
+def _assign_after_reading(x: Any, key: Any, values: Any) -> Any:
+    """Assign to the result of a function, and keep the optimizer from skipping what is overwritten.
+
+    Those chunks may have a hard mask that was not declared, which only running the function shows.
+    """
+    made = _routine("assign", x, key, values)
+    if made._backing is not None or x.dtype.kind == "V":
+        return made
+    old = _routine("slice", x, key)
+    values = _public("where")((old != old) & False, old, asarray(values, x.dtype))
+    return _routine("assign", x, key, values)
+
+
 def _has_origin(args: Any) -> bool:
     return any(x._origin is not None for x in arrays_in(args))
 
@@ -119,7 +132,8 @@ def reduction(name: str, args: tuple[Any, ...]) -> Any:
 def routine(name: str, *args: Any) -> Any:
     """Call an operation of the C library by its name."""
     if _has_origin(args):
-        function = partial(_routine, name)
+        may_hide_mask = name == "assign" and args[0]._origin is not None and args[0]._is_counted
+        function = _assign_after_reading if may_hide_mask else partial(_routine, name)
         if name in FOR_ANY_CHUNKS and all(x._is_counted for x in arrays_in(args)):
             return derived_by_shape(name, function, args)
         is_deferred = name not in IMMEDIATE and any(x._is_pending for x in arrays_in(args))
