@@ -29,8 +29,8 @@ def parts_of(x: Any) -> list[Any]:
 
 def of_chunk(chunk: Any) -> Any:
     """Return the flags of a chunk, which need not be masked."""
-    flags = np.ma.getmaskarray(chunk).astype(np.uint8)  # type: ignore[no-untyped-call]
-    if np.ma.isMaskedArray(chunk) and chunk.hardmask:  # type: ignore[no-untyped-call]
+    flags = np.ma.getmaskarray(chunk).astype(np.uint8)
+    if np.ma.isMaskedArray(chunk) and chunk.hardmask:
         flags |= np.uint8(HARD)
     return flags
 
