@@ -162,3 +162,26 @@ def test_a_persisted_array_keeps_its_hardness_without_its_source():
 def test_the_truth_of_a_missing_element_is_numpys():
     a = np.ma.masked_array([3], [True])
     assert (bool(da.from_array(a)), bool(da.from_array(a)[0])) == (bool(a), bool(a[0]))
+
+
+class LazyPart:
+    """Slices of it stay lazy, and only its conversion shows that elements are missing."""
+
+    def __init__(self, data):
+        self._data, self.shape, self.dtype, self.ndim = data, data.shape, data.dtype, data.ndim
+        self._meta = np.empty((0,) * data.ndim, data.dtype)
+
+    def __getitem__(self, key):
+        return LazyPart(self._data[key])
+
+    def __array__(self, dtype=None, copy=None):
+        return self._data
+
+    def __array_function__(self, *unused):
+        return NotImplemented
+
+
+def test_a_source_with_lazy_slices_keeps_a_mask_that_was_not_declared():
+    source = LazyPart(DATA)
+    x = da.from_array(source, 3, meta=source._meta)
+    check(x.map_blocks(np.asanyarray, dtype=float), DATA)

@@ -79,7 +79,8 @@ def _type_of_chunks(source: Any, getitem: Any, lock: Any, meta: Any) -> Any:
             meta = source[(slice(0, 0),) * len(source.shape)]
             if isinstance(meta, np.ma.MaskedArray):
                 return _masked_type(meta.dtype, meta)  # netCDF4 scales integers to floats
-    if declares_foreign(meta) or (meta is None and is_foreign(source)):
+    # The slices of a foreign source may be lazy, and then only converting them shows a mask.
+    if declares_foreign(meta) or (is_foreign(source) and (meta is None or getitem is None)):
         return ChunkType(source.dtype, meta)
     if meta is None and library == "netCDF4" and getattr(source, "mask", False):
         meta = np.ma.MaskedArray  # it has no axes, or masks only chunks with missing elements
