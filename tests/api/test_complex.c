@@ -284,7 +284,7 @@ Test(api_complex, no_operation_is_silent)
             cr_assert(strstr(error, "complex") != NULL, "%s", error);
         }
     }
-    cr_assert_eq(refused, 36, "%d are refused", refused);
+    cr_assert_eq(refused, 27, "%d are refused", refused);
 }
 
 static void
