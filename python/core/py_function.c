@@ -12,6 +12,7 @@
 #include "python/core/py_interrupt.h"
 
 static _Thread_local int calls_back; // that are under way
+static _Thread_local tess_task *own_task;
 
 bool
 tsi_py_is_called_back(void)
@@ -171,6 +172,8 @@ run_task(tess_task *task)
     const PyGILState_STATE gil = PyGILState_Ensure();
     struct tsi_py_interruptible interruptible;
     tsi_py_interrupt_enter(&interruptible, task);
+    tess_task *outer_task = own_task;
+    own_task = task;
     calls_back++;
     PyObject *failure = tsi_py_call_back(
         "tessera.array._functions.execution", "run_stages",
@@ -181,6 +184,7 @@ run_task(tess_task *task)
                       describe_boxes(task->results, task->result_count, NULL, PyBUF_WRITE),
                       describe_selection(&task->arguments)));
     calls_back--;
+    own_task = outer_task;
     tsi_py_interrupt_leave(&interruptible);
     tess_status status = TESS_OK;
     if (failure != Py_None) {
@@ -221,7 +225,17 @@ run_called_back(PyObject *module, PyObject *function)
     return result;
 }
 
+static PyObject *
+is_cancelled(PyObject *module, PyObject *unused)
+{
+    (void)module;
+    (void)unused;
+    return PyBool_FromLong(own_task != NULL && own_task->is_cancelled(own_task));
+}
+
 static PyMethodDef methods[] = {
+    {"is_cancelled", is_cancelled, METH_NOARGS,
+     "is_cancelled()\n--\n\nWhether this thread runs a task whose compute has ended."},
     {"run_called_back", run_called_back, METH_O,
      "run_called_back(function, /)\n--\n\nCalls `function` on behalf of a task."},
     {NULL, NULL, 0, NULL},

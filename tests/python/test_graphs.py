@@ -82,8 +82,9 @@ def test_sizes_are_declared_later_without_running_a_task(tmp_path):
     assert x.shape == (3,) and not (tmp_path / "log").exists()
     assert x.compute().tolist() == [0, 0, 1]
     x._chunks = ((2, 2),)
+    assert x.sum().compute() == 1
     with pytest.raises(ValueError, match=r"\(1,\) where \(2,\) was declared"):
-        x.sum().compute()
+        da.sort(x).compute()
     with pytest.raises(ValueError, match="other numbers of chunks"):
         x._chunks = ((3,),)
 

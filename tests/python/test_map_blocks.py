@@ -117,7 +117,7 @@ def test_an_exception_is_raised_as_it_is(x):
 
 def test_what_was_not_declared_is_refused(x):
     for function, kind, words in [
-        (lambda b: b[:1], ValueError, "declared"),
+        (lambda b: np.stack([b, b]), ValueError, "declared"),
         (lambda b: None, TypeError, "None"),
         (lambda b: b + 0.5, TypeError, "does not fit"),
     ]:

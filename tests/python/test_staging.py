@@ -24,6 +24,7 @@ from numpy.testing import assert_array_equal as same
 from tessera._distributed.client import graphs
 from tessera._graph import evaluation, feeds, holds, inlined, staging
 from tessera._graph.explicit import Lazy, get
+from tessera._graph.reuse import result_log
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.tasks import chunk_task, task
 from tessera._runtime.errors import UndeclaredTypeError
@@ -201,6 +202,7 @@ def test_a_target_that_tasks_read_is_written_after_them(any_size):
 
 def test_chunks_stream_through_a_deep_chain(monkeypatch):
     monkeypatch.setattr(feeds, "SMALL_BYTES", 0)
+    monkeypatch.setattr(result_log, "SMALL_BYTES", 0)
     alive, counts = weakref.WeakValueDictionary(), []
 
     def tracked(block):
@@ -224,6 +226,7 @@ def test_chunks_stream_through_a_deep_chain(monkeypatch):
 )
 def test_results_that_two_readers_share_do_not_pile_up(monkeypatch, other):
     monkeypatch.setattr(feeds, "SMALL_BYTES", 0)
+    monkeypatch.setattr(result_log, "SMALL_BYTES", 0)
     monkeypatch.setattr(feeds, "BOX_CHUNKS", 1)
     alive, counts = weakref.WeakValueDictionary(), []
 
@@ -260,8 +263,8 @@ def test_undeclared_chunks_are_refused_or_made_in_another_way(anywhere, make):
     x = da.ones((4, 2), chunks=2).map_blocks(make, meta=np.empty((0, 0)))
     with pytest.raises(UndeclaredTypeError, match="where a NumPy array was declared"):
         chunk_task(da.sort(x), (1, 0)).compute()
-    other = chunk_task(x, (1, 0), lambda index: task("other", list, index))
-    assert other.compute() == other.persist().compute() == [1, 0]
+    chunk = x.to_delayed()[1, 0]
+    assert repr(chunk.compute()) == repr(chunk.persist().compute()) == repr(make(np.ones((2, 2))))
 
 
 def test_the_failure_of_a_task_reaches_the_caller(anywhere, any_size):

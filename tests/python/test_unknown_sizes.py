@@ -10,7 +10,7 @@ import tessera
 import tessera.array as da
 from chunk_functions import every_other_row, load, masked_below, odd
 from places import Source
-from tessera.array._functions import unsized
+from tessera.array._grid import measurement
 
 LINE = np.array([1, 2, 3, 5, 2, 4, 6, 8, 7, 9])
 ODD = odd(LINE)
@@ -47,8 +47,9 @@ def test_nothing_runs_before_the_compute_and_then_once():
     got = tessera.compute(total, joined, y)
     assert got[0] == (ODD**2).sum() and source.count == LINE.size
     same(got[1], np.r_[ODD, ODD[:2]])
-    same(da.fft.rfft(y).shape, (3,))
-    assert source.count == LINE.size
+    same(da.fft.rfft(y).shape, (3,))  # after which the arrays keep the results
+    same(joined.compute(), got[1])
+    assert source.count == 2 * LINE.size
 
 
 def test_sizes_are_found_with_the_options_of_the_compute():
@@ -64,11 +65,11 @@ def test_sizes_are_found_with_the_options_of_the_compute():
     assert threads == {threading.current_thread()}
 
 
-def test_chunks_without_room_are_made_a_second_time(monkeypatch):
-    monkeypatch.setattr(unsized, "PINNED_BYTES_MAX", 60)
+def test_chunks_without_room_go_to_a_file(monkeypatch):
+    monkeypatch.setattr(measurement, "MEMORY_BYTES_MAX", 30)
     source = Source(LINE)
     same(da.from_array(source, 4).map_blocks(odd, chunks=(np.nan,)).compute(), ODD)
-    assert source.count == 2 * LINE.size
+    assert source.count == LINE.size
 
 
 @pytest.mark.parametrize("dtype", ["M8[D]", "U3", "f2", "c8"])
@@ -92,9 +93,9 @@ def test_a_shape_that_was_not_declared_is_found(anywhere):
         same(y.compute(), GRID[::2])
         same((y + 1).mean(0).compute(), (GRID[::2] + 1).mean(0))
         same(tessera.compute([y, x])[0][0], GRID[::2])
+        same(y.persist()[1:].compute(), GRID[2::2])
         for relying_on_the_declaration in (
             y[1:].compute,
-            y.persist,
             partial(y.store, np.zeros(y.shape)),
         ):
             with pytest.raises(ValueError, match="was declared"):

@@ -15,7 +15,7 @@ from typing import Any
 from tessera._graph import feeds
 from tessera._graph.delayed import _itself
 from tessera._graph.discovery import Discovery
-from tessera._graph.expressions import with_origin
+from tessera._graph.expressions import without_origin
 from tessera._graph.nodes import Node, _run_fused, fused, postorder, private_inputs
 from tessera._graph.placement import may_run_in_engine
 from tessera._runtime import sessions
@@ -57,8 +57,9 @@ def _function_of(
         return None
     if not is_local and feeds.constant_bytes(inside) > feeds.SMALL_BYTES:
         return None
-    inputs = [with_origin(x, None) for x in arrays]
-    return hooks.task_arrays.from_function(partial(_mapped, calls), source, tasks, inputs)
+    inputs = [without_origin(x) for x in arrays]
+    chunk, memo = partial(_mapped, calls), graph.how.memo
+    return hooks.task_arrays.from_function(chunk, source, memo, tasks, inputs)
 
 
 def absorbed(graph: Discovery, roots: Sequence[Node], order: Sequence[Node]) -> dict[int, Any]:

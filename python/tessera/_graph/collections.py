@@ -36,6 +36,12 @@ def is_expression(x: Any) -> bool:
     return isinstance(x, _core.Array) and x._backing is None
 
 
+def arrays_of(x: Any) -> list[Any]:
+    """Return the expressions that a masked array consists of, or else just the array."""
+    masked: Any = x
+    return list(masked._backing.arrays) if isinstance(x, Masked) else [x]
+
+
 def has_grid(x: Any) -> bool:
     """Whether `x` is an array whose chunks only Python tasks can hold."""
     return isinstance(x, _core.Array) and isinstance(x._backing, Tasks)

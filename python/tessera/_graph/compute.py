@@ -3,9 +3,9 @@
 
 from __future__ import annotations
 
-import functools
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Any
 
 from tessera._graph.collections import (
@@ -16,18 +16,15 @@ from tessera._graph.collections import (
     tasks_of,
     with_arrays_changed,
 )
-from tessera._graph.delayed import delayed
-from tessera._graph.evaluation import evaluate
+from tessera._graph.evaluation import evaluate, real_arrays
 from tessera._graph.order import in_order_of, is_fortran, ordered
 from tessera._graph.plan import elements, persisted
+from tessera._graph.reuse.attempts import attempted
+from tessera._graph.reuse.memo import holding
 from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import (
-    Deferred,
-)
-from tessera._runtime.errors import UndeclaredError
+from tessera._graph.task_graph import Deferred
 from tessera._runtime.limits import check_chunk_objects
-from tessera._serialize.values import Promise
 from tessera._util import hooks, mode
 from tessera._util.nested import leaves, mapped, parts_of
 
@@ -58,7 +55,7 @@ def _finished(values: Any, name: str, options: dict[str, Any]) -> tuple[Any, ...
     if theirs:
         shared = {k: v for k, v in options.items() if not hasattr(v, "session")}
         if callable(shared.get("scheduler")):  # Dask would call the client of client.get again
-            shared["scheduler"] = functools.partial(shared["scheduler"])
+            shared["scheduler"] = partial(shared["scheduler"])
         done = iter(getattr(sys.modules["dask"], name)(*theirs, **shared))
         values = mapped(lambda x: next(done) if is_of_dask(x) else x, values)
     return tuple(x.snapshot if type(x) is Captured else x for x in values)
@@ -101,10 +98,7 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     """
     if _are_plain(args) and not any(map(tasks_of, args)):
         return tuple(elements(args, scheduling_of(options)))
-    return _retried(_computed, _prepared(args, traverse), options)
-
-
-def _computed(values: Any, options: dict[str, Any]) -> tuple[Any, ...]:
+    values = _prepared(args, traverse)
     if mode.is_dask:
         values = hooks.dask_collections.as_delayed(values, options.get("optimize_graph", True))
     values = mapped(lambda x: as_deferred(in_order_of(x)), values)
@@ -146,59 +140,47 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     >>> (squares + cubes).compute()
     array([ 0,  2, 12, 36])
     """
-    return _retried(_persisted, args if _are_plain(args) else _prepared(args, traverse), options)
-
-
-def _retried(run: Callable[..., tuple[Any, ...]], values: Any, options: Any) -> tuple[Any, ...]:
-    """Compute or persist values, and once more if their chunks are not what was declared."""
-    try:
-        return run(values, options)
-    except UndeclaredError as error:
-        is_refused = isinstance(error, ValueError) and not mode.is_dask  # a wrong shape
-        if is_refused or leaves(values, Deferred):  # which may have run
-            raise
-    change = functools.partial(_as_made, scheduling_of(options, may_have_calls=True))
-    return run(mapped(functools.partial(with_arrays_changed, change), values), options)
-
-
-def _as_made(how: Scheduling, x: Any) -> Any:
-    """Return an array that can hold what its functions make, even if they have not declared that."""
-    if x._origin is not None and not x._is_pending and not tasks_of(x):
-        (x,) = hooks.unsized.remade([x], how)
-    return hooks.grid.as_declared(x) if tasks_of(x) else x
-
-
-def _persisted(values: Any, options: dict[str, Any]) -> tuple[Any, ...]:
-    if _are_plain(values):
-        return tuple(persisted(values, scheduling_of(options)))
-    if mode.is_dask:
-        how = scheduling_of(options, may_have_calls=True)
+    if _are_plain(args) and all(x._origin is None and x._is_counted for x in args):
+        return tuple(persisted(args, scheduling_of(options)))
+    are_plain = _are_plain(args)
+    values = args if are_plain else _prepared(args, traverse)
+    how = scheduling_of(options, may_have_calls=not are_plain)
+    if mode.is_dask and not are_plain:
         values = hooks.dask_collections.persisted(values, how, options)
     found: dict[int, Any] = {}
     for leaf in leaves(values, object):
         with_arrays_changed(lambda x: found.setdefault(id(x), x), leaf)
-    arrays = {key: x for key, x in found.items() if not has_grid(x)}
-    check_chunk_objects("persist", sum(x.npartitions for x in found.values() if has_grid(x)))
-    blocks = {key: list(x.to_delayed().flat) for key, x in found.items() if key not in arrays}
+    wanted = [*found.values(), *leaves(values, Deferred)]
+    return _finished(attempted(partial(_persisted, values, found), wanted, how), "persist", options)
+
+
+def _persisted(values: Any, found: dict[int, Any], how: Scheduling) -> Any:
+    """Return `values` persisted. `found` has the arrays inside them by their ids."""
+    real = dict(zip(found, real_arrays(list(found.values()), how), strict=True))
+    parts: dict[int, Any] = {}
+    for x in real.values():
+        with_arrays_changed(lambda part: parts.setdefault(id(part), part), x)
+    check_chunk_objects("persist", sum(x.npartitions for x in parts.values() if has_grid(x)))
+    blocks = {key: list(x.to_delayed().flat) for key, x in parts.items() if has_grid(x)}
+    arrays = {key: x for key, x in parts.items() if key not in blocks}
     calls = leaves([values, list(blocks.values())], Deferred)
-    results, held = evaluate(
-        calls,
-        list(arrays.values()),
-        scheduling_of(options, may_have_calls=True),
-        keeps_results=True,
-    )
+    if calls:
+        results, held = evaluate(calls, list(arrays.values()), how, keeps_results=True)
+    else:
+        results, held = [], persisted(how.memo.bound(list(arrays.values()), how), how)
     made = dict(zip(map(id, (*calls, *arrays.values())), (*results, *held), strict=True))
 
     def kept(x: Any) -> Any:
         if id(x) in blocks:
             return hooks.grid.with_blocks(x, list(map(replace, blocks[id(x)])))
-        return ordered("persist", made[id(x)], "K", x)
+        return made[id(x)]
+
+    def kept_like(x: Any) -> Any:
+        return ordered("persist", with_arrays_changed(kept, real[id(x)]), "K", x)
 
     def replace(leaf: Any) -> Any:
-        if not isinstance(leaf, Deferred):
-            return with_arrays_changed(kept, leaf)
-        result = made[id(leaf)]
-        result = result if isinstance(result, Promise) else Captured(result, by_reference=True)
-        return delayed(result, nout=getattr(leaf, "_length", None))
+        if isinstance(leaf, Deferred):
+            return holding(made[id(leaf)], getattr(leaf, "_length", None))
+        return with_arrays_changed(kept_like, leaf)
 
-    return _finished(mapped(replace, values), "persist", options)
+    return mapped(replace, values)

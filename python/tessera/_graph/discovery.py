@@ -8,22 +8,23 @@ those can be computed one by one.
 
 from __future__ import annotations
 
-import operator
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 
 from tessera import _core
 from tessera._graph import expressions
-from tessera._graph.collections import is_expression, with_arrays_changed
+from tessera._graph.collections import as_deferred, is_expression, with_arrays_changed
 from tessera._graph.delayed import _itself, needs_the_queue
 from tessera._graph.expressions import CHUNK, TARGET, Layout, handles_of
 from tessera._graph.holds import Hold
 from tessera._graph.inlined import InlinedExpression, inlined
 from tessera._graph.nodes import Kind, Node, Request, Template
+from tessera._graph.reuse.memo import Memo
+from tessera._graph.reuse.result_log import SMALL_BYTES
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Awaited, Calls, Deferred, ResultReference
-from tessera._graph.tasks import ChunkTask, Task, _as_array
+from tessera._graph.tasks import ChunkTask, Task, _as_array, postponed
 from tessera._graph.writes import Write, perform
 from tessera._runtime import sessions
 from tessera._serialize import pickling
@@ -44,18 +45,27 @@ class Choices:
         self.absorbed: dict[int, Any] = {}  # substitutes for the arrays of sources, by their tokens
         self.may_absorb = True
         self.fetched: set[Hashable] = set()  # the keys of chunks that cannot be inlined
-        self.doubtful: dict[Hashable, ChunkTask] = {}  # chunks that Python functions contribute to
-        self.undeclared: set[Hashable] = set()  # the keys of those whose `otherwise` is used
+        self.in_tasks: set[Hashable] = set()  # the keys of chunks whose `otherwise` is used
 
-    def avoid_undeclared(self) -> bool:
-        """Choose another way to the doubtful chunks. Returns whether there is one."""
-        before = len(self.undeclared), len(self.fetched)
-        for key, chunk in self.doubtful.items():
-            if chunk._otherwise is not None:
-                self.undeclared.add(key)
-            elif chunk._array._origin is not None:  # by which a program measures its functions
-                self.fetched.add(key)
-        if before == (len(self.undeclared), len(self.fetched)):
+    def avoid_unseen_misfits(self, graph: Discovery) -> bool:
+        """Choose other ways to chunks whose declarations tasks would check, unseen by the compute.
+
+        The function then runs in Python tasks, which check nothing. If it also runs elsewhere, a
+        program makes the chunks. Returns whether a choice has changed.
+        """
+        others: list[Any] = [x for x in graph.requests if x not in graph.chunk_requests]
+        readers = Counter(
+            h.token for x in (*graph.expressions.values(), *others) for h in x.handles
+        )
+        before = len(self.in_tasks), len(self.fetched)
+        for own in graph.expressions.values() if (log := graph.how.memo.log) else ():
+            is_sole = all(
+                readers[h.token] == 1 and h.token not in graph.stand_ins for h in own.handles
+            )
+            for chunk in (node.origin for node in own.nodes.values() if own.handles):
+                is_in_tasks = is_sole and chunk._otherwise is not None and not log.earlier
+                (self.in_tasks if is_in_tasks else self.fetched).add(chunk._key)
+        if before == (len(self.in_tasks), len(self.fetched)):
             return False
         self.held, self.absorbed, self.may_absorb = set(), {}, False
         return True
@@ -95,11 +105,8 @@ def _bound(write: Write, *targets: Any) -> Write:
 
 def _frontier(calls: Calls, is_shared: Callable[[Hashable], bool]) -> list[int]:
     """Return the shared calls whose results a function on chunks, or a call inside it, reads."""
-    needed = set(calls.reads[-1])
-    for number in range(len(calls) - 2, -1, -1):
-        if number in needed and not is_shared(calls.keys[number]):
-            needed.update(calls.reads[number])
-    return sorted(number for number in needed if is_shared(calls.keys[number]))
+    are_shared = list(map(is_shared, calls.keys))
+    return [number for number in calls.needed(are_shared) if are_shared[number]]
 
 
 class Discovery:
@@ -115,11 +122,19 @@ class Discovery:
         self.stand_ins: dict[int, tuple[Hold, int]] = {}  # by their tokens
         self.arguments: dict[int, dict[int, Node]] = {}  # shared calls, by function and number
         self.chunks: dict[Node, int] = {}  # the numbers of the chunks that wait for nothing
-        self._by_handle: dict[Hashable, tuple[Any, Any, ChunkedExpression]] = {}
-        self._fetches: dict[Hashable, Request] = {}
+        self.chunk_requests: set[Request] = set()  # those that make chunks for tasks
+        self.must_wait = False  # for a step that finds the size of an array
+        self._known = how.memo.known if how.memo else {}
+        self._by_handle: dict[Hashable, tuple[Any, ChunkedExpression]] = {}
+        self._real_arrays: dict[int, tuple[Any, Any]] = {}  # by the ids of the first of each pair
+        self._fetches: dict[Hashable, Node] = {}
         self._holds: dict[int, Hold] = {}
         self._stand_in_arrays: dict[tuple[int, int], Any] = {}
         self._waiting: list[Node] = []
+
+    @property
+    def has_absorbed(self) -> bool:
+        return bool(self._choices.absorbed)
 
     def node_of(self, deferred: Deferred) -> Node:
         if (node := self.nodes.get(deferred._key)) is None:
@@ -132,12 +147,29 @@ class Discovery:
         self._waiting.append(request)
         return request
 
-    def _fetch(self, x: Any) -> Request:
-        key = id(x) if x._is_pending else (x._node, x._encoded)
-        if key not in self._fetches:
-            self._fetches[key] = self.add(Request(Kind.FETCH, [x]))
-            self._fetches[key].origin = _core.alias(x)  # which keeps the key unique
+    def real(self, x: Any) -> Any:
+        """Return what `x` stands for in this compute, or None if it has to wait."""
+        if id(x) not in self._real_arrays:
+            self._real_arrays[id(x)] = x, self.how.memo.real(x, self.how) if self.how.memo else x
+        real = self._real_arrays[id(x)][1]
+        self.must_wait = self.must_wait or real is None
+        return real
+
+    def _fetch(self, x: Any) -> Node:
+        if (real := self.real(x)) is None:
+            return Node()
+        if (key := (real._node, real is x)) not in self._fetches:
+            whole = real if real is x else as_deferred(real)
+            is_array = isinstance(whole, _core.Array)
+            self._fetches[key] = (
+                self.add(Request(Kind.FETCH, [real])) if is_array else self.node_of(whole)
+            )
         return self._fetches[key]
+
+    def persist(self, x: Any) -> Node:
+        """Add a request to persist an expression as it is declared."""
+        is_ready = self.real(expressions.without_origin(x)) is not None
+        return self.add(Request(Kind.PERSIST, [x])) if is_ready else Node()
 
     def with_references(self, value: Any) -> tuple[Any, list[Node]]:
         """Return `value` with references for its lazy parts, and the nodes that they number."""
@@ -180,7 +212,9 @@ class Discovery:
         origin = node.origin
         if getattr(origin, "_skips_optimizer", False):
             self.how = self.how._replace(disabled=("*",))
-        if self._started and (future := self._started(origin._key)) is not None:
+        if (known := self._known.get(origin._key)) is not None:
+            node.function, node.args = _itself, [self.node_of(known)]
+        elif self._started and (future := self._started(origin._key)) is not None:
             node.function = Template((Awaited(future), (), {}))
         elif type(origin) is Task:
             node.function = origin._function
@@ -204,6 +238,7 @@ class Discovery:
 
         for x in write.arrays if hasattr(write, "arrays") else write.sources:
             with_arrays_changed(note, x)
+        self.how.memo.has_writes = True
         if any(x._is_pending for x in arrays):
             hooks.unsized.resolve(*arrays, how=self.how)
         request = self.add(Request(Kind.WRITE, arrays, inputs))
@@ -211,18 +246,18 @@ class Discovery:
         return request
 
     def with_absorbed(self, arrays: Sequence[Any]) -> list[Any]:
-        """Return the arrays with functions on chunks in place of the absorbed sources."""
-        absorbed, made = self._choices.absorbed, list(arrays)
+        """Return the arrays bound to the memo, and with functions in place of absorbed sources."""
+        memo: Memo = self.how.memo
+        absorbed, made = self._choices.absorbed, memo.bound(arrays, self.how)
 
         def function(handle: Any, number: int, result: Any) -> Any:
             own = absorbed.get(handle.token)
             return own and hooks.task_arrays.in_form_of(result, own[number])
 
-        while absorbed:  # the inputs of a function may have further sources
-            made, before = expressions.substituted(made, function, self.how), made
-            if all(map(operator.is_, made, before)):
-                break
-        return made
+        if not absorbed:
+            return made
+        made = expressions.substituted_throughout(made, function, self.how)
+        return memo.bound(made, self.how)
 
     def with_stand_ins(self, arrays: Sequence[Any], token: int = 0) -> list[Any]:
         """Return the arrays with sources in place of all held functions but that of `token`."""
@@ -247,9 +282,13 @@ class Discovery:
 
     def visible_arrays(self, request: Request) -> list[Any]:
         """Return the expressions of a request as its program will have them."""
-        arrays = [_core.alias(x) for x in request.arrays if not x._is_pending]
+        arrays = [_core.alias(x) for x in request.arrays]
         token = request.token if isinstance(request, Hold) else 0
-        return arrays if request.is_copy else self.with_stand_ins(arrays, token)
+        return (
+            self.how.memo.bound(arrays, self.how)
+            if request.is_copy
+            else self.with_stand_ins(arrays, token)
+        )
 
     def _expand_request(self, request: Request) -> None:
         if isinstance(request, Hold):
@@ -272,35 +311,46 @@ class Discovery:
     def _expression(self, chunk: ChunkTask) -> ChunkedExpression:
         given, is_copy = chunk._array, bool(chunk._args)
         if (known := self._by_handle.get((id(given), is_copy))) is not None:
-            return known[2]
-        if not given._is_counted:
-            given.compute_chunk_sizes()
-        x = expressions.with_origin(given, None if chunk._otherwise else given._origin)
+            return known[1]
+        x = expressions.without_origin(given)
         _core.lenders(self.how.session, (x,))  # which moves it there
-        if (key := (x._node, x._encoded, x._origin is None, is_copy)) not in self.expressions:
-            visible = x if is_copy else self.with_stand_ins([x])[0]
+        if (key := (x._node, is_copy)) not in self.expressions:
+            visible = (self.how.memo.bound([x], self.how) if is_copy else self.with_stand_ins([x]))[
+                0
+            ]
             handles = handles_of([visible], self.how)
             made = self.expressions[key] = ChunkedExpression(visible, handles, self.how)
-            if made.is_separable and not self.how.disabled and all(map(self._may_inline, handles)):
+            is_free = made.is_separable and not self.how.disabled
+            if is_free and all(self._may_inline(handle, x) for handle in handles):
                 made.function = inlined(visible, self.how)
-        self._by_handle[(id(given), is_copy)] = given, x, self.expressions[key]
+        self._by_handle[(id(given), is_copy)] = given, self.expressions[key]
         return self.expressions[key]
 
-    def _may_inline(self, handle: Any) -> bool:
-        """Delayed arguments, held chunks and the calling thread are known only to programs."""
+    def _may_inline(self, handle: Any, x: Any) -> bool:
+        """Delayed arguments, held chunks and the calling thread are known only to programs.
+
+        So are the logs of workers, which a small array can afford to use.
+        """
         if handle.source is not None:
             return True
         is_plain = len(handle.calls) <= 1 and handle.token not in self.stand_ins
-        return is_plain and not self.how.is_synchronous
+        is_logged = self.how.memo.log is not None and x.nbytes <= SMALL_BYTES
+        is_logged = is_logged and not sessions.is_local(self.how.session)
+        return is_plain and not self.how.is_synchronous and not is_logged
 
     def _chunk(self, node: Node, chunk: ChunkTask) -> tuple[Any, list[Any]]:
         """Return the function and the arguments of the task for a chunk of an expression."""
-        if chunk._otherwise is not None and chunk._key in self._choices.undeclared:
+        if (real := self.real(chunk._array)) is None:
+            return _itself, [None]
+        if real._node != chunk._array._node:
+            # An axis that has turned out to be empty has one chunk.
+            made = real._chunk_task(tuple(map(min, chunk._index, (n - 1 for n in real.numblocks))))
+            waiting = postponed(made, chunk._args, {})
+            return _itself, [self.node_of(made if waiting is None else waiting)]
+        if chunk._otherwise is not None and chunk._key in self._choices.in_tasks:
             return _itself, [self.node_of(chunk._otherwise(chunk._index))]
         own, after = self._expression(chunk), tuple(map(self.node_of, chunk._args))
         number, region = own.layout.number(chunk._index), own.layout.region(chunk._index)
-        if own.handles:
-            self._choices.doubtful[chunk._key] = chunk
         if not after:
             self.chunks[node] = number
         if (same := own.nodes.setdefault((number, after), node)) is not node:
@@ -321,6 +371,8 @@ class Discovery:
             hold.need([number])
             request = Request(Kind.FETCH, after=[hold])
             request.part = region
+            self.chunk_requests.add(hold)
+        self.chunk_requests.add(request)
         return _as_array, [self.add(request)]
 
     def _find_shared_arguments(self) -> None:
@@ -333,6 +385,9 @@ class Discovery:
         is_local = sessions.is_local(self.how.session)
         if not handles or not (is_local or pickling.is_open(self.how.session)):
             return
+        for key in (key for handle in handles.values() for key in handle.calls.keys):
+            if key in self._known:
+                self.nodes[key] = self.nodes.get(key) or self.node_of(self._known[key])
         runs: Counter[Hashable] = Counter()
         origins: dict[Hashable, Deferred] = {}
         for handle in () if is_local else handles.values():

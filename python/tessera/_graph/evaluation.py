@@ -11,13 +11,18 @@ from functools import partial
 from typing import Any
 
 from tessera import _core
+from tessera._graph import plan
+from tessera._graph.collections import is_expression, tasks_of
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.executor import TURN_SECONDS, Executor
 from tessera._graph.expressions import handles_of
-from tessera._graph.nodes import NEW, Kind, Node, Request, function_of
+from tessera._graph.nodes import DONE, DROPPED, NEW, Kind, Node, Request, function_of
 from tessera._graph.placement import only_assembles
 from tessera._graph.program import Program
 from tessera._graph.results import Results
+from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
+from tessera._graph.reuse.memo import holding
+from tessera._graph.reuse.sharing import shared
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through
 from tessera._graph.staging import Staged, staged
 from tessera._graph.task_graph import filled
@@ -48,17 +53,23 @@ def _phases(tasks: Sequence[Node]) -> list[list[Node]]:
     return [phases[number] for number in sorted(phases)]
 
 
+def _is_working(node: Node) -> bool:
+    return node.origin is not None and not only_assembles(node)
+
+
 class Run:
     """One attempt at a staged compute."""
 
     def __init__(self, work: Staged, queue: Any, keeps_results: bool) -> None:
         self._work, self._how, self._queue = work, work.graph.how, queue
-        self._keeps_results, self.has_written = keeps_results, False
+        self._keeps_results, self._memo = keeps_results, work.graph.how.memo
+        self._boxes: list[tuple[Any, int, Any]] = []  # on the workers, for another attempt
         self._programs = [stage.program for stage in work.stages if stage.program is not None]
-        self._working = [x for x in work.tasks if x.origin is not None and not only_assembles(x)]
+        self._working = list(filter(_is_working, work.tasks))
         self._names = _names(self._working) if self._how.observer else {}
-        self._executor = Executor(self._observed if self._names else Node.call, self._tick)
-        self._results = Results(work.graph.nodes.keys())
+        is_plain = not self._names and self._memo.log is None
+        self._executor = Executor(Node.call if is_plain else self._call, self._tick)
+        self._results = Results(work.graph.nodes.keys(), self._memo.log)
         for program in self._programs:
             for handle in program.handles.values():
                 self._results.expect(handle)
@@ -68,8 +79,12 @@ class Run:
         self._programs_done = self._remote_done = 0
         self._total = len(work.tasks) + len(self._programs)
 
-    def _observed(self, node: Node) -> Any:
-        return self._how.observer.run(self._names.get(node), node.call)
+    def _call(self, node: Node) -> Any:
+        observer, log = self._how.observer, self._memo.log
+        value = observer.run(self._names.get(node), node.call) if self._names else node.call()
+        if log is not None and log.is_open and _is_working(node):
+            log.add_task(node.origin._key, value)
+        return value
 
     def _tick(self, done: int = 0, total: int = 1, seconds: float = 0) -> None:
         """Report the progress, given that of a running program. A program counts as one task."""
@@ -93,8 +108,11 @@ class Run:
 
     def _run_program(self, program: Program) -> None:
         run = partial(program.run, self._work.graph, self._executor, self._results)
+        if self._memo.log is not None:
+            self._boxes += [(feed, number, node.value) for feed, number, node in program.boxes]
         values = self._queue.run_program(program, run, self._tick) if self._queue else run(None)
-        self.has_written = self.has_written or bool(program.writes)
+        self._boxes = [box for box in self._boxes if box[0].is_small]
+        self._memo.has_written = self._memo.has_written or bool(program.writes)
         self._programs_done += 1
         program.finish(None)
         for request, value in zip(program.requests, values, strict=True):
@@ -112,8 +130,26 @@ class Run:
             self._queue.fetch(roots, self._tick)
         return [node.value for node in roots]
 
+    def _keep_results(self) -> None:
+        """Put the results that still exist into the memo, for the next attempt."""
+        memo, done = self._memo, [x for x in self._working if x.state in (DONE, DROPPED)]
+        memo.finished.update(node.origin._key for node in done if not node.is_remote)
+        for node in (x for x in self._work.tasks if x.origin is not None and x.state == DONE):
+            if not self._queue or not self._queue.is_run(node.value):
+                memo.known[node.origin._key] = holding(node.value)
+        if self._queue:
+            boxes = [
+                (f, n, x.value) for p in self._programs for f, n, x in p.boxes if x.state == DONE
+            ]
+            self._queue.keep_results(self._work.tasks, [*self._boxes, *boxes], self._tick)
+        # These tasks have run inside the engine, where only a local stream logs them.
+        has_streamed = self._queue and any(program.streamed for program in self._programs)
+        memo.has_lost_results = bool(has_streamed or self._work.graph.has_absorbed)
+
     def values(self) -> list[Any]:
         """Run all stages, and return the values of the roots."""
+        if self._memo.finished and any(x.origin._key in self._memo.finished for x in self._working):
+            warn_of_second_runs(self._memo)
         if self._how.queued and not any(node.is_remote for node in self._working):
             warn(NOT_QUEUED)
         with contextlib.ExitStack() as stack:
@@ -128,7 +164,12 @@ class Run:
                 stack.enter_context(observer.computing(tasks, has_plan=bool(self._programs)))
             if self._listener is not None:
                 stack.enter_context(progress.redirected(self._tick))
-            values = self._run_stages()
+            try:
+                values = self._run_stages()
+            except UndeclaredError as error:
+                if may_recover(self._memo, error):
+                    self._keep_results()
+                raise
         if self._listener is not None:
             self._listener(self._total, self._total, time.monotonic() - self._start)
         return values
@@ -139,30 +180,64 @@ class Run:
             node.value = node.dependents = None
         for program in self._programs:
             program.requests = []
-        del self._executor
+        del self._executor, self._boxes
 
 
-def _values(
-    roots_in: Callable[[Discovery], list[Node]], how: Scheduling, keeps_results: bool = False
+def _take_step(how: Scheduling) -> None:
+    """Do the work that the waiting arrays need, and keep what the rest of the compute shares."""
+    memo, step = how.memo, how.memo.resolver.next_step(how)
+    calls, holds = shared([*step.tasks, *step.arrays], [*memo.wanted, *step.arrays], how)
+    memo.resolver.forget_waiting()
+    was_in_step, memo.is_in_step = memo.is_in_step, True
+    try:
+        arrays = [x for hold in holds for x in hold.arrays]
+        results, held = evaluate([*calls, *step.tasks], arrays, how, keeps_results=True)
+    finally:
+        memo.is_in_step = was_in_step
+    for call, result in zip(calls, results, strict=False):
+        memo.known[call._key] = holding(result)
+    rest = iter(held)
+    for hold in holds:
+        others = {n: memo.held.get((hold.token, n), whole) for n, whole in hold.wholes.items()}
+        memo.held |= {(hold.token, n): x for n, x in hold.joined(rest, others).items()}
+    memo.resolver.finish_step(step, results[len(calls) :], how)
+
+
+def _in_session(how: Scheduling) -> Any:
+    is_current = how.session is sessions.current()
+    return contextlib.nullcontext() if is_current else sessions.using(how.session)
+
+
+def real_arrays(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Return what arrays stand for in the compute of `how`, after the steps that this takes."""
+    with _in_session(how):
+        while True:
+            real = [how.memo.real(x, how) for x in arrays]
+            if not any(x is None for x in real):
+                return real
+            _take_step(how)
+
+
+def _run(
+    roots_in: Callable[[Discovery], list[Node]], keeps_results: bool, how: Scheduling
 ) -> list[Any]:
     choices = Choices()
-    is_current = how.session is sessions.current()
-    with contextlib.nullcontext() if is_current else sessions.using(how.session):
+    with _in_session(how):
         while True:
             queue = None if sessions.is_local(how.session) else hooks.cluster_graphs.Queue(how)
             work = staged(roots_in, how._replace(through=None), choices, queue, keeps_results)
-            if not work.roots:
+            if work is None:
+                _take_step(how)
+                choices = Choices()
+            elif not work.roots:
                 return []
             # Nobody would see the failure of a task that is not waited for.
-            is_detached = keeps_results and any(node.is_remote for node in work.roots)
-            if is_detached and choices.avoid_undeclared():
-                continue
-            run = Run(work, queue, keeps_results)
-            try:
-                return list(run_through(how, run.values))
-            except UndeclaredError:
-                if run.has_written or not choices.avoid_undeclared():
-                    raise
+            elif not (
+                keeps_results
+                and any(node.is_remote for node in work.roots)
+                and choices.avoid_unseen_misfits(work.graph)
+            ):
+                return list(run_through(how, Run(work, queue, keeps_results).values))
 
 
 def evaluate(
@@ -177,10 +252,22 @@ def evaluate(
     def roots_in(graph: Discovery) -> list[Node]:
         nonlocal wanted
         wanted, nodes = graph.with_references(values)
-        return [*nodes, *(graph.add(Request(Kind.PERSIST, [x])) for x in to_persist)]
+        return [*nodes, *map(graph.persist, to_persist)]
 
-    found = _values(roots_in, how, keeps_results)
+    found = attempted(partial(_run, roots_in, keeps_results), [values, to_persist], how)
     return filled(wanted, (), found), found[len(found) - len(to_persist) :]
+
+
+def _computed(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    real = real_arrays(arrays, how)
+    if not all(is_expression(x) and not tasks_of(x) for x in real):
+        return list(evaluate(arrays, (), how)[0])
+    return plan.elements(how.memo.bound(real, how), how)
+
+
+def computed(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Compute expressions that have origins or unknown sizes."""
+    return attempted(partial(_computed, arrays), arrays, how)
 
 
 def evaluate_routine(arrays: Sequence[Any], routine: Callable[[], Any], how: Scheduling) -> Any:
@@ -191,7 +278,7 @@ def evaluate_routine(arrays: Sequence[Any], routine: Callable[[], Any], how: Sch
         request.function = routine
         return [request]
 
-    return _values(roots_in, how)[0]
+    return attempted(partial(_run, roots_in, False), arrays, how)[0]
 
 
 def kept(session: _core.Session, x: Any) -> int:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import itertools
 import math
+import operator
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -82,22 +83,32 @@ def substituted(
 ) -> list[Any]:
     """Return the arrays with `substitute(handle, number, result)` for the results of functions.
 
-    A result stays if that is None. Arrays that only stand for ones of unknown size stay too.
+    A result stays if that is None.
     """
-    own = tuple(_core.alias(x) for x in arrays if not x._is_pending)
+    own = tuple(map(_core.alias, arrays))
     pairs: list[Any] = []
     for handle, number, result in _core.function_results(how.session, own) if own else ():
         other = substitute(handle, number, result) if hasattr(handle, "kernel") else None
         pairs += [] if other is None else [result, other]
     if not pairs:
         return list(arrays)
-    made = iter(_core.substituted(how.session, (*own, *pairs), len(own)))
-    return [x if x._is_pending else with_origin(next(made), x._origin) for x in arrays]
+    return list(_core.substituted(how.session, (*own, *pairs), len(own)))
 
 
-def with_origin(x: Any, origin: Any) -> Any:
-    """Return a new handle of an expression, which a failed compute makes anew from `origin`."""
-    return _core.annotated(x, x._encoded, _core.annotated(x).ndim > x.ndim, origin)
+def substituted_throughout(
+    arrays: Sequence[Any], substitute: Callable[[Any, int, Any], Any], how: Scheduling
+) -> list[Any]:
+    """The same, but also for the functions inside the substitutes."""
+    while True:
+        made = substituted(arrays, substitute, how)
+        if all(map(operator.is_, made, arrays)):
+            return made
+        arrays = made
+
+
+def without_origin(x: Any) -> Any:
+    """Return a new handle of an expression, which is neither corrected nor made by Python tasks."""
+    return _core.annotated(x, x._encoded, _core.annotated(x).ndim > x.ndim)
 
 
 class Layout:
@@ -160,8 +171,13 @@ class Cover:
                 parts.append(self._divided(mask.take(span, axis), part, axis + 1))
         return parts
 
-    def joined(self, pieces: Sequence[Any], dtype: Any, inner: tuple[int, ...] = ()) -> Any:
-        """Join an array for each box, with zeros between them. `inner` is further, whole axes."""
+    def joined(
+        self, pieces: Sequence[Any], dtype: Any, inner: tuple[int, ...] = (), rest: Any = None
+    ) -> Any:
+        """Join an array for each box, with parts of `rest` or else zeros between them.
+
+        `inner` is further, whole axes.
+        """
         by_box: Mapping[Box, Any] = dict(zip(self.boxes, pieces, strict=True))
         whole = tuple((size,) for size in inner)
 
@@ -171,6 +187,8 @@ class Cover:
             chunks = self.layout.chunks_of_box(tree) + whole
             if tree in by_box:
                 return by_box[tree].rechunk(chunks)
+            if rest is not None:
+                return rest[self.layout.region_of_box(tree)].rechunk(chunks)
             return hooks.array.zeros(tuple(map(sum, chunks)), dtype=dtype, chunks=chunks)
 
         return joined(self._tree, 0).rechunk((*self.layout.chunks, *whole))

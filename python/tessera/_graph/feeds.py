@@ -11,20 +11,23 @@ from __future__ import annotations
 import itertools
 import math
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from typing import Any
 
 from tessera._graph import plan
+from tessera._graph.delayed import Delayed
 from tessera._graph.executor import Executor
-from tessera._graph.expressions import Cover
+from tessera._graph.expressions import Cover, Layout
 from tessera._graph.nodes import Node, Request, _run_fused, fused, postorder, private_inputs
 from tessera._graph.placement import may_run_in_engine
+from tessera._graph.reuse.result_log import SMALL_BYTES as SMALL_BYTES
 from tessera._graph.scheduling import Scheduling
+from tessera._graph.tasks import task
 from tessera._runtime import progress, sessions
+from tessera._serialize.identity import unique_key
 from tessera._util import hooks
 
-SMALL_BYTES = 2**25  # of results that may simply stay in memory
 BOX_BYTES, BOX_CHUNKS, BOXES_MAX = 2**22, 1024, 4096
 EARLIER_MAX = 8  # results of unknown size that are kept while a program streams
 
@@ -45,21 +48,37 @@ def _spillable(parts: list[Any], how: Scheduling) -> list[Any]:
     return made
 
 
+class Misfit:
+    """Takes the place of a box on a worker, if one of its chunks is not what was declared."""
+
+    def __init__(self, error: Exception, values: Sequence[Any]) -> None:
+        self.error, self.values = error, values
+
+
+def parts_of_box(box: Any) -> Any:
+    if type(box) is Misfit:
+        raise box.error
+    return box
+
+
 class Collected:
     """A feed whose tasks all run before the program."""
 
     streamed: Sequence[Node] = ()
 
     def __init__(self, source: Any, tasks: dict[int, Node], how: Scheduling) -> None:
-        self._form, layout = source.form, source.layout
+        self._form, self._tasks, layout = source.form.in_compute(how.memo), tasks, source.layout
+        self.is_small = len(tasks) * source.chunk_bytes <= SMALL_BYTES
         count = min(BOX_CHUNKS, BOX_BYTES // max(1, source.chunk_bytes))
         self._cover = Cover(layout, tasks, max(1, count, len(tasks) // BOXES_MAX))
-        spills = len(tasks) * source.chunk_bytes > SMALL_BYTES and sessions.is_local(how.session)
+        spills = not self.is_small and sessions.is_local(how.session)
         self.inputs: list[Node] = []
         for box in self._cover.boxes:
             own = [tasks[layout.number(index)] for index in itertools.product(*box)]
-            node = Node(None, self._form._collect, [layout.chunks_of_box(box), *own])
-            node.is_remote = all(one.is_remote for one in own)
+            is_remote = all(one.is_remote for one in own)
+            collect = self._form._collect_on_worker if is_remote else self._form._collect
+            node = Node(None, collect, [layout.chunks_of_box(box), *own])
+            node.is_remote = is_remote
             self.inputs.append(Node(None, _spillable, [node, how]) if spills else node)
 
     def arrays(self, executor: Executor, remote: Any) -> list[Any]:
@@ -70,20 +89,29 @@ class Collected:
                 shape = tuple(map(sum, self._cover.layout.chunks_of_box(box)))
                 boxes.append(hooks.task_arrays.unpickled(pickled, self._form, shape))
             else:
-                parts = remote.value(node.value) if node.is_remote else node.value
+                parts = parts_of_box(remote.value(node.value)) if node.is_remote else node.value
                 boxes.append(list(map(hooks.task_arrays.as_chunk, parts)))
         return [
             self._cover.joined([parts[number] for parts in boxes], dtype, inner)
             for number, (dtype, inner) in enumerate(self._form.results)
         ]
 
+    def results_in(self, number: int, collected: Delayed) -> Iterator[tuple[Hashable, Delayed]]:
+        """Yield the keys of the tasks of a box, each with a task that takes its result from there."""
+        box, layout = self._cover.boxes[number], self._cover.layout
+        own = Layout(layout.chunks_of_box(box))
+        for i, index in enumerate(itertools.product(*box)):
+            details = i, own.region(own.index(i)), collected
+            taken = task(unique_key(), self._form._chunk_of_box, *details)
+            yield self._tasks[layout.number(index)].origin._key, taken
+
     def close(self) -> None:
         pass
 
 
-def _taken(running: list[Any], task: Callable[[int], Any], number: int) -> Any:
+def _taken(running: list[Any], task_of: Callable[[int], Any], number: int) -> Any:
     if not running:  # a persisted array is computed again
-        return task(number).compute()
+        return task_of(number).compute()
     executor, tasks = running
     return executor.take(tasks[number])
 
@@ -96,9 +124,9 @@ class Streamed:
     """A feed whose tasks run inside those of the engine, except for `inputs`."""
 
     def __init__(
-        self, source: Any, tasks: dict[int, Node], inside: list[Node], inputs: list[Node]
+        self, source: Any, tasks: dict[int, Node], inside: list[Node], inputs: list[Node], memo: Any
     ) -> None:
-        self.inside = inside
+        self.inside, self._memo = inside, memo
         self._source, self._tasks, self.inputs = source, tasks, inputs
         self.streamed: Sequence[Node] = list(tasks.values())
         self._running: list[Any] = []
@@ -117,7 +145,7 @@ class Streamed:
             constants = remote.constants([node.value for node in self.inputs])
             calls = {number: self._calls(node) for number, node in self._tasks.items()}
             chunk = partial(_computed, constants, calls)
-        return hooks.task_arrays.from_function(chunk, self._source, self._tasks)
+        return hooks.task_arrays.from_function(chunk, self._source, self._memo, self._tasks)
 
     def close(self) -> None:
         self._running.clear()
@@ -129,7 +157,7 @@ def needed_tasks(requests: Sequence[Request], readers: Counter[Node]) -> dict[in
     for request in requests:
         for token, tasks in request.chunks.items():
             known = needed.setdefault(token, {})
-            readers.subtract(task for number, task in tasks.items() if number in known)
+            readers.subtract(node for number, node in tasks.items() if number in known)
             known.update(tasks)
     return needed
 
@@ -163,7 +191,7 @@ def feed_for(
     sizes = [bytes_of(node) for node in earlier if isinstance(node, Request)]
     is_little = size + sum(sizes) <= SMALL_BYTES and len(earlier) - len(sizes) <= EARLIER_MAX
     if is_little and known.issuperset(tasks.values()):
-        return Streamed(source, tasks, inside, earlier)
+        return Streamed(source, tasks, inside, earlier, how.memo)
     return Collected(source, tasks, how)
 
 

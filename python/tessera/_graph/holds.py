@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from tessera._graph.expressions import Cover, Layout
@@ -37,10 +37,17 @@ class Hold(Request):
             cover = self._covers[key] = Cover(Layout(x.chunks), self.numbers, x.npartitions)
             self.arrays += [x[cover.layout.region_of_box(box)] for box in cover.boxes]
 
-    def joined(self, persisted: Sequence[Any]) -> dict[int, Any]:
-        """Return the value, given `arrays` as persisted arrays."""
+    def joined(
+        self, persisted: Iterable[Any], others: Mapping[int, Any] | None = None
+    ) -> dict[int, Any]:
+        """Return the value, given `arrays` as persisted arrays. `others` replace the zeros."""
         rest = iter(persisted)
         return {
-            key: cover.joined([next(rest) for _ in cover.boxes], self.wholes[key].dtype)
+            key: cover.joined(
+                [next(rest) for _ in cover.boxes],
+                self.wholes[key].dtype,
+                (),
+                others and others[key],
+            )
             for key, cover in self._covers.items()
         }

@@ -101,8 +101,8 @@ def inlined(x: Any, how: Scheduling) -> InlinedExpression | None:
     copied = 0
     for one, lender in found:
         if hasattr(lender, "kernel"):
-            own = lender.source and ("tasks", lender.token, lender.source.form)
-            sources.append(own or ("function", lender.kernel))
+            own = lender.source and ("tasks", lender.token, lender.source.form.in_compute(how.memo))
+            sources.append(own or ("function", lender.watched_by(how.memo)))
             continue
         data = _lent_memory(one, lender)
         copied += one.nbytes if data is None or not sessions.is_local(how.session) else 0

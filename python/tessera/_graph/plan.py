@@ -13,7 +13,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph.collections import tasks_of
-from tessera._graph.expressions import handles_of, with_origin
+from tessera._graph.expressions import handles_of
 from tessera._graph.results import Results
 from tessera._graph.scheduling import (
     CallingThread,
@@ -34,13 +34,13 @@ from tessera._serialize import pickling
 from tessera._util import hooks
 from tessera._util.warnings import warn
 
-PINNED_BYTES_MAX = 2**28  # of selections, as in the engine
-
 
 def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the Python functions that the arrays call, if the compute has to know them."""
     kernels = hooks.loaded("function_runner")
-    return handles_of(arrays, how) if kernels and (how.limit or kernels.with_delayed_calls) else []
+    has_log = how.memo is not None and how.memo.log is not None
+    is_needed = kernels and (how.limit or has_log or kernels.with_delayed_calls)
+    return handles_of(arrays, how) if is_needed else []
 
 
 def _needs_staging(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> bool:
@@ -52,7 +52,7 @@ def _needs_staging(arrays: Sequence[Any], how: Scheduling, results: Results | No
     if any(handle.source for handle in handles):
         return True
     has_calls = any(len(one.calls) > 1 and one.token not in known for one in handles)
-    return has_calls and not sessions.is_local(how.session)
+    return has_calls and (not sessions.is_local(how.session) or bool(how.memo and how.memo.known))
 
 
 def _warn_of_repeats(handles: Sequence[Any], results: Results) -> None:
@@ -71,22 +71,27 @@ def _attached(
     handles: Sequence[Any], how: Scheduling, gate: Gate | None, results: Results | None
 ) -> Iterator[None]:
     """Let the functions of a plan share delayed results and pass through `gate`."""
-    results = results or Results()
+    results = results or Results((), how.memo and how.memo.log)
     sharing = [handle for handle in handles if len(handle.calls) > 1]
     if sharing and not sessions.is_local(how.session):
         if not pickling.is_open(how.session):
             _warn_of_repeats(sharing, results)
         sharing = []
+    place = how.session if _core.is_called_back() else None
+    kernels = {handle.token: handle.watched_by(how.memo) for handle in handles}
     try:
-        for handle in handles if gate else ():
-            handle.gate = gate
+        for handle in handles:
+            handle.running[place] = kernels[handle.token]
+            handle.gate = gate or handle.gate
         for handle in sharing:
             results.expect(handle)
             handle.calls.shared = results
         yield
     finally:
-        for handle in handles if gate else ():
-            handle.gate = None
+        for handle in handles:
+            if handle.running.get(place) is kernels[handle.token]:  # unless another thread runs it
+                handle.running.pop(place, None)
+            handle.gate = None if gate else handle.gate
         for handle in sharing:
             handle.calls.shared = None
 
@@ -138,30 +143,8 @@ def _private(x: Any, how: Scheduling, results: Results | None) -> Any:
     if not x._is_counted:
         x = _core.alias(x, True)
         _core.lenders(how.session, (x,))  # which moves it, so that it is counted there
-        _run(lambda _: _core.routines.settle(x), [x], how, results and results.anew())
+        _run(lambda _: _core.routines.settle(x), [x], how, results)
     return x if x.session is how.session or not how.is_chosen else _core.alias(x)
-
-
-def _prepared(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> tuple[Any, ...]:
-    """Return private, counted handles of the arrays.
-
-    Counting a selection is a compute of its own. So that it does not run a Python function a second
-    time, what the selection reads is first persisted together with all other arrays.
-    """
-    if len(arrays) > 1 and not all(x._is_counted for x in arrays):
-        found = [_core.selection_operands(x) for x in arrays]
-        read = [x for operands in found if operands for x in operands[:2]]
-        is_small = sum(x.nbytes for x in read[::2]) <= PINNED_BYTES_MAX
-        if is_small and any(hasattr(x, "kernel") for x in _core.lenders(how.session, tuple(read))):
-            parts = [
-                part for x, own in zip(arrays, found, strict=True) for part in (own or [x])[:2]
-            ]
-            held = iter(persisted(parts, how, results))
-            select = _core.routines.compress
-            arrays = [
-                select(next(held), next(held), own[2]) if own else next(held) for own in found
-            ]
-    return tuple([_private(x, how, results) for x in arrays])
 
 
 def _sharing_context(arrays: tuple[Any, ...], how: Scheduling) -> Any:
@@ -174,17 +157,17 @@ def _sharing_context(arrays: tuple[Any, ...], how: Scheduling) -> Any:
 
 
 def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
-    """Compute arrays, and return NumPy arrays, or scalars for those without axes."""
-    if all(x._origin is None for x in arrays):
-        return _elements(arrays, how, results) if arrays else []
-    return hooks.unsized.computed(lambda real: _elements(real, how, results), arrays, how)
+    """Compute arrays, and return NumPy arrays, or scalars for those without axes.
 
-
-def _elements(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> list[Any]:
+    Within a compute that has a memo, the arrays must be real and bound.
+    """
+    if not arrays:
+        return []
+    if how.memo is None and not all(x._origin is None and x._is_counted for x in arrays):
+        return hooks.evaluation.computed(arrays, how)
     if _needs_staging(arrays, how, results):
-        bare = [x if x._origin is None else with_origin(x, None) for x in arrays]
-        return list(hooks.evaluation.evaluate(bare, (), how)[0])
-    own = _prepared(arrays, how, results)
+        return list(hooks.evaluation.evaluate(arrays, (), how)[0])
+    own = tuple([_private(x, how, results) for x in arrays])
     outs = tuple([memory.empty(x.shape, x.dtype) for x in own])
     with _sharing_context(own, how):
         _run(lambda progress: _core.compute(how.session, own, outs, progress), own, how, results)
@@ -193,11 +176,9 @@ def _elements(arrays: Sequence[Any], how: Scheduling, results: Results | None) -
 
 def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
     """Compute arrays, and return new arrays that keep their chunks."""
-    if any(x._is_pending for x in arrays):
-        hooks.unsized.resolve(*(arrays := list(map(_core.alias, arrays))), how=how)
     if _needs_staging(arrays, how, results):
         return hooks.evaluation.evaluate((), arrays, how)[1]
-    own = _prepared(arrays, how, results)
+    own = tuple([_private(x, how, results) for x in arrays])
     handles = function_handles(own, how)
     with _sharing_context(own, how):
         made = _run(lambda progress: _core.persist(how.session, own, progress), own, how, results)

@@ -90,6 +90,12 @@ class Program(Node):
         places = {x: i / len(f.inputs) for f in self.feeds.values() for i, x in enumerate(f.inputs)}
         self.inputs = [*inputs, *sorted(places, key=places.__getitem__), *self.inputs]
 
+    @property
+    def boxes(self) -> list[tuple[Collected, int, Node]]:
+        """The nodes that collect its chunks on the workers, each with its feed and its number."""
+        feeds = (feed for feed in self.feeds.values() if isinstance(feed, Collected))
+        return [(x, i, node) for x in feeds for i, node in enumerate(x.inputs) if node.is_remote]
+
     def _binder(self, graph: Discovery, executor: Executor, remote: Any) -> Bind:
         fed = {token: feed.arrays(executor, remote) for token, feed in self.feeds.items()}
         given = {(token, n): x for token, arrays in fed.items() for n, x in enumerate(arrays)}

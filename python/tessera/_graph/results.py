@@ -13,6 +13,7 @@ from collections import ChainMap, defaultdict
 from collections.abc import Container, Hashable
 from typing import Any
 
+from tessera._graph.reuse.result_log import ResultLog
 from tessera._graph.task_graph import Calls, run
 
 
@@ -23,8 +24,8 @@ class Results:
     their results that it reads.
     """
 
-    def __init__(self, staged: Container[Hashable] = ()) -> None:
-        self.staged = staged
+    def __init__(self, staged: Container[Hashable] = (), log: ResultLog | None = None) -> None:
+        self.staged, self._log = staged, log
         self.given: dict[Hashable, Any] = {}
         self.functions: set[int] = set()  # the tokens of those that are expected
         self._values: dict[Hashable, Any] = {}
@@ -33,11 +34,10 @@ class Results:
         self._done: set[Hashable] = set()
         self._lock = threading.Lock()
 
-    def anew(self) -> Results:
-        """Return results for an additional run of the same program."""
-        made = Results(self.staged)
-        made.given = self.given
-        return made
+    def _unstaged(self, calls: Calls) -> list[int]:
+        """Return the numbers of the calls that run before the last one, inside its task."""
+        are_staged = [key in self.staged for key in calls.keys]
+        return [number for number in calls.needed(are_staged)[:-1] if not are_staged[number]]
 
     def expect(self, handle: Any) -> None:
         """Count the tasks of a function on chunks as readers, once for all programs."""
@@ -45,10 +45,10 @@ class Results:
         if len(calls) <= 1 or handle.token in self.functions:
             return
         self.functions.add(handle.token)
-        for key, reads in zip(calls.keys[:-1], calls.reads, strict=False):
-            if key not in self._running:
+        for number in self._unstaged(calls):
+            if (key := calls.keys[number]) not in self._running:
                 self._running[key] = threading.Lock()
-                for read in reads:
+                for read in calls.reads[number]:
                     self._readers[calls.keys[read]] += 1
         for read in calls.reads[-1]:
             self._readers[calls.keys[read]] += 1 if handle.task_count == 1 else math.inf
@@ -68,16 +68,15 @@ class Results:
             return found
 
     def _run_once(self, calls: Calls, number: int, blocks: Any) -> bool:
-        if (key := calls.keys[number]) in self.staged:
-            return True
-        with self._running[key]:
+        with self._running[key := calls.keys[number]]:
             if key not in self._done and (inputs := self._inputs(calls, number)) is not None:
-                self._values[key] = run(calls[number], blocks, inputs)
+                self._values[key] = value = run(calls[number], blocks, inputs)
                 self._done.add(key)
+                if self._log is not None:
+                    self._log.add_task(key, value)
             return key in self._done
 
     def inputs_of_last(self, calls: Calls, blocks: Any) -> dict[int, Any] | None:
         """Run the delayed calls of a task. Returns None for a task that is run a second time."""
-        last = len(calls) - 1
-        is_complete = all(self._run_once(calls, number, blocks) for number in range(last))
-        return self._inputs(calls, last) if is_complete else None
+        is_complete = all(self._run_once(calls, number, blocks) for number in self._unstaged(calls))
+        return self._inputs(calls, len(calls) - 1) if is_complete else None

@@ -39,6 +39,7 @@ class Scheduling(NamedTuple):
     queued: dict[str, Any] | None = None  # the QUEUE_OPTIONS that were given
     disabled: tuple[str, ...] = ()  # passes of the optimizer; "*" stands for all
     observer: Any = None  # which tells Dask's callbacks of each task
+    memo: Any = None  # of the compute that this request is a part of
 
     @property
     def threads(self) -> int:

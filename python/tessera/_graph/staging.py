@@ -227,12 +227,17 @@ def staged(
     choices: Choices,
     queue: Any,
     keeps_results: bool,
-) -> Staged:
-    """Divide the compute of the nodes that `roots_in` adds to a graph. `queue` is a cluster's."""
+) -> Staged | None:
+    """Divide the compute of the nodes that `roots_in` adds to a graph. `queue` is a cluster's.
+
+    Returns None if an array has to wait for a step that finds its size.
+    """
     while True:
         graph = Discovery(how, choices, queue and queue.started_calls())
         roots = roots_in(graph)
         graph.complete()
+        if graph.must_wait:
+            return None
         order = postorder(roots)
         if queue is not None:
             place(order, roots, queue, keeps_results)

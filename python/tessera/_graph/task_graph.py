@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import weakref
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any
 
 from tessera import _core
@@ -152,11 +152,11 @@ class Calls(list[Call]):
     def __getstate__(self) -> dict[str, Any]:
         return vars(self) | {"shared": None, "constants": {}, "origins": dict(self.origins)}
 
-    def with_ancestors(self, numbers: Iterable[int]) -> list[int]:
-        """Return `numbers` and those of all calls that they depend on, in order."""
-        found = set(numbers)
-        for number in range(max(found, default=0), 0, -1):
-            if number in found:
+    def needed(self, is_known: Sequence[bool]) -> list[int]:
+        """Return the numbers of the last call and of all that it reads, up to known results."""
+        found = {len(self) - 1}
+        for number in reversed(range(len(self))):
+            if number in found and (not is_known[number] or number == len(self) - 1):
                 found.update(self.reads[number])
         return sorted(found)
 
@@ -169,14 +169,13 @@ class Calls(list[Call]):
         """Return the calls, with constants for those whose results are known or not needed."""
         if not self.constants:
             return list(self)
-        needed, found = {len(self) - 1}, []
-        for number in reversed(range(len(self))):
-            if number in needed and number not in self.constants:
-                needed.update(self.reads[number])
-                found.append(self[number])
-            else:
-                found.append((self.constants.get(number, Constant()), (), {}))
-        return found[::-1]
+        needed = set(self.needed([number in self.constants for number in range(len(self))]))
+        return [
+            call
+            if number in needed and number not in self.constants
+            else (self.constants.get(number, Constant()), (), {})
+            for number, call in enumerate(self)
+        ]
 
     def add(self, call: Call, key: Hashable = None) -> None:
         self.append(call)

@@ -35,6 +35,10 @@ class MissingConnectionFileError(FileNotFoundError, ConnectionError):
 class UndeclaredError(Exception):
     """A function on chunks returned something other than was declared for it."""
 
+    function: str | int | None = None  # its key, or the token of its handle
+    part = 0  # the number of the result in the engine
+    found: str | None = None  # the dtype of the chunk, if only that is wrong
+
 
 class UndeclaredValueError(UndeclaredError, ValueError):
     """The chunk has another shape, or values that its dtype cannot express."""
@@ -42,6 +46,8 @@ class UndeclaredValueError(UndeclaredError, ValueError):
 
 class UndeclaredMaskError(UndeclaredError, TypeError):
     """The chunk has masked elements."""
+
+    fill_value: complex | None = None  # the chunk's, unless that is the default
 
 
 class UndeclaredTypeError(UndeclaredError, TypeError):

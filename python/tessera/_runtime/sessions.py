@@ -51,9 +51,9 @@ def of_thread() -> _core.Session:
     return _inner[key]
 
 
-def is_inner_thread() -> bool:
-    """Whether this thread runs the tasks of a compute that a function on chunks has started."""
-    return any(session.has_thread() for session in list(_inner.values()))
+def inner_of_thread() -> _core.Session | None:
+    """Return the session whose tasks this thread runs, if a function on chunks has opened it."""
+    return next((session for session in list(_inner.values()) if session.has_thread()), None)
 
 
 def current() -> _core.Session:

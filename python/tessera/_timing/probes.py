@@ -20,6 +20,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._runtime import sessions
+from tessera._serialize.identity import Remembered
 from tessera._timing import text
 from tessera._timing.ledger import Account, Kind, Ledger, Site
 from tessera._timing.stacks import account_of, site_of
@@ -51,15 +52,25 @@ def _site() -> Site:
     return site_of(sys._getframe()) or site_of(_main_frame()) or Site()
 
 
+def _own_kernel(kernel: Any) -> Any:
+    from tessera.array._functions.watched import innermost, without_watch
+
+    return without_watch(innermost(kernel))
+
+
+class _Note:
+    account: Account | None = None
+    site = Site()
+
+
 class Report:
     """The measurements of this process. Each probe takes a call, followed by its arguments."""
 
     def __init__(self) -> None:
         self._ledger, self._pid = Ledger(), os.getpid()
         self._created: dict[Account, Account] = {}
-        self._accounts: dict[int, Account] = {}  # of kernels and calls, by their addresses
+        self._notes = Remembered(lambda _: _Note())  # for kernels, delayed calls and recorded calls
         self._grids: dict[str, Account] = {}
-        self._sites: dict[int, Site] = {}  # of recorded calls, by their addresses
         self._replayed: dict[int, Site] = {}  # the site of the call that a thread replays
         self._sizing: set[int] = set()  # the threads that are computing a size
         self._ended = threading.Event()
@@ -77,11 +88,11 @@ class Report:
 
     def _record(self, call: Function, step: Any, *args: Any) -> None:
         call()
-        self._sites[id(step)] = self._cause()
+        self._notes(step).site = self._cause()
 
     def _replay(self, call: Function, step: Any, *args: Any) -> Any:
         """Work that a recorded call creates belongs to the line that made the call."""
-        self._replayed[threading.get_ident()] = self._sites[id(step)]
+        self._replayed[threading.get_ident()] = self._notes(step).site
         try:
             return call()
         finally:
@@ -99,11 +110,12 @@ class Report:
     def _new_function(self, call: Function, handle: Any, *args: Any) -> None:
         call()
         what = "Python source" if handle.is_source else "function on chunks"
-        self._accounts[id(handle.kernel)] = self._new_account(what)
+        note = self._notes(_own_kernel(handle.kernel))
+        note.account = note.account or self._new_account(what)
 
     def _new_call(self, call: Function, deferred: Any, *args: Any) -> None:
         call()
-        self._accounts[id(deferred)] = self._new_account("delayed call")
+        self._notes(deferred).account = self._new_account("delayed call")
 
     def _new_grid(self, call: Function, grid: Any, *args: Any) -> None:
         call()
@@ -113,13 +125,16 @@ class Report:
     def _new_task(self, call: Function, task: Any, key: Any, *args: Any) -> None:
         call()
         of_grid = self._grids.get(key.rpartition("-")[0]) if isinstance(key, str) else None
-        self._accounts[id(task)] = of_grid or self._new_account("graph task")
+        self._notes(task).account = of_grid or self._new_account("graph task")
 
-    def _function(self, call: Function, origin: Any, *args: Any) -> Any:
-        return self._timed(self._accounts.get(id(origin)) or self._new_account("Python task"), call)
+    def _task(self, call: Function, origin: Any) -> Any:
+        return self._timed(self._notes(origin).account or self._new_account("Python task"), call)
+
+    def _function(self, call: Function, kernel: Any, *args: Any) -> Any:
+        return self._task(call, _own_kernel(kernel))
 
     def _node(self, call: Function, node: Any) -> Any:
-        return call() if node.origin is None else self._function(call, node.origin)
+        return call() if node.origin is None else self._task(call, node.origin)
 
     def _size(self, call: Function, *args: Any) -> Any:
         if (thread := threading.get_ident()) in self._sizing or thread in self._replayed:
@@ -167,8 +182,8 @@ class Report:
             ("array._functions.recorded", "_with_sizes_computed", self._size),
             ("array._functions.recorded", "Call.__init__", self._record),
             ("array._functions.recorded", "Call.replay", self._replay),
-            ("array._functions.unsized", "_Function.__init__", self._record),
-            ("array._functions.unsized", "_Function.probes", self._replay),
+            ("array._functions.origins", "Function.__init__", self._record),
+            ("array._functions.origins", "Function.grids", self._replay),
             ("array._grid.grid", "Grid.__init__", self._new_grid),
             ("array._grid.grid", "Grid.counted.func", self._size_of_grid),
             ("array._ops.indexing.select", "_count", self._size),

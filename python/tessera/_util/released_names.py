@@ -223,6 +223,10 @@ MODULES = {
 
 # Names that are not in the successor of their module, or have another name there.
 NAMES = {
+    "array._unsized:_run_measured": "array._functions.released:_run_measured",
+    "array._unsized:_run_unpadded": "array._functions.released:_run_unpadded",
+    "array._functions.unsized:_run_measured": "array._functions.released:_run_measured",
+    "array._functions.unsized:_run_unpadded": "array._functions.released:_run_unpadded",
     "_calls.runs:Book": "_distributed.calls.task_state:Registry",
     "_calls.runs:Run": "_distributed.calls.task_state:TaskState",
     "_calls.serving:Offer": "_distributed.calls.threads:Registration",

@@ -23,7 +23,7 @@ from tessera.array._base.missing import attribute_error
 from tessera.array._classes.masked import MaskedArray as MaskedArray
 from tessera.array._classes.masked import da
 from tessera.array._classes.masked import masked as _masked
-from tessera.array._functions.unsized import is_recorded, with_fallback
+from tessera.array._functions.origins import is_recorded, with_fallback
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.reduction.table import Axis
 

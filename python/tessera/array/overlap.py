@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._graph.collections import has_grid
+from tessera._graph.collections import has_grid, tasks_of
 from tessera._serialize.registry import registered
 from tessera._util import hooks, mode
 from tessera.array._base.adapt import has_mask
@@ -24,6 +24,7 @@ from tessera.array._base.dtypes import constant
 from tessera.array._base.encoded import time_scalar
 from tessera.array._functions.apply import Halo, Task, chunk_index
 from tessera.array._functions.marshal import apply, pass_on, type_of
+from tessera.array._functions.origins import derived_by_shape, is_recorded
 from tessera.array._ops.apply.blockwise import aligned, as_input, is_array
 from tessera.array._ops.apply.map_blocks import from_the_last, map_blocks, result_chunking
 from tessera.array._ops.creation.basic import zeros
@@ -156,6 +157,8 @@ def _widened(x: Any, halos: Sequence[Halo]) -> Any:
 def _passed(x: Any, halos: Sequence[Halo]) -> Any:
     if not any(before or after for before, after, *_ in halos):
         return x
+    if is_recorded(x) and x._is_counted:
+        return derived_by_shape("overlap", partial(_widened, halos=halos), (x,), moves=True)
     for before, after, boundary, value in halos:
         if boundary == CONSTANT and before + after > 0:
             constant(value, x.dtype)  # which refuses NaN for integers
@@ -174,6 +177,9 @@ def _run_trim(margins: list[Margins], task: Task) -> list[Any]:
 
 
 def _trimmed(x: Array, margins: list[Margins]) -> Array:
+    if is_recorded(x) and x._is_counted and not tasks_of(x):
+        trim = partial(_trimmed, margins=margins)
+        return derived_by_shape("map_overlap", trim, (x,), moves=True)  # type: ignore[no-any-return]
     chunks = tuple(
         tuple(size - sum(sides) for size, sides in zip(sizes, axis, strict=True))
         for sizes, axis in zip(x.chunks, margins, strict=True)

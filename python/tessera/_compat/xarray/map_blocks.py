@@ -33,6 +33,7 @@ from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task, chunk_index
+from tessera.array._functions.origins import declared
 
 LABELLED = (xarray.DataArray, xarray.Dataset)
 DATA = "<the array>"  # the name of the variable of a DataArray
@@ -217,7 +218,7 @@ def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _E
         (dtype, tuple(expected.chunks[d] if d in own else (1,) * len(chunks[d]) for d in order))
         for (own, dtype), order in zip(expected.lazy.values(), orders, strict=True)
     ]
-    made = marshal.apply(kernel, [one.set_dims(dims).data for one in lazy], results)
+    made = declared(marshal.apply, kernel, [one.set_dims(dims).data for one in lazy], results)
     return [
         xarray.Variable(order, x)
         .isel(dict.fromkeys(set(order) - set(own), -1))

@@ -13,7 +13,7 @@ import tessera.array as da
 from tessera import _core
 from tessera._compat.flox.groups import NAT
 from tessera._runtime.errors import UndeclaredValueError
-from tessera.array._functions.unsized import with_fallback
+from tessera.array._functions.origins import or_instead
 
 
 def _has_nat(x: da.Array) -> bool:
@@ -36,13 +36,9 @@ def _field(access: Callable[..., Any], name: str, times: da.Array, has_nat: bool
     return da.map_blocks(function, times, name, dtype=dtype, **form)
 
 
-def _after_looking(access: Callable[..., Any], name: str, times: Any) -> Any:
-    return _field(access, name, times, bool(np.isnat(times).any()))
-
-
 def date_field(access: Callable[..., Any], times: da.Array, name: str) -> Any:
     """Apply xarray's function `access`. A compute that meets NaT starts again with floats."""
     if _has_nat(times):
         return _field(access, name, times, True)
     made = _field(access, name, times, False)
-    return with_fallback(made, partial(_after_looking, access, name), (times,))
+    return or_instead(made, partial(_field, access, name, has_nat=True))

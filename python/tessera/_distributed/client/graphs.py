@@ -9,6 +9,9 @@ the last of them succeeds.
 from __future__ import annotations
 
 import contextlib
+import functools
+import operator
+import time
 import weakref
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
@@ -23,24 +26,29 @@ from tessera._distributed.client.remote_values import Item, RemoteValues
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
 from tessera._graph.annotations import NO_RESOURCES, annotated, refuse_resources
-from tessera._graph.delayed import _itself, option_of
+from tessera._graph.delayed import Delayed, _itself, option_of
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.nodes import Node, Request, Template, _run_fused, fused, postorder
-from tessera._graph.placement import needs_this_process
+from tessera._graph.placement import needs_this_process, only_assembles
 from tessera._graph.program import Program
+from tessera._graph.reuse import worker_logs
+from tessera._graph.reuse.memo import holding
+from tessera._graph.reuse.result_log import Groups
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._graph.staging import Staged, connected
 from tessera._graph.task_graph import Awaited, ResultReference
-from tessera._graph.tasks import _as_array
+from tessera._graph.tasks import _as_array, task
 from tessera._runtime import resources, tickets
 from tessera._serialize import pickling
+from tessera._serialize.identity import unique_key
 from tessera._util.nested import mapped
 from tessera._util.warnings import warn
 from tessera.tasks._task import options_of
 
 GROUPS_PER_THREAD = 8  # that fusion leaves at least, so that the workers end at about the same time
 GROUP_TASKS_MAX = 2048
+FETCHED_BYTES_MAX = 2**28  # of the result logs of all workers
 
 Tick = Callable[[], None]
 
@@ -82,6 +90,7 @@ class Queue:
         self._memo: dict[int, Any] = {}
         self._submitted: list[tuple[Any, int]] = []  # weak references to runs, and their sizes
         self._batch_ends = [0, 0]  # of the last two batches, among those
+        self._groups: list[tuple[Any, Sequence[Node], dict[Node, int | None]]] = []
 
     def takes_calls(self) -> bool:
         return self._dispatcher is not None and bool(self._dispatcher.pickles_calls())
@@ -118,7 +127,9 @@ class Queue:
         """Prepare for the tasks of a compute, and cancel them if it fails."""
         if any(node.is_remote for node in work.tasks):
             self._queued = annotated() | (self._how.queued or {})
-            self._is_shared = keeps_results and not (work.graph.requests or work.graph.expressions)
+            has_arrays = work.graph.requests or work.graph.expressions
+            is_in_step = self._how.memo is not None and self._how.memo.is_in_step
+            self._is_shared = keeps_results and not has_arrays and not is_in_step
             read = [one for node in work.tasks if not node.is_remote for one in node.inputs]
             read += [] if keeps_results else work.roots
             self._gathered = {node for node in read if node.readers == 1}
@@ -126,7 +137,8 @@ class Queue:
             yield
         except BaseException:
             for reference, _ in reversed(self._submitted):
-                if (one := reference()) is not None and one.handle is not None:
+                one = reference()
+                if one is not None and one.handle is not None and one.status() == "pending":
                     _core.ticket_terminate(one.handle, tickets.CANCEL_GRACE_MS)
             raise
         finally:
@@ -187,22 +199,79 @@ class Queue:
                 node.finish(values.get(node))
                 if self._is_shared and type(node.value) is TaskState:
                     self._dispatcher.started[node.origin._key] = node.value
+            if self._how.memo is not None and self._how.memo.log is not None:
+                self._note(group, values)
+
+    def _note(self, group: Group, values: dict[Node, Any]) -> None:
+        """Remember where the results of a group are, without keeping them."""
+        runs = [x.task if type(x) is Item else x for x in values.values()]
+        if type(runs[0]) is TaskState:
+            places = {node: x.index if type(x) is Item else None for node, x in values.items()}
+            self._groups.append((weakref.ref(runs[0]), group.tasks, places))
+
+    @staticmethod
+    def is_run(value: Any) -> bool:
+        """Whether the value of a node stands for a result that is on the workers."""
+        return type(value) in (Item, TaskState)
+
+    def _held(self, value: Any) -> Delayed:
+        """Return a delayed value for the result of a task that has ended."""
+        if type(value) is Item:
+            return task(unique_key(), operator.getitem, self._held(value.task), value.index)
+        return holding(Future(self._how.session, value) if type(value) is TaskState else value)
+
+    def keep_results(self, nodes: Sequence[Node], boxes: Sequence[Any], tick: Tick) -> None:
+        """Let the submitted tasks end, and put the results that still exist into the memo.
+
+        Those are the results that no task has read yet, or only tasks that have failed.
+        """
+        memo = self._how.memo
+        self.wait((node.value for node in nodes), tick, raises=False)
+        for reference, tasks, places in self._groups:
+            if (run := reference()) is not None and run.status() != "finished":
+                continue
+            own = [x for x in tasks if x.origin is not None and not only_assembles(x)]
+            memo.finished.update(node.origin._key for node in own)
+            for node in (x for x in own if run is not None and x in places):
+                index = places[node]
+                memo.known[node.origin._key] = self._held(
+                    run if index is None else Item(run, index)
+                )
+        for feed, number, value in boxes:
+            run = value.task if type(value) is Item else value
+            if type(run) is not TaskState or run.status() == "finished":
+                memo.known |= dict(feed.results_in(number, self._held(value)))
+
+    def result_logs(self, name: str) -> list[tuple[Groups, bool]]:
+        """Return what `ResultLog.taken` returns for the log of this name on each worker."""
+        if not self.takes_code():
+            return [({}, False)]
+        rows = [row for row in self._dispatcher.status()["workers"] if row["allows_pickle"]]
+        args = name, FETCHED_BYTES_MAX // max(1, len(rows))
+        send = functools.partial(self._dispatcher.pickled, worker_logs.fetch, args, {})
+        runs = [send(name=pickled.name_at(row["name"], 0)) for row in rows]
+        end = time.monotonic() + 2 * worker_logs.ANSWER_SECONDS
+        have_ended = [run.wait(max(0.0, end - time.monotonic())) == "finished" for run in runs]
+        return [
+            run.value() if ended else ({}, False)
+            for run, ended in zip(runs, have_ended, strict=True)
+        ]
 
     def finished(self) -> int:
         """Return the number of Python tasks that have ended."""
         runs = ((reference(), size) for reference, size in self._submitted)
         return sum(size for one, size in runs if one is None or one.status() != "pending")
 
-    def wait(self, values: Iterable[Any], tick: Tick) -> None:
-        """Wait for the runs among some values, and raise the first failure."""
-        runs = {x.task if type(x) is Item else x for x in values if type(x) in (Item, TaskState)}
+    def wait(self, values: Iterable[Any], tick: Tick, *, raises: bool = True) -> None:
+        """Wait for the runs among some values. If it `raises`, the first failure ends the wait."""
+        runs = {x.task if type(x) is Item else x for x in values if self.is_run(x)}
         if not runs:
             return
         stream = as_completed([Future(self._how.session, one) for one in runs])
         while not stream.is_empty():
             stream._wait(is_brief=True)
             for future in stream.next_batch(block=False):
-                if (error := future._task.error()) is not None:
+                if raises and (error := future._task.error()) is not None:
                     raise error
             tick()
 

@@ -37,7 +37,10 @@ DASK_NAMES = {
 JOINING = ("column_stack", "concat", "concatenate", "dstack", "hstack", "stack", "vstack")
 
 # The sizes of their results depend on the elements.
-SELECTING = ("argwhere", "bincount", "union1d", "unique")
+SELECTING = {
+    *("argwhere", "bincount", "intersect1d", "setdiff1d", "setxor1d", "union1d"),
+    *("unique", "unique_all", "unique_counts", "unique_inverse", "unique_values"),
+}
 # These build no array, and take all kinds.
 NOT_DISPATCHED = (
     *("compute", "compute_chunk_sizes", "copy", "explain", "item", "persist", "store"),

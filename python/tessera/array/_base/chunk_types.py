@@ -93,6 +93,16 @@ def declares_foreign(meta: Any) -> bool:
     return is_foreign_type(meta) if isinstance(meta, type) else is_foreign(meta)
 
 
+def evaluated(value: Any) -> Any:
+    """Return what a function has made, with its mask even if that is inside a lazy array."""
+    return value.compute() if isinstance(value, _core.Array) else value  # type: ignore[attr-defined]
+
+
+def is_masked(value: Any) -> bool:
+    """Whether `value` has masked elements. NumPy would take any attribute `_mask` for a mask."""
+    return hasattr(type(value), "mask") and isinstance(value, np.ndarray) and np.ma.is_masked(value)
+
+
 def boxed(value: Any) -> Any:
     """Return an array without axes that holds `value`, even if that is a sequence."""
     box = np.empty((), object)

@@ -95,16 +95,46 @@ def cast_exactly(values: Any, dtype: DTypeLike) -> Any:
     return cast if is_exact else None
 
 
+def _misfit(found: np.dtype[Any], dtype: DTypeLike) -> TypeError:
+    message = (
+        f"a function returned {found} that does not fit the declared {dtype}; declare the dtype "
+        "that it returns with dtype= or output_dtypes="
+    )
+    if not keeps_wider_values():
+        return TypeError(message)
+    error = UndeclaredTypeError(message)
+    error.found = None if is_encoded(found) or is_encoded(dtype) else found.name
+    return error
+
+
+def keeps_wider_values() -> bool:
+    """Whether a compute widens a declared dtype, because Dask would keep a function's values."""
+    return mode.is_dask
+
+
 def fitted(chunk: Any, dtype: DTypeLike) -> Any:
     """Cast what a function on chunks made to the declared dtype, which has to hold its values."""
     cast = cast_exactly(chunk, dtype)
     if cast is None:
-        # Dask keeps such values, so in its mode a compute may start again with a wider dtype.
-        raise (UndeclaredTypeError if mode.is_dask else TypeError)(
-            f"a function returned {chunk.dtype} that does not fit the declared {dtype}; declare "
-            "the dtype that it returns with dtype= or output_dtypes="
-        )
+        raise _misfit(chunk.dtype, dtype)
     return cast
+
+
+def would_round(value: Any, dtype: np.dtype[Any]) -> bool:
+    """Whether `value` has floats with more digits than `dtype`, but not than the engine has."""
+    found = getattr(value, "dtype", dtype)
+    if found == dtype or not isinstance(found, np.dtype) or found.char not in "efdFD":
+        return False
+    is_alike = kind_of(dtype) == "c" or kind_of(dtype) == found.kind
+    return is_alike and not np.can_cast(found, dtype)
+
+
+def check_precision(value: Any, dtype: np.dtype[Any], part: int = 0) -> None:
+    """Raise an error in place of rounding. `part` is the number of the function's result."""
+    if would_round(value, dtype):
+        error: Any = _misfit(value.dtype, dtype)
+        error.part = part
+        raise error
 
 
 def constant(value: Any, dtype: DTypeLike) -> Any:

@@ -176,6 +176,8 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
     def _with_parts(self, change: Callable[[Any], Any]) -> MaskedArray:
         """Apply `change` to each of the arrays that this one consists of."""
         data, mask, *hardness = map(change, self._backing.arrays)
+        if has_mask(data):  # a function has returned a mask that it had not declared
+            data, mask = data.data, data.mask | data_of(mask)
         return self.like(data, mask)._hardened(hardness[0] if hardness else None)
 
     def _unmasked(self) -> Any:

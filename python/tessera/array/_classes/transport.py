@@ -8,6 +8,7 @@ persisted arrays. Nothing else is computed or read for it.
 from __future__ import annotations
 
 import contextvars
+import weakref
 import zlib
 from typing import Any
 
@@ -26,7 +27,9 @@ _pickling = contextvars.ContextVar[tuple[int, ...]]("pickling", default=())  # t
 
 def _pickled_kernel(handle: Any) -> bytes:
     if handle.token in _pickling.get():
-        raise ValueError("pickle: a function on chunks refers to an array that is made from its results")
+        raise ValueError(
+            "pickle: a function on chunks refers to an array that is made from its results"
+        )
     before = _pickling.set((*_pickling.get(), handle.token))
     try:
         return pickling.dumps(handle.kernel)
@@ -34,13 +37,22 @@ def _pickled_kernel(handle: Any) -> bytes:
         _pickling.reset(before)
 
 
-def _source(x: Any, lender: Any) -> tuple[Any, ...]:
-    """Return a function that makes the source `x` again, and its arguments."""
-    if hasattr(lender, "kernel"):
-        return _function, _pickled_kernel(lender), lender.task_count, lender.is_source
-    is_in_memory = lender is not None
-    how = Scheduling(sessions.local() if is_in_memory else x.session, is_chosen=is_in_memory)
-    return _values, elements([x], how)[0], x.chunks
+class _Source:
+    """A source of an expression. A pickle has it once, however many of its arrays read it."""
+
+    def __init__(self, x: Any, lender: Any) -> None:
+        self._array, self._lender = x, lender
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        x, lender = self._array, self._lender
+        if hasattr(lender, "kernel"):
+            return _function, (pickling.dumps(lender.kernel), lender.task_count, lender.is_source)
+        is_in_memory = lender is not None
+        how = Scheduling(sessions.local() if is_in_memory else x.session, is_chosen=is_in_memory)
+        return _values, (elements([x], how)[0], x.chunks)
+
+
+_sources = weakref.WeakValueDictionary[Any, _Source]()  # those of the pickles that are being made
 
 
 def _function(pickled: bytes, task_count: int, is_source: bool) -> tuple[Any, int]:
@@ -56,7 +68,7 @@ def _values(values: Any, chunks: Any) -> tuple[Any, int]:
 
 
 def _rebuilt(packed: bytes, sources: list[Any], dtype: Any, is_fortran: bool) -> Any:
-    made = [make(*arguments) for make, *arguments in sources]
+    made = [one if isinstance(one[0], _core.Array) else one[0](*one[1:]) for one in sources]
     words = memoryview(zlib.decompress(packed)).cast("q").tolist()
     try:
         raw = _core.routines.expression_read(words, [x for x, _ in made], [tag for _, tag in made])
@@ -88,8 +100,11 @@ def reduced(x: Any, by_token: Any = None) -> tuple[Any, ...]:
             f"pickle can fetch at most {FETCHED_BYTES_MAX}; pass the array itself to submit() or "
             "store it"
         )
-    parts = [
-        (_given, by_token(one)) if by_token and lender is None else _source(one, lender)
-        for one, lender in sources
-    ]
+
+    def part(one: Any, lender: Any) -> Any:
+        if by_token and lender is None:
+            return _given, by_token(one)
+        return _sources.setdefault(one._node, _Source(one, lender))
+
+    parts = [part(*source) for source in sources]
     return _rebuilt, (zlib.compress(words, 1), parts, x.dtype, x._is_fortran)

@@ -25,7 +25,8 @@ from tessera.array._encodings import moves, strings, times
 from tessera.array._encodings.time_units import cast_time
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import apply
-from tessera.array._functions.unsized import arrays_in, derived, derived_by_shape
+from tessera.array._functions.origins import arrays_in, derived_by_shape
+from tessera.array._functions.unsized import derived
 from tessera.array._ops.convert import asarray
 
 
@@ -111,6 +112,13 @@ def elementwise(name: str, *operands: Any) -> Any:
     return _checked(name, _family(operands).elementwise(name, *operands), operands)
 
 
+def _reduced(name: str, declared: np.dtype[Any], x: Any, **options: Any) -> Any:
+    """Replay a reduction. As in Dask, sums of floats have the dtype that was declared."""
+    made = _public(name)(x, **options)
+    is_wider = made.dtype == x.dtype != declared and declared.kind == x.dtype.kind == "f"
+    return made.astype(declared) if is_wider and not name.endswith(("min", "max")) else made
+
+
 def reduction(name: str, args: tuple[Any, ...]) -> Any:
     """Apply a reduction. `args` are those of `_core.reduce`."""
     number, x, axes, keepdims, *rest = args
@@ -120,7 +128,7 @@ def reduction(name: str, args: tuple[Any, ...]) -> Any:
             name,
             lambda y: _core.reduce(number, y, *args[2:]),
             (x,),
-            partial(_public(name), axis=axes, keepdims=keepdims, **ddof),
+            partial(_reduced, name, x.dtype, axis=axes, keepdims=keepdims, **ddof),
         )
     if name in ("any", "all", "count_nonzero"):
         return _core.reduce(number, x.astype(bool), axes, keepdims, *rest)
@@ -135,13 +143,14 @@ def routine(name: str, *args: Any) -> Any:
         may_hide_mask = name == "assign" and args[0]._origin is not None and args[0]._is_counted
         function = _assign_after_reading if may_hide_mask else partial(_routine, name)
         if name in FOR_ANY_CHUNKS and all(x._is_counted for x in arrays_in(args)):
-            return derived_by_shape(name, function, args)
+            return derived_by_shape(name, function, args, moves=name in moves.SIGNATURES)
         is_deferred = name not in IMMEDIATE and any(x._is_pending for x in arrays_in(args))
         return derived(
             name,
             function,
             args,
             _public(name) if name in REPLAYED else function if is_deferred else None,
+            moves=name in REPLAYED,
         )
     rule = ROUTINES.get(name) or _family(args).ROUTINES.get(name)
     return _checked(name, NotImplemented if rule is None else rule(*args), args)

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import math
 import warnings
 from collections.abc import Callable, Iterator, Sequence
@@ -31,6 +32,12 @@ class Task(NamedTuple):
 Kernel = Callable[[Task], Sequence[Any]]
 Result = tuple[Any, Sizes]  # a dtype and chunks
 Halo = tuple[int, int, int, float]  # as tess_halo
+
+
+def bound_arguments(kernel: Any) -> Iterator[Any]:
+    """Yield the objects that were bound to a kernel and to the kernels that it wraps."""
+    for one in getattr(kernel, "args", ()):
+        yield from bound_arguments(one) if type(one) is functools.partial else [one]
 
 
 def _declared(results: Sequence[Result]) -> tuple[Any, ...]:

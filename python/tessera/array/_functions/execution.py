@@ -26,26 +26,22 @@ from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
 from tessera._runtime import errors, memory, sessions
+from tessera._serialize.identity import serial_of
 from tessera._util import mode
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
-from tessera.array._base.chunk_types import is_foreign_type
+from tessera.array._base.chunk_types import evaluated, is_foreign_type, is_masked
 from tessera.array._base.dtypes import fitted
 from tessera.array._functions import describe
-from tessera.array._functions.apply import Kernel, Task
+from tessera.array._functions.apply import Kernel, Task, bound_arguments
 from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
+from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
 
 Box = tuple[memoryview, str, bytes, bytes, bytes]  # elements, dtype, and start, size, strides
 Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
 
 _handles: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
 with_delayed_calls: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
-
-
-def _arguments(kernel: Any) -> Iterator[Any]:
-    """The objects that were bound to a kernel and to the kernels that it wraps."""
-    for argument in getattr(kernel, "args", ()):
-        yield from _arguments(argument) if type(argument) is functools.partial else [argument]
 
 
 class SourceKernel:
@@ -59,20 +55,46 @@ class FunctionHandle(bytearray):
         super().__init__(1)
         self.kernel, self.task_count, self.is_source = kernel, task_count, is_source
         self.token = int.from_bytes(os.urandom(7)) + 1  # no other process has the same
-        self.calls = next((x for x in _arguments(kernel) if type(x) is Calls), Calls())
-        parts = (kernel, *_arguments(kernel))
+        self.calls = next((x for x in bound_arguments(kernel) if type(x) is Calls), Calls())
+        parts = (kernel, *bound_arguments(kernel))
         self.source: Any = next((x for x in parts if isinstance(x, SourceKernel)), None)
+        # The kernel as running computes have wrapped it, by their inner sessions or else by None.
+        self.running: dict[_core.Session | None, Kernel] = {}
         self.gate: Gate | None = None  # of the compute that is running
         self.context: contextvars.Context | None = None  # of its caller
         _handles[self.token] = self
         if len(self.calls) > 1 or self.source is not None:
             with_delayed_calls[self.token] = self
 
+    @functools.cached_property
+    def key(self) -> str | None:
+        """The key of the user's kernel, unless a compute has applied that for a correction."""
+        return (
+            None
+            if without_watch(inner := innermost(self.kernel)) is not inner
+            else serial_of(inner)
+        )
+
+    @property
+    def is_read_again(self) -> bool:
+        """Whether it reads a large file, so that a second pass is better than holding its chunks."""
+        return bool(getattr(innermost(self.kernel), "is_read_again", False))
+
+    def watched_by(self, memo: Any) -> Kernel:
+        """Return the kernel for a compute with this memo."""
+        return kernel_in(memo, self)
+
     @property
     def objects(self) -> list[Any]:
         """The objects that the kernel is known to read."""
         captured = leaves(list(self.calls), Captured)
-        return [*_arguments(self.kernel), *(one.original for one in captured)]
+        return [*bound_arguments(self.kernel), *(one.original for one in captured)]
+
+
+def key_of_function(error: errors.UndeclaredError) -> Any:
+    """Return the key of the function that an error complains of, or None."""
+    handle = _handles.get(error.function) if type(error.function) is int else None
+    return error.function if handle is None else serial_of(without_watch(innermost(handle.kernel)))
 
 
 @contextlib.contextmanager
@@ -131,6 +153,17 @@ def _undeclared_type(value: Any) -> Exception:
     )
 
 
+def _undeclared_mask(value: Any, dtype: Any) -> Exception:
+    error = errors.UndeclaredMaskError(
+        "a function on chunks or a source of from_array returned masked elements that were not "
+        "declared; pass meta=numpy.ma.array([]), or fill them with numpy.ma.filled"
+    )
+    has_fill = value is not np.ma.masked and value._fill_value is not None
+    if has_fill and value.dtype == dtype and value.dtype.kind in "biuf":
+        error.fill_value = value.fill_value.item()
+    return error
+
+
 def check_dense(value: Any) -> None:
     """Raise UndeclaredTypeError if converting a chunk to NumPy would densify it or drop units."""
     xarray = sys.modules.get("xarray")
@@ -142,6 +175,14 @@ def check_dense(value: Any) -> None:
         check_dense(value._meta)  # a lazy array converts like its chunks
     elif is_duck:
         raise _undeclared_type(value)
+
+
+def converted(value: Any) -> Any:
+    """Convert an array-like chunk to NumPy with its mask. Anything else is returned as it is."""
+    if isinstance(value, (np.ndarray, np.generic)) or not hasattr(type(value), "__array__"):
+        return value
+    check_dense(value)
+    return np.asanyarray(evaluated(value))
 
 
 def dense(value: Any, dtype: Any) -> Any:
@@ -171,11 +212,8 @@ def checked(value: Any, shape: tuple[int, ...], dtype: Any) -> Any:
         value = np.zeros(shape, dtype)
     if value is None:
         raise TypeError("a function on chunks or a source of from_array returned None")
-    if np.ma.is_masked(value):
-        raise errors.UndeclaredMaskError(
-            "a function on chunks or a source of from_array returned masked elements that were not "
-            "declared; pass meta=numpy.ma.array([]), or fill them with numpy.ma.filled"
-        )
+    if is_masked(value := converted(value)):
+        raise _undeclared_mask(value, dtype)
     chunk = dense(value, dtype)
     if [size for size in chunk.shape if size != 1] != [size for size in shape if size != 1]:
         raise errors.UndeclaredValueError(
@@ -232,7 +270,7 @@ def _region(box: Box, selection: Selection) -> tuple[slice, ...]:
 def _run(
     kernel: Kernel, number: int, inputs: Sequence[Box], results: Sequence[Box], selection: Selection
 ) -> None:
-    if (call := _direct_call(kernel, inputs, results)) is not None:
+    if (call := _direct_call(without_watch(kernel), inputs, results)) is not None:
         try:
             return _run_directly(call, inputs, results[0])
         except BaseException as error:
@@ -241,12 +279,26 @@ def _run(
     made = kernel(Task(number, _region(results[0], selection), list(map(_own_copy, inputs))))
     if len(made) != len(results):
         raise ValueError(f"a function made {len(made)} results where {len(results)} were declared")
-    for box, value in zip(results, made, strict=True):
-        _write(box, value)
+    for part, (box, value) in enumerate(zip(results, made, strict=True)):
+        try:
+            _write(box, value)
+        except errors.UndeclaredError as error:
+            error.part = part
+            raise
     return None
 
 
+def _note_misfit(error: errors.UndeclaredError, token: int, kernel: Kernel | None) -> None:
+    """Name the function in the error, and let the other functions of its compute finish."""
+    watch = watch_of(kernel)
+    error.function = error.function or (token if watch is None else watch.key)
+    if watch is not None and watch.log is not None:
+        watch.log.note_misfit(error)
+        watch.log.wait()
+
+
 def _attempt(
+    token: int,
     find: Callable[[], Kernel],
     report: Callable[[BaseException], str],
     number: int,
@@ -254,9 +306,14 @@ def _attempt(
     results: Sequence[Box],
     selection: Selection = (),
 ) -> str | None:
+    if _core.is_cancelled():  # while this thread waited for the interpreter
+        return "its compute has ended"
+    kernel = None
     try:
-        memory.reusing(_run, find(), number, inputs, results, selection)
+        memory.reusing(_run, kernel := find(), number, inputs, results, selection)
     except BaseException as error:
+        if isinstance(error, errors.UndeclaredError):
+            _note_misfit(error, token, kernel)
         return report(error)
     return None
 
@@ -268,19 +325,22 @@ def run_own(token: int, description: bytes, *task: Any) -> str | None:
     """Runs a task of an array that this process made. Returns why it failed, if it did."""
     if token not in _handles:  # this process is lent as a worker
         return run_described(token, description, *task)
-    handle = _handles[token]
-    attempt = functools.partial(_attempt, lambda: handle.kernel, errors.keep, *task)
+    handle, inner = _handles[token], sessions.inner_of_thread()
+    kernel = handle.running.get(inner, handle.kernel)
+    attempt = functools.partial(_attempt, token, lambda: kernel, errors.keep, *task)
     if (context := handle.context) is not None:
         attempt = functools.partial(context.copy().run, attempt)
-    gate = handle.gate  # of the outer compute, whose task has passed it already if this one is inner
-    return attempt() if gate is None or sessions.is_inner_thread() else gate(attempt)
+    gate = (
+        handle.gate
+    )  # of the outer compute, whose task has passed it already if this one is inner
+    return attempt() if gate is None or inner is not None else gate(attempt)
 
 
 def run_described(token: int, description: bytes, *task: Any) -> str | None:
     """The same in a worker."""
     if not description:
         return "its function has no name that a worker could offer"
-    return _attempt(lambda: _read(description), errors.report, *task)
+    return _attempt(token, lambda: _read(description), errors.report, *task)
 
 
 def run_pickled(
@@ -292,7 +352,7 @@ def run_pickled(
     count = len(inputs) - part_count(argument)
     parts = [box[0] for box in inputs[count:]]
     report = functools.partial(errors.report, with_module=True)
-    return _attempt(lambda: unpack(argument, parts), report, number, inputs[:count], *rest)
+    return _attempt(token, lambda: unpack(argument, parts), report, number, inputs[:count], *rest)
 
 
 def run_stages(

@@ -7,6 +7,7 @@ that are needed, and replaces the function by one of the arrays that are made he
 
 from __future__ import annotations
 
+import copy
 import functools
 import itertools
 from collections.abc import Callable, Iterable, Sequence
@@ -18,13 +19,17 @@ import numpy as np
 from tessera import _core
 from tessera._graph.delayed import Delayed
 from tessera._graph.expressions import Layout
+from tessera._graph.feeds import Misfit, parts_of_box
 from tessera._graph.tasks import Block
+from tessera._runtime.errors import UndeclaredError
 from tessera._runtime.sessions import current
 from tessera._serialize import pickling
 from tessera.array._base.chunks import Sizes, packed
+from tessera.array._base.dtypes import check_precision
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Kernel, Result, Task, apply, pass_on
 from tessera.array._functions.execution import FunctionHandle, SourceKernel, check_dense, checked
+from tessera.array._functions.watched import unwatched
 
 Shape = tuple[int, ...]
 
@@ -32,11 +37,22 @@ Shape = tuple[int, ...]
 class ChunkForm:
     """How the engine holds the chunks of a source: as one or two arrays of numbers."""
 
-    def __init__(self, kind: Any, ndim: int) -> None:
-        self.ndim, self._form = ndim, marshal._form(kind)
+    key, _may_round = "", True  # as in the journals of earlier releases
+
+    def __init__(self, key: str, kind: Any, ndim: int) -> None:
+        self.key, self.ndim, self._form = key, ndim, marshal._form(kind)
+        self._dtype = marshal.plain_type(kind)
         self._is_plain = self._form[0] is None and not self._form[1]
         declared = marshal._declared(kind, ())
         self.results = [(np.dtype(dtype), tuple(map(sum, inner))) for dtype, inner in declared]
+
+    def in_compute(self, memo: Any) -> ChunkForm:
+        """Return the form for a compute, which may widen the dtype instead of rounding floats."""
+        if [dtype for _, dtype in memo.floats_of(self.key)] != [self._dtype]:
+            return self
+        made = copy.copy(self)
+        made._may_round = False
+        return made
 
     def declared(self, chunks: Sizes) -> list[Result]:
         return [(dtype, (*chunks, *zip(inner))) for dtype, inner in self.results]
@@ -46,6 +62,15 @@ class ChunkForm:
 
     def parts(self, value: Any, shape: Shape) -> list[Any]:
         """Check the result of a task, and return its arrays."""
+        try:
+            return self._parts(value, shape)
+        except UndeclaredError as error:
+            error.function = self.key
+            raise
+
+    def _parts(self, value: Any, shape: Shape) -> list[Any]:
+        if not self._may_round:
+            check_precision(value, self._dtype)
         if self._is_plain:
             return [checked(value, shape, self.results[0][0])]
         check_dense(value)
@@ -62,6 +87,19 @@ class ChunkForm:
                 wholes[number][region] = part
         return wholes
 
+    def _collect_on_worker(self, chunks: Sizes, *values: Any) -> Any:
+        """The same, but results that do not fit are returned, since nothing else has them."""
+        try:
+            return self._collect(chunks, *values)
+        except UndeclaredError as error:
+            return Misfit(error.with_traceback(None), values)
+
+    def _chunk_of_box(self, number: int, region: tuple[slice, ...], box: Any) -> Any:
+        """Return the result of one of the tasks that a box was collected from."""
+        if type(box) is Misfit:
+            return box.values[number]
+        return marshal._unpacked((part[(*region, ...)].copy() for part in box), self._form, False)
+
 
 class TaskSource(SourceKernel):
     """The kernel of `from_tasks`. It is called only by a compute that was not staged."""
@@ -71,7 +109,10 @@ class TaskSource(SourceKernel):
 
     def __init__(self, name: str, block: Block, chunks: Sizes, kind: Any) -> None:
         self._name, self._block, self._chunks = name, block, chunks
-        self.form, self._itemsize = ChunkForm(kind, len(chunks)), marshal.plain_type(kind).itemsize
+        self.form, self._itemsize = (
+            ChunkForm(name, kind, len(chunks)),
+            marshal.plain_type(kind).itemsize,
+        )
 
     @functools.cached_property
     def layout(self) -> Layout:
@@ -103,6 +144,7 @@ def from_tasks(
     return marshal.apply(source, [], [(kind, chunks)])[0]
 
 
+@unwatched
 def tasks(form: ChunkForm, chunk: Callable[..., Any], numbers: set[int], task: Task) -> list[Any]:
     """The kernel of `from_function`, whose name plans show."""
     shape = tuple(part.stop - part.start for part in task.region[: form.ndim])
@@ -114,16 +156,18 @@ def tasks(form: ChunkForm, chunk: Callable[..., Any], numbers: set[int], task: T
 def from_function(
     chunk: Callable[..., Any],
     source: TaskSource,
+    memo: Any,
     numbers: Iterable[int],
     inputs: Sequence[Any] = (),
 ) -> list[Any]:
     """Return the arrays of a source whose needed tasks have the results `chunk(number, *blocks)`."""
-    kernel = partial(tasks, source.form, chunk, set(numbers))
+    kernel = partial(tasks, source.form.in_compute(memo), chunk, set(numbers))
     return marshal.apply(kernel, inputs, source.form.declared(source._chunks))
 
 
+@unwatched
 def _unpickled(task: Task) -> Any:
-    return pickling.loads(memoryview(task.blocks[0]), is_own=True)
+    return parts_of_box(pickling.loads(memoryview(task.blocks[0]), is_own=True))
 
 
 def unpickled(data: Any, form: ChunkForm, shape: Shape) -> list[Any]:

@@ -4,11 +4,13 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from tessera import _core
+from tessera._serialize.identity import combined_key
 from tessera._util import hooks
 from tessera.array._base.encoded import with_origin
 
@@ -32,18 +34,46 @@ class Layout(NamedTuple):
     axes: tuple[Axis, ...]
 
 
-class Pending:
-    """The origin of a placeholder."""
+class Step:
+    """A call whose outputs are made again, or only made, when a compute has its real `arrays`."""
 
-    layout: Layout
+    arrays: Sequence[Any] = ()
+    layouts: Sequence[Layout] = ()  # of the outputs, if they are placeholders
+    made: list[Any] | None = None  # the outputs, if they are the same for all computes
+    token: str | None = None
+    depth = 0  # the number of operations since the last function
 
-    def real(self) -> Any:
-        """Return the array that the placeholder stands for, or None if it has not been made."""
+    @property
+    def calls(self) -> Sequence[Any]:
+        """The delayed values among its arguments."""
+        return ()
+
+    def hashed(self) -> str:
+        """Return a token of the call. Those of its pending arrays are known."""
         raise NotImplementedError
+
+
+class Output(NamedTuple):
+    """The origin of an array."""
+
+    step: Step
+    number: int
+
+    @property
+    def layout(self) -> Layout:
+        return self.step.layouts[self.number]
 
     def token(self) -> str:
-        """Return a hash of what the placeholder stands for."""
-        raise NotImplementedError
+        """Return a hash of what a placeholder stands for."""
+        waiting = [self.step]
+        while waiting:  # chains of calls are longer than recursion may be
+            step = waiting.pop()
+            inputs = [x._origin.step for x in step.arrays if is_pending(x)]
+            if missing := [one for one in inputs if one.token is None]:
+                waiting += [step, *missing]
+            elif step.token is None:
+                step.token = step.hashed()
+        return combined_key(self.step.token, self.number)
 
 
 def is_pending(x: Any) -> bool:
@@ -51,7 +81,7 @@ def is_pending(x: Any) -> bool:
     return isinstance(x, _core.Array) and x._is_pending
 
 
-def placeholder(origin: Pending) -> Any:
+def placeholder(origin: Output) -> Any:
     """Return a pending array. Its expression only supplies the dtype and the number of axes."""
     dtype, axes = origin.layout
     return with_origin(hooks.array.zeros((1,) * len(axes), dtype), origin, True)

@@ -19,7 +19,8 @@ from tessera._serialize.registry import registered
 from tessera._util import hooks
 from tessera.array._base import mask_flags
 from tessera.array._base.adapt import Masked
-from tessera.array._base.chunk_types import ChunkType, is_foreign
+from tessera.array._base.chunk_types import ChunkType, evaluated, is_foreign
+from tessera.array._base.chunk_types import is_masked as has_masked_elements
 from tessera.array._base.dtypes import dtype_of, fitted, is_encoded
 from tessera.array._base.encoded import (
     as_stored,
@@ -31,6 +32,7 @@ from tessera.array._base.encoded import (
 )
 from tessera.array._functions import apply as _apply
 from tessera.array._functions.apply import Kernel, Result, Task
+from tessera.array._functions.watched import wrapper
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -96,15 +98,19 @@ def _unpacked(blocks: Any, form: Form, has_extra_axis: bool) -> Any:
 
 def _packed(value: Any, form: Form) -> list[Any]:
     descr, is_masked, _ = form
-    if value is None or is_foreign(value) or (not is_masked and np.ma.is_masked(value)):
+    if value is None or is_foreign(value := evaluated(value)):
         return [value] * (1 + bool(is_masked))  # which the task refuses
-    data = np.ma.getdata(value)
+    value = np.asanyarray(value)
+    if not is_masked and has_masked_elements(value):
+        return [value]  # which it refuses too
+    data = np.asarray(value)
     if descr is not None:
         data = as_stored(fitted(data, np.lib.format.descr_to_dtype(descr)))
     mask_of = mask_flags.of_chunk if is_masked == AS_FLAGS else np.ma.getmaskarray
     return [data, mask_of(value)] if is_masked else [data]
 
 
+@wrapper
 @registered
 def _run_marshalled(
     kernel: Kernel,

@@ -14,15 +14,15 @@ from typing import Any
 import numpy as np
 
 from tessera._util import hooks
-from tessera.array._functions.layouts import Axis, Layout, Pending, placeholder
+from tessera.array._functions.layouts import Axis, Layout, Output, Step, placeholder
 
 INDEX = np.dtype("int64")
 
 
 def _array(dtype: Any, *shape: int | None) -> Any:
-    origin = Pending()
-    origin.layout = Layout(np.dtype(dtype), tuple(map(Axis, shape)))
-    return placeholder(origin)
+    step = Step()
+    step.layouts = [Layout(np.dtype(dtype), tuple(map(Axis, shape)))]
+    return placeholder(Output(step, 0))
 
 
 def _unique(
@@ -43,8 +43,20 @@ def _unique(
     return (values, *more) if more else values
 
 
-def _union1d(ar1: Any, ar2: Any) -> Any:
+def _union1d(ar1: Any, ar2: Any, assume_unique: bool = False) -> Any:
     return _array(hooks.array.concatenate([ar1, ar2], axis=None).dtype, None)
+
+
+def _intersect1d(
+    ar1: Any, ar2: Any, assume_unique: bool = False, return_indices: bool = False
+) -> Any:
+    values = _union1d(ar1, ar2)
+    return (values, _array(INDEX, None), _array(INDEX, None)) if return_indices else values
+
+
+def _setdiff1d(ar1: Any, ar2: Any, assume_unique: bool = False) -> Any:
+    _union1d(ar1, ar2)  # which refuses dtypes that cannot be compared
+    return _unique(ar1)
 
 
 def _argwhere(a: Any) -> Any:
@@ -58,6 +70,9 @@ def _bincount(x: Any, weights: Any = None, *args: Any, **options: Any) -> Any:
 RULES: dict[str, Callable[..., Any]] = {
     "argwhere": _argwhere,
     "bincount": _bincount,
+    "intersect1d": _intersect1d,
+    "setdiff1d": _setdiff1d,
+    "setxor1d": _union1d,
     "union1d": _union1d,
     "unique": _unique,
 }

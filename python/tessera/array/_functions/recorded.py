@@ -20,14 +20,15 @@ from tessera import _core
 from tessera._graph.collections import has_grid, is_expression
 from tessera._graph.plan import run_routine
 from tessera._graph.snapshots import Captured
+from tessera._graph.task_graph import Deferred
 from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
-from tessera._serialize.tokens import given_name, key_of, tokenize, with_name
+from tessera._serialize.tokens import given_name, key_of, with_name
 from tessera._util.nested import leaves, mapped
 from tessera.array._base.adapt import dispatch
 from tessera.array._functions.layouts import (
     Layout,
-    Pending,
-    is_pending,
+    Output,
+    Step,
     layout_of,
     placeholder,
     with_layout,
@@ -44,8 +45,6 @@ KEEP_CHUNKS = {
     *("expand_dims", "moveaxis", "swapaxes", "transpose"),
     *("empty_like", "full_like", "ones_like", "zeros_like"),
 }
-# These compute inside the engine, which does not stage the Python tasks that they read.
-UNSTAGED = ("argwhere", "bincount", "union1d")
 
 
 class _Thread(threading.local):
@@ -65,7 +64,6 @@ def _at_once(call: Callable[[], Any]) -> Any:
 
 
 def _counted(x: Any) -> Any:
-    """Count a selection. The engine would do that too, but without staging the tasks it reads."""
     if is_expression(x) and not x._is_counted:
         run_routine([x], partial(_core.routines.settle, x))
     return x
@@ -75,7 +73,7 @@ class _Slot(int):
     """The position of an array among those of a call."""
 
 
-class Call:
+class Call(Step):
     """A call with its arguments as they were when it was recorded."""
 
     def __init__(self, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> None:
@@ -92,11 +90,15 @@ class Call:
         self.function, self.keywords = function, list(options)
         self.given = [Captured(mapped(kept, arg)) for arg in given]
         self.arrays = [x.copy("K") for x in arrays]
-        self.depth: int = 1 + max((x._origin.depth for x in arrays if is_pending(x)), default=0)
         self.changed: list[int] = []  # the arrays that it changes in place
-        self.layouts: list[Layout] = []
-        self.made: list[Any] | None = None
-        self.token: str | None = None
+
+    @property
+    def calls(self) -> list[Deferred]:
+        return leaves([arg.snapshot for arg in self.given], Deferred)
+
+    def hashed(self) -> str:
+        given = [arg.snapshot for arg in self.given]
+        return key_of(self.function, self.keywords, given, self.arrays)
 
     def through(self, function: Callable[..., Any], arrays: Sequence[Any]) -> Any:
         """Pass the arguments to `function`, with `arrays` in place of the recorded ones."""
@@ -115,44 +117,23 @@ class Call:
         result = _at_once(partial(self.through, self.function, own))
         return [*leaves(result, _core.Array), *(own[i] for i in self.changed)]
 
-    def replay(self, arrays: Sequence[Any]) -> None:
-        """Make the arrays that the placeholders stand for."""
+    def replay(self, arrays: Sequence[Any], *, may_compute: bool) -> list[Any]:
+        """Return the arrays that the placeholders stand for, or raise ComputeNeeded."""
         found = None
-        if not all(x._is_counted for x in arrays):
+        if not may_compute:
+            found = dry_run(partial(self.run, arrays))
+        elif not all(x._is_counted for x in arrays):
             with contextlib.suppress(ComputeNeeded):
                 found = dry_run(partial(self.run, arrays))
         found = found or self.run(list(map(_counted, arrays)))
         sized = [x.compute_chunk_sizes() if has_grid(x) else x for x in found]
         outputs = zip(sized, self.layouts, strict=True)
-        self.made = [with_layout(x, layout) if is_expression(x) else x for x, layout in outputs]
+        return [with_layout(x, layout) if is_expression(x) else x for x, layout in outputs]
 
     def placeholders(self, layouts: list[Layout]) -> list[Any]:
         """Declare the outputs, and return a placeholder for each."""
         self.layouts = layouts
         return [placeholder(Output(self, i)) for i in range(len(layouts))]
-
-
-class Output(Pending):
-    """The origin of one array that a recorded call makes."""
-
-    def __init__(self, call: Call, index: int) -> None:
-        self.call, self.index = call, index
-        self.layout, self.depth = call.layouts[index], call.depth
-
-    def real(self) -> Any:
-        return self.call.made and self.call.made[self.index]
-
-    def token(self) -> str:
-        waiting = [self.call]
-        while waiting:  # chains of calls are longer than recursion may be
-            call = waiting.pop()
-            inputs = [x._origin.call for x in call.arrays if isinstance(x._origin, Output)]
-            if missing := [one for one in inputs if one.token is None]:
-                waiting += [call, *missing]
-            elif call.token is None:
-                given = [arg.snapshot for arg in call.given]
-                call.token = key_of(call.function, call.keywords, given, call.arrays)
-        return tokenize(self.call.token, self.index)
 
 
 def _distinct_arrays(given: Any) -> list[Any]:
@@ -213,10 +194,7 @@ def recorded(
 
 def _dispatched(name: str, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
     """Replay a public call. A function may have returned masks that it had not declared."""
-    call = partial(dispatch, name, function, args, options)
-    arrays = _distinct_arrays([*args, *options.values()])
-    computes = name in UNSTAGED and arrays and all(map(is_expression, arrays))
-    return run_routine(arrays, partial(_at_once, call)) if computes else call()
+    return dispatch(name, function, args, options)
 
 
 def _with_sizes_computed(call: Callable[[], Any]) -> Any:

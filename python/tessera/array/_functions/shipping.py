@@ -57,7 +57,9 @@ def _reduced_array(x: Any) -> tuple[Any, ...]:
         if x._backing is None:
             size = sum(one.nbytes for one, _ in _core.write_expression(stored(x))[1])
             if size > SENT_BYTES_MAX:
-                raise ValueError(f"it reads {size} bytes in memory, and the limit is {SENT_BYTES_MAX}")
+                raise ValueError(
+                    f"it reads {size} bytes in memory, and the limit is {SENT_BYTES_MAX}"
+                )
         return pickling.loads, (pickling.dumps(x),)
     except Exception as error:
         return _Outside, (x.shape if x._is_counted else None, x.dtype, str(error))
@@ -147,7 +149,7 @@ class Packer:
         try:
             values = [one.value for one in handle.calls.constants.values()]
             held = len({id(value) for value in values if type(value) is Stored})
-            main, digests = self._pickled(handle.kernel, parts_max, held)
+            main, digests = self._pickled(handle.running.get(None, handle.kernel), parts_max, held)
         except Exception as error:
             raise TypeError(
                 f"compute: a function on chunks, one of its arguments or a source of from_array "

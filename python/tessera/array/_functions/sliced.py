@@ -7,6 +7,7 @@ The optimizer asks the tasks for just the elements that a computation needs.
 from __future__ import annotations
 
 import contextlib
+import math
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -47,6 +48,9 @@ class _Held:
 
 
 UNMASKED_LIBRARIES = ("h5py", "pandas", "xarray", "zarr")  # whose slices need no probe
+
+# A compute that needs the elements of a large file twice reads them twice, instead of spilling them.
+FILE_LIBRARIES, HELD_BYTES_MAX = ("h5netcdf", "h5py", "netCDF4", "xarray", "zarr"), 2**28
 
 
 def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[Any]:
@@ -101,4 +105,8 @@ def read_lazily(
     result = _type_of_chunks(*reader, meta), sizes
     if type(result[0]) is ChunkType:
         return hooks.grid.array_of(hooks.grid.sliced(source, sizes, lock, getitem, result[0].meta))
-    return apply(partial(_read, *reader, spans), [], [result], is_sliceable=True)[0]
+    kernel = partial(_read, *reader, spans)
+    is_file = getitem is None and type(source).__module__.partition(".")[0] in FILE_LIBRARIES
+    if is_file and math.prod(source.shape) * source.dtype.itemsize > HELD_BYTES_MAX:
+        vars(kernel)["is_read_again"] = True
+    return apply(kernel, [], [result], is_sliceable=True)[0]

@@ -6,12 +6,12 @@ from tessera.array._grid.arrays import (
     as_declared,
     block_of,
     grid_of,
-    probed,
     sliced,
     with_blocks,
 )
 from tessera.array._grid.from_graph import array_from_graph, declared_chunks, redeclared
 from tessera.array._grid.functions import applied, reduction
+from tessera.array._grid.measurement import Measurement
 from tessera.array._grid.primitives import (
     cast,
     chosen_chunks,
@@ -23,6 +23,7 @@ from tessera.array._grid.primitives import (
 from tessera.array._grid.rules import apply, in_memory
 
 __all__ = [
+    "Measurement",
     "applied",
     "apply",
     "array_from_graph",
@@ -35,7 +36,6 @@ __all__ = [
     "declared_chunks",
     "grid_of",
     "in_memory",
-    "probed",
     "rechunk",
     "redeclared",
     "reduction",

@@ -7,8 +7,8 @@ of an expression may also have an *alternative*, which gives its chunks without 
 
 - The grid that it was made from. Python tasks read that directly.
 - A NumPy array, if it is a constant.
-- A function that returns a grid, if it is the result of a function on chunks. This is used when the
-  chunks are not what was declared.
+- A function that returns a grid, if it is the result of a function on chunks. Tasks use this if the
+  sizes are unknown, or if nobody would wait to see that the chunks are not what was declared.
 """
 
 from __future__ import annotations
@@ -24,22 +24,21 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked, Tasks, has_grid
-from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkIndex, chunk_task, task
-from tessera._util import mode
 from tessera.array._base import mask_flags
-from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, leading, meta_of
+from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, meta_of
 from tessera.array._base.chunks import normalize_chunks
-from tessera.array._base.dtypes import cast_exactly, dtype_name
+from tessera.array._base.dtypes import dtype_name
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._classes.array import Array
+from tessera.array._functions.apply import Result
 from tessera.array._functions.from_tasks import from_tasks
 from tessera.array._functions.layouts import declared_chunks
-from tessera.array._functions.marshal import type_of
+from tessera.array._functions.marshal import MaskedType, plain_type, type_of
+from tessera.array._functions.origins import Function
 from tessera.array._functions.sliced import lock_of
-from tessera.array._functions.unsized import with_fallback
 from tessera.array._grid.grid import Grid, listed, spans_of
 from tessera.array._grid.indexing import selected
 from tessera.array._ops.convert import asarray
@@ -103,17 +102,36 @@ def is_dense(grid: Grid) -> bool:
     return grid.is_sized and has_fixed_size(grid.dtype) and grid.dtype.isnative
 
 
+def _source(
+    grid: Grid, key: str, kernel: None, arrays: Any, results: Sequence[Result]
+) -> list[Any]:
+    """Return an expression that reads the tasks of a dense grid, declared as in `results`."""
+    ((kind, _),) = results
+    if repr(kind) != repr(type_of(grid.meta)):
+        is_masked = isinstance(kind, MaskedType)
+        meta = (
+            np.ma.masked_array([], dtype=kind.dtype, fill_value=kind.fill_value)
+            if is_masked
+            else None
+        )
+        grid = Grid(grid.chunks, plain_type(kind), meta, grid.block, [grid])
+    made = from_tasks(key, grid.block, grid.chunks, kind, grid.tasks_per_chunk)
+    made._alternative = Backing(grid)
+    return [made]
+
+
 def array_of(grid: Grid, *, is_certain: bool = False) -> Any:
     """Return an expression if the engine can hold the chunks, or else an array backed by `grid`.
 
-    Unless the meta `is_certain`, a compute that finds other chunks starts again with their type.
+    Unless the meta `is_certain`, a compute that finds other chunks corrects it.
     """
     if not is_dense(grid):
         return _core.backed(Array, Backing(grid))
-    made = from_tasks(grid.name, grid.block, grid.chunks, type_of(grid.meta), grid.tasks_per_chunk)
-    if not is_certain and made._backing is None:
-        made = with_fallback(made, partial(probed, grid), ())
-    made._alternative = Backing(grid)
+    build, results = partial(_source, grid, grid.name), [(type_of(grid.meta), grid.chunks)]
+    (made,) = build(None, (), results)
+    if not is_certain:
+        Function(build, None, (), results, lambda: [grid], grid.name).recorded([made])
+        made._alternative = Backing(grid)
     return made
 
 
@@ -128,27 +146,6 @@ def with_blocks(x: Any, blocks: Sequence[Delayed]) -> Any:
     grid = listed(old.chunks, old.dtype, old.meta, blocks)
     grid.has_dates, grid.counts_on_demand = old.has_dates, old.counts_on_demand
     return array_of(grid)
-
-
-def _true_meta(chunk: Any, ndim: int, dtype: Any) -> Any:
-    is_numeric = type(chunk) is np.ndarray and {chunk.dtype.kind, dtype.kind} <= set("biufc")
-    if mode.is_dask and is_numeric and cast_exactly(chunk, dtype) is None:
-        dtype = np.promote_types(chunk.dtype, dtype)
-    has_objects = isinstance(chunk, np.ndarray) and chunk.dtype.hasobject
-    return meta_of(chunk, ndim, object if has_objects else dtype)
-
-
-def probed(grid: Grid) -> Any:
-    """Return an array of a grid whose meta was wrong. Its chunks are computed to find the true one."""
-    metas = compute(
-        *(
-            task(f"{grid.name}-meta-{i}", _true_meta, grid.block(i), grid.ndim, grid.dtype)
-            for i in grid.indices()
-        )
-    )
-    wider = {meta.dtype for meta in metas} - {grid.dtype}
-    dtype = np.result_type(grid.dtype, *wider) if wider else grid.dtype
-    return array_of(Grid(grid.chunks, dtype, leading(metas), grid.block, [grid]), is_certain=True)
 
 
 def _itself(value: Any) -> Any:

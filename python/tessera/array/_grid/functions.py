@@ -17,7 +17,7 @@ from tessera._graph.task_graph import ArrayReference, Calls, ResultReference
 from tessera._graph.tasks import ChunkIndex
 from tessera._util import mode
 from tessera._util.nested import mapped
-from tessera.array._base.chunk_types import ChunkType, boxed, is_foreign, joined, nested
+from tessera.array._base.chunk_types import ChunkType, boxed, evaluated, is_foreign, joined, nested
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions.apply import Kernel, Result, Task, quietly
 from tessera.array._functions.infer import keywords_of
@@ -86,7 +86,7 @@ def _run(
         raise ValueError(
             f"a function returned {len(made)} results where {len(dtypes)} were declared"
         )
-    results = list(map(partial(_conformed, is_strict), made, shapes, dtypes))
+    results = list(map(partial(_conformed, is_strict), map(evaluated, made), shapes, dtypes))
     return results[0] if len(results) == 1 else results
 
 

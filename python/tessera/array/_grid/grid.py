@@ -144,7 +144,7 @@ class Grid:
         chunks = list(self.chunks)
         for axis, shapes in zip(unknown, rows, strict=True):
             chunks[axis] = tuple(shape[axis] for shape in shapes)
-        return self.moved(chunks, self.block)
+        return self.moved(chunks, functools.partial(_counted_task, self, chunks, unknown))
 
     def sized(self, what: str, axes: Sequence[int] | None = None) -> Grid:
         """Return the grid with known sizes on some axes, as the operation `what` needs them."""
@@ -167,6 +167,20 @@ def _tasks_per_chunk(count: int, reads: Sequence[Grid], coverage: float | None) 
     if paired := [x.tasks_per_chunk for x in reads if x.chunk_count == count]:
         return max(paired)
     return min(min(x.tasks_per_chunk, x.task_count / count) for x in reads)
+
+
+def _as_counted(sizes: dict[int, int], chunk: Any) -> Any:
+    shape = getattr(chunk, "shape", ())
+    if any(axis < len(shape) and shape[axis] != size for axis, size in sizes.items()):
+        raise ValueError(
+            f"compute: a chunk has the shape {shape}, which is not the size that was found for it "
+            "earlier; if its source changes or is random, persist the array before you use its size"
+        )
+    return chunk
+
+
+def _counted_task(grid: Grid, chunks: Any, axes: Sequence[int], index: ChunkIndex) -> Any:
+    return _as_counted, {axis: chunks[axis][index[axis]] for axis in axes}, grid.block(index)
 
 
 def listed(chunks: Any, dtype: Any, meta: Any, blocks: Sequence[Delayed]) -> Grid:

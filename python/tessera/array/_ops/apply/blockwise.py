@@ -33,7 +33,9 @@ from tessera.array._base.chunks import is_unknown
 from tessera.array._functions.apply import Kernel, Result, Task
 from tessera.array._functions.infer import Trial, result_type
 from tessera.array._functions.marshal import apply, needs_grid
+from tessera.array._functions.origins import declared
 from tessera.array._functions.unsized import applied
+from tessera.array._functions.watched import wrapper
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.creation.basic import zeros
 
@@ -165,6 +167,7 @@ def _loop(kept: Sequence[Hashable], inputs: Sequence[Labelled]) -> list[Hashable
     return loop
 
 
+@wrapper
 @registered
 def _with_own_axes(kernel: Kernel, indices: list[list[int]], task: Task) -> Sequence[Any]:
     blocks = [
@@ -203,8 +206,36 @@ def _needs_grid(inputs: Sequence[Labelled], kinds: Sequence[Any]) -> bool:
     return repeats or needs_grid([x for x, _ in inputs], kinds)
 
 
-def _grid_of_result(*args: Any) -> Any:
-    return hooks.grid.applied(*args)[0]
+def _built(
+    labels: Sequence[Any], kept: Chunking, kernel: Kernel, arrays: Sequence[Any], results: Any
+) -> list[Array]:
+    return apply_by_labels(kernel, list(zip(arrays, labels, strict=True)), kept, results)
+
+
+class _InTasks:
+    """Applies a kernel in Python tasks, at most once. Calling it gives the first result's grid."""
+
+    inputs: Sequence[Any] = ()  # the arguments of the function on chunks, for the layers of a graph
+
+    def __init__(self, kernel: Kernel, inputs: Sequence[Labelled], *details: Any) -> None:
+        self._args = kernel, [(x.copy(), labels) for x, labels in inputs], *details
+        self._made: list[Any] = []
+
+    def grids(self) -> list[Any]:
+        self._made = self._made or hooks.grid.applied(*self._args)
+        return self._made
+
+    def __call__(self) -> Any:
+        return self.grids()[0]
+
+
+def apply_declared(
+    kernel: Kernel, inputs: Sequence[Labelled], kept: Chunking, results: Sequence[Result]
+) -> list[Array]:
+    """Like `apply_by_labels`, but a compute can correct the declared results."""
+    build = partial(_built, [labels for _, labels in inputs], kept)
+    grids = _InTasks(kernel, inputs, kept, results).grids
+    return declared(build, kernel, [x for x, _ in inputs], results, grids)
 
 
 def apply_to_chunks(
@@ -214,35 +245,24 @@ def apply_to_chunks(
 
     A grid gives the first `listed` inputs to the kernel as lists of chunks, instead of joining them.
     """
-    chunks, copies = tuple(kept.values()), [(x.copy(), labels) for x, labels in inputs]
-    make_grid = partial(_grid_of_result, kernel, copies, kept, [(dtype, chunks)], listed)
+    chunks = tuple(kept.values())
+    in_tasks = _InTasks(kernel, inputs, kept, [(dtype, chunks)], listed)
     made: Array
+    # Dense results of unknown size are measured in Python tasks, whatever makes the inputs.
+    is_measured = any(map(is_unknown, chunks)) and not any(has_grid(x) for x, _ in inputs)
     # The engine has a single chunk on an empty axis.
-    if _needs_grid(inputs, [dtype]) or any(len(sizes) > 1 and not any(sizes) for sizes in chunks):
-        made = hooks.grid.array_of(make_grid())
+    has_empty_chunks = any(len(sizes) > 1 and not any(sizes) for sizes in chunks)
+    if has_empty_chunks or _needs_grid(() if is_measured else inputs, [dtype]):
+        made = hooks.grid.array_of(in_tasks())
     else:
-        once = _Once(make_grid)
-        made = applied(partial(apply_by_labels, kept=kept), kernel, inputs, dtype, chunks, once)
-        made._alternative = once
-    pairs = zip(inputs, copies, strict=True)
+        build = partial(_built, [labels for _, labels in inputs], kept)
+        made = applied(build, kernel, [x for x, _ in inputs], (dtype, chunks), in_tasks.grids)
+        made._alternative = in_tasks
     maker = made._backing if has_grid(made) else made._alternative
-    maker.inputs = [with_name(copy, given_name(x)) for (x, _), (copy, _) in pairs]
+    maker.inputs = [with_name(x.copy(), given_name(x)) for x, _ in inputs]
     if type(calls := next(iter(getattr(kernel, "args", ())), None)) is Calls:
         maker.inputs += [calls.origins[number] for number in calls.reads[-1]]
     return made
-
-
-class _Once:
-    """Calls a function at most once, and can be pickled."""
-
-    inputs: Sequence[Any] = ()  # the arguments of the function on chunks, for the layers of a graph
-
-    def __init__(self, function: Callable[[], Any]) -> None:
-        self._function, self._made = function, None
-
-    def __call__(self) -> Any:
-        self._made = self._made or self._function()
-        return self._made
 
 
 def with_references(call: Call, inputs: Sequence[Labelled]) -> tuple[Calls, list[Labelled]]:

@@ -20,7 +20,7 @@ from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
     Chunking,
     Labelled,
-    apply_by_labels,
+    apply_declared,
     with_references,
 )
 from tessera.array._ops.convert import asarray
@@ -182,7 +182,7 @@ def apply_gufunc(
         arrays, shapes = [x for x, _ in inputs], [_sample_shape(*one) for one in inputs]
         dtypes = result_types("apply_gufunc", dtypes, Trial(kernel, arrays, shapes))
     results = [(dtype, like.chunks) for dtype, (like, _, _) in zip(dtypes, outs, strict=True)]
-    made = apply_by_labels(kernel, inputs, kept, results)
+    made = apply_declared(kernel, inputs, kept, results)
     moved = tuple(_transposed(x, order) for x, (_, order, _) in zip(made, outs, strict=True))
     return moved[0] if len(outs) == 1 else moved
 

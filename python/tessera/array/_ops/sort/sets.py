@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arrays as sets. The functions here compute at once, but a public call of `unique` is recorded."""
+"""Arrays as sets. The functions here compute at once, but their public calls are recorded."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from tessera import _core
 from tessera._graph.plan import run_routine
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import axes_of
+from tessera.array._functions.producers import RULES
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.manipulation.shape import moveaxis
 from tessera.array._ops.reduction.table import FUNCTIONS_OF_TABLE
@@ -202,8 +203,8 @@ def unique_values(x: Any, /) -> Array:
 
     Notes
     -----
-    Dask does not have this function. The size of the result depends on the data, so this function
-    computes when you call it.
+    Dask does not have this function. The size of the result depends on the data, so asking for its
+    `shape` computes.
     """
     return _values(asarray(x), False)
 
@@ -224,8 +225,8 @@ def unique_all(x: Any, /) -> UniqueAll:
 
     Notes
     -----
-    Dask does not have this function. The size of the result depends on the data, so this function
-    computes when you call it.
+    Dask does not have this function. The size of the result depends on the data, so asking for its
+    `shape` computes.
     """
     return _of_elements(x, False)
 
@@ -245,8 +246,8 @@ def unique_counts(x: Any, /) -> UniqueCounts:
 
     Notes
     -----
-    Dask does not have this function. The size of the result depends on the data, so this function
-    computes when you call it.
+    Dask does not have this function. The size of the result depends on the data, so asking for its
+    `shape` computes.
     """
     found = unique_all(x)
     return UniqueCounts(found.values, found.counts)
@@ -268,8 +269,8 @@ def unique_inverse(x: Any, /) -> UniqueInverse:
 
     Notes
     -----
-    Dask does not have this function. The size of the result depends on the data, so this function
-    computes when you call it.
+    Dask does not have this function. The size of the result depends on the data, so asking for its
+    `shape` computes.
     """
     found = unique_all(x)
     return UniqueInverse(found.values, found.inverse_indices)
@@ -308,8 +309,8 @@ def intersect1d(
 
     Notes
     -----
-    Dask does not have this function. The size of the result depends on the data, so this function
-    computes when you call it.
+    Dask does not have this function. The size of the result depends on the data, so asking for its
+    `shape` computes.
     """
     if not return_indices:
         return make.intersect1d(asarray(ar1), asarray(ar2))
@@ -337,8 +338,8 @@ def setdiff1d(ar1: Any, ar2: Any, assume_unique: bool = False) -> Array:
 
     Notes
     -----
-    Dask does not have this function. The size of the result depends on the data, so this function
-    computes when you call it, unless `assume_unique` is true.
+    Dask does not have this function. The size of the result depends on the data, so asking for its
+    `shape` computes.
     """
     if assume_unique:
         x = make.ravel(asarray(ar1))
@@ -365,7 +366,19 @@ def setxor1d(ar1: Any, ar2: Any, assume_unique: bool = False) -> Array:
 
     Notes
     -----
-    Dask does not have this function. The size of the result depends on the data, so this function
-    computes when you call it.
+    Dask does not have this function. The size of the result depends on the data, so asking for its
+    `shape` computes.
     """
     return make.setxor1d(asarray(ar1), asarray(ar2))
+
+
+def _form_of_all(x: Any) -> UniqueAll:
+    return UniqueAll(*RULES["unique"](x, True, True, True))
+
+
+RULES.update(
+    unique_values=RULES["unique"],
+    unique_all=_form_of_all,
+    unique_counts=lambda x: UniqueCounts(*_form_of_all(x)[::3]),
+    unique_inverse=lambda x: UniqueInverse(*_form_of_all(x)[::2]),
+)

@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs a compute, and recovers if a function returns something other than was declared.
+
+This is the only place that starts a compute again. The resolver corrects the declaration, and the
+next attempt takes the results of the earlier ones from the memo.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, TypeVar
+
+from tessera._graph.reuse.memo import Memo, holding
+from tessera._graph.reuse.result_log import TASKS
+from tessera._graph.scheduling import Scheduling
+from tessera._runtime import sessions
+from tessera._runtime.errors import UndeclaredError
+from tessera._util import hooks
+from tessera._util.warnings import warn
+
+Result = TypeVar("Result")
+
+
+def may_recover(memo: Memo, error: BaseException) -> bool:
+    """Whether the compute can correct the declaration that `error` complains of."""
+    is_correctable = isinstance(error, UndeclaredError) and memo.log is not None
+    return is_correctable and not memo.has_written and memo.resolver.knows(error)
+
+
+def warn_of_second_runs(memo: Memo) -> None:
+    """Tell once for each misfit that some results of the last attempt are missing."""
+    if memo.misfit is not None:
+        warn(
+            "compute: some Python functions run a second time, because their results were not kept "
+            f"until {memo.misfit.args[0]}"
+        )
+        memo.misfit = None
+
+
+def _keep_results(memo: Memo, how: Scheduling) -> None:
+    assert memo.log is not None
+    name, logs = memo.log.name, [memo.log.taken()]
+    if not sessions.is_local(how.session):
+        logs += hooks.cluster_graphs.Queue(how).result_logs(name)
+    for groups, is_complete in logs:
+        for key, result in groups.pop(TASKS, {}).items():
+            memo.known[key] = holding(result)
+        memo.log.remember(groups)
+        memo.has_lost_results = memo.has_lost_results or not is_complete
+    if memo.has_lost_results:
+        memo.has_lost_results = False
+        warn_of_second_runs(memo)
+
+
+@contextlib.contextmanager
+def _wanting(memo: Memo, values: Any) -> Iterator[None]:
+    memo.wanted.append(values)
+    try:
+        yield
+    finally:
+        memo.wanted.pop()
+
+
+def attempted(
+    attempt: Callable[[Scheduling], Result],
+    values: Sequence[Any],
+    how: Scheduling,
+    *,
+    is_lasting: bool = False,
+) -> Result:
+    """Return `attempt(how)`, which computes `values`, and give `how` a memo.
+
+    If it has one already, this is a part of another compute, which does the recovery.
+    """
+    if how.memo is not None:
+        with _wanting(how.memo, values):
+            return attempt(how)
+    with contextlib.closing(memo := Memo(is_lasting=is_lasting)):
+        how = how._replace(memo=memo)
+        memo.wanted.append(values)
+        while True:
+            try:
+                return attempt(how)
+            except UndeclaredError as error:
+                if not may_recover(memo, error) or not memo.resolver.correct(error):
+                    raise
+                memo.misfit = error
+            _keep_results(memo, how)

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What one compute has made so far, so that no Python function runs twice in it.
+
+A compute may take several *steps*, which find unknown sizes, before it runs for its results. It may
+also take several *attempts*, if declarations turn out to be false. Each of those reads the memo.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Sequence
+from functools import cached_property
+from typing import Any
+
+from tessera._graph.delayed import Delayed, delayed
+from tessera._graph.expressions import substituted, substituted_throughout
+from tessera._graph.reuse.result_log import ResultLog
+from tessera._graph.scheduling import Scheduling
+from tessera._graph.snapshots import Captured
+from tessera._serialize.values import Promise
+from tessera._util import hooks
+
+
+def holding(result: Any, length: int | None = None) -> Delayed:
+    """Return a delayed value for the result of a call, or for the future of one."""
+    given = result if isinstance(result, Promise) else Captured(result, by_reference=True)
+    return delayed(given, nout=length)
+
+
+class Memo:
+    """The state of one compute. If it `is_lasting`, arrays keep the sizes that it finds."""
+
+    def __init__(self, *, is_lasting: bool = False) -> None:
+        self.is_lasting = is_lasting
+        self.wanted: list[Any] = []  # the lazy values of the compute, and of its running steps
+        self.known: dict[Hashable, Delayed] = {}  # what holds the results of calls, by their keys
+        self.held: dict[tuple[int, int], Any] = {}  # persisted results, by token and number
+
+        # The functions whose declarations can be corrected are known by the keys of their kernels.
+        self.floats: dict[str, Sequence[tuple[int, Any]]] = {}  # as `Watch` has them
+        self.corrected: dict[tuple[str, int], Any] = {}  # what replaces their results, by number
+        self.log: ResultLog | None = None  # it exists if there are such functions
+        self.finished: set[Hashable] = set()  # the keys of the calls that earlier attempts ran
+        self.misfit: Exception | None = None  # which ended the last attempt, until it is reported
+        self.has_lost_results = self.has_writes = self.has_written = self.is_in_step = False
+
+    @cached_property
+    def resolver(self) -> Any:
+        return hooks.unsized.Resolver(self.is_lasting)
+
+    def real(self, x: Any, how: Scheduling) -> Any:
+        """Return the array that `x` stands for in this compute, or None if that takes a step."""
+        return x if x._origin is None and x._is_counted else self.resolver.real(x, how)
+
+    def floats_of(self, key: str | None) -> Sequence[tuple[int, Any]]:
+        """Return the dtypes to which a function's results must not be rounded. A write rounds."""
+        return () if self.has_writes or key is None else self.floats.get(key, ())
+
+    def bound(self, arrays: Sequence[Any], how: Scheduling) -> list[Any]:
+        """Return expressions that read the corrected and the held results of functions."""
+
+        def in_form(result: Any, x: Any) -> Any:
+            return None if x is None else hooks.task_arrays.in_form_of(result, x)
+
+        def corrected(handle: Any, number: int, result: Any) -> Any:
+            return in_form(result, self.corrected.get((handle.key, number)))
+
+        def held(handle: Any, number: int, result: Any) -> Any:
+            return in_form(result, self.held.get((handle.token, number)))
+
+        made = substituted_throughout(arrays, corrected, how) if self.corrected else arrays
+        return substituted(made, held, how) if self.held else list(made)
+
+    def close(self) -> None:
+        """Free all results, since arrays and futures may keep the memo alive."""
+        if self.log is not None:
+            self.log.close()
+        vars(self).clear()
+        Memo.__init__(self)

@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How an array was made, for a compute that has to make it again.
+
+The engine needs all dtypes and sizes before it runs. For the results of a Python function, those
+are only declared. Such a result therefore has an *origin*, and so do the results of some operations
+on it. If a declaration turns out to be false, `resolver.py` corrects it and repeats the operations.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Any
+
+from tessera import _core
+from tessera._graph.collections import arrays_of, has_grid, is_expression, tasks_of
+from tessera._graph.task_graph import Calls, Deferred
+from tessera._runtime.errors import UndeclaredValueError
+from tessera._serialize.identity import serial_of
+from tessera._serialize.tokens import key_of
+from tessera.array._base.encoded import with_origin
+from tessera.array._functions.apply import Kernel, Result, bound_arguments
+from tessera.array._functions.layouts import (
+    Layout,
+    Output,
+    Step,
+    axes_of_chunks,
+    is_pending,
+    layout_of,
+)
+from tessera.array._functions.marshal import plain_type
+from tessera.array._functions.recorded import postponed
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+
+DEPTH_MAX = 32  # of the operations that are recorded after a function
+
+# Applies a kernel to arrays, and returns arrays of the given types and chunks.
+Build = Callable[[Kernel, Sequence[Any], Sequence[Result]], list[Any]]
+
+
+def arrays_in(args: Sequence[Any]) -> list[Any]:
+    """Return the arrays among the arguments of a call of the extension, which may be in lists."""
+    flat = (x for arg in args for x in (arg if type(arg) in (list, tuple) else (arg,)))
+    return [x for x in flat if isinstance(x, _core.Array)]
+
+
+def _changed(change: Callable[[Any], Any], arg: Any) -> Any:
+    """Apply `change` to the arrays in an argument."""
+    if type(arg) in (list, tuple):
+        return type(arg)([_changed(change, part) for part in arg])
+    return change(arg) if isinstance(arg, _core.Array) else arg
+
+
+def bare(value: Any) -> Any:
+    """Return `value` with arrays that have no origin."""
+    return _changed(lambda x: x if x._origin is None else with_origin(x, None), value)
+
+
+def is_recorded(x: Any) -> bool:
+    """Whether `x` comes from a function whose results may differ from their declaration."""
+    return isinstance(x, _core.Array) and x._origin is not None
+
+
+class Function(Step):
+    """A kernel that was applied to arrays. Its outputs are the `arrays_of` its results.
+
+    `make_grids()` applies it in Python tasks, which can hold chunks of any type and size.
+    Without that, only dtypes and masks can be corrected. If there is `instead`, then
+    `instead(*arrays)` takes the place of the result after any misfit. The memo and the errors of a
+    compute know the function by its `key`. A source of Python tasks has a key, but no kernel.
+    """
+
+    def __init__(
+        self,
+        build: Build,
+        kernel: Any,
+        arrays: Sequence[Any],
+        results: Sequence[Result],
+        make_grids: Callable[[], list[Any]] | None = None,
+        key: str | None = None,
+    ) -> None:
+        self.key: str = key or serial_of(kernel)
+        self.build, self.kernel, self.results, self.make_grids = build, kernel, results, make_grids
+        self.arrays = [x.copy() for x in arrays]
+        self.instead: Callable[..., Any] | None = None
+        self.is_sized = not any(math.isnan(sum(map(sum, chunks))) for _, chunks in results)
+
+        # The kernel lets go of these when it is persisted, but its unpersisted results need them.
+        calls = [one for one in bound_arguments(kernel) if type(one) is Calls]
+        self._calls = [call for one in calls for call in one.origins.values()]
+
+    @property
+    def calls(self) -> list[Deferred]:
+        return self._calls
+
+    @cached_property
+    def layouts(self) -> list[Layout]:  # type: ignore[override]
+        return [Layout(plain_type(kind), axes_of_chunks(chunks)) for kind, chunks in self.results]
+
+    def grids(self) -> list[Any]:
+        assert self.make_grids is not None
+        return self.make_grids()
+
+    def hashed(self) -> str:
+        return key_of(self.build, self.kernel, self.arrays, repr(self.results))
+
+    def recorded(self, made: Sequence[Any]) -> list[Any]:
+        """Make this step the origin of the arrays that `build` has returned."""
+        for index, part in enumerate(part for x in made for part in arrays_of(x)):
+            _core.replace(part, with_origin(part, Output(self, index)))
+        return list(made)
+
+
+def declared(
+    build: Build,
+    kernel: Kernel,
+    arrays: Sequence[Any],
+    results: Sequence[Result],
+    make_grids: Callable[[], list[Any]] | None = None,
+) -> list[Any]:
+    """Return the results of a function with known sizes, whose declarations a compute may correct."""
+    made = build(kernel, [x if tasks_of(x) else bare(x) for x in arrays], results)
+    if any(has_grid(x) or tasks_of(x) for x in made):  # these have origins of their own
+        return made
+    return Function(build, kernel, arrays, results, make_grids).recorded(made)
+
+
+class Operation(Step):
+    """`replay(*args)`, where no argument is pending. If it `moves`, it only rearranges elements."""
+
+    def __init__(self, replay: Callable[..., Any], args: Any, depth: int, moves: bool) -> None:
+        self._replay, self.depth, self.moves = replay, depth, moves
+        self._args = _changed(_core.alias, args)
+
+    @cached_property
+    def arrays(self) -> list[Any]:  # type: ignore[override]
+        return arrays_in(self._args)
+
+    def replayed(self, arrays: Sequence[Any]) -> Any:
+        """Return the result for other arrays."""
+        rest = iter(arrays)
+        return self._replay(*_changed(lambda _: next(rest), self._args))
+
+
+def _depth_after(args: Any) -> int:
+    origins = (x._origin for x in arrays_in(args))
+    return 1 + max((origin.step.depth for origin in origins if origin is not None), default=0)
+
+
+def replayable(made: Any, replay: Callable[..., Any], args: Any, *, moves: bool = False) -> Any:
+    """Return `made`, which `replay(*args)` makes again, unless the chain of origins is too long."""
+    if not is_expression(made) or (depth := _depth_after(args)) > DEPTH_MAX:
+        return made
+    return with_origin(made, Output(Operation(replay, args, depth, moves), 0))
+
+
+def _for_same_shapes(name: str, function: Callable[..., Any], shapes: Any, *args: Any) -> Any:
+    for x, shape in zip(arrays_in(args), shapes, strict=True):
+        if x.shape != shape:
+            raise UndeclaredValueError(
+                f"{name}: a function made an array of shape {x.shape} where {shape} was declared; "
+                "chunks=, drop_axis= and new_axis= describe its result, with NaN for an unknown size"
+            )
+    return function(*args)
+
+
+def derived_by_shape(
+    name: str, function: Callable[..., Any], args: Any, *, moves: bool = False
+) -> Any:
+    """Return `function(*args)` for counted arrays, whose other arguments suit only their shapes."""
+    replay = partial(_for_same_shapes, name, function, [x.shape for x in arrays_in(args)])
+    return replayable(function(*bare(args)), replay, args, moves=moves)
+
+
+def with_fallback(x: Any, replay: Callable[..., Any], args: tuple[Any, ...]) -> Array:
+    """Return `x`. If a compute corrects one of the arrays in `args`, it takes `replay(*args)`."""
+    made: Array = (
+        postponed(replay, args, layout_of(x))
+        if any(map(is_pending, arrays_in(args)))
+        else with_origin(x, Output(Operation(replay, args, _depth_after(args), False), 0))
+    )
+    return made
+
+
+def or_instead(x: Any, make: Callable[..., Any]) -> Any:
+    """Return the result `x` of a function. After a misfit, a compute takes `make(*its inputs)`."""
+    if is_recorded(x) and type(x._origin.step) is Function:
+        x._origin.step.instead = make
+    return x

@@ -1,0 +1,311 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the real arrays of one compute: those with true sizes, dtypes and types of chunks.
+
+The resolver follows the origins of an array. It replays recorded calls, measures the functions
+whose sizes are unknown, and applies again those whose declarations `corrections.py` has changed.
+Whatever would run a Python function has to wait for a step of the compute, which keeps the results
+that are needed later. What depends on a Python function is made anew in each compute.
+"""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Hashable, Sequence
+from functools import partial
+from typing import Any
+
+from tessera import _core
+from tessera._graph.collections import (
+    Masked,
+    arrays_of,
+    has_grid,
+    is_expression,
+    with_arrays_changed,
+)
+from tessera._graph.expressions import handles_of
+from tessera._graph.reuse.result_log import ResultLog
+from tessera._graph.scheduling import Scheduling, inheriting
+from tessera._runtime import sessions
+from tessera._runtime.dry_run import ComputeNeeded
+from tessera._runtime.errors import UndeclaredError
+from tessera._serialize import pickling
+from tessera._serialize.registry import registered
+from tessera._util import hooks
+from tessera.array._base import mask_flags
+from tessera.array._base.dtypes import keeps_wider_values
+from tessera.array._base.encoded import stored
+from tessera.array._functions import marshal
+from tessera.array._functions.apply import Result, Task
+from tessera.array._functions.corrections import Corrections, first_parts
+from tessera.array._functions.layouts import Step
+from tessera.array._functions.marshal import MaskedType, needs_grid, plain_type
+from tessera.array._functions.origins import Function, Operation, bare
+from tessera.array._functions.recorded import Call
+from tessera.array._functions.watched import Watch, watched
+
+UNCHANGED: list[Any] = []  # in place of the outputs of a step whose declarations hold
+
+
+def _steps_of(arrays: Sequence[Any]) -> list[Step]:
+    return [part._origin.step for x in arrays for part in arrays_of(x) if part._origin is not None]
+
+
+def _calls_python(arrays: Sequence[Any], how: Scheduling) -> bool:
+    parts = [part for x in arrays for part in arrays_of(x)]
+    return any(map(has_grid, parts)) or bool(handles_of(list(map(_core.alias, parts)), how))
+
+
+def _floats(results: Sequence[Result]) -> list[tuple[int, Any]]:
+    pairs = zip(first_parts(results), results, strict=True)
+    return [(part, plain_type(kind)) for part, (kind, _) in pairs] if keeps_wider_values() else []
+
+
+@registered
+def _run_as_declared(task: Task) -> list[Any]:
+    return task.blocks
+
+
+def _as_declared(x: Any, dtype: Any, chunks: Any) -> Any:
+    """Return a corrected result as the engine held it at first, or None if it cannot."""
+    if has_grid(x) or x.chunks != chunks:
+        return None
+    if not is_expression(x) or x.dtype != dtype:
+        (x,) = marshal.apply(_run_as_declared, [x], [(dtype, chunks)])
+    return stored(bare(x))
+
+
+class Resolver:
+    """The real arrays of one compute. If it `is_lasting`, placeholders keep them afterwards."""
+
+    def __init__(self, is_lasting: bool) -> None:
+        self._is_lasting, self._corrections = is_lasting, Corrections()
+        self._outputs: dict[Step, list[Any] | None] = {}  # the real ones, or None if they wait
+        self._made: dict[Step, tuple[list[Any], list[Any]]] = {}  # inputs, and outputs for those
+        self._volatile: set[Step] = set()  # whose outputs depend on Python functions
+        self._roots: set[Step] = set()
+        self._measurements: dict[str, list[Any]] = {}  # by the keys of functions
+        self._measured: dict[str, list[Any]] = {}  # the arrays that those have found
+
+        # What waits for the next step: functions, and calls and selections with what they read.
+        self._unmeasured: dict[str, Function] = {}
+        self._unheld: dict[Hashable, list[Any]] = {}
+        self._held: set[Hashable] = set()
+
+    def _latest(self, x: Any) -> Any:
+        """Return the real array for one whose steps have been visited, or None."""
+        if isinstance(x, Masked):
+            parts = list(map(self._latest, arrays_of(x)))
+            if any(part is None for part in parts):
+                return None
+            is_same = all(map(operator.is_, parts, arrays_of(x)))
+            return x if is_same else with_arrays_changed(self._latest, x)
+        if x._origin is None or (outputs := self._outputs[x._origin.step]) is UNCHANGED:
+            return x
+        return outputs and outputs[x._origin.number]
+
+    def _visit(self, x: Any, how: Scheduling) -> Any:
+        stack = _steps_of([x])  # chains of calls are longer than recursion may be
+        while stack:
+            if (step := stack.pop()) in self._outputs:
+                continue
+            needed = step.arrays if (made := step.made) is None else made
+            missing = [one for one in _steps_of(needed) if one not in self._outputs]
+            if not missing and made is None:
+                made = self._outputs_of(step, how)
+                missing = [one for one in _steps_of(made or ()) if one not in self._outputs]
+            if missing:
+                stack += [step, *missing]
+            elif made is None or made is UNCHANGED:
+                self._outputs[step] = made
+            else:
+                real = list(map(self._latest, made))
+                self._outputs[step] = None if any(one is None for one in real) else real
+                if not self._volatile.isdisjoint(_steps_of(made)):
+                    self._volatile.add(step)
+        return self._latest(x)
+
+    def _outputs_of(self, step: Any, how: Scheduling) -> list[Any] | None:
+        inputs = list(map(self._latest, step.arrays))
+        is_same = all(map(operator.is_, inputs, step.arrays))
+        if type(step) is Function:
+            self._note(step, how)
+            is_same = is_same and step.is_sized and step.key not in self._corrections
+        if any(x is None for x in inputs):
+            return None
+        if is_same and type(step) is not Call:
+            return UNCHANGED
+        identity = [x._node for x in inputs], self._corrections.version_of(step)
+        if step not in self._made or self._made[step][0][0] != identity:
+            make: Any = {Call: self._called, Function: self._applied}.get(
+                type(step), self._replayed
+            )
+            with inheriting(how):
+                if (made := make(step, inputs, how)) is None:
+                    return None
+            self._made[step] = [identity, inputs], made
+        return self._made[step][1]
+
+    def _note(self, function: Function, how: Scheduling) -> None:
+        """From now on, the compute may have to start again."""
+        self._volatile.add(function)
+        if function.is_sized:
+            self._corrections.add(function)
+            how.memo.floats[function.key] = _floats(self._corrections.results_of(function))
+            how.memo.log = how.memo.log or ResultLog(how.threads)
+
+    def _replayed(self, step: Operation, inputs: list[Any], how: Scheduling) -> list[Any]:
+        self._volatile.add(step)
+        return [step.replayed(inputs)]
+
+    def _called(self, call: Call, inputs: list[Any], how: Scheduling) -> list[Any] | None:
+        if self._volatile.isdisjoint(_steps_of(call.arrays)) and not _calls_python(inputs, how):
+            call.made = call.replay(inputs, may_compute=True)
+            return call.made
+        self._volatile.add(call)
+        if (key := (call, *(x._node for x in inputs))) in self._held:
+            bound = partial(self._bound, how=how)
+            return call.replay([with_arrays_changed(bound, x) for x in inputs], may_compute=True)
+        try:
+            return call.replay(inputs, may_compute=False)
+        except ComputeNeeded:
+            self._unheld[key] = inputs
+            return None
+
+    def _bound(self, x: Any, how: Scheduling) -> Any:
+        """Return a handle that reads held results, and that can be counted without changing `x`."""
+        if not is_expression(x):
+            return x
+        (made,) = how.memo.bound([bare(x)], how)
+        return made if made._is_counted else _core.alias(made, True)
+
+    def _kernel_of(self, function: Function, how: Scheduling, *details: Any) -> Any:
+        """Return the kernel with a watch, by which it takes earlier results from the log."""
+        if function.kernel is None:
+            return None
+        takes_code = sessions.is_local(how.session) or pickling.is_open(how.session)
+        watch = Watch(how.memo.log, function.key, *details) if takes_code else None
+        return watched(function.kernel, watch)
+
+    def _applied(self, function: Function, inputs: list[Any], how: Scheduling) -> list[Any] | None:
+        results = self._corrections.results_of(function)
+        if self._corrections.is_replaced(function):
+            return [function.instead(*inputs)]  # type: ignore[misc]
+        if not function.is_sized or self._corrections.is_measured(function):
+            if (made := self._measured.get(function.key)) is None:
+                self._unmeasured[function.key] = function
+                return None
+        else:
+            is_in_tasks = needs_grid(inputs, [kind for kind, _ in results])
+            floats = () if is_in_tasks else how.memo.floats_of(function.key)
+            first = [
+                None if new is old or isinstance(old, Masked) else old.dtype
+                for new, old in zip(inputs, function.arrays, strict=True)
+            ]
+            kernel = self._kernel_of(function, how, floats, first)
+            made = function.build(kernel, inputs if is_in_tasks else bare(inputs), results)
+        return self._in_declared_form(function, made, how) if function.is_sized else made
+
+    def _in_declared_form(self, function: Function, made: list[Any], how: Scheduling) -> list[Any]:
+        """Return the outputs. Expressions without origins get them too, as they were declared."""
+        outputs, parts = [], []
+        for result, (kind, chunks) in zip(made, function.results, strict=True):
+            x = hooks.masked.masked(result) if isinstance(kind, MaskedType) else result
+            if isinstance(kind, MaskedType):
+                flags = (
+                    mask_flags.parts_of(x)[1].astype("uint8") if kind.is_hard is None else x.mask
+                )
+                hardness = [] if kind.is_hard is False else [hooks.masked._hardness_of(x)]
+                outputs += [x.data, x.mask, *hardness]
+                parts += [
+                    _as_declared(x.data, kind.dtype, chunks),
+                    _as_declared(flags, flags.dtype, chunks),
+                ]
+            else:
+                outputs.append(x)
+                parts.append(_as_declared(x, plain_type(kind), chunks))
+        if function.kernel is not None:
+            how.memo.corrected |= {(function.key, number): x for number, x in enumerate(parts)}
+        return outputs
+
+    def real(self, x: Any, how: Scheduling) -> Any:
+        """Return the real array for `x`, or None if that has to wait for a step."""
+        self._roots.update(_steps_of([x]))
+        made = self._visit(x, how)
+        if made is None or made._is_counted or not is_expression(made) or made._node in self._held:
+            return made
+        operands: Any = _core.selection_operands(made)
+        if not _calls_python([mask := operands[1]], how):
+            return made
+        self._unheld[made._node] = [mask]
+        return None
+
+    def inputs_of(self, x: Any, how: Scheduling) -> list[Any]:
+        """Return the real array for `x`, or the lazy values from which later steps will make it."""
+        found, seen, stack = [], set[Step](), [x]
+        while stack:
+            if (made := self._visit(one := stack.pop(), how)) is not None:
+                found.append(made)
+                continue
+            found += (
+                [] if one._backing is None else [p for p in arrays_of(one) if p._origin is None]
+            )
+            for step in (step for step in _steps_of([one]) if step not in seen):
+                seen.add(step)
+                if type(step) is not Function or step.key not in self._unmeasured:
+                    stack += [*step.arrays, *(step.made or self._made.get(step, ((), ()))[1])]
+                    found += step.calls
+        return found
+
+    def next_step(self, how: Scheduling) -> Sizing:
+        """Return the work that the waiting arrays need."""
+        for key, function in self._unmeasured.items():
+            if key not in self._measurements:  # or else a step has failed after some of its tasks
+                logged = how.memo.log.earlier.get(key, {}) if how.memo.log else {}
+                self._measurements[key] = [
+                    hooks.grid.Measurement(grid, {i: made[number] for i, made in logged.items()})
+                    for number, grid in enumerate(function.grids())
+                ]
+        return Sizing(
+            {key: self._measurements[key] for key in self._unmeasured}, dict(self._unheld)
+        )
+
+    def forget_waiting(self) -> None:
+        """Let the arrays that wait be examined again."""
+        self._outputs = {step: made for step, made in self._outputs.items() if made is not None}
+        self._unmeasured, self._unheld = {}, {}
+
+    def finish_step(self, step: Sizing, results: Sequence[Any], how: Scheduling) -> None:
+        """Take the results of the step's tasks. What its arrays read is held now."""
+        rest = iter(results)
+        with inheriting(how):
+            for key, some in step.measurements.items():
+                self._measured[key] = [one.array(rest, how, self._is_lasting) for one in some]
+        self._held.update(step.reads)
+        self.forget_waiting()
+
+    def keep_sizes(self) -> None:
+        """Let all later computes use the arrays that placeholders stood for in this one."""
+        for step, (_, made) in self._made.items():
+            if type(step) is Call or (type(step) is Function and not step.is_sized):
+                step.made = made
+
+    def knows(self, error: UndeclaredError) -> bool:
+        """Whether an error complains of a function whose origin has been visited."""
+        return self._corrections.function_of(error) is not None
+
+    def correct(self, error: UndeclaredError) -> bool:
+        """Change a declaration because of an error. Returns False if no change would help."""
+        is_changed = self._corrections.correct(error, self._outputs.keys(), self._roots)
+        self._outputs, self._unmeasured, self._unheld = {}, {}, {}
+        return is_changed
+
+
+class Sizing:
+    """A step of a compute: it measures functions, and holds what calls and counts will read."""
+
+    def __init__(
+        self, measurements: dict[str, list[Any]], reads: dict[Hashable, list[Any]]
+    ) -> None:
+        self.measurements, self.reads = measurements, reads
+        self.tasks = [x for some in measurements.values() for one in some for x in one.tasks]
+        self.arrays = [x for arrays in reads.values() for x in arrays]

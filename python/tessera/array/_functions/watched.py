@@ -1,0 +1,199 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The wrapper around a kernel during a compute that may have to start again.
+
+It adds the kernel's results to the log of the compute, and takes them from there in later attempts.
+It sits inside the wrappers that change the form of chunks, so it sees what the user's function has
+returned, which stays valid if the declaration is corrected.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Hashable, Sequence
+from functools import partial
+from typing import Any, TypeVar
+
+import numpy as np
+
+from tessera._graph.reuse.result_log import ResultLog, size_of
+from tessera._runtime.errors import UndeclaredError
+from tessera._serialize.registry import registered
+from tessera.array._base.chunk_types import evaluated, is_masked
+from tessera.array._base.dtypes import cast_exactly, check_precision
+from tessera.array._functions.apply import Kernel, Task
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+
+_wrappers: set[Any] = set()
+_unwatched: set[Any] = set()
+
+
+def wrapper(function: Function) -> Function:
+    """Declare that the first argument of a kernel is another kernel, which it calls."""
+    _wrappers.add(function)
+    return function
+
+
+def unwatched(function: Function) -> Function:
+    """Declare that a kernel only passes on results that staging has provided."""
+    _unwatched.add(function)
+    return function
+
+
+def innermost(kernel: Any) -> Any:
+    """Return the kernel inside the wrappers."""
+    while type(kernel) is partial and kernel.func in _wrappers:
+        kernel = kernel.args[0]
+    return kernel
+
+
+class Watch:
+    """What a compute knows about one function on chunks.
+
+    `floats` is empty, or has an entry for each result: the number of its first array in the engine,
+    and the dtype to which wider floats must not be rounded. `inputs` has the dtypes that were first
+    declared for the inputs, where those have been corrected.
+    """
+
+    def __init__(
+        self,
+        log: ResultLog | None,
+        key: str,
+        floats: Sequence[tuple[int, Any]] = (),
+        inputs: Sequence[Any] = (),
+        *,
+        is_sliceable: bool = False,
+    ) -> None:
+        self.log, self.key, self.floats, self.inputs = log, key, floats, inputs
+        self.is_sliceable = is_sliceable
+        self._sent: dict[Hashable, Any] = {}
+
+    @property
+    def earlier(self) -> dict[Hashable, Any]:
+        """The results of earlier attempts."""
+        return self._sent or (self.log.earlier.get(self.key, {}) if self.log else {})
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether the compute is over. An array may keep a function that it has corrected."""
+        return self.log is not None and self.log.has_ended
+
+    def __dask_tokenize__(self) -> Any:
+        return self.log and self.log.name, self.key
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        if self.has_ended:
+            return Watch, (None, self.key, (), self.inputs)
+        state = vars(self) | {"log": None, "_sent": self.earlier}
+        return _on_worker, (self.log and self.log.name, state)
+
+
+def _on_worker(log_name: str | None, state: dict[str, Any]) -> Watch:
+    from tessera._graph.reuse import worker_logs
+
+    made = Watch.__new__(Watch)
+    vars(made).update(state, log=worker_logs.named(log_name) if log_name else None)
+    return made
+
+
+def _as_declared(block: Any, dtype: Any) -> Any:
+    """Whether a chunk was made before or after a correction must not change what its reader gets."""
+    if dtype is None or not isinstance(block, np.ndarray):
+        return block
+    block = block if is_masked(block) else np.asarray(block)
+    cast = None if dtype.kind in "fc" else cast_exactly(block, dtype)
+    return block if cast is None else cast
+
+
+def _references(values: Sequence[Any], number: int) -> int:
+    return sys.getrefcount(values[number])
+
+
+_SOLE = _references([object()], 0)
+
+
+def _kept(made: Sequence[Any]) -> list[Any]:
+    """Copy the arrays that the function could still change, such as a buffer that it reuses."""
+    are_shared = [_references(made, number) > _SOLE for number in range(len(made))]
+    return [
+        x.copy() if isinstance(x, np.ndarray) and (is_shared or not x.flags.owndata) else x
+        for x, is_shared in zip(made, are_shared, strict=True)
+    ]
+
+
+def _check_floats(made: Sequence[Any], watch: Watch) -> None:
+    for value, (part, dtype) in zip(made, watch.floats, strict=False):
+        check_precision(value, dtype, part)
+
+
+def _logged(kernel: Kernel, watch: Watch, log: ResultLog, place: Hashable, task: Task) -> Any:
+    log.begin_call()
+    try:
+        made = list(map(evaluated, kernel(task)))
+        size = sum(getattr(x, "nbytes", None) or size_of(x) or 0 for x in made)
+        try:
+            _check_floats(made, watch)
+        except UndeclaredError as error:
+            log.note_misfit(error)  # so that even a large result is kept
+            raise
+        finally:
+            log.add(watch.key, place, size, partial(_kept, made))
+        return made
+    except KeyboardInterrupt:  # its program has failed on another worker
+        log.is_open = False
+        raise
+    finally:
+        log.end_call()
+
+
+@registered
+def _run_watched(kernel: Kernel, watch: Watch | None, task: Task) -> Sequence[Any]:
+    if watch is None:  # the workers take only plain data
+        return kernel(task)
+    if watch.inputs:
+        given = len(watch.inputs)
+        own = map(_as_declared, task.blocks, watch.inputs)
+        task = task._replace(blocks=[*own, *task.blocks[given:]])
+    if watch.has_ended:
+        return kernel(task)
+    place = repr(task.region) if watch.is_sliceable else task.number
+    if (made := watch.earlier.get(place)) is None and watch.log is not None:
+        return _logged(kernel, watch, watch.log, place, task)  # type: ignore[no-any-return]
+    _check_floats(made := made or kernel(task), watch)
+    return made
+
+
+def watch_of(kernel: Any) -> Watch | None:
+    """Return the watch inside a kernel, if it has one."""
+    inner = innermost(kernel)
+    return inner.args[1] if getattr(inner, "func", None) is _run_watched else None
+
+
+def without_watch(kernel: Any) -> Any:
+    """Return the kernel that `watched` was given, if that has no wrappers."""
+    return kernel.args[0] if getattr(kernel, "func", None) is _run_watched else kernel
+
+
+def watched(kernel: Any, watch: Watch | None) -> Kernel:
+    """Return a kernel with `watch` around its innermost one, unless that needs none."""
+    function = kernel.func if type(kernel) is partial else kernel
+    if type(kernel) is partial and function in _wrappers:
+        return partial(function, watched(kernel.args[0], watch), *kernel.args[1:])
+    if function is _run_watched or function in _unwatched:
+        return kernel  # type: ignore[no-any-return]
+    return partial(_run_watched, kernel, watch)
+
+
+def kernel_in(memo: Any, handle: Any) -> Kernel:
+    """Return the kernel of a handle for the compute with this memo.
+
+    A write begins anew in each attempt, so beside one, only the user's own functions are logged.
+    """
+    if memo is None or memo.log is None:
+        return handle.kernel  # type: ignore[no-any-return]
+    is_declared = handle.key in memo.floats
+    if handle.key is None or handle.source is not None or (memo.has_writes and not is_declared):
+        return handle.kernel  # type: ignore[no-any-return]
+    is_sliceable = handle.is_source and not is_declared
+    watch = Watch(memo.log, handle.key, memo.floats_of(handle.key), is_sliceable=is_sliceable)
+    return watched(handle.kernel, watch)

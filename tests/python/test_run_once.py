@@ -1,0 +1,326 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A Python function runs once for each chunk in a compute, whatever its sizes or declarations are.
+
+This file also runs under `python -m tessera`, where a compute widens a declared dtype.
+"""
+
+import contextlib
+import pickle
+import sys
+import threading
+import time
+from functools import partial
+
+import cloudpickle
+import numpy as np
+import pytest
+import scipy.sparse
+import tessera
+import tessera.array as da
+import xarray as xr
+from calling import LOCAL
+from chunk_functions import masked_below, odd
+from places import Source
+from tessera._graph.reuse import result_log
+from tessera._util import mode
+from tessera.array._functions import sliced
+from tessera.distributed import Client, LocalCluster
+
+cloudpickle.register_pickle_by_value(sys.modules[__name__])
+
+VALUES = np.array([1, 2, 3, 5, 2, 4, 6, 8, 7, 9, 30, 2])
+INTEGERS = np.empty(0, np.int64)
+
+pytestmark = pytest.mark.filterwarnings("error:compute")
+
+
+@pytest.fixture(scope="module")
+def workers():
+    with LocalCluster(
+        2, 1, python_modules=[odd.__code__.co_filename], dashboard_address=None
+    ) as made:
+        yield made
+
+
+@pytest.fixture(params=["threads", "workers"])
+def place(request):
+    is_local = request.param == "threads"
+    cluster = None if is_local else request.getfixturevalue("workers")
+    with (
+        contextlib.nullcontext()
+        if is_local
+        else Client(cluster, allow_pickle=True, timeout=LOCAL["timeout"])
+    ):
+        yield
+
+
+def same(found, expected):
+    assert np.asanyarray(found).tolist() == np.asanyarray(expected).tolist()
+    assert found.dtype == expected.dtype
+
+
+def in_blocks(log):
+    return da.from_array(VALUES, 4).map_blocks(log, meta=INTEGERS)
+
+
+def in_delayed_calls(log):
+    calls = map(tessera.delayed(log), np.split(VALUES, 3))
+    return da.concatenate([da.from_delayed(call, (4,), meta=INTEGERS) for call in calls])
+
+
+def in_a_graph(log):
+    graph = {("x", i): (log, part) for i, part in enumerate(np.split(VALUES, 3))}
+    return da.Array(graph, "x", ((4, 4, 4),), meta=INTEGERS)
+
+
+def in_a_source(log):
+    def read(values, key):
+        return log(values[key])
+
+    return da.from_array(VALUES, 4, getitem=read, meta=INTEGERS)
+
+
+SOURCES = [in_blocks, in_delayed_calls, in_a_graph, in_a_source]
+
+
+def filtered(x):
+    return x.map_blocks(odd, chunks=(np.nan,), meta=INTEGERS) if isinstance(x, da.Array) else odd(x)
+
+
+UNSIZED = [
+    lambda x: x[x > 2],
+    lambda x: np.unique(x, return_counts=True)[1],
+    lambda x: np.unique_inverse(x).inverse_indices,
+    lambda x: np.setdiff1d(x, x[:5]),
+    lambda x: np.argwhere(x > 4),
+    lambda x: np.bincount(x),
+    lambda x: np.sort(filtered(x)[::-1]),
+    lambda x: np.unique(filtered(x[x > 1] + 1)),
+]
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_unknown_sizes_share_a_source_with_the_rest_of_the_compute(place, source, log):
+    x = source(log)
+    lazy = [work(x) for work in UNSIZED]
+    assert log.count() == 0
+    for turn in (1, 2):
+        *found, whole, total = tessera.compute(*lazy, x, tessera.delayed(np.sum)(x))
+        for one, work in zip(found, UNSIZED, strict=True):
+            same(one, work(VALUES))
+        assert (whole.tolist(), total, log.count()) == (VALUES.tolist(), VALUES.sum(), 3 * turn)
+
+
+@pytest.mark.parametrize("work", UNSIZED)
+def test_each_compute_finds_the_sizes_of_a_changed_source(work):
+    source = Source(VALUES.copy())
+    y = work(da.from_array(source, 5))
+    same(y.compute(), work(VALUES))
+    source[:] = VALUES % 4
+    same(y.persist().compute(), work(VALUES % 4))
+    assert source.count == 2 * VALUES.size
+
+
+def test_a_step_holds_only_the_chunks_that_the_compute_needs(log):
+    x = in_blocks(log)
+    found = tessera.compute(da.unique(x[:3]), x[4:6])
+    assert ([one.tolist() for one in found], log.count()) == ([[1, 2, 3], [2, 4]], 2)
+
+
+def test_a_large_file_is_read_twice_instead_of_being_held(monkeypatch):
+    monkeypatch.setattr(sliced, "FILE_LIBRARIES", [Source.__module__])
+    for limit, passes in ((VALUES.nbytes, 1), (VALUES.nbytes - 1, 2)):
+        monkeypatch.setattr(sliced, "HELD_BYTES_MAX", limit)
+        x = da.from_array(source := Source(VALUES), 4)
+        same(x[x > 2].compute(), VALUES[VALUES > 2])
+        assert source.count == passes * VALUES.size
+
+
+@pytest.mark.parametrize("shape", [(0,), (0, 3)])
+def test_a_filter_may_select_nothing(place, shape):
+    x = da.ones((6, *shape[1:]), chunks=2)
+    y = x.map_blocks(lambda block: block[:0], chunks=((np.nan,) * 3, *x.chunks[1:]), meta=x._meta)
+    assert y.compute().shape == (y + 1).persist().shape == shape and y.sum().compute() == 0
+
+
+def test_a_delayed_call_with_readers_before_and_after_a_step(place, log):
+    labels = in_delayed_calls(log)
+    parts = da.blockwise(np.negative, "i", labels, "i", meta=INTEGERS)
+    total = da.from_delayed(sum(parts.to_delayed()), (4,), meta=INTEGERS)
+    found = (total.sum() + da.bincount(labels)).compute()
+    same(found, np.bincount(VALUES) - VALUES.sum())
+    assert log.count() == 3
+
+
+def test_arrays_of_one_pickle_share_their_functions(log):
+    x = in_blocks(log)
+    lazy = pickle.loads(cloudpickle.dumps([x + 1, da.ma.masked_less(x, 3)]))
+    assert tessera.compute(*lazy)[1].count() == 8 and log.count() == 3
+
+
+# Each changes only the last chunk, which the engine may reach after it has consumed the others.
+MISFITS = {
+    "mask": lambda block: np.ma.masked_equal(block, 30) if 30 in block else block,
+    "shape": lambda block: block[block < 30],
+    **dict.fromkeys(["dtype"] * mode.is_dask, lambda block: block / 4 if 30 in block else block),
+}
+
+
+def eagerly(function):
+    parts = list(map(function, np.split(VALUES, 3)))
+    return (np.ma if np.ma.isMaskedArray(parts[-1]) else np).concatenate(parts)
+
+
+def noted(log, word, function, block):
+    return log(function(block), word)
+
+
+@pytest.mark.parametrize("misfit", MISFITS)
+@pytest.mark.parametrize("source", SOURCES)
+def test_a_false_declaration_repeats_no_function(place, source, misfit, log):
+    y = source(log).map_blocks(partial(noted, log, "false", MISFITS[misfit]), meta=INTEGERS)
+    z = (y + 1).map_blocks(partial(noted, log, "after", np.negative), meta=INTEGERS)
+    expected = eagerly(MISFITS[misfit])
+    runs = [
+        lambda: same(z.sum().compute(), -(expected + 1).sum()),
+        lambda: same(z.persist().compute(), -(expected + 1)),
+        lambda: same(tessera.compute(y, z.to_delayed().tolist())[0], expected),
+    ]
+    for turn, run in enumerate(runs, 1):
+        run()
+        assert [log.count(word) for word in ("x", "false", "after")] == [3 * turn] * 3
+
+
+@pytest.mark.parametrize("misfit", MISFITS)
+def test_false_declarations_of_many_delayed_values(place, misfit, log):
+    call = tessera.delayed(partial(noted, log, "x", MISFITS[misfit]))
+    parts = [da.from_delayed(call(VALUES[-4:] * 1), (4,), meta=INTEGERS) for _ in range(12)]
+    found = da.concatenate([part * 1 for part in parts[:6]] + parts[6:]).sum().compute()
+    assert (found, log.count()) == (12 * MISFITS[misfit](VALUES[-4:]).sum(), 12)
+
+
+def test_a_function_that_is_running_finishes_before_the_next_attempt(log):
+    both = threading.Barrier(2, timeout=60)
+
+    def work(block):
+        both.wait()
+        time.sleep(0.7 if block[0] else 0)  # longer than a function may outlive its compute
+        return np.ma.masked_equal(log(block), 0)
+
+    x = da.arange(2**21, chunks=2**20).map_blocks(work, meta=INTEGERS)
+    assert da.ma.count(x).compute() == 2**21 - 1 and log.count() == 2
+
+
+def test_a_function_may_reuse_its_buffer():
+    buffer = np.zeros(4, np.int64)
+
+    def work(block):
+        buffer[:] = block
+        return buffer
+
+    y = da.from_array(VALUES, 4).map_blocks(work, meta=INTEGERS) * 2 // 2
+    same(
+        y.map_blocks(MISFITS["mask"], meta=INTEGERS).compute(scheduler="sync"),
+        eagerly(MISFITS["mask"]),
+    )
+
+
+def test_a_late_misfit_in_a_large_array_is_reported(monkeypatch):
+    monkeypatch.setattr(result_log, "SMALL_BYTES", 0)
+    x = da.arange(4000, chunks=100).map_blocks(np.ma.masked_equal, 3999, meta=INTEGERS)
+    with pytest.warns(UserWarning, match="second time.*pass meta="):
+        assert x.sum().compute(num_workers=1) == sum(range(3999))
+
+
+def test_an_early_misfit_in_a_large_array_repeats_nothing(monkeypatch, log):
+    monkeypatch.setattr(result_log, "SMALL_BYTES", 0)
+    x = da.arange(4000, chunks=100).map_blocks(log, meta=INTEGERS)
+    y = x.map_blocks(lambda block: np.ma.masked_where(block % 2, block), meta=INTEGERS)
+    assert (y.sum().compute(), log.count()) == (sum(range(0, 4000, 2)), 40)
+
+
+def test_workers_without_pickle_recover_too():
+    options = {"python_modules": [odd.__code__.co_filename], "allow_pickle": False}
+    with Client(n_workers=1, threads_per_worker=1, **options, **LOCAL):
+        x = da.from_array(VALUES, 4)
+        same(filtered(x).compute(), odd(VALUES))
+        with pytest.warns(UserWarning, match="second time"):
+            assert x.map_blocks(masked_below, 3, meta=INTEGERS).sum().compute() == 72
+
+
+def test_undeclared_types_reach_later_functions(place, log):
+    x = da.ones((4, 2), chunks=2).map_blocks(
+        partial(noted, log, "x", scipy.sparse.csr_array), meta=np.empty((0, 0))
+    )
+    dense = x.map_blocks(lambda block: block.toarray(), meta=np.empty((0, 0)))
+    assert (dense.sum().compute(), log.count()) == (8, 2)
+
+
+MASKED = np.ma.array([1.0, 2, 3, 4], mask=[1, 0, 0, 1], fill_value=-9)
+
+
+class ArrayLike:
+    """It has an attribute that NumPy takes for a mask."""
+
+    _mask = None
+
+    def __init__(self, values):
+        self.values = values
+
+    def __array__(self, dtype=None, copy=None):
+        return self.values
+
+
+@pytest.mark.parametrize("meta", [MASKED[:0], MASKED.data[:0]], ids=["declared", "undeclared"])
+@pytest.mark.parametrize("wrap", [da.asarray, ArrayLike])
+def test_the_mask_inside_a_result_is_kept(wrap, meta):
+    y = da.from_array(MASKED, 2).map_blocks(wrap, meta=meta)
+    for found in (y.compute(), da.concatenate([y]).persist().compute()):
+        assert found.tolist() == MASKED.tolist()
+    plain = da.arange(4.0, chunks=2).map_blocks(wrap, meta=meta)
+    assert plain.compute().tolist() == [0, 1, 2, 3]
+
+
+def test_an_undeclared_mask_keeps_its_fill_value(place):
+    y = da.arange(4.0, chunks=2).map_blocks(np.ma.masked_values, 3.0, meta=np.empty(0))
+    assert y.compute().fill_value == 3
+
+
+def precise(block):
+    return block + 1e8
+
+
+SINGLE = np.empty(0, np.float32)
+DECLARED_SINGLE = [
+    lambda x: x.map_blocks(precise, dtype="f4"),
+    lambda x: x.map_overlap(precise, 1, "reflect", meta=SINGLE),
+    lambda x: da.apply_gufunc(precise, "()->()", x, output_dtypes="f4"),
+    lambda x: da.apply_gufunc(lambda b: (b, precise(b)), "()->(),()", x, output_dtypes=[int, "f4"])[
+        1
+    ],
+    lambda x: da.concatenate([da.from_delayed(b + 1e8, (4,), "f4") for b in x.to_delayed()]),
+    lambda x: da.Array(
+        {("y", i): precise(b) for i, b in enumerate(np.split(VALUES, 3))}, "y", x.chunks, "f4"
+    ),
+    lambda x: xr.DataArray(x).map_blocks(precise, template=xr.DataArray(x.astype("f4"))).data,
+]
+
+
+@pytest.mark.parametrize("make", DECLARED_SINGLE)
+def test_doubles_are_rounded_to_a_declared_float32_unless_dask_keeps_them(place, make):
+    y = make(da.from_array(VALUES, 4))
+    expected = precise(VALUES).astype("f8" if mode.is_dask else "f4")
+    assert y.dtype == np.float32
+    same((y - 1e8)[::-1].compute(), (expected - 1e8)[::-1])
+    same((y - 1e8).sum().compute(), np.float32((expected - 1e8).sum()))
+
+
+def test_other_operations_and_writes_get_the_declared_dtype(log):
+    y = in_blocks(log).map_blocks(precise, meta=SINGLE)
+    target, rounded = np.zeros(12, "f4"), precise(VALUES).astype("f4")
+    y.store(target)
+    same(target, rounded)
+    whole, ordered = tessera.compute(y, da.sort(y))
+    same(ordered, np.sort(rounded))
+    same(whole, precise(VALUES) if mode.is_dask else rounded)
+    assert log.count() == 6
