@@ -13,6 +13,7 @@ import pandas as pd
 import pytest
 import tessera
 import tessera.array as da
+import xarray as xr
 from calling import LOCAL, Box
 from places import Source
 from tessera._serialize import identity
@@ -99,6 +100,7 @@ EQUAL_ARRAYS = [
     lambda x: da.ma.masked_less(x + 1, 3),
     lambda x: x.astype(object),
     lambda x: x.map_blocks(np.sqrt),
+    lambda x: xr.DataArray(x + 1),
     lambda x: (x * 2).to_delayed()[1, 0],
 ]
 
@@ -106,7 +108,7 @@ EQUAL_ARRAYS = [
 @pytest.mark.parametrize("make", EQUAL_ARRAYS)
 def test_pure_calls_on_equal_arrays_run_once(make, log):
     def call(values):
-        return tessera.delayed(log, pure=True)(make(da.asarray(values, chunks=2)))
+        return tessera.delayed(log, pure=True)(make(da.asarray(values, chunks=2, copy=True)))
 
     tessera.compute(call(VALUES.copy()), call(VALUES.copy()), call(VALUES + 1))
     assert log.count() == 2
@@ -122,7 +124,7 @@ def test_memory_that_is_equal_now_may_differ_at_the_compute(make):
 
 
 def test_a_copy_that_dask_mode_makes_counts_by_its_content():
-    from_array = __import__("dask.array").array.from_array if mode.is_dask else da.asarray
+    from_array = __import__("dask.array").array.from_array if mode.is_dask else da.array
     calls = [tessera.delayed(np.max, pure=True)(from_array(VALUES.copy())) for _ in range(2)]
     assert calls[0].key == calls[1].key
 

@@ -324,3 +324,22 @@ def test_other_operations_and_writes_get_the_declared_dtype(log):
     same(ordered, np.sort(rounded))
     same(whole, precise(VALUES) if mode.is_dask else rounded)
     assert log.count() == 6
+
+
+def test_a_write_recovers_from_an_undeclared_mask(place, log, tmp_path):
+    y = in_blocks(log).map_blocks(MISFITS["mask"], meta=INTEGERS)
+    expected, target = eagerly(MISFITS["mask"]), np.ma.zeros(12, np.int64)
+    y.store(target)
+    same(target, expected)
+    y.map_blocks(np.ma.filled, -1, meta=INTEGERS).to_zarr(tmp_path / "y")
+    same(da.from_zarr(tmp_path / "y").compute(), expected.filled(-1))
+    assert log.count() == 6
+
+
+def test_an_undeclared_mask_may_be_hard():
+    def hardened(block):
+        return np.ma.array(block, mask=block % 5 == 1, hard_mask=True)
+
+    x = da.arange(6, chunks=3).map_blocks(hardened, meta=INTEGERS)
+    x[...] = 9
+    assert x.compute().tolist() == [9, None, 9, 9, 9, 9]

@@ -10,11 +10,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
+from functools import partial
 from typing import Any
 
 from tessera import _core
 from tessera._graph import expressions
-from tessera._graph.collections import as_deferred, is_expression, with_arrays_changed
+from tessera._graph.collections import as_deferred, is_expression
 from tessera._graph.delayed import _itself, needs_the_queue
 from tessera._graph.expressions import CHUNK, TARGET, Layout, handles_of
 from tessera._graph.holds import Hold
@@ -228,19 +229,18 @@ class Discovery:
             node.function = Template(call)
         node.inputs = [x for x in node.args if isinstance(x, Node)] or ()
 
+    def _corrected(self, x: Any) -> Any:
+        """Return what a write takes for `x`. Its targets were made for the declared shape."""
+        if x._is_pending:
+            hooks.unsized.resolve(x, how=self.how)
+        real = self.real(x)
+        return real if real is not None and real is not x and real.chunks == x.chunks else x
+
     def _write(self, args: tuple[Any, ...]) -> Request:
-        call, inputs = self.with_references((_bound, args, {}))
-        write, arrays = args[0].snapshot, list[Any]()
-
-        def note(x: Any) -> Any:
-            arrays.extend([x] if is_expression(x) else [])
-            return x
-
-        for x in write.arrays if hasattr(write, "arrays") else write.sources:
-            with_arrays_changed(note, x)
         self.how.memo.has_writes = True
-        if any(x._is_pending for x in arrays):
-            hooks.unsized.resolve(*arrays, how=self.how)
+        write = args[0].snapshot.with_arrays(self._corrected)
+        arrays = list(filter(is_expression, write.parts()))
+        call, inputs = self.with_references((partial(_bound, write), args[1:], {}))
         request = self.add(Request(Kind.WRITE, arrays, inputs))
         request.function = Template(call)
         return request

@@ -53,8 +53,10 @@ class Deferred:
         self._call: Call = snapshot_of_call((function, args, keywords))
         self._key: Hashable = unique_key()
 
-    def __dask_tokenize__(self) -> str:
-        return f"tessera-{self._key}"
+    def __dask_tokenize__(self) -> Any:
+        """An instance of this very class only puts an array together, so its parts identify it."""
+        is_assembly = type(self) is Deferred and type(self._key) is str
+        return self._call if is_assembly else f"tessera-{self._key}"
 
 
 class Awaited:

@@ -86,7 +86,7 @@ class ChunkTask(Task):
         args = self._array, self._index, self._otherwise, self._args
         return ChunkTask, args, (None, {"_key": self._key})
 
-    def __dask_tokenize__(self) -> str:
+    def __dask_tokenize__(self) -> Any:
         """The chunks of equal arrays are equal, but finding that out may take long."""
         if self._args:
             return super().__dask_tokenize__()

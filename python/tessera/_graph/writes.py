@@ -4,9 +4,10 @@
 from __future__ import annotations
 
 import abc
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
+from tessera._graph.collections import with_arrays_changed
 from tessera._graph.delayed import Delayed
 from tessera._graph.sources import Sources
 
@@ -32,6 +33,23 @@ class Write(abc.ABC):
 
     def close(self) -> None:  # noqa: B027
         """Free what `begin` acquired, and discard the write unless it was committed."""
+
+    def with_arrays(self, change: Callable[[Any], Any]) -> Write:
+        """Call `change` for each expression, and return a write of its results if that is possible."""
+        for x in self.sources:
+            with_arrays_changed(change, x)
+        return self
+
+    def parts(self) -> list[Any]:
+        """Return the expressions and grids that are written, even if the targets are not known."""
+        found: list[Any] = []
+
+        def note(x: Any) -> Any:
+            found.append(x)
+            return x
+
+        self.with_arrays(note)
+        return found
 
     def bound(self, *targets: Any) -> Write:
         """Return the write for the values of the delayed targets that `deferred` was given."""

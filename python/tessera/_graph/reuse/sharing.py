@@ -31,7 +31,7 @@ def _inputs_of(call: Deferred) -> list[Any]:
     if type(call) is Task:
         return [x for x in call._args if isinstance(x, Deferred)]
     captured = (one.snapshot for one in leaves(call._call[1][:1], Captured))
-    sources = [x for one in captured if isinstance(one, Write) for x in one.sources]
+    sources = [x for one in captured if isinstance(one, Write) for x in one.parts()]
     return leaves([call._call, sources], LAZY)
 
 

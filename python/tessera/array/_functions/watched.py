@@ -187,12 +187,13 @@ def watched(kernel: Any, watch: Watch | None) -> Kernel:
 def kernel_in(memo: Any, handle: Any) -> Kernel:
     """Return the kernel of a handle for the compute with this memo.
 
-    A write begins anew in each attempt, so beside one, only the user's own functions are logged.
+    A write begins anew in each attempt, so beside one, only sources and the user's functions are logged.
     """
     if memo is None or memo.log is None:
         return handle.kernel  # type: ignore[no-any-return]
     is_declared = handle.key in memo.floats
-    if handle.key is None or handle.source is not None or (memo.has_writes and not is_declared):
+    may_write = memo.has_writes and not is_declared and not handle.is_source
+    if handle.key is None or handle.source is not None or may_write:
         return handle.kernel  # type: ignore[no-any-return]
     is_sliceable = handle.is_source and not is_declared
     watch = Watch(memo.log, handle.key, memo.floats_of(handle.key), is_sliceable=is_sliceable)

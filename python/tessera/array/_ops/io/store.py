@@ -8,7 +8,7 @@ import copy
 import math
 import os
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
@@ -17,7 +17,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.annotations import NOT_RETRIED
-from tessera._graph.collections import ARRAYS, Masked, has_grid
+from tessera._graph.collections import ARRAYS, Masked, has_grid, with_arrays_changed
 from tessera._graph.compute import compute as compute_all
 from tessera._graph.compute import persist
 from tessera._graph.delayed import Delayed, delayed, has_retries
@@ -220,6 +220,11 @@ class _ObjectWrite(Write):
     @property
     def sources(self) -> Sequence[Any]:
         return [x for destination in self._planned for x in destination.parts]
+
+    def with_arrays(self, change: Callable[[Any], Any]) -> _ObjectWrite:
+        made = copy.copy(self)
+        made.arrays = [with_arrays_changed(change, x) for x in self.arrays]
+        return made
 
     def bound(self, *targets: Any) -> _ObjectWrite:
         made = copy.copy(self)
