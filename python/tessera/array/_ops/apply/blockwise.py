@@ -359,7 +359,7 @@ def blockwise(
     -----
     `func` receives copies of the chunks, so it may change them. If it returns values that the
     declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
-    Dask does not check the dtype.
+    Under `python -m tessera`, the compute widens the dtype instead.
 
     `atop` is an older name for this function.
 

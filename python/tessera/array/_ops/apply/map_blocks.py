@@ -192,7 +192,7 @@ def map_blocks(
     -----
     `func` receives copies of the chunks, so it may change them. If it returns values that the
     declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
-    Dask does not check the dtype.
+    Under `python -m tessera`, the compute widens the dtype instead.
 
     Unknown lengths are computed when they are first needed, so `shape` never contains NaN. On a
     cluster, the workers must accept pickled functions or have loaded the module of `func`.

@@ -149,8 +149,8 @@ def divmod() -> None:
 def power() -> None:
     """Raise `x1` to the power `x2`, as `x1 ** x2` does.
 
-    For integers, a negative scalar exponent raises ValueError. Negative elements of an array of
-    exponents give the result rounded towards zero, where NumPy and Dask raise an error. `pow` is
+    For integers, a negative exponent gives the result rounded towards zero, where NumPy and Dask
+    raise an error. Under `python -m tessera`, a negative scalar exponent raises ValueError. `pow` is
     another name for this function.
 
     Examples

@@ -400,8 +400,8 @@ def from_delayed(
 
     Notes
     -----
-    If the values do not fit the declared dtype, the compute raises TypeError. Dask does not check
-    the dtype.
+    If the values do not fit the declared dtype, the compute raises TypeError. Under
+    `python -m tessera`, it widens the dtype instead.
 
     Examples
     --------
