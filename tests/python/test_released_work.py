@@ -4,6 +4,7 @@
 journaled_work.py recorded tests/cluster/stored/4888374.tar.gz. Its journals and pickles name the
 functions and classes of the package by the modules of that release. names.json lists the functions
 that all workers had, and the private modules of exceptions and of public objects.
+53ba5be8-functions.txt lists the functions that all workers of that release had.
 """
 
 import contextlib
@@ -12,7 +13,9 @@ import json
 import pathlib
 import pickle
 import pkgutil
+import re
 import subprocess
+import sys
 
 import journaled_work as work
 import numpy as np
@@ -103,10 +106,18 @@ def test_calls_for_chunks_of_objects_take_their_old_arguments():
 
 
 def test_the_functions_that_plans_may_name_are_found(stored):
-    from tessera._serialize.registry import find
-
-    for name in json.loads((stored / "names.json").read_text())["registered"]:
-        assert find(name).__name__ == name.rpartition(".")[2]
+    names = json.loads((stored / "names.json").read_text())["registered"]
+    names += ARCHIVE.with_name("53ba5be8-functions.txt").read_text().split()
+    for path in pathlib.Path(da.__file__).parents[1].rglob("*.py"):
+        module = ".".join(path.with_suffix("").parts[-1 - path.parts[::-1].index("tessera") :])
+        found = re.findall(r"^@registered\ndef (\w+)", path.read_text(), re.MULTILINE)
+        names += [f"{module}.{name}" for name in found]
+    program = (
+        "import sys; from tessera._worker.process import load, registry; load(b'json'); "
+        "print(*(registry.find(name).__name__ for name in sys.argv[1:]))"
+    )
+    printed = subprocess.check_output([sys.executable, "-c", program, *names], text=True)
+    assert printed.split() == [name.rpartition(".")[2] for name in names]
 
 
 def test_beat_knows_its_last_run(stored):

@@ -6,6 +6,7 @@ NumPy is imported by the first module or task that needs it, so an idle worker s
 
 from __future__ import annotations
 
+import importlib
 import os
 import signal
 import sys
@@ -14,11 +15,20 @@ from typing import NoReturn
 from tessera import _daemon
 from tessera._serialize import pickling, registry
 
+# Importing these modules registers all functions of the package that a plan may name.
+WITH_FUNCTIONS = (
+    "tessera.array._classes.masked",
+    "tessera.array._encodings.dispatch",
+    "tessera.array._functions.execution",
+    "tessera.array._functions.released",
+)
+
 
 def load(module: bytes) -> None:
-    """Register the functions of a --python-module."""
+    """Register the functions of a --python-module, and those of the package."""
     registry.load(module)
-    import tessera.array._functions.execution  # noqa: F401 - so that the worker's memory limit counts it
+    for name in WITH_FUNCTIONS:  # now, so that the worker's memory limit counts them
+        importlib.import_module(name)
 
 
 def rest() -> None:
