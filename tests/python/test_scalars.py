@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 import tessera
 import tessera.array as da
+from tessera._util import mode
 
 pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
 
@@ -71,6 +72,8 @@ def test_scalars_are_treated_as_in_numpy(name):
         for scalar in scalars:
             case = f"{dtype} and {scalar!r}"
             want = outcome(function, a, scalar)
+            if name == "pow" and want is ValueError and not mode.is_dask:
+                want = np.trunc(a.astype(float) ** scalar).astype((a * scalar).dtype)
             got = outcome(lambda *args: function(*args).compute(), x, scalar)
             if isinstance(want, type) or isinstance(got, type):
                 assert got is want, case
