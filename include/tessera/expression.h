@@ -119,8 +119,8 @@ TESS_API tess_array *tess_expression_read(tess_session *session, const int64_t *
 
 // Sets a function that the thread that uses `session` calls with 1 before it waits for a
 // computation, and with 0 afterwards. Until the second call returns, one other thread at a time may
-// pass arrays of the session to tess_visit_persisted(), tess_array_copy_with(), tess_chunk_pin()
-// and tess_compute(). `pause` may be NULL.
+// pass arrays of the session to tess_visit_steps(), tess_visit_persisted(), tess_chunk_pin(),
+// tess_array_copy_with() and tess_compute(). `pause` may be NULL.
 TESS_API void tess_session_on_wait(tess_session *session, void (*pause)(void *user, int is_waiting),
                                    void *user);
 

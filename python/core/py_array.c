@@ -357,6 +357,8 @@ static PyMemberDef members[] = {
      "What it has in place of an expression, or None."},
     {"_encoded", T_OBJECT, offsetof(struct tsi_py_array, encoded), READONLY,
      "The dtype that its integers stand for, or None."},
+    {"_home", T_OBJECT, offsetof(struct tsi_py_array, home), READONLY,
+     "The session that has its expression, or None."},
     {"_origin", T_OBJECT, offsetof(struct tsi_py_array, origin), READONLY,
      "How it was made, or None."},
     {"_is_pending", T_BOOL, offsetof(struct tsi_py_array, is_pending), READONLY,

@@ -245,20 +245,47 @@ add_step(void *context, const uint64_t *words, size_t count, void *user)
     }
 }
 
+// A function on chunks gets the steps of an outer array itself, so the array keeps its name there.
+// Returns false with an exception set if the session is closed.
+static bool
+find_steps(struct tsi_py_array *x, struct steps *found)
+{
+    while (tsi_py_is_called_back() && tsi_py_is_usable(x->home)) {
+        struct tsi_py_session *outer = (struct tsi_py_session *)Py_NewRef((PyObject *)x->home);
+        PyThread_type_lock visit = tsi_py_visit(outer);
+        const bool is_there = visit != NULL && x->home == outer;
+        if (is_there && tess_visit_steps(x->array, "python", add_step, found) != TESS_OK) {
+            found->lenders.has_failed = true;
+        }
+        if (visit != NULL) {
+            tsi_py_end_visit(visit);
+        }
+        Py_DECREF((PyObject *)outer);
+        if (is_there || visit == NULL) {
+            return is_there;
+        }
+    }
+    struct tsi_py_session *home = tsi_py_join_unsettled(&x, 1);
+    if (home == NULL) {
+        return false;
+    }
+    if (tess_visit_steps(tsi_py_joined(x), "python", add_step, found) != TESS_OK) {
+        found->lenders.has_failed = true;
+    }
+    tsi_py_leave(home);
+    return true;
+}
+
 static PyObject *
 steps(PyObject *module, PyObject *handle)
 {
     struct tsi_py_array *x = NULL;
     struct steps found = {0};
     (void)module;
-    struct tsi_py_session *home =
-        tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
-    if (home == NULL) {
+    if (!tsi_py_bare_handle(handle, &x) || !find_steps(x, &found)) {
         return NULL;
     }
-    const tess_status status = tess_visit_steps(tsi_py_joined(x), "python", add_step, &found);
-    tsi_py_leave(home);
-    const bool is_good = status == TESS_OK && !found.lenders.has_failed;
+    const bool is_good = !found.lenders.has_failed;
     PyObject *list = list_of(&found.lenders, is_good || PyErr_NoMemory() != NULL);
     const Py_ssize_t bytes = (Py_ssize_t)(found.count * sizeof *found.words);
     PyObject *both = list != NULL ? Py_BuildValue("y#N", found.words, bytes, list) : NULL;

@@ -37,6 +37,7 @@ ACCEPTED = {
     "dask.array.random:RandomState": "RandomState",
     "dask.config:refresh": "config defaults paths env",
     "dask.multiprocessing:get": "func_loads func_dumps optimize_graph pool initializer chunksize",
+    "dask.distributed:Client.register_plugin": "idempotent",
     "dask.distributed:get_client": "resolve_address",
     "dask.distributed:performance_report": "stacklevel mode storage_options",
     "distributed.utils:log_errors": "pdb unroll_stack",
@@ -46,7 +47,7 @@ ACCEPTED = {
 # Clusters and their parts take options by keyword, and say which ones they do not support.
 BY_KEYWORD = (
     "Client Lock Semaphore LocalCluster LocalCluster.adapt LocalCluster.get_logs LocalCluster.scale "
-    "Nanny Nanny.close Scheduler.close Worker Worker.close SLURMCluster"
+    "Nanny Nanny.close Scheduler Scheduler.close Worker Worker.close SLURMCluster"
 )
 
 

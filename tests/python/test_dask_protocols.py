@@ -8,6 +8,7 @@ and under `python -m tessera`, with the oldest and the newest supported release.
 import inspect
 import io
 import operator
+import pickle
 import threading
 
 import dask
@@ -255,3 +256,14 @@ def test_to_zarr_takes_the_arguments_of_the_installed_release(tmp_path):
     np.testing.assert_array_equal(da.from_zarr(path, "x", mode="r"), [9] * 6)
     write.compute()
     np.testing.assert_array_equal(da.from_zarr(path, "x"), range(6))
+
+
+@pytest.mark.parametrize("is_pickled", [False, True])
+def test_a_function_on_chunks_rebuilds_an_array_from_its_graph(is_pickled):
+    x = (da.arange(6, chunks=2) * 2).persist()
+    graph = pickle.loads(pickle.dumps(x.dask)) if is_pickled else x.dask
+    rebuilt = dask.delayed(da.Array)(graph, x.name, x.chunks, x.dtype)
+    found = da.map_blocks(
+        lambda x, at: x[at].compute(), rebuilt, da.arange(6, chunks=3)[::-1], dtype=x.dtype
+    )
+    np.testing.assert_array_equal(found, [10, 8, 6, 4, 2, 0])

@@ -185,6 +185,12 @@ def test_an_error_of_the_inner_compute_is_raised():
         flipped(failing).compute()
 
 
+def test_an_array_keeps_its_name_inside_a_function():
+    x, names = da.from_array(DATA, CHUNKS).persist() + 1, []
+    da.ones(1).map_blocks(lambda block: names.append(x.name) or block, dtype=float).compute()
+    assert names == [x.name]
+
+
 def test_a_function_pickles_an_outer_array():
     x, pickles = da.from_array(DATA, CHUNKS).persist() + 1, []
     da.ones(1).map_blocks(lambda b: pickles.append(pickle.dumps(x)) or b, dtype=float).compute()

@@ -342,7 +342,7 @@ def array_token(x: Any) -> str:
     waiting = [words[2]]
     while waiting:  # expressions are deeper than recursion may be
         number = waiting.pop()
-        inputs, text = steps.get(number) or ([], f"{serial_of(x.session)} {number}".encode())
+        inputs, text = steps.get(number) or ([], f"{serial_of(x._home)} {number}".encode())
         if missing := [one for one in inputs if one not in done]:
             waiting += [number, *missing]
         else:

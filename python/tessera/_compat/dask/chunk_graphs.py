@@ -162,6 +162,10 @@ class ChunkGraph(Base):
         self._snapshots = [x if isinstance(x, Deferred) else _snapshot(x) for x in collections]
         self.key_dependencies: dict[Hashable, Any] = {}
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """The names are kept, because an array may have another one after it is unpickled."""
+        return _named_graph, (self._snapshots, list(map(layer_name, self._snapshots)))
+
     @functools.cached_property
     def _layering(self) -> _Layering:
         return _Layering(self._snapshots)
@@ -188,6 +192,11 @@ class ChunkGraph(Base):
         return None
 
 
+def _named_graph(collections: Sequence[Any], names: Sequence[str]) -> ChunkGraph:
+    return ChunkGraph(*map(with_name, collections, names))
+
+
 def _snapshot(array: Any) -> Any:
     """Return an array of the same name that later assignments to `array` do not change."""
-    return with_name(copy.copy(array), given_name(array))
+    # Inside a function on chunks, the copy is another expression.
+    return with_name(copy.copy(array), array.name if _core.is_called_back() else given_name(array))

@@ -20,6 +20,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._runtime import sessions
+from tessera._serialize.identity import serial_of
 from tessera.array._functions.sliced import read_lazily
 
 FETCHED_BYTES_MAX = 2**28  # of an array that is persisted on a cluster
@@ -58,6 +59,9 @@ class _Persisted:
             )
         self._values = np.empty(x.shape, x.dtype)
         _core.fetch_persisted(x, self._values)
+
+    def __dask_tokenize__(self) -> Any:
+        return serial_of(self)
 
     def __reduce__(self) -> tuple[Any, ...]:
         return np.asarray, (self[(slice(None),) * len(self.shape)],)
