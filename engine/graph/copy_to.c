@@ -262,7 +262,7 @@ copy_expression(struct copying *copying, struct tess_array *x, tess_array *const
     struct tess_session *session = copying->session;
     struct tess_array *copy = tsi_node_bad_session(session, "copy_to");
     if (copy == NULL && (x == NULL || (pairs == NULL && pair_count > 0))) {
-        copy = tsi_node_fail(session, TESS_EINVAL, "copy_to", "the array is NULL");
+        return tsi_owner_give(tsi_node_fail(session, TESS_EINVAL, "copy_to", "the array is NULL"));
     }
     if (copy == NULL && (x->status != TESS_OK || x->session == session)) {
         copy = x;

@@ -121,3 +121,39 @@ Test(api_copy_to, a_seed_and_a_stream_name_a_random_array)
     tess_session_close(first);
     tess_session_close(second);
 }
+
+static void
+note_array(void *context, tess_array *array)
+{
+    *(tess_array **)context = array;
+}
+
+Test(api_copy_to, a_stand_in_replaces_a_persisted_array_whose_chunks_are_pinned)
+{
+    const double data[] = {1, 2, 3, 4, 5};
+    tess_session *first = open_seeded(1);
+    tess_session *second = open_seeded(1);
+    tess_array *x =
+        tess_negative(tess_from_memory(first, data, TESS_F64, TESS_SHAPE(5), NULL, TESS_CHUNKS(3)));
+    cr_assert(tess_persist(x) == TESS_OK);
+    tess_array *y = tess_add(x, x);
+    tess_array *pair[] = {
+        NULL, tess_from_memory(second, data, TESS_F64, TESS_SHAPE(5), NULL, TESS_CHUNKS(3))};
+    cr_assert(tess_visit_persisted(y, note_array, &pair[0]) == TESS_OK && pair[0] == x);
+
+    tess_pinned_chunk pinned = {0};
+    cr_assert(tess_chunk_pin(x, 2, &pinned) == TESS_EINVAL);
+    cr_assert(tess_chunk_pin(y, 0, &pinned) == TESS_EINVAL);
+    cr_assert(tess_chunk_pin(x, 1, &pinned) == TESS_OK);
+    double *have = compute(tess_array_copy_with(second, y, pair, 1, NULL));
+    cr_assert(have[0] == 2 && have[4] == 10);
+    pair[1] = tess_from_memory(second, data, TESS_F64, TESS_SHAPE(5), NULL, TESS_CHUNKS(2));
+    cr_assert(tess_array_status(tess_array_copy_with(second, y, pair, 1, NULL)) == TESS_EINVAL);
+    cr_assert(tess_session_has_thread(first) == 0);
+    free(have);
+    tess_session_close(first);
+    tess_session_close(second);
+
+    cr_assert(((const double *)pinned.data)[0] == -4 && ((const double *)pinned.data)[1] == -5);
+    tess_chunk_unpin(&pinned);
+}

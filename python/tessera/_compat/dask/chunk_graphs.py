@@ -103,7 +103,7 @@ class _Layering:
         self.layers: dict[str, Any] = {}
         self.dependencies: dict[str, set[str]] = {}
         self._waiting: list[tuple[str, Any]] = []
-        self._room = INPUT_TASKS_MAX
+        self._room: float = INPUT_TASKS_MAX
         for x in collections:
             self._add(layer_name(x), x)
         for reader, x in self._waiting:  # which grows

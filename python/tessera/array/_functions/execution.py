@@ -330,9 +330,7 @@ def run_own(token: int, description: bytes, *task: Any) -> str | None:
     attempt = functools.partial(_attempt, token, lambda: kernel, errors.keep, *task)
     if (context := handle.context) is not None:
         attempt = functools.partial(context.copy().run, attempt)
-    gate = (
-        handle.gate
-    )  # of the outer compute, whose task has passed it already if this one is inner
+    gate = handle.gate  # an inner compute runs within a task that has passed it already
     return attempt() if gate is None or inner is not None else gate(attempt)
 
 

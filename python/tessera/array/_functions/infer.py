@@ -116,9 +116,12 @@ class Trial:
         self.metas = [x._meta for x in inputs]
         self._shapes = shapes or [(1,) * x.ndim for x in inputs]
         self._calls: Calls = kernel.args[0]
-        self._run = lambda calls, task: kernel.func(calls, *kernel.args[1:], task)
+        self._kernel = kernel
         self._run_bare = _run_bare if is_told else self._run
         self.has_delayed = len(self._calls) > 1
+
+    def _run(self, calls: Sequence[Call], task: Task) -> Any:
+        return self._kernel.func(calls, *self._kernel.args[1:], task)
 
     def _with(self, like: Callable[[Any], Any], **keywords: Any) -> list[Call]:
         function, args, own = self._calls[-1]

@@ -101,7 +101,7 @@ def aligned(inputs: Sequence[Labelled]) -> tuple[Chunking, list[Labelled]]:
     def fitted(x: Array, labels: Sequence[Hashable]) -> Array:
         made = x.rechunk(list(map(wanted, labels, x.shape)))
         name = given_name(x)
-        return with_name(made, name) if name and made.chunks == x.chunks else made  # type: ignore[no-any-return]
+        return with_name(made, name) if name and made.chunks == x.chunks else made
 
     return chunking, [(fitted(x, own), own) for x, own in inputs]
 
