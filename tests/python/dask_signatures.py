@@ -28,6 +28,14 @@ ACCEPTED = {
     "dask.array:Array.map_blocks": "func",
     "dask.array.random:Generator": "bit_generator",
     "dask.delayed:Delayed": "key",
+    # These take `chunks` in Dask's place, but report the signatures of Generator.
+    **dict.fromkeys(
+        (
+            f"dask.array.random:RandomState.{name}"
+            for name in ("choice", "standard_exponential", "standard_gamma", "standard_normal")
+        ),
+        "chunks",
+    ),
     # Dask fails later without them.
     "dask.array:as_gufunc": "signature",
     "dask.array:gufunc": "signature",

@@ -12,6 +12,7 @@ NumPy and Dask produce for the same seed.
 
 from __future__ import annotations
 
+import functools
 import itertools
 import operator
 import os
@@ -20,7 +21,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._util.positions import with_positions
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.missing import attribute_error
@@ -33,6 +33,8 @@ from tessera.array._ops.random.gamma import GammaDistributions
 from tessera.array._ops.random.integers import IntegerDistributions
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from numpy.typing import DTypeLike
 
     from tessera.array._base.chunks import Chunks, Size
@@ -279,6 +281,16 @@ class Generator(
             raise attribute_error("a random generator", name, dir(type(self)))
 
 
+def _with_chunks_at(index: int, method: Callable[..., Array]) -> Any:
+    @functools.wraps(method)
+    def moved(self: Generator, *args: Any, **options: Any) -> Array:
+        if len(args) == index + 1:
+            return method(self, *args[:index], chunks=args[index], **options)
+        return method(self, *args, **options)
+
+    return moved
+
+
 class RandomState(Generator):
     """A generator with the argument order of Dask's `RandomState`.
 
@@ -328,10 +340,10 @@ class RandomState(Generator):
         ) -> Array: ...
     else:
         random = Generator.random_sample
-        choice = with_positions(Generator.choice, "self a size replace p | chunks")
-        standard_exponential = with_positions(Generator.standard_exponential, "self size | chunks")
-        standard_gamma = with_positions(Generator.standard_gamma, "self shape size | chunks")
-        standard_normal = with_positions(Generator.standard_normal, "self size | chunks")
+        choice = _with_chunks_at(4, Generator.choice)
+        standard_exponential = _with_chunks_at(1, Generator.standard_exponential)
+        standard_gamma = _with_chunks_at(2, Generator.standard_gamma)
+        standard_normal = _with_chunks_at(1, Generator.standard_normal)
 
 
 def default_rng(seed: Any = None) -> Generator:
