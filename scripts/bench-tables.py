@@ -250,7 +250,7 @@ def main(paths):
         RESULTS: as_lines(run),
         "docs/reference/ratios.svg": chart(run),
         "README.md": filled("README.md", bench=[where, headlines(run), summary(run)]),
-        "docs/guide/xarray.md": filled("docs/guide/xarray.md", xarray=[xarray_table(run)]),
+        "docs/reference/xarray.md": filled("docs/reference/xarray.md", xarray=[xarray_table(run)]),
         "docs/PERFORMANCE.md": filled("docs/PERFORMANCE.md", summary=[where, summary(run), figure]),
         "docs/reference/benchmarks.md": filled(
             "docs/reference/benchmarks.md",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Random numbers in registers; docs/guide/random.md says which bits an element takes and what
+// Random numbers in registers; docs/reference/random.md says which bits an element takes and what
 // becomes of them.
 //
 // A block of Philox serves two elements, 2b and 2b + 1, from its two halves of 64 bits. Blocks are

@@ -3,7 +3,7 @@
 // Matrix decompositions.
 //
 // These functions operate on the matrices along the last two axes, with any chunking. They use
-// LAPACK within a tile and separate tasks across tiles. docs/guide/linear-algebra.md describes how
+// LAPACK within a tile and separate tasks across tiles. docs/reference/algorithms.md describes how
 // each one is tiled and how much data a task holds.
 //
 // Integers and bool are converted to float64, and 16-bit floats to float32. As with tess_matmul(),

@@ -9,8 +9,8 @@
 //
 // The generator is Philox4x32-10 (Salmon, Moraes, Dror and Shaw, "Parallel Random Numbers: As Easy
 // as 1, 2, 3", SC 2011). Its key is the seed, and its counter is the pair of element block and
-// stream. docs/guide/random.md specifies which bits each element uses. Changing that requires a new
-// version of the wire protocol.
+// stream. docs/reference/random.md specifies which bits each element uses. Changing that requires
+// a new version of the wire protocol.
 
 #ifndef TESSERA_RANDOM_H
 #define TESSERA_RANDOM_H

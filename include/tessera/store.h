@@ -39,7 +39,7 @@ typedef struct tess_server_options {
     bool anonymous;            // do not sign requests, even if keys are available
     bool forbidden_is_missing; // treat 403 as a missing object, for unlistable buckets
     // Attempts per request, up to 20. The default is AWS_MAX_ATTEMPTS for S3. Without that, a
-    // request is repeated for a time that depends on the failure; see docs/guide/stores.md.
+    // request is repeated for a time that depends on the failure; see docs/reference/servers.md.
     int attempts;
     int timeout_ms; // time allowed without progress (default 30 s)
 } tess_server_options;

@@ -14,7 +14,8 @@ import xml.etree.ElementTree as ET
 from reports import bench, document, run, series, write
 
 TOP = pathlib.Path(os.environ["TESSERA_SOURCE"])
-PAGES = ("README.md", "docs/PERFORMANCE.md", "docs/reference/benchmarks.md", "docs/guide/xarray.md")
+PAGES = ("README.md", "docs/PERFORMANCE.md", "docs/reference/benchmarks.md",
+         "docs/reference/xarray.md")
 
 
 def expression(name, dask, numpy, held=("dask-threads", "numpy")):

@@ -199,7 +199,7 @@ compare(const void *x, const void *y)
     return (a > b) - (a < b);
 }
 
-// A row of docs/guide/random.md: of `count` streams of seed 1.
+// A row of docs/reference/random.md: of `count` streams of seed 1.
 static void
 print_row(const struct battery_test *test, int count, double *p)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The random sources against docs/guide/random.md: the bits by the scalar Philox, whose known
+// The random sources against docs/reference/random.md: the bits by the scalar Philox, whose known
 // answers are published, the numbers by 80-bit arithmetic.
 
 #include <criterion/criterion.h>
