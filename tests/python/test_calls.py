@@ -395,9 +395,11 @@ def test_a_runner_keeps_no_large_value_that_it_has_read_once(client):
 
 
 def test_names_are_found_in_the_submodules_of_dask():
+    from tessera.distributed.deploy.cluster import Cluster
     from tessera.distributed.deploy.local import LocalCluster as found
 
     assert found is LocalCluster
+    assert issubclass(found, Cluster)
 
 
 def test_a_coroutine_is_awaited(either):

@@ -11,6 +11,7 @@ from typing import Any
 DISTRIBUTED_PARTS = (
     "client",
     "deploy",
+    "deploy.cluster",
     "deploy.local",
     "diagnostics",
     "diagnostics.plugin",
