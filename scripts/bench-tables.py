@@ -132,6 +132,8 @@ def table(rows):
 def tables(run):
     topics = {}
     for row in run["benches"]:
+        if row["suite"] == "xarray":  # has its own table, with memory
+            continue
         title = row["topic"] if row["suite"] == "expressions" else f"Suite `{row['suite']}`"
         topics.setdefault(title, []).append(row)
     order = sorted(topics, key=lambda title: topics[title][0]["suite"] not in SOURCE_SUITES[:4])
