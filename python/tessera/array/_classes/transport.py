@@ -46,7 +46,7 @@ class _Source:
     def __reduce__(self) -> tuple[Any, ...]:
         x, lender = self._array, self._lender
         if hasattr(lender, "kernel"):
-            return _function, (pickling.dumps(lender.kernel), lender.task_count, lender.is_source)
+            return _function, (_pickled_kernel(lender), lender.task_count, lender.is_source)
         is_in_memory = lender is not None
         how = Scheduling(sessions.local() if is_in_memory else x.session, is_chosen=is_in_memory)
         return _values, (elements([x], how)[0], x.chunks)
