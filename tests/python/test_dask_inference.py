@@ -98,6 +98,14 @@ def test_a_container_is_asked_for_its_array(convert):
     assert_array_equal(convert(Container()), DATA)
 
 
+def test_a_container_may_have_a_mask():
+    class Masking:
+        def to_dask_array(self):
+            return da.ma.masked_greater(DATA, 3)
+
+    assert_array_equal(da.ma.getmaskarray(Masking()), DATA > 3)
+
+
 def test_functions_take_containers():
     assert da.asarray(Container(), "f4", copy=True).dtype == "f4"
     assert_array_equal(da.stack([Container(), DATA]), [DATA, DATA])

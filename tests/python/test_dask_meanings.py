@@ -67,6 +67,10 @@ def test_take_selects_where_booleans_are_true(take, keep):
     assert_array_equal(take(da.from_array(VALUES, 2), keep, axis=-1).compute(), VALUES[:, KEEP])
 
 
+def test_a_single_boolean_is_an_index():
+    assert_array_equal(da.take(da.from_array(VALUES, 2), True).compute(), VALUES[1], strict=True)
+
+
 def test_lazy_booleans_are_indices_into_a_numpy_array():
     assert_array_equal(da.take(VALUES[0], da.from_array(KEEP, 3)).compute(), [0, 1, 0, 1])
 

@@ -320,10 +320,72 @@ def test_other_operations_and_writes_get_the_declared_dtype(log):
     target, rounded = np.zeros(12, "f4"), precise(VALUES).astype("f4")
     y.store(target)
     same(target, rounded)
-    whole, ordered = tessera.compute(y, da.sort(y))
-    same(ordered, np.sort(rounded))
+    whole, integral = tessera.compute(y, da.modf(y)[1])
+    same(integral, np.modf(rounded)[1])
     same(whole, precise(VALUES) if mode.is_dask else rounded)
     assert log.count() == 6
+
+
+@pytest.mark.parametrize("call", [np.diff, np.sort, np.median, lambda y: np.outer(y, y - 1e8)])
+def test_routines_get_the_corrected_dtype(call, log):
+    found = call(in_blocks(log).map_blocks(precise, meta=SINGLE)).compute()
+    same(found, call(precise(VALUES).astype("f8" if mode.is_dask else "f4")))
+    assert log.count() == 3
+
+
+@pytest.mark.parametrize(("made", "declared"), [("i8", "u1"), ("f8", "i1"), ("i2", "?")])
+def test_values_that_fit_keep_their_dtype_in_dask_mode(place, made, declared):
+    y = da.from_array(VALUES % 2, 4).map_blocks(lambda b: b.astype(made), dtype=declared)
+    values = (VALUES % 2).astype(made if mode.is_dask else declared)
+    same(((y + y) * 100 - 3).compute(), (values + values) * 100 - 3)
+
+
+def test_large_integers_are_not_rounded_to_a_declared_float(log):
+    y = in_blocks(log).map_blocks(np.add, 2**60, dtype=float)
+    with contextlib.nullcontext() if mode.is_dask else pytest.raises(TypeError, match="not fit"):
+        same(y.compute(), VALUES + 2**60)
+        assert log.count() == 3
+
+
+LEFT = np.ma.masked_equal(VALUES, 30)
+SELECTED = LEFT[VALUES > 2 if mode.is_dask else (LEFT > 2).filled(False)]
+
+
+@pytest.mark.parametrize(
+    ("call", "expected"),
+    [
+        (lambda y: y[y > 2], SELECTED),
+        (lambda y: y[y > 2].sum(), SELECTED.sum()),
+        (lambda y: y[y > 2].persist(), SELECTED),
+        (da.unique, np.ma.unique(LEFT)),
+        (lambda y: y.dot(y), (LEFT * LEFT).sum()),
+        (lambda y: da.tensordot(y, y, 1), (LEFT * LEFT).sum()),
+        (da.diff, np.ma.diff(LEFT)),
+    ],
+)
+def test_operations_after_an_undeclared_mask(place, call, expected, log):
+    y = da.from_array(VALUES, 4).map_blocks(
+        partial(noted, log, "x", lambda b: np.ma.masked_equal(b, 30)), meta=INTEGERS
+    )
+    same(call(y).compute(), expected)
+    assert log.count() == 3
+
+
+@pytest.mark.parametrize(
+    "hide", [lambda s: da.ma.masked_less(s, 4), lambda s: da.ma.masked_where(s < 4, s)]
+)
+def test_masking_a_selection_computes_nothing(place, hide, log):
+    y = in_blocks(log)
+    hidden = hide(y[y > 1])
+    assert log.count() == 0
+    same(tessera.compute(hidden, y)[0], np.ma.masked_less(VALUES[VALUES > 1], 4))
+    assert log.count() == 3
+
+
+def test_equal_calls_with_one_name_run_once(log):
+    call = partial(tessera.delayed(partial(noted, log, "x", abs)), dask_key_name="same")
+    assert tessera.compute(call(-1), call(-1), call(-2)) == (1, 1, 2)
+    assert log.count() == 2
 
 
 def test_a_write_recovers_from_an_undeclared_mask(place, log, tmp_path):

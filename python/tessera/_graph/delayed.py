@@ -194,6 +194,8 @@ class Delayed(Deferred):
     ) -> Delayed:
         made = Delayed(self._tessera_function, *map(_listed, args), **keywords)
         made._length, made._name = self._length, dask_key_name
+        if dask_key_name is not None:  # a name may be used again for another call
+            return made._shared(dask_key_name, made._call)
         pure = self._is_pure if pure is None else pure
         if not (config.get("delayed_pure") if pure is None else pure):
             return made

@@ -34,6 +34,13 @@ masked = np.ma.masked
 nomask = np.ma.nomask
 
 
+def _are_known_to_differ(x: Any, y: Any) -> bool:
+    """Compare two shapes. Unknown sizes are left to the compute, which may find other ones."""
+    if getattr(x, "_is_counted", True) and getattr(y, "_is_counted", True):
+        return bool(da.shape(x) != da.shape(y))
+    return np.ndim(x) != np.ndim(y)
+
+
 def masked_array(
     data: Any,
     mask: Any = False,
@@ -85,9 +92,9 @@ def masked_array(
     """
     _warnings.warn_unknown("masked_array", unknown)
     x, hidden = _masked(data), asarray(filled(mask, True), bool)
-    if hidden.size == 1:
+    if hidden._is_counted and hidden.size == 1:
         hidden = hidden.reshape(())
-    elif hidden.shape != x.shape:
+    elif _are_known_to_differ(hidden, x):
         raise np.ma.MaskError(
             f"masked_array: the mask has the shape {hidden.shape}, but the data has the shape "
             f"{x.shape}"
@@ -128,7 +135,7 @@ def masked_where(condition: Any, a: Any, copy: bool = True) -> MaskedArray:
     >>> print(da.ma.masked_where(x % 2 == 1, x).compute())
     [0 -- 2 --]
     """
-    if da.shape(condition) not in ((), da.shape(a)):
+    if np.ndim(condition) > 0 and _are_known_to_differ(condition, a):
         raise IndexError(
             f"masked_where: the condition has the shape {da.shape(condition)}, but the array has "
             f"the shape {da.shape(a)}"

@@ -120,18 +120,23 @@ def fitted(chunk: Any, dtype: DTypeLike) -> Any:
     return cast
 
 
-def would_round(value: Any, dtype: np.dtype[Any]) -> bool:
-    """Whether `value` has floats with more digits than `dtype`, but not than the engine has."""
+def is_wider(value: Any, dtype: np.dtype[Any]) -> bool:
+    """Whether `value` has numbers of a dtype that the engine has, but that `dtype` cannot hold.
+
+    Even if these values fit, arithmetic on them could then overflow or round.
+    """
     found = getattr(value, "dtype", dtype)
-    if found == dtype or not isinstance(found, np.dtype) or found.char not in "efdFD":
+    if found == dtype or not isinstance(found, np.dtype) or found.char in "gG":
         return False
-    is_alike = kind_of(dtype) == "c" or kind_of(dtype) == found.kind
-    return is_alike and not np.can_cast(found, dtype)
+    kinds = {found.kind, kind_of(dtype)}
+    if kinds == {"i", "u"} and np.promote_types(found, dtype).kind == "f":
+        return False
+    return kinds <= set("biufc") and not np.can_cast(found, dtype)
 
 
 def check_precision(value: Any, dtype: np.dtype[Any], part: int = 0) -> None:
-    """Raise an error in place of rounding. `part` is the number of the function's result."""
-    if would_round(value, dtype):
+    """Raise an error in place of narrowing. `part` is the number of the function's result."""
+    if is_wider(value, dtype):
         error: Any = _misfit(value.dtype, dtype)
         error.part = part
         raise error

@@ -30,6 +30,7 @@ from tessera.array._ops.convert import (
     WEAK,
     asarray,
     expression_of,
+    is_container,
     without_mask,
 )
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
@@ -63,8 +64,9 @@ def _run_unmask(task: Task) -> list[Any]:
     return [task.blocks[0].data]
 
 
-def _computed(data: Any, flags: Any, fill_value: Any) -> Any:
-    made = mask_flags.chunk_of(data, np.asarray(flags), fill_value)
+def _computed(data: Any, mask: Any, fill_value: Any, hardness: Any = None) -> Any:
+    is_hard = hardness is not None and np.size(hardness) > 0 and bool(np.all(hardness))
+    made = np.ma.masked_array(data, mask, fill_value=fill_value, hard_mask=is_hard)
     return made if made.ndim > 0 else made[()]
 
 
@@ -313,10 +315,11 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         Delayed
             A value that computes to the result of `compute`.
         """
-        return Delayed(_computed, *mask_flags.parts_of(self), self._fill)
+        return Delayed(_computed, self.data, self.mask, self._fill, self._hardness)
 
     def _whole(self) -> Deferred:
-        return Deferred(_computed, *mask_flags.parts_of(self), self._fill)
+        # This builds no array: each step of a compute calls it, and would find a new size to count.
+        return Deferred(_computed, self.data, self.mask, self._fill, self._hardness)
 
     def __bool__(self) -> bool:
         return bool(self.data if self.ndim else self.filled(0))  # only `masked` itself is false
@@ -379,6 +382,7 @@ def masked(x: Any) -> MaskedArray:
     """Anything as a masked array."""
     if isinstance(x, np.ma.MaskedArray):
         return of_numpy(x, asarray)
+    x = asarray(x) if is_container(x) else x
     if isinstance(x, (list, tuple)) and leaves(x, (MaskedArray, np.ma.MaskedArray)):
         x = da.stack([masked(part) for part in x])
     if isinstance(x, MaskedArray):

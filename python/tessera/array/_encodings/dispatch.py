@@ -19,6 +19,7 @@ from tessera import _core
 from tessera._graph.plan import explained
 from tessera._serialize.registry import registered
 from tessera._util import hooks
+from tessera.array._base.adapt import MASKS, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._base.encoded import cast, storage_of, stored
 from tessera.array._encodings import moves, strings, times
@@ -48,17 +49,12 @@ IMMEDIATE = ("explain", "explain_many", "expression_read", "persist", "save_npy"
 # Routines that are recorded for any array with an origin: no caller derives their arguments from a
 # shape, which may have been declared wrongly.
 REPLAYED = ("concatenate", "stack", "transpose")
+PRODUCTS = ("dot", "matmul", "tensordot")
 
-# Routines that are replayed if the chunks turn out to be of another type, but of the declared sizes.
-FOR_ANY_CHUNKS = {
-    *moves.SIGNATURES,
-    "around",
-    "cumprod",
-    "cumsum",
-    "dot",
-    "matmul",
-    "tensordot",
-}.difference(REPLAYED)
+
+def _is_repeatable(name: str) -> bool:
+    """Whether a routine is replayed if chunks have the declared sizes, but another type."""
+    return name not in (*IMMEDIATE, *REPLAYED) and not name.startswith("random_")
 
 
 def _public(name: str) -> Any:
@@ -82,6 +78,14 @@ def _assign_after_reading(x: Any, key: Any, values: Any) -> Any:
     old = _routine("slice", x, key)
     values = _public("where")((old != old) & False, old, asarray(values, x.dtype))
     return _routine("assign", x, key, values)
+
+
+def _product(name: str, *args: Any) -> Any:
+    """A function may have returned masks that it had not declared. They leave out terms."""
+    function = partial(_routine, name)
+    if need_of(args) == MASKS:
+        return hooks.masked.apply(name, function, args, {})
+    return function(*args)
 
 
 def _has_origin(args: Any) -> bool:
@@ -141,8 +145,9 @@ def routine(name: str, *args: Any) -> Any:
     """Call an operation of the C library by its name."""
     if _has_origin(args):
         may_hide_mask = name == "assign" and args[0]._origin is not None and args[0]._is_counted
-        function = _assign_after_reading if may_hide_mask else partial(_routine, name)
-        if name in FOR_ANY_CHUNKS and all(x._is_counted for x in arrays_in(args)):
+        usual = partial(_product if name in PRODUCTS else _routine, name)
+        function = _assign_after_reading if may_hide_mask else usual
+        if _is_repeatable(name) and all(x._is_counted for x in arrays_in(args)):
             return derived_by_shape(name, function, args, moves=name in moves.SIGNATURES)
         is_deferred = name not in IMMEDIATE and any(x._is_pending for x in arrays_in(args))
         return derived(

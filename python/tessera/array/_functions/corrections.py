@@ -39,7 +39,7 @@ def _widened(kind: Any, error: UndeclaredError) -> Any:
         return MaskedType(plain_type(kind), error.fill_value)
     with contextlib.suppress(TypeError):
         dtype = np.promote_types(plain_type(kind), dtype_of(error.found or object))
-        if dtype.kind in "biufc":
+        if dtype.kind in "biufc" and dtype != plain_type(kind):  # float64 rounds large integers
             return kind._replace(dtype=dtype) if isinstance(kind, MaskedType) else dtype
     return None
 

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._graph.collections import arrays_of, has_grid, is_expression, tasks_of
 from tessera._graph.task_graph import Calls, Deferred
+from tessera._runtime.dry_run import dry_run
 from tessera._runtime.errors import UndeclaredValueError
 from tessera._serialize.identity import serial_of
 from tessera._serialize.tokens import key_of
@@ -139,10 +140,11 @@ class Operation(Step):
     def arrays(self) -> list[Any]:  # type: ignore[override]
         return arrays_in(self._args)
 
-    def replayed(self, arrays: Sequence[Any]) -> Any:
-        """Return the result for other arrays."""
+    def replay(self, arrays: Sequence[Any], *, may_compute: bool) -> list[Any]:
+        """Return the result for other arrays in a list, or raise ComputeNeeded."""
         rest = iter(arrays)
-        return self._replay(*_changed(lambda _: next(rest), self._args))
+        call = partial(self._replay, *_changed(lambda _: next(rest), self._args))
+        return [call() if may_compute else dry_run(call)]
 
 
 def _depth_after(args: Any) -> int:

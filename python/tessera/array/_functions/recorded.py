@@ -122,6 +122,8 @@ class Call(Step):
         found = None
         if not may_compute:
             found = dry_run(partial(self.run, arrays))
+            if any(has_grid(x) and not x._is_counted for x in found):
+                raise ComputeNeeded
         elif not all(x._is_counted for x in arrays):
             with contextlib.suppress(ComputeNeeded):
                 found = dry_run(partial(self.run, arrays))

@@ -153,20 +153,28 @@ class Resolver:
             how.memo.floats[function.key] = _floats(self._corrections.results_of(function))
             how.memo.log = how.memo.log or ResultLog(how.threads)
 
-    def _replayed(self, step: Operation, inputs: list[Any], how: Scheduling) -> list[Any]:
+    def _replayed(self, step: Operation, inputs: list[Any], how: Scheduling) -> list[Any] | None:
+        if not all(x._is_counted for x in inputs):
+            return self._without_second_runs(step, inputs, how)
         self._volatile.add(step)
-        return [step.replayed(inputs)]
+        return step.replay(inputs, may_compute=True)
 
     def _called(self, call: Call, inputs: list[Any], how: Scheduling) -> list[Any] | None:
         if self._volatile.isdisjoint(_steps_of(call.arrays)) and not _calls_python(inputs, how):
             call.made = call.replay(inputs, may_compute=True)
             return call.made
-        self._volatile.add(call)
-        if (key := (call, *(x._node for x in inputs))) in self._held:
+        return self._without_second_runs(call, inputs, how)
+
+    def _without_second_runs(
+        self, step: Call | Operation, inputs: list[Any], how: Scheduling
+    ) -> list[Any] | None:
+        """Replay a step. If that computes a size, it waits until what it reads is held."""
+        self._volatile.add(step)
+        if (key := (step, *(x._node for x in inputs))) in self._held:
             bound = partial(self._bound, how=how)
-            return call.replay([with_arrays_changed(bound, x) for x in inputs], may_compute=True)
+            return step.replay([with_arrays_changed(bound, x) for x in inputs], may_compute=True)
         try:
-            return call.replay(inputs, may_compute=False)
+            return step.replay(inputs, may_compute=False)
         except ComputeNeeded:
             self._unheld[key] = inputs
             return None
@@ -231,13 +239,13 @@ class Resolver:
         """Return the real array for `x`, or None if that has to wait for a step."""
         self._roots.update(_steps_of([x]))
         made = self._visit(x, how)
-        if made is None or made._is_counted or not is_expression(made) or made._node in self._held:
+        if made is None or made._is_counted or has_grid(made):
             return made
-        operands: Any = _core.selection_operands(made)
-        if not _calls_python([mask := operands[1]], how):
-            return made
-        self._unheld[made._node] = [mask]
-        return None
+        selections: list[Any] = list(filter(None, map(_core.selection_operands, arrays_of(made))))
+        conditions = {mask._node: [mask] for _, mask, _ in selections if _calls_python([mask], how)}
+        unheld = {node: one for node, one in conditions.items() if node not in self._held}
+        self._unheld |= unheld
+        return None if unheld else made
 
     def inputs_of(self, x: Any, how: Scheduling) -> list[Any]:
         """Return the real array for `x`, or the lazy values from which later steps will make it."""

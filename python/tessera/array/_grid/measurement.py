@@ -32,7 +32,7 @@ from tessera._serialize.identity import unique_key
 from tessera._serialize.values import Promise
 from tessera.array._base.chunk_types import is_foreign, is_masked, leading, meta_of
 from tessera.array._base.chunks import is_unknown
-from tessera.array._base.dtypes import cast_exactly, keeps_wider_values, would_round
+from tessera.array._base.dtypes import cast_exactly, is_wider, keeps_wider_values
 from tessera.array._functions.execution import converted
 from tessera.array._grid.arrays import Backing, array_of, as_declared, is_dense
 from tessera.array._grid.grid import Grid, listed
@@ -99,7 +99,7 @@ def _form_of(value: Any, ndim: int, dtype: Any, may_widen: bool) -> _Form:
     is_array = isinstance(value, np.ndarray)
     if chunk.dtype.hasobject or (chunk.dtype.kind in "SU") != (dtype.kind in "SU"):
         return _Form(chunk.shape, object) if is_array and chunk.dtype.hasobject else _Form(None)
-    fits = not would_round(value, dtype) and cast_exactly(np.asarray(chunk), dtype) is not None
+    fits = not is_wider(value, dtype) and cast_exactly(np.asarray(chunk), dtype) is not None
     meta = meta_of(chunk, ndim, chunk.dtype) if is_masked(chunk) else None
     return _Form(chunk.shape, None if fits or not may_widen else chunk.dtype, meta)
 
@@ -163,7 +163,9 @@ class Measurement:
     def _dtype_of(self, forms: Sequence[_Form]) -> Any:
         declared, wider = self._grid.dtype, {form.dtype for form in forms} - {None}
         with contextlib.suppress(TypeError):  # the compute then says what does not fit
-            return np.result_type(declared, *wider) if wider else declared
+            dtype = np.result_type(declared, *wider) if wider else declared
+            # NumPy promotes int64 to float64, which rounds large values.
+            return np.result_type(*wider) if wider and dtype == declared else dtype
         return declared
 
     def array(self, results: Iterator[Any], how: Scheduling, is_lasting: bool) -> Any:

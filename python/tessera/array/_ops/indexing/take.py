@@ -45,7 +45,9 @@ def _is_key(a: Any, indices: Any) -> bool:
     """Dask's `take` is plain indexing, unless lazy indices select from a NumPy array."""
     if not _mode.is_dask or (isinstance(a, np.ndarray) and isinstance(indices, _core.Array)):
         return False
-    return isinstance(indices, slice) or index_array(indices).dtype == bool
+    if isinstance(indices, slice):
+        return True
+    return (index := index_array(indices)).dtype == bool and index.ndim > 0
 
 
 def take(a: Any, indices: Any, axis: int | None = 0, *, mode: str = "raise") -> Array:
