@@ -382,6 +382,26 @@ def test_masking_a_selection_computes_nothing(place, hide, log):
     assert log.count() == 3
 
 
+@pytest.mark.parametrize("is_hard", [False, True])
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda m: m.sum(),
+        lambda m: m.mean(axis=0),
+        lambda m: m.cumsum(0),
+        lambda m: m[1:6][::-1] + 1,
+        lambda m: m[m.data < 9].max(),
+        lambda m: m[:, None].T,
+    ],
+)
+def test_operations_on_a_masked_selection_compute_nothing(place, call, is_hard, log):
+    y, values = in_blocks(log), VALUES[VALUES > 1]
+    lazy = call(da.ma.masked_array(s := y[y > 1], s == 5, -1, hard_mask=is_hard))
+    assert log.count() == 0
+    same(tessera.compute(lazy, y)[0], call(np.ma.masked_array(values, values == 5)))
+    assert log.count() == 3
+
+
 def test_equal_calls_with_one_name_run_once(log):
     call = partial(tessera.delayed(partial(noted, log, "x", abs)), dask_key_name="same")
     assert tessera.compute(call(-1), call(-1), call(-2)) == (1, 1, 2)

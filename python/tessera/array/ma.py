@@ -21,7 +21,7 @@ from tessera.array._base import adapt as _adapt
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.missing import attribute_error
 from tessera.array._classes.masked import MaskedArray as MaskedArray
-from tessera.array._classes.masked import da
+from tessera.array._classes.masked import are_known_to_differ, da
 from tessera.array._classes.masked import masked as _masked
 from tessera.array._functions.origins import is_recorded, with_fallback
 from tessera.array._ops.convert import asarray
@@ -32,13 +32,6 @@ if TYPE_CHECKING:
 
 masked = np.ma.masked
 nomask = np.ma.nomask
-
-
-def _are_known_to_differ(x: Any, y: Any) -> bool:
-    """Compare two shapes. Unknown sizes are left to the compute, which may find other ones."""
-    if getattr(x, "_is_counted", True) and getattr(y, "_is_counted", True):
-        return bool(da.shape(x) != da.shape(y))
-    return np.ndim(x) != np.ndim(y)
 
 
 def masked_array(
@@ -94,7 +87,7 @@ def masked_array(
     x, hidden = _masked(data), asarray(filled(mask, True), bool)
     if hidden._is_counted and hidden.size == 1:
         hidden = hidden.reshape(())
-    elif _are_known_to_differ(hidden, x):
+    elif are_known_to_differ(hidden, x):
         raise np.ma.MaskError(
             f"masked_array: the mask has the shape {hidden.shape}, but the data has the shape "
             f"{x.shape}"
@@ -135,7 +128,7 @@ def masked_where(condition: Any, a: Any, copy: bool = True) -> MaskedArray:
     >>> print(da.ma.masked_where(x % 2 == 1, x).compute())
     [0 -- 2 --]
     """
-    if np.ndim(condition) > 0 and _are_known_to_differ(condition, a):
+    if np.ndim(condition) > 0 and are_known_to_differ(condition, a):
         raise IndexError(
             f"masked_where: the condition has the shape {da.shape(condition)}, but the array has "
             f"the shape {da.shape(a)}"

@@ -17,7 +17,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Masked as Masked
 from tessera._util import hooks
-from tessera._util.nested import SCALARS
+from tessera._util.nested import SCALARS, leaves
 from tessera.array._base import shortcuts
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 
@@ -110,6 +110,8 @@ def need_of(values: Iterable[Any], depth: int = 0) -> int:
 def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
     """Call the public function `name`, whose implementation for expressions is `function`."""
     need = need_of((*args, *options.values()) if options else args)
+    if need == MASKS and not all(x._is_counted for x in leaves((args, options), _core.Array)):
+        return hooks.unsized.apply_to_masked(name, function, args, options)
     if need >= MASKS:
         return hooks.grid.apply(name, function, args, options)
     if need == UNSIZED or name in SELECTING:

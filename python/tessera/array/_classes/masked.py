@@ -6,7 +6,7 @@ known to be soft."""
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
@@ -177,10 +177,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
 
     def _with_parts(self, change: Callable[[Any], Any]) -> MaskedArray:
         """Apply `change` to each of the arrays that this one consists of."""
-        data, mask, *hardness = map(change, self._backing.arrays)
-        if has_mask(data):  # a function has returned a mask that it had not declared
-            data, mask = data.data, data.mask | data_of(mask)
-        return self.like(data, mask)._hardened(hardness[0] if hardness else None)
+        return of_parts(list(map(change, self._backing.arrays)), self._fill, self._was_clear)
 
     def _unmasked(self) -> Any:
         """The elements for a function that knows no masks. Its compute fails if one is masked."""
@@ -219,10 +216,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         MaskedArray
             The new array.
         """
-        fill = None if self._fill is None else cast_exactly(np.asarray(self._fill), data.dtype)
-        made = MaskedArray(data, mask, fill)
-        made._was_clear = self._was_clear
-        return made
+        return _like(data, mask, self._fill, self._was_clear)
 
     def filled(self, fill_value: Any = None) -> Array:
         """Replace the missing elements by a value.
@@ -344,6 +338,29 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         __matmul__ = __rmatmul__ = __lt__ = __le__ = __gt__ = __ge__ = _operate
 
         __getitem__ = _operate
+
+
+def _like(data: Any, mask: Any, fill: Any, was_clear: int) -> MaskedArray:
+    made = MaskedArray(
+        data, mask, None if fill is None else cast_exactly(np.asarray(fill), data.dtype)
+    )
+    made._was_clear = was_clear
+    return made
+
+
+def of_parts(parts: Sequence[Any], fill: Any, was_clear: int) -> MaskedArray:
+    """Return the masked array that consists of elements, a mask and possibly a hardness."""
+    data, mask, *hardness = parts
+    if has_mask(data):  # a function has returned a mask that it had not declared
+        data, mask = data.data, data.mask | data_of(mask)
+    return _like(data, mask, fill, was_clear)._hardened(hardness[0] if hardness else None)
+
+
+def are_known_to_differ(x: Any, y: Any) -> bool:
+    """Compare two shapes. Unknown sizes are left to the compute, which may find other ones."""
+    if getattr(x, "_is_counted", True) and getattr(y, "_is_counted", True):
+        return bool(da.shape(x) != da.shape(y))
+    return np.ndim(x) != np.ndim(y)
 
 
 def has_only_masks(values: Any) -> bool:

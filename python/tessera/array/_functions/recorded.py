@@ -204,12 +204,17 @@ def _with_sizes_computed(call: Callable[[], Any]) -> Any:
     return _at_once(call)
 
 
+def may_record(name: str, args: Any, options: dict[str, Any]) -> bool:
+    """Whether a public call may be tried in a dry run, and be made again later."""
+    is_repeatable = not any(isinstance(arg, Iterator) for arg in (*args, *options.values()))
+    writes = name.removeprefix("Array.").startswith("to_")  # which needs the real arrays, once
+    return is_repeatable and not (writes or _thread.is_replaying or is_dry_run())
+
+
 def apply(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
     """Call the public function `name`, or record the call if it would compute a size."""
     call, plain_name = partial(function, *args, **options), name.removeprefix("Array.")
-    is_repeatable = not any(isinstance(arg, Iterator) for arg in (*args, *options.values()))
-    writes = plain_name.startswith("to_")  # so it must be called once, with the real arrays
-    if writes or _thread.is_replaying or is_dry_run() or not is_repeatable:
+    if not may_record(name, args, options):
         return call()
     with contextlib.suppress(ComputeNeeded):
         return dry_run(call)

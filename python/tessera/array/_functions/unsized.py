@@ -35,6 +35,7 @@ from tessera.array._functions.origins import (
 )
 from tessera.array._functions.recorded import apply as apply
 from tessera.array._functions.recorded import postponed, recorded
+from tessera.array._functions.recorded_masks import apply_to_masked as apply_to_masked
 from tessera.array._functions.released import _run_measured as _run_measured
 from tessera.array._functions.released import _run_unpadded as _run_unpadded
 from tessera.array._functions.resolver import Resolver as Resolver
