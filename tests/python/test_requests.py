@@ -18,6 +18,7 @@ import zarr
 from numpy.testing import assert_array_equal as same
 from places import Source
 from tessera import delayed
+from tessera._graph.reuse import result_log
 from tessera.distributed import Client
 
 Pair = collections.namedtuple("Pair", "first second")
@@ -134,7 +135,8 @@ def test_a_delayed_call_runs_once_for_all_tasks_and_arrays():
     same(moved.persist().compute(), 3)
 
 
-def test_results_of_delayed_calls_are_dropped_when_they_were_read():
+def test_results_of_delayed_calls_are_dropped_when_they_were_read(monkeypatch):
+    monkeypatch.setattr(result_log, "SMALL_BYTES", 0)
     alive, counts = weakref.WeakValueDictionary(), []
 
     def load(number):

@@ -212,8 +212,7 @@ def test_nat_that_is_found_at_the_compute_becomes_nan(anywhere):
         found, (RECORDS.when.dt.year + 1, RECORDS.when[::2].dt.year), strict=True
     ):
         np.testing.assert_array_equal(ours.values, theirs.values, strict=True)
-    with pytest.raises(ValueError, match=r"dt\.year: the times contain NaT"):
-        when.dt.year.persist()
+    np.testing.assert_array_equal(when.dt.year.persist(), RECORDS.when.dt.year, strict=True)
 
 
 def test_map_blocks_raises_the_error_of_xarray_if_it_needs_a_template():

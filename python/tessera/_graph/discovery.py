@@ -188,7 +188,9 @@ class Discovery:
         """Add all that the nodes so far need, unless that includes an array."""
         while self._waiting:
             node = self._waiting.pop()
-            if isinstance(node, Request) or type(node.origin) is ChunkTask:
+            if isinstance(node, Request) or type(origin := node.origin) is ChunkTask:
+                return False
+            if type(origin) is not Task and origin._call[0] is perform:  # a write
                 return False
             self._expand_task(node)
         return True

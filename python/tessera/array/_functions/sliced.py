@@ -107,6 +107,6 @@ def read_lazily(
         return hooks.grid.array_of(hooks.grid.sliced(source, sizes, lock, getitem, result[0].meta))
     kernel = partial(_read, *reader, spans)
     is_file = getitem is None and type(source).__module__.partition(".")[0] in FILE_LIBRARIES
-    if is_file and math.prod(source.shape) * source.dtype.itemsize > HELD_BYTES_MAX:
+    if is_file and math.prod(source.shape) * np.dtype(source.dtype).itemsize > HELD_BYTES_MAX:
         vars(kernel)["is_read_again"] = True
     return apply(kernel, [], [result], is_sliceable=True)[0]
