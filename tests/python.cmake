@@ -44,7 +44,7 @@ tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR}
 
 tess_add_python_test(served --served ${PROJECT_BINARY_DIR}
     served_chunks.py served_frames.py test_dask_meanings.py test_dask_protocols.py
-    test_identity.py test_run_once.py test_scalars.py test_task_model.py
+    test_identity.py test_run_once.py test_scalars.py test_task_limit.py test_task_model.py
     test_xarray_chunk_types.py)
 
 # The oldest supported releases of the libraries, and two of xarray that are older still.

@@ -83,7 +83,7 @@ def test_sizes_are_declared_later_without_running_a_task(tmp_path):
     assert x.compute().tolist() == [0, 0, 1]
     x._chunks = ((2, 2),)
     assert x.sum().compute() == 1
-    with pytest.raises(ValueError, match=r"\(1,\) where \(2,\) was declared"):
+    with pytest.raises(ValueError, match=r"sort: .* \(3,\) where \(4,\) was declared"):
         da.sort(x).compute()
     with pytest.raises(ValueError, match="other numbers of chunks"):
         x._chunks = ((3,),)
@@ -156,5 +156,5 @@ def test_a_mask_that_a_graph_has_not_declared_is_kept(anywhere):
     assert x[::-1].compute().tolist() == [None, 2, 1, 0]
     assert da.compute(x.sum(), da.ma.count(x)) == (3, 3)
     assert da.compute({"sums": x.cumsum()})[0]["sums"].tolist() == [0, 1, 3, None]
-    with pytest.raises(TypeError, match="masked elements that were not declared"):
+    with pytest.raises(NotImplementedError, match="does not support masked arrays"):
         da.ma.count(da.sort(x)).compute()

@@ -5,6 +5,7 @@ This file also runs under `python -m tessera`, where a compute widens a declared
 """
 
 import contextlib
+import gc
 import pickle
 import sys
 import threading
@@ -400,6 +401,28 @@ def test_operations_on_a_masked_selection_compute_nothing(place, call, is_hard, 
     assert log.count() == 0
     same(tessera.compute(lazy, y)[0], call(np.ma.masked_array(values, values == 5)))
     assert log.count() == 3
+
+
+@pytest.mark.parametrize(
+    "run",
+    [
+        lambda x: x.map_blocks(odd).persist(),
+        lambda x: da.unique(x.map_blocks(odd)).compute(),
+        lambda x: x.map_blocks(np.ma.masked_equal, 2, meta=INTEGERS).sum().compute(),
+    ],
+)
+def test_a_compute_leaves_no_array_to_the_garbage_collector(run):
+    def count():
+        return sum(isinstance(x, da.Array) for x in gc.get_objects())
+
+    gc.collect()
+    gc.disable()
+    try:
+        before = count()
+        run(da.from_array(VALUES, 4).persist())
+        assert count() == before
+    finally:
+        gc.enable()
 
 
 def test_equal_calls_with_one_name_run_once(log):

@@ -4,9 +4,8 @@
 import numpy as np
 import pytest
 import tessera.array as da
-from tessera._compat.dask.chunk_graphs import ChunkGraph
-from tessera._compat.dask.graphs import ArrayProtocol
 from tessera._runtime import limits
+from tessera._util import mode
 
 SIDE = 1000  # of arrays with a chunk for each element
 REFUSAL = r"this needs [\d,]+ .*, but the limit is 50,000,000; use larger chunks"
@@ -46,8 +45,11 @@ def chain(x):
         ("to_delayed", lambda: objects().to_delayed()),
         ("x.blocks.ravel", lambda: numbers().blocks.ravel()),
         ("slices_from_chunks", lambda: da.core.slices_from_chunks(numbers().chunks)),
-        ("__dask_keys__", lambda: ArrayProtocol(numbers()).__dask_keys__()),
-        ("__dask_graph__", lambda: dict(ChunkGraph(numbers()))),
+        *[
+            ("__dask_keys__", lambda: numbers().__dask_keys__()),
+            ("__dask_graph__", lambda: dict(numbers().__dask_graph__())),
+        ]
+        * mode.is_dask,
         ("Array", lambda: da.Array({}, "x", 1, float, shape=(SIDE,) * 3)),
         ("x.chunks", lambda: da.ones(SIDE**3, chunks=1).chunks),
         ("x.blocks.…]", lambda: da.ones(SIDE**3, chunks=1).blocks[5]),

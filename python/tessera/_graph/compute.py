@@ -183,4 +183,8 @@ def _persisted(values: Any, found: dict[int, Any], how: Scheduling) -> Any:
             return holding(made[id(leaf)], getattr(leaf, "_length", None))
         return with_arrays_changed(kept_like, leaf)
 
-    return mapped(replace, values)
+    try:
+        return mapped(replace, values)
+    finally:  # these functions form a cycle, which must not keep persisted chunks alive
+        for held_by_cycle in (made, real, blocks):
+            held_by_cycle.clear()

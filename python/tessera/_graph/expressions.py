@@ -143,6 +143,12 @@ class Layout:
         return tuple(sizes[span.start : span.stop] for sizes, span in pairs)
 
 
+def _joined(tree: Any, axis: int, piece: Callable[[Box], Any]) -> Any:
+    if type(tree) is not list:
+        return piece(tree)
+    return hooks.array.concatenate([_joined(part, axis + 1, piece) for part in tree], axis)
+
+
 class Cover:
     """Boxes of at most `count_max` chunks that cover exactly the given chunks of an array."""
 
@@ -181,14 +187,12 @@ class Cover:
         by_box: Mapping[Box, Any] = dict(zip(self.boxes, pieces, strict=True))
         whole = tuple((size,) for size in inner)
 
-        def joined(tree: Any, axis: int) -> Any:
-            if type(tree) is list:
-                return hooks.array.concatenate([joined(part, axis + 1) for part in tree], axis)
-            chunks = self.layout.chunks_of_box(tree) + whole
-            if tree in by_box:
-                return by_box[tree].rechunk(chunks)
+        def piece(box: Box) -> Any:
+            chunks = self.layout.chunks_of_box(box) + whole
+            if box in by_box:
+                return by_box[box].rechunk(chunks)
             if rest is not None:
-                return rest[self.layout.region_of_box(tree)].rechunk(chunks)
+                return rest[self.layout.region_of_box(box)].rechunk(chunks)
             return hooks.array.zeros(tuple(map(sum, chunks)), dtype=dtype, chunks=chunks)
 
-        return joined(self._tree, 0).rechunk((*self.layout.chunks, *whole))
+        return _joined(self._tree, 0, piece).rechunk((*self.layout.chunks, *whole))

@@ -85,5 +85,6 @@ def attempted(
             except UndeclaredError as error:
                 if not may_recover(memo, error) or not memo.resolver.correct(error):
                     raise
-                memo.misfit = error
+                # Other failed tasks may keep the error, and its frames hold the arrays.
+                memo.misfit = error.with_traceback(None)
             _keep_results(memo, how)

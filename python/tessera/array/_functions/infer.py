@@ -117,11 +117,14 @@ class Trial:
         self._shapes = shapes or [(1,) * x.ndim for x in inputs]
         self._calls: Calls = kernel.args[0]
         self._kernel = kernel
-        self._run_bare = _run_bare if is_told else self._run
+        self._is_told = is_told
         self.has_delayed = len(self._calls) > 1
 
     def _run(self, calls: Sequence[Call], task: Task) -> Any:
         return self._kernel.func(calls, *self._kernel.args[1:], task)
+
+    def _run_bare(self, calls: Sequence[Call], task: Task) -> Any:
+        return _run_bare(calls, task) if self._is_told else self._run(calls, task)
 
     def _with(self, like: Callable[[Any], Any], **keywords: Any) -> list[Call]:
         function, args, own = self._calls[-1]
