@@ -33,6 +33,7 @@ from tessera.array._functions.origins import (
     is_recorded,
     replayable,
 )
+from tessera.array._functions.origins import with_fallback as with_fallback  # in old pickles
 from tessera.array._functions.recorded import apply as apply
 from tessera.array._functions.recorded import postponed, recorded
 from tessera.array._functions.recorded_masks import apply_to_masked as apply_to_masked
