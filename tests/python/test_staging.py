@@ -262,7 +262,9 @@ def test_a_chunk_inside_a_task_waits_for_the_inputs_of_that_task(anywhere, any_s
 def test_undeclared_chunks_are_refused_or_made_in_another_way(anywhere, make):
     x = da.ones((4, 2), chunks=2).map_blocks(make, meta=np.empty((0, 0)))
     with pytest.raises(UndeclaredTypeError, match="where a NumPy array was declared"):
-        chunk_task(da.sort(x), (1, 0)).compute()
+        chunk_task(da.modf(x)[0], (1, 0)).compute()
+    with pytest.raises(TypeError, match=r"sort: .* (of type csr_matrix|not ordinary NumPy arrays)"):
+        da.sort(x).compute()
     chunk = x.to_delayed()[1, 0]
     assert repr(chunk.compute()) == repr(chunk.persist().compute()) == repr(make(np.ones((2, 2))))
 

@@ -44,10 +44,13 @@ sim_lockstep_init(struct sim_lockstep *cluster, int workers, uint64_t memory_byt
     for (int i = 0; i < workers; i++) {
         cluster->workers[i].core = tsi_worker_new(&own);
         TSI_CHECK(cluster->workers[i].core != NULL);
-        tell_sched(cluster, (struct tsi_sched_event){
-                                .kind = TSI_SCHED_WORKER_JOINED,
-                                .peer = FIRST_WORKER + (uint32_t)i,
-                                .worker_joined = {THREADS, memory_bytes, "w", own.spill_bytes}});
+        tell_sched(cluster,
+                   (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
+                                            .peer = FIRST_WORKER + (uint32_t)i,
+                                            .worker_joined = {.threads = THREADS,
+                                                              .memory_bytes = memory_bytes,
+                                                              .name = "w",
+                                                              .spill_bytes = own.spill_bytes}});
     }
 }
 
@@ -92,8 +95,9 @@ act_for_sched(struct sim_lockstep *cluster, const struct tsi_sched_action *actio
     struct tsi_worker_event event;
     switch (action->kind) {
     case TSI_SCHED_SEND_PROGRAM:
-        event = (struct tsi_worker_event){.kind = TSI_WORKER_PROGRAM,
-                                          .program = {action->job, action->program.program}};
+        event = (struct tsi_worker_event){
+            .kind = TSI_WORKER_PROGRAM,
+            .program = {.job = action->job, .program = action->program.program}};
         break;
     case TSI_SCHED_ASSIGN:
         event = (struct tsi_worker_event){.kind = TSI_WORKER_ASSIGNED, .assigned = action->assign};

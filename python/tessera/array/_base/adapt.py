@@ -70,6 +70,8 @@ def refusal(name: str, x: Any = None) -> ChunkTypeError:
     is_of_objects = x is None or x.dtype.kind in "OTSU" or x.dtype.hasobject
     if is_of_objects:
         what = "Python objects, which have no fixed size; use map_blocks, or astype, as with 'U20'"
+    elif x._is_counted and type(x._meta) is np.ndarray:
+        what = "chunks that are not ordinary NumPy arrays; use map_blocks"
     elif is_foreign(x._meta) or x._is_counted:
         what = f"chunks of type {type(x._meta).__name__}; use map_blocks"
     else:
