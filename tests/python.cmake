@@ -37,7 +37,10 @@ tess_add_test(python.types python
               COMMAND sh ${python_tests}/run.sh ${PROJECT_BINARY_DIR} test_types.py)
 set_tests_properties(python.install python.site python.types PROPERTIES
     SKIP_RETURN_CODE 77 TIMEOUT 900)
-tess_add_python_test(tests ${PROJECT_BINARY_DIR} --ignore test_types.py)
+# Two halves, so that each has time to spare on a slow machine.
+tess_add_python_test(tests_a_to_n ${PROJECT_BINARY_DIR} "--ignore-glob=test_[!a-n]*.py")
+tess_add_python_test(tests_o_to_z ${PROJECT_BINARY_DIR} "--ignore-glob=test_[a-n]*.py"
+    --ignore test_types.py)
 tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR}
     test_objects.py test_requests.py test_store_objects.py test_xarray.py test_xarray_lazy.py
     test_xarray_values.py)
