@@ -17,7 +17,7 @@ from inspect import Parameter
 from typing import Any
 
 from tessera._compat import releases
-from tessera._util import imports, mode
+from tessera._util import imports
 
 Function = Callable[..., Any]
 
@@ -139,18 +139,18 @@ def wraps(
     everywhere: bool = False,
     optional: bool = False,
     reads: Collection[str] = (),
-    in_dask_mode: bool = True,
+    when: bool = True,
 ) -> Callable[[Function], Function]:
     """Replace "module:attribute" by the decorated function, which gets the original first.
 
     With `everywhere` the function object is changed, so that this also holds for modules that have
     imported it by name. With `optional`, releases that lack the function need no wrapper. `reads`
-    names the parameters that the wrapper looks up among its `*args` and `**keywords`. Without
-    `in_dask_mode`, the function is left alone in that mode, where its code for Dask does the job.
+    names the parameters that the wrapper looks up among its `*args` and `**keywords`. Nothing is
+    replaced if `when` is false.
     """
 
     def install(wrapper: Function) -> Function:
-        for target in targets if in_dask_mode or not mode.is_dask else ():
+        for target in targets if when else ():
             if releases.has(target):
                 with releases.Reporting(target):
                     _install(target, wrapper, everywhere, reads)

@@ -11,7 +11,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 
 
 class Masked:
@@ -102,15 +102,16 @@ def _loaded(value: Any, *data: Any) -> Any:
 
 def is_of_dask(value: Any) -> bool:
     """Whether `value` is a lazy collection of Dask."""
-    is_collection = getattr(sys.modules.get("dask.base"), "is_dask_collection", None)
-    if is_collection is None or mode.is_dask or not hasattr(type(value), "__dask_graph__"):
+    is_collection: Any = getattr(sys.modules.get("dask.base"), "is_dask_collection", None)
+    is_separate = is_collection is not None and not policy.runs_dask_collections
+    if not is_separate or not hasattr(type(value), "__dask_graph__"):
         return False
     return not isinstance(value, Deferred) and not lazy_variables(value) and is_collection(value)
 
 
 def as_argument(value: Any) -> Any:
     """Like `as_deferred`, but a delayed value of Dask is converted too, or in Dask mode any graph."""
-    if mode.is_dask and hasattr(type(value), "__dask_graph__"):
+    if policy.runs_dask_collections and hasattr(type(value), "__dask_graph__"):
         return as_deferred(hooks.dask_collections.as_delayed(value))
     is_theirs = isinstance(value, getattr(sys.modules.get("dask.delayed"), "Delayed", ()))
     if not is_theirs or isinstance(value, Deferred):

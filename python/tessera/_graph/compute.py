@@ -25,7 +25,7 @@ from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.limits import check_chunk_objects
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped, parts_of
 
 __all__ = ["compute", "persist"]
@@ -99,7 +99,7 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     if _are_plain(args) and not any(map(tasks_of, args)):
         return tuple(elements(args, scheduling_of(options)))
     values = _prepared(args, traverse)
-    if mode.is_dask:
+    if policy.runs_dask_collections:
         values = hooks.dask_collections.as_delayed(values, options.get("optimize_graph", True))
     values = mapped(lambda x: as_deferred(in_order_of(x)), values)
     how = scheduling_of(options, may_have_calls=True)
@@ -145,7 +145,7 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     are_plain = _are_plain(args)
     values = args if are_plain else _prepared(args, traverse)
     how = scheduling_of(options, may_have_calls=not are_plain)
-    if mode.is_dask and not are_plain:
+    if policy.runs_dask_collections and not are_plain:
         values = hooks.dask_collections.persisted(values, how, options)
     found: dict[int, Any] = {}
     for leaf in leaves(values, object):

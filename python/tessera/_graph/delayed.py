@@ -20,7 +20,7 @@ from tessera._graph.task_graph import Deferred
 from tessera._serialize.identity import claim_of, combined_key
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import key_of
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.nested import leaves, parts_of
 from tessera._util.warnings import warn_unknown
 
@@ -211,7 +211,7 @@ class Delayed(Deferred):
 
     def __getattr__(self, name: str) -> Delayed:
         is_dasks = name in ("dask", "expr", "optimize") and hooks.dask_protocol.is_asked_by_dask()
-        is_dasks = is_dasks or (name == "dask" and mode.is_dask)
+        is_dasks = is_dasks or (name == "dask" and policy.exposes_task_graphs)
         if is_dasks and name == "dask":
             return self.__dask_graph__()  # type: ignore[no-any-return]
         if is_dasks or name.startswith("_"):

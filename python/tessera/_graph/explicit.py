@@ -26,7 +26,7 @@ from tessera._graph.task_graph import GRAPH_PREFIX, Constant, Deferred
 from tessera._graph.tasks import Task, postponed
 from tessera._serialize.identity import claim_of, combined_key
 from tessera._serialize.values import Promise
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.nested import SCALARS, leaves
 
 HASHED = re.compile(r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$")  # a token or a UUID
@@ -344,6 +344,6 @@ def get(dsk: Any, keys: Any, **options: Any) -> Any:
     own = {
         name: value
         for name, value in options.items()
-        if name in OPTIONS or (name == "callbacks" and mode.is_dask)
+        if name in OPTIONS or (name == "callbacks" and policy.reports_to_callbacks)
     }
     return hooks.array.compute(delayed_of(dsk, keys), **own)[0]

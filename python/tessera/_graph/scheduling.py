@@ -18,7 +18,7 @@ from tessera._runtime import sessions
 from tessera._runtime.dry_run import check_may_compute
 from tessera._runtime.machine import processors
 from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.warnings import warn, warn_unknown
 
 OPTIONS = ("num_workers", "optimize_graph", "pool", "scheduler", "sync")
@@ -84,13 +84,14 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
     check_may_compute()
     if _thread.inherited and not options and not _core.is_called_back():
         return _thread.inherited
-    if not mode.is_dask:
-        return _scheduling_of(options, may_have_calls)
-    known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}
-    warn_unknown("compute", options.keys() - known.keys() - {"callbacks"})  # Dask ignores them
+    known = options
+    if policy.ignores_unknown_options:
+        known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}
+        warn_unknown("compute", options.keys() - known.keys() - {"callbacks"})
     how = _scheduling_of(known, may_have_calls)
-    has_callbacks = "dask.callbacks" in sys.modules or options.get("callbacks")
-    if has_callbacks and how.through is None and sessions.is_local(how.session):
+    may_report = policy.reports_to_callbacks and how.through is None
+    has_callbacks = may_report and ("dask.callbacks" in sys.modules or options.get("callbacks"))
+    if has_callbacks and sessions.is_local(how.session):
         return how._replace(observer=hooks.dask_graphs.observer_for(options.get("callbacks")))
     return how
 
@@ -100,7 +101,7 @@ def default_session() -> _core.Session | None:
     check_may_compute()
     if _thread.inherited or config.has_scheduling():
         return None
-    if mode.is_dask and scheduling_of({}).observer is not None:
+    if policy.reports_to_callbacks and scheduling_of({}).observer is not None:
         return None
     return sessions.current()
 

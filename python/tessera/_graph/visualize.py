@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._graph.collections import as_deferred
 from tessera._graph.task_graph import ArrayReference, TaskGraph
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped, parts_of
 from tessera._util.warnings import warn, warn_unknown
 from tessera.utils import funcname
@@ -184,7 +184,7 @@ def graph_of(x: Any) -> Any:
     Under `python -m tessera` it is also a task graph, with the key `(name, i, j, ...)` for each
     chunk.
     """
-    if mode.is_dask:
+    if policy.exposes_task_graphs:
         return hooks.dask_graphs.graph_of(x)
     if hooks.dask_protocol.is_asked_by_dask():  # which would take it for a graph of its own
         raise AttributeError("dask")

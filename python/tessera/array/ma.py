@@ -15,7 +15,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph import collections as _collections
 from tessera._runtime import sessions as _sessions
-from tessera._util import mode
+from tessera._util import policy
 from tessera._util import warnings as _warnings
 from tessera.array._base import adapt as _adapt
 from tessera.array._base.adapt import has_mask
@@ -505,11 +505,8 @@ def average(
     """
     x, each = _masked(a), None if weights is None else filled(weights, 0)
     mean, total = da.average(x.data, axis, each, True, keepdims, where=~x.mask)
-    made = (
-        mean
-        if mode.is_dask and not has_mask(a) and not has_mask(weights)
-        else x.like(mean, total == 0)
-    )
+    is_plain = policy.keeps_averages_plain and not has_mask(a) and not has_mask(weights)
+    made = mean if is_plain else x.like(mean, total == 0)
     return (made, total) if returned else made
 
 

@@ -17,7 +17,7 @@ import numpy as np
 
 from tessera._graph.collections import has_grid, tasks_of
 from tessera._serialize.registry import registered
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.chunks import axes_in, is_unknown
 from tessera.array._base.dtypes import constant
@@ -365,7 +365,7 @@ def map_overlap(
         _by_arrays(boundary, len(args), "boundary"),
     )
     halos = list(map(_halos, (x.ndim for x in args), depths, ends))
-    if mode.is_dask:
+    if policy.merges_short_chunks:
         inputs = _as_long_as_halos(inputs, halos, allow_rechunk)
     axes = kwargs.get("drop_axis"), kwargs.get("new_axis")
     kept = result_chunking(inputs, kwargs.get("chunks"), *axes)

@@ -19,7 +19,7 @@ from typing import Any
 
 from tessera._compat import patches, releases
 from tessera._compat.dask import installed
-from tessera._util import imports, mode
+from tessera._util import imports, mode, policy
 
 DASK_VERSION = "2026.11.0"  # whose interface is followed
 VERSIONS = {"dask": DASK_VERSION, "distributed": DASK_VERSION, "dask_jobqueue": "0.9.0"}
@@ -204,11 +204,10 @@ def install() -> None:
             "run %load_ext tessera before any import"
         )
     mode.is_dask = True
+    vars(policy).update(policy.IN_DASK_MODE)
     SOURCES.update({} if installed.is_installed() else WITHOUT_DASK)
     sys.meta_path.insert(0, _Finder())
-    sys.path.insert(
-        1, installed.SHIMS
-    )  # children of multiprocessing inherit the path, but not the finder
+    sys.path.insert(1, installed.SHIMS)  # child processes inherit the path, but not the finder
     for name in ("joblib", "xarray"):
         imports.when_imported(name, partial(releases.adapt, name, f"{__package__}.{name}"))
     patches.watch()  # now, because a library may import dask.array while it is half loaded

@@ -17,7 +17,7 @@ from typing import Any
 
 from tessera._graph.delayed import delayed
 from tessera._serialize.identity import expression_key
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 
 CALLERS_MAX = 20  # how far up the stack a call from Dask is looked for
 
@@ -145,7 +145,7 @@ def attribute_of_array(array: Any, name: str) -> Any:
     An array is a collection only to `dask.compute` and `dask.persist`. Other libraries take a
     collection that has a shape for an array of Dask; xarray would find two chunk managers for it.
     """
-    if mode.is_dask:
+    if policy.exposes_task_graphs:
         return getattr(hooks.dask_graphs.ArrayProtocol(array), name)
     callers = [one for one in _callers() if one != ("dask.base", "is_dask_collection")]
     module = callers[0][0] if callers else ""
@@ -162,4 +162,5 @@ def attribute_of_array(array: Any, name: str) -> Any:
 
 def attribute_of_delayed(value: Any, name: str) -> Any:
     """Return an attribute of the protocol for a delayed value."""
-    return getattr((hooks.dask_graphs.DelayedProtocol if mode.is_dask else Collection)(value), name)
+    kind = hooks.dask_graphs.DelayedProtocol if policy.exposes_task_graphs else Collection
+    return getattr(kind(value), name)

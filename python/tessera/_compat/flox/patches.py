@@ -9,7 +9,7 @@ import numpy as np
 
 from tessera._compat.patches import Function, wraps
 from tessera._graph.collections import ARRAYS, has_grid
-from tessera._util import mode
+from tessera._util import policy
 
 
 @wraps("flox:groupby_reduce", "flox:groupby_scan", everywhere=True)
@@ -19,7 +19,7 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
     from tessera._compat.flox import functions
 
     if (reason := functions.refusal(usual.__name__, array, by, keywords)) is not None:
-        if not mode.is_dask:
+        if not policy.falls_back_to_dask:
             raise NotImplementedError(f"{usual.__name__}: {reason}")
         return usual(array, *by, **keywords)  # whose graph Tessera runs
     if keywords.get("func") == "max" and getattr(array, "dtype", np.dtype(float)).kind in "mM":
@@ -27,7 +27,9 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
     return getattr(functions, usual.__name__)(array, *by, **keywords)
 
 
-@wraps("flox:is_supported_aggregation", everywhere=True, optional=True, in_dask_mode=False)
+@wraps(
+    "flox:is_supported_aggregation", everywhere=True, optional=True, when=not policy.passes_for_dask
+)
 def _is_supported(usual: Function, /, array: Any, *args: Any, **keywords: Any) -> Any:
     if has_grid(array) and not isinstance(array._meta, np.ndarray):
         return False  # xarray then reduces each group on its own

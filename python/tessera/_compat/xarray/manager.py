@@ -26,7 +26,7 @@ from tessera._compat.xarray.times import date_field
 from tessera._compat.xarray.unchanged import checked_getitem
 from tessera._graph.collections import has_grid
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import mode
+from tessera._util import policy
 from tessera.array._base.chunk_types import boxed, is_foreign
 from tessera.array._base.chunks import auto_bytes, normalize_chunks
 from tessera.array._functions.sliced import read_lazily
@@ -40,12 +40,9 @@ def _late(function: Callable[..., Any], module: str) -> Any:
 
     @functools.wraps(function)
     def call(*args: Any, **kwargs: Any) -> Any:
-        is_dask_mode = mode.is_dask
-        run = (
-            getattr(importlib.import_module(module), function.__name__)
-            if is_dask_mode
-            else function
-        )
+        run = function
+        if policy.looks_up_dask_names:
+            run = getattr(importlib.import_module(module), function.__name__)
         made = run(*map(without_units, args), **kwargs)
         if all(without_units(x) is x for x in args):
             return made
@@ -123,7 +120,7 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
             `python -m tessera` for any wrapper that follows Dask's protocol.
         """
         is_ours = isinstance(without_units(data), da.Array)
-        return is_ours or (mode.is_dask and is_duck_dask_array(data))
+        return is_ours or (policy.passes_for_dask and is_duck_dask_array(data))
 
     def get_auto_chunk_size(self) -> int:
         """Return the target size of automatic chunks.

@@ -32,7 +32,7 @@ from tessera._graph.collections import (
 )
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
-from tessera._util import mode
+from tessera._util import policy
 from tessera.array._base.chunk_types import is_foreign
 
 where_method = internal("xarray.core.duck_array_ops:where_method")
@@ -73,11 +73,14 @@ def _runs_python() -> bool:
     return runs_python()
 
 
-@wraps(*(f"xarray.{module}:is_duck_dask_array" for module in ASKING_FOR_DASK), in_dask_mode=False)
+@wraps(
+    *(f"xarray.{module}:is_duck_dask_array" for module in ASKING_FOR_DASK),
+    when=not policy.passes_for_dask,
+)
 @wraps(
     *(f"xarray.{module}:is_duck_dask_array" for module in SOMETIMES_ASKING),
     optional=True,
-    in_dask_mode=False,
+    when=not policy.passes_for_dask,
 )
 def _is_lazy(usual: Function, /, x: Any) -> Any:
     return (_is_ours(x) and _runs_python()) or usual(x)
@@ -85,7 +88,7 @@ def _is_lazy(usual: Function, /, x: Any) -> Any:
 
 if not has("xarray.computation.fit:is_duck_dask_array"):
 
-    @wraps("xarray:Dataset.polyfit", in_dask_mode=False)
+    @wraps("xarray:Dataset.polyfit", when=not policy.passes_for_dask)
     def _fit_lazily(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
         """Here the fit asks for Dask in a module whose other functions must get the true answer."""
         if lazy_variables(ds):
@@ -94,13 +97,15 @@ if not has("xarray.computation.fit:is_duck_dask_array"):
         return usual(ds, *args, **keywords)
 
 
-@wraps("xarray.core.variable:is_0d_dask_array", optional=True, in_dask_mode=False)
+@wraps("xarray.core.variable:is_0d_dask_array", optional=True, when=not policy.passes_for_dask)
 def _is_lazy_scalar(usual: Function, /, x: Any) -> Any:
     """An index without dimensions drops its dimension."""
     return x.ndim == 0 if _is_ours(x) else usual(x)
 
 
-@wraps("xarray.core.duck_array_ops:lazy_array_equiv", everywhere=True, in_dask_mode=False)
+@wraps(
+    "xarray.core.duck_array_ops:lazy_array_equiv", everywhere=True, when=not policy.passes_for_dask
+)
 def _are_known_equal(usual: Function, /, arr1: Any, arr2: Any) -> Any:
     """xarray compares the tokens of Dask's arrays, and computes all others."""
     if not _is_ours(arr1) or not _is_ours(arr2) or arr1.shape != arr2.shape:
@@ -257,7 +262,7 @@ def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
     return count(windows, keep_attrs)
 
 
-@wraps("xarray:Variable.quantile", in_dask_mode=False)
+@wraps("xarray:Variable.quantile", when=not policy.passes_for_dask)
 def _quantile(usual: Function, /, x: Any, q: Any, dim: Any = None, *args: Any, **more: Any) -> Any:
     """Unless Dask is installed, xarray wants the dimensions in one chunk."""
     if _is_ours(x._data) and not module_available("dask", "2024.11.0"):
@@ -290,7 +295,7 @@ def _is_indexed_as_dask(usual: Function, /, x: Any) -> Any:
 
     In Dask mode, every wrapper of a lazy array has one of ours inside.
     """
-    return not (_is_ours(x) or mode.is_dask) and usual(x)
+    return not (_is_ours(x) or policy.passes_for_dask) and usual(x)
 
 
 @wraps("xarray.core.indexing:ArrayApiIndexingAdapter._oindex_set")
@@ -395,7 +400,7 @@ def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) 
     "xarray:Variable.chunk",
     "xarray:Dataset.chunk",
     reads=("chunked_array_type",),
-    in_dask_mode=False,
+    when=not policy.passes_for_dask,
 )
 def _rechunk(usual: Function, /, obj: Any, *args: Any, **keywords: Any) -> Any:
     """Without a named chunk manager, xarray would wrap our arrays in those of Dask."""

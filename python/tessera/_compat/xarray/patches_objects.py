@@ -25,7 +25,7 @@ from tessera._compat.xarray.quantities import (
 from tessera._graph.collections import has_grid, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
-from tessera._util import mode as _mode
+from tessera._util import policy
 from tessera.array._base.adapt import ChunkTypeError
 from tessera.array._grid.arrays import starts_with_date
 from tessera.array._ops.convert import is_of_numbers
@@ -48,7 +48,7 @@ def _is_objects(x: Any) -> bool:
 def _is_non_numeric(variable: Any) -> bool:
     """Whether `variable` has lazy times, strings or objects that may be computed on demand."""
     data = getattr(variable, "_data", variable)
-    return _is_ours(data) and not is_of_numbers(data.dtype) and not _mode.is_dask
+    return _is_ours(data) and not is_of_numbers(data.dtype) and policy.loads_for_xarray
 
 
 def _in_memory(x: Any) -> Any:
@@ -124,7 +124,7 @@ def _has_dates(operand: Any) -> bool | None:
     return _is_objects(data) and (is_decoded or data._backing.grid.has_dates)
 
 
-@wraps("xarray:Variable.reduce", in_dask_mode=False)
+@wraps("xarray:Variable.reduce", when=policy.loads_for_xarray)
 def _reduce(usual: Function, /, x: Any, func: Any, *args: Any, **keywords: Any) -> Any:
     """In memory, a sum of all objects is one object, whose value determines the dtype."""
     if not _is_objects(x._data) or not _is_non_numeric(x):
@@ -140,7 +140,7 @@ def _reduce(usual: Function, /, x: Any, func: Any, *args: Any, **keywords: Any) 
     return made
 
 
-@wraps("xarray:Variable.quantile", in_dask_mode=False)
+@wraps("xarray:Variable.quantile", when=policy.loads_for_xarray)
 def _quantile(usual: Function, /, x: Any, *args: Any, **keywords: Any) -> Any:
     """xarray would declare floats for the quantiles of lazy objects."""
     return usual(_in_memory(x) if _is_objects(x._data) else x, *args, **keywords)
@@ -150,7 +150,7 @@ def _dtype_after_cast(dtype: Any, block: Any) -> Any:
     return block.astype(dtype).dtype
 
 
-@wraps("xarray.core.duck_array_ops:astype", in_dask_mode=False)
+@wraps("xarray.core.duck_array_ops:astype", when=policy.loads_for_xarray)
 def _cast(usual: Function, /, data: Any, dtype: Any, **keywords: Any) -> Any:
     """NumPy takes a missing width or time unit from the elements, and xarray relies on it."""
     if _is_objects(data) and _is_non_numeric(data) and np.dtype(dtype) in INCOMPLETE_DTYPES:
@@ -161,7 +161,7 @@ def _cast(usual: Function, /, data: Any, dtype: Any, **keywords: Any) -> Any:
     return usual(data, dtype, **keywords)
 
 
-@wraps("xarray.core.common:get_chunksizes", everywhere=True, in_dask_mode=False)
+@wraps("xarray.core.common:get_chunksizes", everywhere=True, when=policy.loads_for_xarray)
 def _common_chunks(usual: Function, /, variables: Any) -> Any:
     """If variables differ in their chunks, those of numbers count."""
     variables = list(variables)
@@ -173,7 +173,7 @@ def _common_chunks(usual: Function, /, variables: Any) -> Any:
     return usual(x for x in variables if not _is_non_numeric(x))
 
 
-@wraps("xarray.computation.apply_ufunc:apply_variable_ufunc", in_dask_mode=False)
+@wraps("xarray.computation.apply_ufunc:apply_variable_ufunc", when=policy.loads_for_xarray)
 def _apply(usual: Function, /, func: Any, *args: Any, **keywords: Any) -> Any:
     """Core dimensions are joined. A function that cannot take the arrays gets their elements."""
     if not any(map(_is_non_numeric, args)):
@@ -196,7 +196,7 @@ def _apply(usual: Function, /, func: Any, *args: Any, **keywords: Any) -> Any:
     return usual(func, *map(_in_memory, args), **keywords)
 
 
-@wraps("xarray:CFTimeIndex.__new__", in_dask_mode=False)
+@wraps("xarray:CFTimeIndex.__new__", when=policy.loads_for_xarray)
 def _index_dates(usual: Function, /, cls: type, data: Any, *args: Any, **keywords: Any) -> Any:
     return usual(cls, _in_memory(data) if _is_objects(data) else data, *args, **keywords)
 
@@ -210,7 +210,7 @@ def _take_label(usual: Function, /, label: Any, *args: Any, **keywords: Any) -> 
     return usual(label.compute() if is_lazy else label, *args, **keywords)
 
 
-@wraps(f"{WRITERS}:dump_to_store", everywhere=True, in_dask_mode=False)
+@wraps(f"{WRITERS}:dump_to_store", everywhere=True, when=policy.loads_for_xarray)
 def _load_before_writing(usual: Function, /, ds: Any, store: Any, *args: Any, **more: Any) -> Any:
     """xarray chooses units, dtypes and widths for a file only from elements that are in memory."""
     ds = ds.copy() if any(map(_is_non_numeric, ds.variables.values())) else ds
@@ -228,7 +228,7 @@ def _find_groups(usual: Function, /, resolved: Any) -> None:
     bins = getattr(resolved.grouper, "bins", None)
     if getattr(resolved.grouper, "labels", ()) is None or isinstance(bins, int):
         group = resolve_group(resolved.obj, resolved.group)
-        is_refused = (bins is None or isinstance(bins, int)) and not _mode.is_dask
+        is_refused = (bins is None or isinstance(bins, int)) and policy.loads_for_xarray
         is_lazy = lazy_variables(group) and _is_ours(group.data)
         if is_lazy and (is_refused or not is_of_numbers(group.dtype)):
             resolved.group = group.copy(data=_loaded(group.data)[0])
@@ -238,15 +238,15 @@ def _find_groups(usual: Function, /, resolved: Any) -> None:
 def _with_mask_computed(key: Any) -> Any:
     """xarray refuses a lazy mask, as in `ds.where(ds.name == "a", drop=True)`, for Dask's arrays."""
     is_mask = (_is_ours(key) or lazy_variables(key)) and key.dtype == bool
-    return key.compute() if is_mask and not _mode.is_dask else key
+    return key.compute() if is_mask and policy.loads_for_xarray else key
 
 
-@wraps("xarray:Dataset._validate_indexers", in_dask_mode=False)
+@wraps("xarray:Dataset._validate_indexers", when=policy.loads_for_xarray)
 def _load_masks(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
     return ((name, _with_mask_computed(key)) for name, key in usual(ds, *args, **keywords))
 
 
-@wraps("xarray:Variable._item_key_to_tuple", in_dask_mode=False)
+@wraps("xarray:Variable._item_key_to_tuple", when=policy.loads_for_xarray)
 def _load_masks_of_key(usual: Function, /, x: Any, key: Any) -> Any:
     key = usual(x, key)
     return tuple(map(_with_mask_computed, key)) if type(key) is tuple else _with_mask_computed(key)
@@ -257,7 +257,7 @@ def _holds_durations(x: Any) -> bool:
     return _is_objects(x) and x.size and isinstance(x[(0,) * x.ndim].item(), datetime.timedelta)
 
 
-@wraps("xarray.core.variable:Variable._binary_op", in_dask_mode=False)
+@wraps("xarray.core.variable:Variable._binary_op", when=policy.loads_for_xarray)
 def _combine(usual: Function, /, one: Any, other: Any, f: Any, reflexive: bool = False) -> Any:
     """In memory, xarray converts the differences of dates of cftime to timedelta64."""
     made = usual(one, other, f, reflexive)

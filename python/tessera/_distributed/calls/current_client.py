@@ -15,7 +15,7 @@ from tessera import _core
 from tessera._distributed.calls import threads
 from tessera._distributed.calls.threads import get_worker, rejoin, secede
 from tessera._serialize import pickling
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 
 if TYPE_CHECKING:
     from tessera.distributed import Client
@@ -118,4 +118,4 @@ def worker_client(timeout: Any = None, separate_thread: bool = True) -> Iterator
 
 def client_class() -> Any:
     """The class that `Client` means in this process."""
-    return (hooks.dask_distributed if mode.is_dask else hooks.distributed).Client
+    return (hooks.dask_distributed if policy.looks_up_dask_names else hooks.distributed).Client

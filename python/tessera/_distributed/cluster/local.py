@@ -22,7 +22,7 @@ from tessera._distributed.cluster.base import (
 from tessera._distributed.cluster.daemons import WorkDirectory
 from tessera._runtime import clock, machine, settings
 from tessera._runtime.resources import text_of
-from tessera._util import mode
+from tessera._util import policy
 from tessera._util.warnings import warn, warn_unknown
 
 SETTLE_SECONDS = 5.0  # for which a new cluster waits for its workers
@@ -41,7 +41,7 @@ def _limit_flags(
 
 def _usual_count(processors: int, threads_per_worker: int | None) -> int:
     """The default number of workers. Under `python -m tessera` it is Dask's."""
-    if not mode.is_dask:
+    if not policy.starts_several_workers:
         return 1
     if threads_per_worker or processors <= 4:
         return max(1, processors // (threads_per_worker or 1))
@@ -148,7 +148,7 @@ class LocalCluster(Cluster):
                 "insecure, because pickled code can do whatever its user can"
             )
         self.allows_pickle = not limits if allow_pickle is None else allow_pickle
-        is_expected = mode.is_dask and not is_threaded  # calls may share variables
+        is_expected = policy.sends_calls_to_workers and not is_threaded  # calls may share variables
         self.pickles_calls = self.allows_pickle and (allow_pickle or is_expected or bool(resources))
         offered = [f"--resources={text_of('LocalCluster', resources)}"] if resources else []
         self.name, self.asynchronous = name, asynchronous

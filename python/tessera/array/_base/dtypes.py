@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._runtime.errors import UndeclaredTypeError
-from tessera._util import mode
+from tessera._util import policy
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -100,16 +100,11 @@ def _misfit(found: np.dtype[Any], dtype: DTypeLike) -> TypeError:
         f"a function returned {found} that does not fit the declared {dtype}; declare the dtype "
         "that it returns with dtype= or output_dtypes="
     )
-    if not keeps_wider_values():
+    if not policy.widens_dtypes:
         return TypeError(message)
     error = UndeclaredTypeError(message)
     error.found = None if is_encoded(found) or is_encoded(dtype) else found.name
     return error
-
-
-def keeps_wider_values() -> bool:
-    """Whether a compute widens a declared dtype, because Dask would keep a function's values."""
-    return mode.is_dask
 
 
 def fitted(chunk: Any, dtype: DTypeLike) -> Any:

@@ -17,7 +17,7 @@ from tessera._graph.collections import tasks_of
 from tessera._graph.explicit import named_arrays
 from tessera._runtime.sessions import current
 from tessera._serialize import tokens
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.warnings import PACKAGE
 from tessera.array import overlap
 from tessera.array._base.adapt import become, dispatch
@@ -372,7 +372,7 @@ class Array(_core.Array):
         def __getattr__(self, name):
             if name.startswith("__dask_"):
                 return hooks.dask_protocol.attribute_of_array(self, name)
-            if mode.is_dask and name in ("A", "to_backend", "to_tiledb"):
+            if policy.falls_back_to_dask and name in ("A", "to_backend", "to_tiledb"):
                 return hooks.dask_array.own_attribute(self, name)
             if self._backing is not None and name[0] != "_" and not has_fixed_size(self.dtype):
                 if name == "tolist":

@@ -10,7 +10,7 @@ import numpy as np
 
 from tessera._graph.collections import has_grid
 from tessera._serialize.tokens import given_name
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera.array._functions.layouts import declared_shape, known
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ def _has_sizes(x: Array) -> bool:
 def text(x: Array) -> str:
     """Shape, dtype and chunks in a line."""
     start = "tessera.Array<"
-    if mode.is_dask:  # the class is dask.array.Array to the program
+    if policy.prints_dask_name:
         start = f"dask.array<{(given_name(x) or 'array').partition('-')[0]}, "
     if has_grid(x):
         x, kind = hooks.grid.as_declared(x), type(x._meta)

@@ -17,7 +17,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import tokenize
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped
 from tessera.array._base import mask_flags
 from tessera.array._base.adapt import MASKS, Masked, MaskError, become, dispatch, has_mask, need_of
@@ -415,12 +415,12 @@ def data_of(x: Any) -> Any:
 
 
 def as_index(x: Any) -> Any:
-    """Remove the mask of an index. A condition that is missing does not hold, except in Dask."""
+    """Remove the mask of an index. A condition that is missing does not hold."""
     if not isinstance(x, MaskedArray):
         return x
-    return (
-        x.data if mode.is_dask else x.filled(False) if x.dtype == bool else without_mask(x, "x[…]")
-    )
+    if policy.ignores_index_masks:
+        return x.data
+    return x.filled(False) if x.dtype == bool else without_mask(x, "x[…]")
 
 
 def _hardness_of(x: Any) -> Any:
@@ -455,7 +455,8 @@ def moved(name: str, letters: str, args: Any) -> Any:
     def joined(data: Array, mask: Array, hardness: Array | None = None) -> Any:
         made = found[0].like(data, mask)._hardened(hardness)
         made._was_clear = clearness(*found)
-        if letters[0] == "X" and mode.is_dask and len({repr(x.fill_value) for x in found}) > 1:
+        may_reset = letters[0] == "X" and policy.resets_fill_values
+        if may_reset and len({repr(x.fill_value) for x in found}) > 1:
             made.fill_value = None
         return made
 

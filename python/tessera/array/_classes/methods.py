@@ -17,7 +17,7 @@ from tessera._graph.order import ordered
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import scheduling_of
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
@@ -109,7 +109,7 @@ def astype(
         raise TypeError(
             f"astype: cannot cast {self.dtype} to {np.dtype(dtype)} under the rule {casting!r}"
         )
-    if mode.is_dask and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
+    if policy.drops_imaginary_parts and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
         np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
         return self.real.astype(dtype, order=order)
     is_same = not copy and self.dtype == dtype
@@ -447,6 +447,6 @@ def to_dask_dataframe(self: Array, columns: Any = None, index: Any = None, meta:
     dask.dataframe.DataFrame or dask.dataframe.Series
         A frame for an array with two axes or with fields, and otherwise a series.
     """
-    if not mode.is_dask:
+    if not policy.falls_back_to_dask:
         raise NotImplementedError("to_dask_dataframe: run the program with python -m tessera")
     return importlib.import_module("dask.dataframe").from_dask_array(self, columns, index, meta)

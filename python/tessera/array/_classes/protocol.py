@@ -12,7 +12,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.nested import leaves
 from tessera.array._base import shortcuts
 from tessera.array._base.adapt import dispatch
@@ -104,7 +104,7 @@ def apply_function(function: Callable[..., Any], types: Any, args: Any, options:
     found: Any = hooks.array_api if library == "numpy" else None
     for name in path:
         found = getattr(found, name, None)
-    if found is None and mode.is_dask:
+    if found is None and policy.falls_back_to_numpy:
         message = f"{'.'.join((library, *path))} is not lazy, so its arguments are computed"
         warnings.warn(message, FutureWarning, stacklevel=3)
         args, options = hooks.array_api.compute(args, options)

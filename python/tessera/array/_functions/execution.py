@@ -27,7 +27,7 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
 from tessera._runtime import errors, memory, sessions
 from tessera._serialize.identity import serial_of
-from tessera._util import mode
+from tessera._util import policy
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
 from tessera.array._base.chunk_types import evaluated, is_foreign_type, is_masked
@@ -199,7 +199,7 @@ def dense(value: Any, dtype: Any) -> Any:
     try:
         return fitted(chunk, dtype)
     except (TypeError, ValueError) as error:
-        is_tolerated = mode.is_dask or not hasattr(value, "__array__")
+        is_tolerated = policy.widens_dtypes or not hasattr(value, "__array__")
         if chunk.dtype.kind in "OSU" and is_tolerated:
             raise _undeclared_type(value) from error
         raise
@@ -207,7 +207,7 @@ def dense(value: Any, dtype: Any) -> Any:
 
 def checked(value: Any, shape: tuple[int, ...], dtype: Any) -> Any:
     """Return what a function made as a NumPy array of the declared shape and dtype."""
-    if value is None and mode.is_dask:  # it is called for its effects
+    if value is None and policy.fills_none_with_zeros:  # it is called for its effects
         warn("a function on chunks returned None, so its chunks are filled with zeros")
         value = np.zeros(shape, dtype)
     if value is None:

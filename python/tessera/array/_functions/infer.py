@@ -13,7 +13,7 @@ import numpy as np
 
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls, ResultReference, run_all
-from tessera._util import mode
+from tessera._util import policy
 from tessera._util.nested import mapped
 from tessera.array._base.chunk_types import (
     ChunkType,
@@ -206,7 +206,7 @@ def result_types(
         attempts = trial.for_dtypes(name == "blockwise" or not are_plain)
         return list(map(_type_of_result, tried(name, keyword, partial(_first_results, attempts))))
     made: Sequence[Any] = ()
-    is_wanted = not are_plain or (mode.is_dask and any(meta.ndim for meta in metas))
+    is_wanted = not are_plain or (policy.probes_chunk_types and any(meta.ndim for meta in metas))
     if is_wanted and is_cheap and not trial.has_delayed:
         with contextlib.suppress(Exception), quietly():  # as in Dask, it may fail on samples
             made = _first_results([*[trial.on_ones] * (not are_plain), trial.on_empty])

@@ -30,9 +30,8 @@ from tessera._runtime.dry_run import ComputeNeeded
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize import pickling
 from tessera._serialize.registry import registered
-from tessera._util import hooks
+from tessera._util import hooks, policy
 from tessera.array._base import mask_flags
-from tessera.array._base.dtypes import keeps_wider_values
 from tessera.array._base.encoded import stored
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Result, Task
@@ -57,7 +56,7 @@ def _calls_python(arrays: Sequence[Any], how: Scheduling) -> bool:
 
 def _floats(results: Sequence[Result]) -> list[tuple[int, Any]]:
     pairs = zip(first_parts(results), results, strict=True)
-    return [(part, plain_type(kind)) for part, (kind, _) in pairs] if keeps_wider_values() else []
+    return [(part, plain_type(kind)) for part, (kind, _) in pairs] if policy.widens_dtypes else []
 
 
 @registered

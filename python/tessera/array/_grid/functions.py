@@ -15,7 +15,7 @@ import numpy as np
 
 from tessera._graph.task_graph import ArrayReference, Calls, ResultReference
 from tessera._graph.tasks import ChunkIndex
-from tessera._util import mode
+from tessera._util import policy
 from tessera._util.nested import mapped
 from tessera.array._base.chunk_types import ChunkType, boxed, evaluated, is_foreign, joined, nested
 from tessera.array._base.encoded import has_fixed_size
@@ -110,8 +110,8 @@ class _Application:
         ]
         own = _without_calls(kernel, len(inputs), self.deferred)
         dtypes = [plain_type(kind) for kind, _ in results]
-        is_strict = not mode.is_dask and not any(type(kind) is ChunkType for kind, _ in results)
-        self.run = partial(_run, own, lists, dtypes, is_strict)
+        is_strict = not any(type(kind) is ChunkType for kind, _ in results)
+        self.run = partial(_run, own, lists, dtypes, is_strict and policy.checks_object_chunks)
 
     def __dask_tokenize__(self) -> Any:
         return self.run, self.inputs, self.labels, self.deferred, repr(self.chunks)

@@ -30,9 +30,10 @@ from tessera._graph.tasks import task
 from tessera._runtime import settings
 from tessera._serialize.identity import unique_key
 from tessera._serialize.values import Promise
+from tessera._util import policy
 from tessera.array._base.chunk_types import is_foreign, is_masked, leading, meta_of
 from tessera.array._base.chunks import is_unknown
-from tessera.array._base.dtypes import cast_exactly, is_wider, keeps_wider_values
+from tessera.array._base.dtypes import cast_exactly, is_wider
 from tessera.array._functions.execution import converted
 from tessera.array._grid.arrays import Backing, array_of, as_declared, is_dense
 from tessera.array._grid.grid import Grid, listed
@@ -155,7 +156,7 @@ class Measurement:
     def __init__(self, grid: Grid, known: Mapping[Any, Any]) -> None:
         self._grid, name, shelf = grid, unique_key(), _Shelf()
         blocks = [holding(known[i]) if i in known else x for i, x in enumerate(grid.blocks())]
-        details = grid.ndim, grid.dtype, keeps_wider_values()
+        details = grid.ndim, grid.dtype, policy.widens_dtypes
         forms = [task((name, "form", i), _form_of, x, *details) for i, x in enumerate(blocks)]
         kept = [task((name, i), shelf, x) for i, x in enumerate(blocks)]
         self.tasks = [*kept, task(name, _as_list, *forms)]

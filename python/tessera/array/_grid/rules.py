@@ -17,7 +17,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import ChunkTypeError, MaskError
@@ -108,7 +108,7 @@ def in_memory(name: str, function: Function, args: Any, options: dict[str, Any])
 
 def _of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
     """Return Dask's function, unless that is the caller: its ufuncs, for one, call ours."""
-    is_usable = mode.is_dask and name not in _delegated.get()
+    is_usable = policy.falls_back_to_dask and name not in _delegated.get()
     return hooks.dask_array.own_function(name, args, options) if is_usable else None
 
 
@@ -126,7 +126,8 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
         if (theirs := _of_dask(name, args, options)) is None:
             module = np.linalg if name.startswith("linalg.") else np
             eager = getattr(module, name.removeprefix("linalg."), None)
-            if eager is None or not (mode.is_dask or getattr(error, "is_of_objects", False)):
+            may_load = policy.falls_back_to_numpy or getattr(error, "is_of_objects", False)
+            if eager is None or not may_load:
                 raise
             return in_memory(name, eager, args, options)
     before = _delegated.set((*_delegated.get(), name))

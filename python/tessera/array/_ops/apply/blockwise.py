@@ -27,7 +27,7 @@ from tessera._graph.task_graph import (
 )
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
 from tessera.array._functions.apply import Kernel, Result, Task
@@ -372,7 +372,7 @@ def blockwise(
     array([[  1,  10, 100],
            [  2,  20, 200]])
     """
-    if mode.is_dask and len(args) % 2:  # Dask drops a last argument that has no index
+    if policy.drops_extra_arguments and len(args) % 2:
         args = args[:-1]
     given = _labelled("blockwise", args)
     inputs = aligned(list(given.values()))[1] if align_arrays else list(given.values())

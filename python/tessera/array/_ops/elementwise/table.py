@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, overload
 import numpy as np
 
 from tessera import _core
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera.array._base.adapt import become
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
@@ -171,7 +171,8 @@ def _power(x: Any, y: Any) -> Any:
     """As in NumPy, the scalar exponent 0.5 means `sqrt`, which differs from `pow` at -0 and -inf."""
     base, exponent = fitted("power", x, y)
     made = _core.map(_core.ELEMENTWISE["power"][0], base, exponent)
-    if mode.is_dask and isinstance(y, (int, np.integer)) and y < 0 and made.dtype.kind in "iu":
+    is_refused = policy.refuses_negative_powers and isinstance(y, (int, np.integer)) and y < 0
+    if is_refused and made.dtype.kind in "iu":
         raise ValueError(f"power: integers cannot be raised to the negative power {y}; use floats")
     if isinstance(y, (float, np.floating)) and y == 0.5 and made.dtype.kind == "f":
         return FUNCTIONS["sqrt"](asarray(base, made.dtype))

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import boxed
@@ -43,7 +43,7 @@ def _entry(part: Any) -> Any:
         return part
     if hasattr(part, "__index__") and not isinstance(part, (bool, np.bool_, np.ndarray)):
         return _bounded(part)
-    is_missing_false = has_mask(part) and part.dtype == bool and not mode.is_dask
+    is_missing_false = has_mask(part) and part.dtype == bool and not policy.ignores_index_masks
     data = part.filled(False) if is_missing_false else np.asarray(part)
     if data.ndim == 0 and data.dtype.kind in "iu":
         return _bounded(data)
@@ -91,7 +91,7 @@ def _advanced(x: Array, entries: list[Any], taken: list[int], order: int, lists:
     is_one_list = len(arrays) == 1 and arrays[0].ndim in (
         (0, 1) if arrays[0].dtype == bool else [1]
     )
-    if order == NUMPY and is_one_list and mode.is_dask:
+    if order == NUMPY and is_one_list and policy.keeps_list_axis:
         order = IN_PLACE
     parts: list[Any] = []
     for i, entry in enumerate(entries):

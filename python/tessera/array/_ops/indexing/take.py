@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._util import mode as _mode
+from tessera._util import policy
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray, index_array
@@ -43,7 +43,8 @@ def bounded(indices: Any, size: int, mode: str) -> Array:
 
 def _is_key(a: Any, indices: Any) -> bool:
     """Dask's `take` is plain indexing, unless lazy indices select from a NumPy array."""
-    if not _mode.is_dask or (isinstance(a, np.ndarray) and isinstance(indices, _core.Array)):
+    is_from_numpy = isinstance(a, np.ndarray) and isinstance(indices, _core.Array)
+    if is_from_numpy or not policy.takes_booleans_as_mask:
         return False
     if isinstance(indices, slice):
         return True

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._graph.collections import has_grid
-from tessera._util import hooks, mode
+from tessera._util import hooks, policy
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import auto_bytes, axes_in, normalize, normalize_chunks
 from tessera.array._ops.convert import asarray
@@ -91,14 +91,9 @@ def rechunk(
     if isinstance(chunks, Mapping):
         named = dict(zip(axes_in(list(chunks), a.ndim, "rechunk"), chunks.values(), strict=True))
         parts = [named.get(axis) for axis in range(a.ndim)]
-    if mode.is_dask and isinstance(parts, (tuple, list)) and len(parts) > a.ndim:
-        are_sizes = (
-            a.ndim == 1
-            and all(map(np.isscalar, parts))
-            and "auto" not in parts
-            and sum(parts) == a.size
-        )
-        parts = parts if are_sizes else parts[: a.ndim]  # Dask drops entries beyond the axes
+    if policy.drops_extra_arguments and isinstance(parts, (tuple, list)) and len(parts) > a.ndim:
+        are_sizes = a.ndim == 1 and all(map(np.isscalar, parts)) and "auto" not in parts
+        parts = parts if are_sizes and sum(parts) == a.size else parts[: a.ndim]
     is_by_axes = isinstance(parts, (tuple, list)) and len(parts) == a.ndim
     if has_grid(a) and not a._is_counted:
         choose = partial(rechunk, block_size_limit=block_size_limit, balance=balance)

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The decisions in which the two modes differ. Code asks these, and not which mode is on.
+
+Each line has the value with `import tessera`. In Dask mode, every policy has the opposite value.
+"""
+
+takes_booleans_as_mask = False  # `take` selects where booleans are true
+keeps_list_axis = False  # the axis of the only list in an index does not move to the front
+ignores_index_masks = False  # a masked array that is an index counts as its data
+resets_fill_values = False  # joining masked arrays with different fill values gives the default
+keeps_averages_plain = False  # `ma.average` of arrays without masks has no mask
+drops_imaginary_parts = False  # `astype` converts complex to real numbers, with a warning
+refuses_negative_powers = False  # an integer array to a negative scalar power is an error
+drops_extra_arguments = False  # `rechunk` and `blockwise` ignore what matches no axis or index
+merges_short_chunks = False  # `map_overlap` first merges chunks that are shorter than the depth
+probes_chunk_types = False  # a function is tried on empty chunks even if its dtype is declared
+widens_dtypes = False  # a compute widens a declared dtype that cannot hold a function's values
+checks_object_chunks = True  # a function's chunk of objects or strings must have the declared shape
+fills_none_with_zeros = False  # a function on chunks may return None
+falls_back_to_numpy = False  # NumPy runs what has no lazy implementation, on computed arguments
+falls_back_to_dask = False  # what Tessera lacks is left to the code of Dask, or of flox for Dask
+prints_dask_name = False  # the repr of an array starts with "dask.array"
+exposes_task_graphs = False  # arrays and delayed values are collections with a task for each key
+runs_dask_collections = False  # Tessera runs the graphs of Dask's collections, not Dask's scheduler
+reports_to_callbacks = False  # a compute calls Dask's callbacks
+ignores_unknown_options = False  # an unknown keyword of a compute causes a warning, not an error
+starts_several_workers = False  # by default, a local cluster divides the processors among workers
+sends_calls_to_workers = False  # by default, the workers of a local cluster run Python calls
+looks_up_dask_names = False  # Tessera itself uses the Client, compute and persist of `import dask`
+passes_for_dask = False  # xarray and flox take the arrays for Dask's, so they need fewer wrappers
+loads_for_xarray = True  # lazy labels, masks and objects are computed where xarray would refuse
+
+IN_DASK_MODE = {name: not value for name, value in globals().items() if isinstance(value, bool)}
