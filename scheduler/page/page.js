@@ -8,8 +8,7 @@ const PATIENCE_MS = 10000;
 const SPANS_MAX = 8000;
 const WINDOW_US = 60e6;
 const FLOWS_MAX = 12;
-const COLOURS = ["#3b82d6", "#e08a1e", "#2a9d73", "#cf5c9a", "#8a6fdf", "#d9534f", "#27a7bd",
-                 "#98a022"];
+const FIRST_COLOURS = ["#3b82d6", "#e08a1e", "#2a9d73", "#cf5c9a"];
 
 function filled(node, attributes, children) {
   Object.entries(attributes).forEach(([key, value]) => node.setAttribute(key, value));
@@ -165,11 +164,51 @@ function largestFlows(workers, names) {
     .slice(0, FLOWS_MAX);
 }
 
-const colours = new Map();
-function colourOf(operation) {
-  if (!colours.has(operation)) colours.set(operation, COLOURS[colours.size % COLOURS.length]);
-  return colours.get(operation);
+// The coordinates of "#rrggbb" in Oklab, where distance measures how different two colours look.
+function oklab(colour) {
+  const times = (matrix, vector) =>
+    matrix.map(row => row.reduce((sum, factor, i) => sum + factor * vector[i], 0));
+  const linear = [1, 3, 5].map(at => (parseInt(colour.slice(at, at + 2), 16) / 255) ** 2.2);
+  const cones = times([[0.412, 0.536, 0.052], [0.212, 0.681, 0.107], [0.088, 0.282, 0.63]], linear);
+  return times([[0.21, 0.794, -0.004], [1.978, -2.429, 0.451], [0.026, 0.783, -0.809]],
+               cones.map(Math.cbrt));
 }
+
+// Colours that are not glaring and show on both light and dark paper, with their distance from the
+// nearest colour of the palette.
+const candidates = Array.from({length: 4096}, (_, number) =>
+  `#${number.toString(16).padStart(3, "0").replace(/./g, "$&$&")}`)
+  .map(colour => ({colour, place: oklab(colour), distance: Infinity}))
+  .filter(({place: [light, a, b]}) => light > 0.45 && light < 0.86 && Math.hypot(a, b) < 0.2);
+const palette = [];
+
+// After the first colours, the palette grows by the candidate that differs most from all it has.
+function colourAt(index) {
+  while (palette.length <= Math.min(index, candidates.length - 1)) {
+    const colour = FIRST_COLOURS[palette.length] ??
+      candidates.reduce((best, one) => one.distance > best.distance ? one : best).colour;
+    const [light, a, b] = oklab(colour);
+    for (const one of candidates) {
+      const distance = Math.hypot(one.place[0] - light, one.place[1] - a, one.place[2] - b);
+      one.distance = Math.min(one.distance, distance);
+    }
+    palette.push(colour);
+  }
+  return palette[index % palette.length];
+}
+
+// An operation keeps its index in the palette while it is shown, and then frees it for another.
+let colourIndices = new Map();
+function assignColours(operations) {
+  colourIndices = new Map([...colourIndices].filter(([name]) => operations.has(name)));
+  const taken = new Set(colourIndices.values());
+  let index = 0;
+  for (const name of operations.keys()) {
+    while (taken.has(index)) index++;
+    if (!colourIndices.has(name)) colourIndices.set(name, index++);
+  }
+}
+const colourOf = operation => colourAt(colourIndices.get(operation));
 
 // Where each worker begins, and the row of each of its lanes that has tasks. A few workers have
 // their names above them.
@@ -211,6 +250,7 @@ function showStream(all, names, nowUs) {
     operation.us += span.us;
     operations.set(span.operation, operation);
   }
+  assignColours(operations);
   picture.setAttribute("height", height + 20);
   picture.replaceChildren(
     ...["start", "middle", "end"].flatMap((anchor, i) => [

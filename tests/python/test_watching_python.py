@@ -2,7 +2,9 @@
 """What the status, the metrics and the page show of Python functions, runners and failures."""
 
 import functools
+import itertools
 import json
+import math
 import re
 import time
 import urllib.request
@@ -214,3 +216,22 @@ def test_failures_in_a_browser(cluster, tmp_path):
         assert "in inner" in text_of("failures")
         assert page.value("[window.harmed, document.images.length]") == [None, 0]
         assert page.value("document.documentElement.scrollWidth") <= 360
+
+
+@pytest.mark.skipif(browser.PROGRAM is None, reason="Chromium is not installed")
+def test_each_operation_has_its_own_colour(cluster, tmp_path):
+    def colours_after(names):
+        for name in names:
+            cluster.client.submit(named(name, lambda: None)).result(PATIENCE)
+        until(lambda: set(names) <= dict(page.value(legend) or ()).keys())
+        return dict(page.value(legend))
+
+    legend = """[...document.querySelectorAll('#stream li')].map(item =>
+        [item.textContent.split(' ')[0], item.querySelector('rect').getAttribute('fill')])"""
+    with browser.Browser(tmp_path) as page:
+        page.call("Page.navigate", url=cluster.status()["page"])
+        first = colours_after(["kind"])
+        shown = colours_after([f"kind{i}" for i in range(30)])
+    assert shown["kind"] == first["kind"]
+    channels = [bytes.fromhex(colour[1:]) for colour in shown.values()]
+    assert min(math.dist(*pair) for pair in itertools.combinations(channels, 2)) > 15
