@@ -157,7 +157,8 @@ take_at(struct slicing *slicing, int64_t index)
     const int64_t size = slicing->x->grid.axis[slicing->axis].size;
     if (index >= size || index < -size) {
         return tsi_node_fail(slicing->x->session, TESS_EINDEX, "slice",
-                             "%s: index %" PRId64 " on axis %d of size %" PRId64,
+                             "%s: index %" PRId64
+                             " is out of bounds for axis %d with size %" PRId64,
                              shape_text(slicing), index, slicing->axis, size);
     }
     slicing->view.axis[slicing->axis] = -1;

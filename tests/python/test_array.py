@@ -172,7 +172,7 @@ def test_blocks_are_chunks():
     check(x.partitions[:, -1, 0], DATA[:, 3:, :1], exact=True)
     check(x.blocks[..., :0], DATA[..., :0], exact=True)
     assert [block.shape for block in x[0].blocks.ravel()] == [(3, 1), (3, 4), (1, 1), (1, 4)]
-    with pytest.raises(IndexError, match="no chunk 2 on axis 1"):
+    with pytest.raises(IndexError, match="index 2 is out of bounds for axis 1"):
         x.blocks[0, 2]
 
 

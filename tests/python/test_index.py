@@ -95,3 +95,46 @@ def test_a_computed_index_out_of_range_fails_the_compute():
     taken = da.ones(5, chunks=2)[da.arange(7)]
     with pytest.raises(IndexError, match=r"index 5 is out of bounds.*size 5"):
         taken.compute()
+
+
+def _assign(x, key):
+    x[key] = 1
+
+
+OUT_OF_BOUNDS = [
+    np.s_[3],
+    np.s_[None, :, -5],
+    np.s_[..., 5],
+    np.s_[[0, 1], 9],
+    np.s_[:, [1, 9]],
+    np.s_[0, [1, -9]],
+    np.s_[None, 0, :, [1, 9]],
+    np.s_[0, ..., [[1, 9]]],
+    np.s_[0, [0, 1], [1, 9]],
+    np.s_[[0, 1], :, [1, 9]],
+    np.s_[np.eye(3, 4, dtype=bool), [0, 1, 9]],
+]
+
+
+@pytest.mark.parametrize("kind", ["plain", "masked", "M8[s]", "O"])
+def test_an_index_out_of_bounds_is_described_as_by_numpy(kind):
+    data = np.arange(60).reshape(3, 4, 5).astype(int if kind in ("plain", "masked") else kind)
+    x = da.from_array(np.ma.masked_less(data, 9) if kind == "masked" else data, (2, 3, 2))
+    calls = [lambda x, key=key: x[key] for key in OUT_OF_BOUNDS]
+    calls += [lambda x, key=key: _assign(x.copy(), key) for key in OUT_OF_BOUNDS]
+    calls += [lambda x: x[:, :0][0, [0]], lambda x: np.insert(x, 9, 1, axis=1)]
+    calls += [lambda x, at=at: np.take(x, at, axis=2) for at in (5, [0, -6], [[7]])]
+    calls += [lambda x: np.delete(x, 9, axis=1)] * (kind != "O")
+    for call in calls:
+        with pytest.raises(IndexError, match="out of bounds for axis") as expected:
+            call(data)
+        with pytest.raises(IndexError, match=str(expected.value)):
+            call(x)
+
+
+@pytest.mark.parametrize("index", [3, [0, 3], -4])
+def test_a_chunk_index_out_of_bounds_is_described_as_by_numpy(index):
+    with pytest.raises(IndexError) as expected:
+        np.empty((2, 3))[:, index]
+    with pytest.raises(IndexError, match=str(expected.value)):
+        da.ones((4, 6), chunks=2).blocks[:, index]

@@ -153,7 +153,7 @@ def test_options_of_sets():
     [
         (lambda x: da.sort(x, 2), np.exceptions.AxisError, "sort"),
         (lambda x: da.sort(x, order="a"), ValueError, "order= is not supported"),
-        (lambda x: da.partition(x, 4), IndexError, "no index 4"),
+        (lambda x: da.partition(x, 4), IndexError, "index 4 is out of bounds"),
         (lambda x: da.lexsort([]), TypeError, "at least one key"),
         (lambda x: da.lexsort([x, x.T]), ValueError, r"\(4, 3\), not \(3, 4\)"),
         (lambda x: da.searchsorted(x, 1), ValueError, "one axis"),

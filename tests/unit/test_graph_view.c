@@ -538,7 +538,7 @@ Test(graph_view, wrong_slices)
 {
     tess_array *x = matrix();
     EXPECT_FAILED(tess_slice(x, TESS_INDEX(TESS_AT(10))), TESS_EINDEX, "slice: (10, 6)", "index 10",
-                  "axis 0 of size 10");
+                  "is out of bounds for axis 0 with size 10");
     EXPECT_FAILED(tess_slice(x, TESS_INDEX(TESS_WHOLE, TESS_AT(-7))), TESS_EINDEX, "index -7",
                   "axis 1");
     EXPECT_FAILED(tess_slice(x, TESS_INDEX(TESS_RANGE(0, 5, 0))), TESS_EINDEX, "slice: (10, 6)",

@@ -141,8 +141,8 @@ copy_named(tess_task *task, const tess_box *ordered_box, const tess_box *named_b
         int64_t bad = 0;
         if (!copy_blocks(line, own, indices->dtype, writes, bytes, &bad)) {
             return task->fail(task, TESS_EINDEX,
-                              "index %" PRId64 " is out of bounds for axis %d of size %" PRIu64,
-                              bad, axis, line.size);
+                              "index %" PRId64 " is out of bounds for axis %d with size %" PRId64,
+                              bad, axis, (int64_t)line.size);
         }
     }
     return TESS_OK;

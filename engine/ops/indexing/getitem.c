@@ -7,6 +7,7 @@
 #include "engine/graph/broadcast.h"
 #include "engine/graph/selection.h"
 #include "engine/ops/builder.h"
+#include "engine/ops/indexing/points.h"
 
 enum { ENTRIES_MAX = 2 * TESS_NDIM_MAX };
 
@@ -16,6 +17,8 @@ struct key {
     int count;     // of arrays
     uint32_t axes; // of the slice, which the arrays index
     int first;     // where the result has the axes of the points
+    // For each array, the first axis that it indexes, counted before the slice.
+    int own_axis[ENTRIES_MAX];
 };
 
 static int
@@ -76,6 +79,7 @@ split_key(tess_array *x, const tess_indices *indices, tess_array *const *arrays,
           struct key *key)
 {
     int axis = 0;
+    int own_axis = 0;
     for (int i = 0; i < indices->count; i++) {
         tess_index index = indices->index[i];
         int repeats = index.kind == TESS_INDEX_ELLIPSIS ? left : 1;
@@ -83,6 +87,7 @@ split_key(tess_array *x, const tess_indices *indices, tess_array *const *arrays,
             // A mask without axes is a mask of a new axis.
             const int taken = count_axes(index, arrays);
             tess_array *array = arrays[index.start];
+            key->own_axis[key->count] = own_axis;
             key->arrays[key->count++] = taken > 0 ? array : tess_expand_dims(array, TESS_AXIS(0));
             index = taken > 0 ? TESS_WHOLE : TESS_NEWAXIS;
             repeats = taken > 0 ? taken : 1;
@@ -92,6 +97,7 @@ split_key(tess_array *x, const tess_indices *indices, tess_array *const *arrays,
             key->basic.index[key->basic.count++] =
                 index.kind == TESS_INDEX_ELLIPSIS ? TESS_WHOLE : index;
             axis += index.kind != TESS_INDEX_AT;
+            own_axis += index.kind != TESS_INDEX_NEWAXIS;
         }
     }
     return tess_slice(x, key->basic);
@@ -207,6 +213,19 @@ take_points(tess_array *part, const struct key *key, tess_array *const *points, 
     return move_axes(taken, &result, false);
 }
 
+// Returns `result`. An index that is out of bounds is reported with the axis that it has in `x`,
+// and not with the one that it has after slicing and transposing.
+static tess_array *
+report_bounds(struct tsi_builder *builder, tess_array *x, const struct key *key, tess_array *result)
+{
+    for (int i = 0; i < key->count && result->status == TESS_EINDEX; i++) {
+        if (key->arrays[i]->dtype != TESS_BOOL) {
+            tsi_points_check_bounds(builder, x, key->arrays[i], key->own_axis[i]);
+        }
+    }
+    return result;
+}
+
 tess_array *(tess_getitem)(tess_array *x, tess_indices indices, tess_array *const *arrays,
                            int count, tess_points_order order)
 {
@@ -222,7 +241,8 @@ tess_array *(tess_getitem)(tess_array *x, tess_indices indices, tess_array *cons
         return tsi_builder_end(&builder, tess_compress(part, key.arrays[0], key.first));
     }
     count = find_points(&builder, part, &key, points);
-    return tsi_builder_end(&builder, count > 0 ? take_points(part, &key, points, count) : NULL);
+    part = count > 0 ? take_points(part, &key, points, count) : builder.failed;
+    return tsi_builder_end(&builder, report_bounds(&builder, x, &key, part));
 }
 
 tess_array *(tess_setitem)(tess_array *x, tess_indices indices, tess_array *const *arrays,
@@ -242,7 +262,8 @@ tess_array *(tess_setitem)(tess_array *x, tess_indices indices, tess_array *cons
         values = move_axes(tess_assign_mask(part, key.arrays[0], values, key.first), &key, true);
     } else if (key.count > 0) {
         count = find_points(&builder, part, &key, points);
-        values = move_axes(tess_put_points(part, points, count, values, key.first), &key, true);
+        values = tess_put_points(part, points, count, values, key.first);
+        values = move_axes(report_bounds(&builder, x, &key, values), &key, true);
     }
     return tsi_builder_end(&builder, tess_assign(x, key.basic, values));
 }

@@ -41,7 +41,7 @@ tsi_indices_locate(int64_t *places, int64_t count, const int64_t *const *indices
             if (index < 0 || index >= size) {
                 return tsi_error_set(error, TESS_EINDEX,
                                      "index %" PRId64
-                                     " is out of bounds for an axis of size %" PRId64,
+                                     " is out of bounds for an axis with size %" PRId64,
                                      indices[a][k], size);
             }
             const int64_t start = step < size ? index - index % step : 0;

@@ -67,10 +67,27 @@ tsi_points_read(struct tsi_builder *builder, const tess_array *indices)
     return read_repeated(builder, indices, &indices->grid);
 }
 
+void
+tsi_points_check_bounds(struct tsi_builder *builder, tess_array *x, const tess_array *indices,
+                        int axis)
+{
+    const int64_t size = x->grid.axis[axis].size;
+    const int64_t *list = tsi_points_read(builder, indices);
+    const int64_t count = list != NULL ? tsi_node_count(indices) : 0;
+    for (int64_t k = 0; k < count; k++) {
+        if (list[k] < -size || list[k] >= size) {
+            tsi_builder_fail(builder, x, TESS_EINDEX,
+                             "index %" PRId64 " is out of bounds for axis %d with size %" PRId64,
+                             list[k], axis, size);
+            return;
+        }
+    }
+}
+
 // NULL unless all indices can be read.
 static const int64_t *
 locate_now(struct tsi_builder *builder, const struct tsi_points *points, tess_array *const *indices,
-           int count, const int64_t *cuts)
+           int count, int axis, const int64_t *cuts)
 {
     const int64_t *lists[TESS_NDIM_MAX];
     for (int a = 0; a < count; a++) {
@@ -83,6 +100,9 @@ locate_now(struct tsi_builder *builder, const struct tsi_points *points, tess_ar
     int64_t *places = tsi_builder_alloc(builder, points->count, sizeof *places);
     if (places != NULL &&
         tsi_indices_locate(places, points->count, lists, count, cuts, &error) != TESS_OK) {
+        for (int a = 0; a < count; a++) {
+            tsi_points_check_bounds(builder, points->cut, indices[a], axis + a);
+        }
         tsi_builder_fail(builder, points->cut, TESS_EINDEX, "%s", error.text);
     }
     return places;
@@ -120,6 +140,7 @@ tsi_points_find(struct tsi_builder *builder, tess_array *x, tess_array *const *i
         return false;
     }
     points->count = tsi_node_count(repeated[0]);
+    points->listed = locate_now(builder, points, indices, count, axis, cuts);
     if (points->count > 0 && points->line->grid.axis[axis].size == 0) {
         tsi_builder_fail(builder, x, TESS_EINDEX, "every index is out of bounds for an empty axis");
     }
@@ -128,7 +149,6 @@ tsi_points_find(struct tsi_builder *builder, tess_array *x, tess_array *const *i
     grid.axis[axis] = tsi_axis_regular(1, 1);
     const int64_t row = tsi_number_larger(tsi_grid_chunk_elements_max(&grid), 1);
     tsi_chunking_split(builder, &points->grid, 0, tsi_chunking_room(x) / row);
-    points->listed = locate_now(builder, points, indices, count, cuts);
     if (points->listed == NULL) {
         points->places = locate_later(points, indices, count, cuts);
         tsi_builder_ok(builder, points->places);

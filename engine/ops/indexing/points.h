@@ -21,6 +21,11 @@ struct tsi_points {
 bool tsi_points_check(struct tsi_builder *builder, tess_array *x, tess_array *const *indices,
                       int64_t count, int axis);
 
+// Fails if `indices` can be read at once and one of them is out of bounds for `axis` of `x`. It
+// describes the failure of a step that has numbered the axes differently or does not know them.
+void tsi_points_check_bounds(struct tsi_builder *builder, tess_array *x, const tess_array *indices,
+                             int axis);
+
 // No place is negative or beyond the line.
 bool tsi_points_find(struct tsi_builder *builder, tess_array *x, tess_array *const *indices,
                      int count, int axis, struct tsi_points *points);

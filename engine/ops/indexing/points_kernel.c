@@ -69,7 +69,7 @@ add_indices(tess_task *task, const tess_box *box, int64_t size, int64_t step, bo
         const int64_t index = indices[k] + (indices[k] < 0 ? size : 0);
         if (index < 0 || index >= size) {
             return task->fail(task, TESS_EINDEX,
-                              "index %" PRId64 " is out of bounds for an axis of size %" PRId64,
+                              "index %" PRId64 " is out of bounds for an axis with size %" PRId64,
                               indices[k], size);
         }
         offsets[k] = (is_first ? 0 : offsets[k]) + index * step;

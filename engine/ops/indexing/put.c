@@ -124,8 +124,9 @@ TSI_BUILD(insert, tess_array *x, tess_array *indices, tess_array *values, int ax
     for (int64_t k = 0; k < count && list != NULL; k++) {
         if (list[k] < -size || list[k] > size) {
             return tsi_builder_fail(builder, x, TESS_EINDEX,
-                                    "index %" PRId64 " is out of bounds for axis %d", list[k],
-                                    axis);
+                                    "index %" PRId64
+                                    " is out of bounds for axis %d with size %" PRId64,
+                                    list[k], axis, size);
         }
         list[k] += list[k] < 0 ? size : 0;
         is_one_place = is_one_place && list[k] == list[0];
@@ -150,7 +151,11 @@ TSI_BUILD(delete, tess_array *x, tess_array *indices, int axis)
     if (tsi_points_check(builder, x, &indices, 1, axis)) {
         tess_array *yes = tess_ones(x->session, TESS_SCALAR_SHAPE, TESS_CHUNKS_NONE, TESS_BOOL);
         tess_array *all = tsi_array_rechunk(yes, &(struct tsi_grid){1, {x->grid.axis[axis]}});
-        x = tess_compress(x, tess_put(all, indices, tess_scalar_int(x->session, 0), 0), axis);
+        tess_array *kept = tess_put(all, indices, tess_scalar_int(x->session, 0), 0);
+        if (kept->status == TESS_EINDEX) {
+            tsi_points_check_bounds(builder, x, indices, axis);
+        }
+        x = tess_compress(x, kept, axis);
     }
     return x;
 }

@@ -49,9 +49,9 @@ find_ranks(tess_array *x, struct options *options)
     for (int64_t i = 0; i < options->kth_count && tsi_grid_element_count(&x->grid) > 0; i++) {
         const int64_t rank = options->kth[i] < 0 ? options->kth[i] + length : options->kth[i];
         if (rank < 0 || rank >= length) {
-            return TSI_ARRAY_FAIL(x, TESS_EINDEX,
-                                  "axis %d of size %" PRId64 " has no index %" PRId64,
-                                  options->axis, length, options->kth[i]);
+            return TSI_ARRAY_FAIL(
+                x, TESS_EINDEX, "index %" PRId64 " is out of bounds for axis %d with size %" PRId64,
+                options->kth[i], options->axis, length);
         }
         options->from = rank < options->from ? rank : options->from;
         options->to = rank < options->to ? options->to : rank + 1;

@@ -145,7 +145,7 @@ def _with_axes_changed(grid: Grid, key: tuple[Any, ...]) -> Grid:
 
 
 def _out_of_bounds(index: Any, axis: int, size: int) -> IndexError:
-    return IndexError(f"x[…]: the index {index} is out of bounds for axis {axis} of length {size}")
+    return IndexError(f"x[…]: index {index} is out of bounds for axis {axis} with size {size}")
 
 
 def basic(grid: Grid, key: Sequence[Any]) -> Grid:
@@ -175,8 +175,8 @@ def groups_of(numbers: Any) -> list[Any]:
     return np.split(order, np.flatnonzero(np.diff(numbers[order])) + 1) if len(order) else []
 
 
-def taken(grid: Grid, indices: Any, axis: int) -> Grid:
-    """Take a NumPy vector of indices along an axis.
+def taken(grid: Grid, indices: Any, axis: int, named: int | None = None) -> Grid:
+    """Take a NumPy vector of indices along an axis, which errors call `named` if that is given.
 
     Each new chunk first collects its elements from one old chunk after the other, and then sorts
     them, so the number of tasks does not grow with the number of indices.
@@ -186,7 +186,7 @@ def taken(grid: Grid, indices: Any, axis: int) -> Grid:
     grid = grid.sized("take", [axis])
     size, borders, step = grid.shape[axis], grid.borders[axis], max(1, *grid.chunks[axis])
     if len(wrong := indices[(indices < -size) | (indices >= size)]):
-        raise _out_of_bounds(wrong[0], axis, size)
+        raise _out_of_bounds(wrong[0], axis if named is None else named, size)
     if not len(indices):
         return basic(grid, along(axis, slice(0)))
     indices = indices.astype(np.int64) % size

@@ -165,7 +165,8 @@ def _getitem(x: Any, key: Any, arrays: list[Any], ellipsis: int, order: int) -> 
     elif is_mask:
         grid = indexing.selected(grid, grid_of(index), axis)
     else:
-        grid = indexing.taken(grid, known, axis)
+        named = sum(one is not None for some in entries[:at] for one in some)
+        grid = indexing.taken(grid, known, axis, named)
     advanced = [i for i, one in enumerate(key) if i == at or type(one) is int]
     is_apart = advanced[-1] - advanced[0] >= len(advanced)
     if order == FIRST or (order == NUMPY and is_apart):

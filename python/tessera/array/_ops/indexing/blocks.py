@@ -26,8 +26,8 @@ def _take(x: Array, axis: int, part: Any) -> Array:
     check_chunk_objects("x.blocks[…]", x.numblocks[axis], "sizes along an axis")
     try:
         chosen = np.atleast_1d(np.arange(x.numblocks[axis])[part])
-    except IndexError:
-        raise IndexError(f"x.blocks[…]: there is no chunk {part} on axis {axis}") from None
+    except IndexError as error:
+        raise IndexError(f"x.blocks[…]: {error}".replace("axis 0", f"axis {axis}")) from None
     if chosen.size and tasks_of(x):
         return hooks.grid.chosen_chunks(x, axis, chosen.tolist())  # type: ignore[no-any-return]
     if not is_expression(x) or x._is_counted:
