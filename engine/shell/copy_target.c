@@ -8,6 +8,8 @@
 #include "engine/shell/shell.h"
 #include "engine/storage/dataset.h"
 
+#define OVERWRITE_HINT "; to replace it, pass --overwrite"
+
 static bool
 ends_with(const char *path, const char *ending)
 {
@@ -79,7 +81,8 @@ check_name(struct tsi_shell *shell, const tess_entry *entry)
                              "an NPY file takes one array: name it as STORE/NAME");
     }
     return shell->writing.mode == TESS_STORE_CREATE && lstat(shell->target, &info) == 0
-               ? tsi_error_set(&shell->error, TESS_EINVAL, "%s already exists", shell->target)
+               ? tsi_error_set(&shell->error, TESS_EINVAL, "%s already exists" OVERWRITE_HINT,
+                               shell->target)
                : TESS_OK;
 }
 
@@ -185,8 +188,9 @@ tsi_shell_validate(struct tsi_shell *shell, const char *name, const tess_entry *
     tess_dataset *target = open_target(shell);
     tess_entry *old = (tess_entry *)describe(shell, target, name);
     if (old != NULL && (old->is_group != entry->is_group || (!old->is_group && !replaces))) {
-        status = tsi_error_set(&shell->error, TESS_EINVAL, "%s: %s '/%s' already exists",
-                               shell->target, old->is_group ? "a group" : "an array", name);
+        status = tsi_error_set(&shell->error, TESS_EINVAL, "%s: %s '/%s' already exists%s",
+                               shell->target, old->is_group ? "a group" : "an array", name,
+                               old->is_group == entry->is_group ? OVERWRITE_HINT : "");
     } else if (old != NULL && replaces) {
         status = check_kept(shell, target, name, entry, old);
     }

@@ -261,6 +261,9 @@ Test(store, raw_files_and_stacks_have_their_elements_and_refuse_what_cannot_be)
     fails(tess_open_stack(session, paths, 0, 0, false, any), TESS_EINVAL, "no files");
     cr_assert_eq(tess_store(x, paths[0], NULL, NULL), TESS_EIO);
     cr_assert_eq(tess_store(NULL, room, NULL, NULL), TESS_EINVAL);
+    succeeds(tess_store(x, at("twice"), NULL, NULL));
+    cr_assert_eq(tess_store(x, at("twice"), NULL, NULL), TESS_EINVAL);
+    cr_assert(strstr(tess_session_error(session), "set the mode TESS_STORE_REPLACE") != NULL);
     end();
 }
 

@@ -1,14 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Functions of Python's on chunks, in this process."""
 
+import contextlib
 import contextvars
 import gc
+import os
+import re
+import traceback
 import weakref
 
 import numpy as np
 import pytest
 import tessera.array as da
 from grids import DTYPES, GRIDS, check, values
+from tessera.distributed import Client
 
 DATA = np.random.default_rng(1).integers(0, 99, (5, 6)).astype(float)
 MODES = {"reflect": "symmetric", "periodic": "wrap", "nearest": "edge", 0: "constant"}
@@ -202,3 +207,32 @@ def test_a_function_sees_the_context_of_the_compute():
     assert y.sum().compute() == y.persist().sum().compute() == 12
     factor.reset(token)
     assert y.sum().compute() == 4
+
+
+def refuse(block):
+    raise ValueError("not this block")
+
+
+def shown_error(x):
+    """What Python prints below the traceback of a failed compute."""
+    with pytest.raises((ValueError, TypeError)) as caught:
+        x.compute()
+    return str(caught.value), "".join(traceback.format_exception_only(caught.value))
+
+
+@pytest.mark.parametrize("on_cluster", [False, True])
+def test_a_note_names_the_call_and_repeats_nothing(x, on_cluster):
+    failing = [
+        x.map_blocks(refuse, dtype=float),
+        x.map_blocks(float, dtype=float),  # which has no frame of its own
+        x.map_blocks(lambda block: None, dtype=float),
+        x.map_overlap(refuse, 1, boundary=0, dtype=float),
+        da.blockwise(refuse, "ij", x, "ij", dtype=float),
+        da.apply_gufunc(refuse, "()->()", x, output_dtypes=float),
+        da.apply_along_axis(refuse, 0, x, dtype=float, shape=()),
+    ]
+    with Client(n_workers=1, threads_per_worker=1) if on_cluster else contextlib.nullcontext():
+        for message, shown in map(shown_error, failing):
+            assert shown.count(f": {message}") == 1
+            assert re.search(r"map_blocks\(\w+\) at .*test_map_blocks.py:\d+, chunk \d", shown)
+            assert os.path.dirname(da.__path__[0]) + os.sep not in shown

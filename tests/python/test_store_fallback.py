@@ -62,7 +62,7 @@ def test_every_kind_of_write(place):
     assert x.chunksize == (3, 5) and "reader: zarr-python" in x.explain()
     assert list(group := da.open_store(url, "g")) == ["a"] and group["a"].attrs == {"n": 1}
     equal(x, A)
-    with pytest.raises(ValueError, match=r"exists|already"):
+    with pytest.raises(ValueError, match="pass overwrite=True"):
         x.to_zarr(url, "g/a", **settings)
     with pytest.raises(ValueError, match="group"):
         x.to_zarr(url, "g", overwrite=True, **settings)

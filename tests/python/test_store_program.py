@@ -88,7 +88,7 @@ def test_one_array_of_a_file_is_copied_on_a_cluster(tmp_path):
     with h5py.File("a.h5", "w") as file:
         file["g/a"] = A
     np.save("a.npy", 0)
-    assert "already" in run("copy a.h5/g/a a.npy", 1)
+    assert "already exists; to replace it, pass --overwrite" in run("copy a.h5/g/a a.npy", 1)
     with Daemons(tmp_path) as daemons:
         daemons.scheduler()
         daemons.worker()
@@ -226,7 +226,7 @@ def test_a_copy_that_is_refused_writes_nothing(tmp_path):
     new = xarray.Dataset({"p": ("lat", [3.0, 4.0])}, {"lat": [10, -10]}, {"title": "new"})
     new.to_netcdf("b.nc")
     before = contents(tmp_path)
-    assert "'/lat' already" in run("copy b.nc a", 1)
+    assert "'/lat' already exists; to replace it, pass --overwrite" in run("copy b.nc a", 1)
     assert "another coordinate 'lat'" in run("copy b.nc a --overwrite", 1)
     assert "inside of the source" in run("copy a a/versions/one", 1)
     assert contents(tmp_path) == before

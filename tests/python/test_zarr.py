@@ -352,7 +352,7 @@ def test_what_is_not_known_is_refused_by_name(tmp_path, fields, words):
 @pytest.mark.parametrize(
     ("a", "name", "options", "words"),
     [
-        (A, "g/a", {}, "an array '/g/a' already"),
+        (A, "g/a", {}, "an array '/g/a' already exists; to replace it, pass overwrite=True"),
         (A, "g", {"overwrite": True}, "a group '/g' already"),
         (A, "g/a/b", {}, "not a group"),
         (A, "b", {"zarr_format": 2}, "not a group of format 2"),

@@ -219,9 +219,9 @@ prepare_new(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
 {
     const struct tsi_zarr_node *old = &storing->old;
     if (old->format != 0 && (!old->is_array || storing->mode == TESS_STORE_CREATE)) {
-        return tsi_error_set(error, TESS_EINVAL, "%s '/%s' already exists%s",
-                             old->is_array ? "an array" : "a group", storing->name,
-                             old->is_array ? "; to replace it, ask to overwrite it" : "");
+        return tsi_error_set(
+            error, TESS_EINVAL, "%s '/%s' already exists%s", old->is_array ? "an array" : "a group",
+            storing->name, old->is_array ? "; to replace it, set the mode TESS_STORE_REPLACE" : "");
     }
     int format = options->format;
     tess_status status =

@@ -103,6 +103,7 @@ NOT_ON_WORKERS = (
     "is read through zarr-python, fsspec or h5py, as explain() shows, needs --allow-pickle too"
 )
 KEPT_MAX = 64  # a compute tells of one failure, though all its threads may have had one
+RAISED = re.compile(r"(exception #(\d+) )?raised (?:([\w.]+)\.)?(\w+): ")
 TRACE_MARK = "\n\nOn the worker:\n"
 
 # A message of the library has 1023 bytes. The rest is for the place of the call and for a remark.
@@ -115,13 +116,14 @@ _kept: dict[int, BaseException] = {}
 
 
 def summary(error: BaseException, with_module: bool = False) -> str:
-    """An exception of a function on chunks in a line, with the place that raised it."""
+    """An exception of a function on chunks in a line, with its last place outside Tessera."""
     import traceback
 
-    frame = traceback.extract_tb(error.__traceback__)[-1]
+    frames = reversed(traceback.extract_tb(error.__traceback__))
+    places = (f" ({x.filename}:{x.lineno})" for x in frames if not x.filename.startswith(PACKAGE))
     kind = type(error)
     module = f"{kind.__module__}." if with_module and kind.__module__ != "builtins" else ""
-    return f"raised {module}{kind.__name__}: {error} ({frame.filename}:{frame.lineno})"
+    return f"raised {module}{kind.__name__}: {error}{next(places, '')}"
 
 
 def _trace(error: BaseException, capacity: int) -> str:
@@ -165,8 +167,14 @@ def keep(error: BaseException) -> str:
     return f"exception #{number} {summary(error)}"
 
 
+def _origin(message: str) -> str:
+    """Return the note that names the operation and the chunk, but not the exception again."""
+    return f"Raised in {RAISED.split(message)[0].removesuffix(': ')}"
+
+
 def _of_library(status: str, message: str) -> Exception:
     narrower = (kind for of, words, kind in NARROWER if of == status and words in message)
+    message = message.replace("set the mode TESS_STORE_REPLACE", "pass overwrite=True")
     error = next(narrower, ERRORS.get(status, RuntimeError))(message)
     if isinstance(error, FileNotFoundError):
         error.errno = errno.ENOENT
@@ -178,13 +186,13 @@ def _of_message(status: str, message: str) -> BaseException:
         error: BaseException = ValueError(NOT_ON_WORKERS)
         error.add_note(message)
         return error
-    raised = re.search(r"(exception #(\d+) )?raised (?:([\w.]+)\.)?(\w+): ", message)
+    raised = RAISED.search(message)
     if raised is None and ": the matrix is " in message:
         return np.linalg.LinAlgError(message)
     if raised is None:
         return _of_library(status, message)
     if (own := _kept.pop(int(raised[2] or 0), None)) is not None:
-        own.add_note(message.replace(raised[1], ""))
+        own.add_note(_origin(message))
         return own
     kind = getattr(sys.modules.get(raised[3] or "builtins"), raised[4], None)
     kind = kind or {one.__name__: one for one in UndeclaredError.__subclasses__()}.get(raised[4])
@@ -208,8 +216,10 @@ def exception_of(status: str, message: str) -> BaseException:
     error: BaseException | None = exceptions.rebuild(mark + details + end) if mark else None
     if error is None:
         error = _of_message(status, head + remark)
-    else:
-        error.add_note(head + remark)
+    else:  # the head may have what the rest lacks: the function's line, or an unshortened message
+        is_told = trace and str(error) in head
+        error.add_note(_origin(head) if is_told else head.replace(f": {error}", "", 1))
     if trace:
-        error.add_note(f"\nOn the worker:\n{trace.rstrip()}")
+        frames = re.split(r"\n(?! )", trace)[0]  # without the exception, which follows them
+        error.add_note(f"\nOn the worker:\n{frames}")
     return error

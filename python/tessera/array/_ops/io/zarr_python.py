@@ -219,7 +219,11 @@ class Target:
         if isinstance(self.where, str) and self.where.endswith(".zip"):
             raise TypeError(f"to_zarr: {x.dtype} with these codecs cannot be written to a zip file")
         given = _arguments(x, self._format_of_root() | self.settings)
-        made = _zarr().create_array(self.where, name=self.name, overwrite=overwrite, **given)
+        try:
+            made = _zarr().create_array(self.where, name=self.name, overwrite=overwrite, **given)
+        except library("zarr", "this Zarr store").errors.ContainsArrayError as error:
+            error.add_note("To replace it, pass overwrite=True.")
+            raise
         return self._configured(made)
 
     def label(self, array: Any) -> None:
