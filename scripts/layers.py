@@ -25,6 +25,7 @@ LAYERS = [
     array._ops.indexing array._ops.scan array._ops.reduction array._ops.sort array._ops.statistics
     array._ops.signal array.overlap array._ops.random array.random array._ops.linalg array._ops.fft
     array._ops.io array._encodings array._classes array._grid array array_api
+    _serialize.values
     base diagnostics tasks
     _distributed _distributed.calls _distributed.client _distributed.cluster _distributed.slurm
     jobqueue distributed messages worker celery mpi _worker

@@ -51,9 +51,9 @@ _HOMES = {
 }
 
 _hooks.bind(
+    FunctionHandle="tessera.array._functions.execution:FunctionHandle",
     array="tessera.array",
     array_api="tessera.array_api",
-    cluster_graphs="tessera._distributed.client.graphs",
     dask_array="tessera._compat.dask.array",
     dask_collections="tessera._compat.dask.collections",
     dask_distributed="tessera._compat.dask.distributed",
@@ -62,13 +62,10 @@ _hooks.bind(
     dask_protocol="tessera._compat.dask.protocol",
     distributed="tessera.distributed",
     encodings="tessera.array._encodings.dispatch",
-    evaluation="tessera._graph.evaluation",
-    function_runner="tessera.array._functions.execution",
     grid="tessera.array._grid",
     masked="tessera.array._classes.masked",
     patches="tessera._compat.patches",
     strings="tessera.array._encodings.strings",
-    task_arrays="tessera.array._functions.from_tasks",
     unsized="tessera.array._functions.unsized",
 )
 sys.meta_path.append(_moved.Finder())

@@ -32,6 +32,7 @@ from tessera._distributed.client import tunnel as _tunnel
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.coordination import Event, Lock, Queue, Semaphore, Variable
 from tessera._distributed.client.futures import Future, fire_and_forget, futures_of
+from tessera._distributed.client.graphs import ClientQueue
 from tessera._distributed.client.methods import Work
 from tessera._distributed.client.named import close_sessions
 from tessera._distributed.client.report import performance_report
@@ -219,7 +220,7 @@ class Client(Work):
         self._by_key = weakref.WeakValueDictionary[Any, Future]()
         self._executor = concurrent.futures.ThreadPoolExecutor(thread_name_prefix="tessera")
         _pickling.set_rule(self.session, self._allow_pickle, self.cluster, self._timeout)
-        dispatcher = Dispatcher(self, self._where, self._allow_pickle)
+        dispatcher = Dispatcher(self, self._where, self._allow_pickle, ClientQueue)
         dispatcher.is_asynchronous, dispatcher.is_dask = self._is_asynchronous, self._is_dask
         dispatcher.wants_threads = self._wants_threads and not self._allow_pickle
         self._dispatcher = dispatcher

@@ -19,7 +19,6 @@ from tessera._graph.expressions import without_origin
 from tessera._graph.nodes import Node, _run_fused, fused, postorder, private_inputs
 from tessera._graph.placement import may_run_in_engine
 from tessera._runtime import sessions
-from tessera._util import hooks
 
 INPUTS_MAX = 16
 
@@ -58,8 +57,7 @@ def _function_of(
     if not is_local and feeds.constant_bytes(inside) > feeds.SMALL_BYTES:
         return None
     inputs = [without_origin(x) for x in arrays]
-    chunk, memo = partial(_mapped, calls), graph.how.memo
-    return hooks.task_arrays.from_function(chunk, source, memo, tasks, inputs)
+    return list(source.as_function(partial(_mapped, calls), graph.how.memo, tasks, inputs))
 
 
 def absorbed(graph: Discovery, roots: Sequence[Node], order: Sequence[Node]) -> dict[int, Any]:

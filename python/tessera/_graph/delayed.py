@@ -141,7 +141,9 @@ class Delayed(Deferred):
         >>> delayed(max)(2, 5).compute()
         5
         """
-        return hooks.array.compute(self, **options)[0]
+        from tessera._graph.compute import compute
+
+        return compute(self, **options)[0]
 
     def persist(self, **options: Any) -> Delayed:
         """Start the call, and return a delayed value that holds its result.
@@ -161,7 +163,9 @@ class Delayed(Deferred):
         If the call runs on workers, this method returns without waiting for it. If it runs in this
         process, the method waits.
         """
-        persisted: Delayed = hooks.array.persist(self, **options)[0]
+        from tessera._graph.compute import persist
+
+        persisted: Delayed = persist(self, **options)[0]
         return persisted
 
     def visualize(self, *args: Any, **options: Any) -> Any:

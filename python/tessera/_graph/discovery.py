@@ -29,7 +29,6 @@ from tessera._graph.tasks import ChunkTask, Task, _as_array, postponed
 from tessera._graph.writes import Write, perform
 from tessera._runtime import sessions
 from tessera._serialize import pickling
-from tessera._util import hooks
 from tessera._util.nested import mapped
 from tessera._util.warnings import warn
 
@@ -234,7 +233,9 @@ class Discovery:
     def _corrected(self, x: Any) -> Any:
         """Return what a write takes for `x`. Its targets were made for the declared shape."""
         if x._is_pending:
-            hooks.unsized.resolve(x, how=self.how)
+            from tessera._graph.evaluation import resolve
+
+            resolve(x, how=self.how)
         real = self.real(x)
         return real if real is not None and real is not x and real.chunks == x.chunks else x
 
@@ -254,7 +255,7 @@ class Discovery:
 
         def function(handle: Any, number: int, result: Any) -> Any:
             own = absorbed.get(handle.token)
-            return own and hooks.task_arrays.in_form_of(result, own[number])
+            return own and expressions.in_form_of(result, own[number])
 
         if not absorbed:
             return made
@@ -273,9 +274,7 @@ class Discovery:
                 )
             if number not in hold.wholes:
                 hold.wholes[number], hold.is_stale = result, True
-                made = self._stand_in_arrays[hold.token, number] = hooks.task_arrays.stand_in(
-                    result
-                )
+                made = self._stand_in_arrays[hold.token, number] = handle.stand_in(result)
                 self.stand_ins[handles_of([made], self.how)[0].token] = hold, number
             return self._stand_in_arrays[hold.token, number]
 
@@ -295,7 +294,7 @@ class Discovery:
     def _expand_request(self, request: Request) -> None:
         if isinstance(request, Hold):
             request.refresh()
-        arrays = self.visible_arrays(request) if hooks.loaded("function_runner") else []
+        arrays = self.visible_arrays(request)
         request.handles, inputs = handles_of(arrays, self.how), list(request.args)
         sources = [x for x in request.handles if x.source or x.token in self.stand_ins]
         needed = expressions.needed_chunks(arrays, sources, self.how) if sources else {}

@@ -12,7 +12,8 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph import plan
-from tessera._graph.collections import is_expression, tasks_of
+from tessera._graph.cluster import Queue, queue_of
+from tessera._graph.collections import Masked, has_grid, is_expression, tasks_of
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.executor import TURN_SECONDS, Executor
 from tessera._graph.expressions import handles_of
@@ -23,13 +24,13 @@ from tessera._graph.results import Results
 from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
 from tessera._graph.reuse.memo import holding
 from tessera._graph.reuse.sharing import shared
-from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through
+from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
 from tessera._graph.staging import Staged, staged
 from tessera._graph.task_graph import filled
 from tessera._graph.tasks import Task
 from tessera._runtime import progress, sessions
 from tessera._runtime.errors import UndeclaredError
-from tessera._util import hooks
+from tessera._serialize.tokens import given_name, with_name
 from tessera._util.warnings import warn
 
 
@@ -60,7 +61,7 @@ def _is_working(node: Node) -> bool:
 class Run:
     """One attempt at a staged compute."""
 
-    def __init__(self, work: Staged, queue: Any, keeps_results: bool) -> None:
+    def __init__(self, work: Staged, queue: Queue | None, keeps_results: bool) -> None:
         self._work, self._how, self._queue = work, work.graph.how, queue
         self._keeps_results, self._memo = keeps_results, work.graph.how.memo
         self._boxes: list[tuple[Any, int, Any]] = []  # on the workers, for another attempt
@@ -99,7 +100,7 @@ class Run:
 
     def _run_tasks(self, tasks: list[Node]) -> None:
         for some in _phases(tasks) if self._queue else [tasks] if tasks else []:
-            if some[0].is_remote:
+            if self._queue and some[0].is_remote:
                 self._queue.submit(some)
                 continue
             if self._queue:
@@ -218,13 +219,45 @@ def real_arrays(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
             _take_step(how)
 
 
+def lasting(arrays: Sequence[Any], how: Scheduling | None) -> list[Any]:
+    """Return the real arrays. Unless this is a part of a compute, placeholders keep them."""
+    how = how or scheduling_of({})
+
+    def attempt(own: Scheduling) -> list[Any]:
+        real = real_arrays(arrays, own)
+        if how.memo is None:
+            own.memo.resolver.keep_sizes()
+        return real
+
+    return attempted(attempt, arrays, how, is_lasting=True)
+
+
+def resolve(*arrays: Any, how: Scheduling | None = None) -> None:
+    """Replace the placeholders among the arrays by what they stand for."""
+    pending = [x for x in arrays if x._is_pending]
+    for x, made in zip(pending, lasting(pending, how) if pending else (), strict=True):
+        if isinstance(made, Masked):
+            raise TypeError(
+                "a function returned masked chunks; declare that with meta=numpy.ma.array([])"
+            )
+        if has_grid(made):
+            raise TypeError(
+                f"a function returned chunks of type {type(made._meta).__name__}; declare that "
+                "with meta="
+            )
+        # A graph may already refer to the chunks of `x` by its name.
+        name = x.name if given_name(x) or x._origin.step.token else None
+        _core.replace(x, _core.alias(made))
+        with_name(x, name)
+
+
 def _run(
     roots_in: Callable[[Discovery], list[Node]], keeps_results: bool, how: Scheduling
 ) -> list[Any]:
     choices = Choices()
     with _in_session(how):
         while True:
-            queue = None if sessions.is_local(how.session) else hooks.cluster_graphs.Queue(how)
+            queue = queue_of(how)
             work = staged(roots_in, how._replace(through=None), choices, queue, keeps_results)
             if work is None:
                 _take_step(how)

@@ -19,14 +19,15 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph.annotations import annotated
+from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed, _itself, delayed
 from tessera._graph.nodes import FusedCall, _run_fused
 from tessera._graph.scheduling import OPTIONS
 from tessera._graph.task_graph import GRAPH_PREFIX, Constant, Deferred
 from tessera._graph.tasks import Task, postponed
+from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import claim_of, combined_key
-from tessera._serialize.values import Promise
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera._util.nested import SCALARS, leaves
 
 HASHED = re.compile(r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$")  # a token or a UUID
@@ -346,4 +347,4 @@ def get(dsk: Any, keys: Any, **options: Any) -> Any:
         for name, value in options.items()
         if name in OPTIONS or (name == "callbacks" and policy.reports_to_callbacks)
     }
-    return hooks.array.compute(delayed_of(dsk, keys), **own)[0]
+    return compute(delayed_of(dsk, keys), **own)[0]

@@ -3,10 +3,13 @@
 
 from __future__ import annotations
 
+import abc
 import itertools
 import math
 import operator
-from collections.abc import Callable, Iterator, Mapping, Sequence
+import weakref
+from array import array
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -14,18 +17,46 @@ import numpy as np
 from tessera import _core
 from tessera._graph.scheduling import Scheduling, without_passes
 from tessera._runtime import limits
-from tessera._util import hooks
+from tessera._runtime.sessions import current
 
 TARGET, TOKEN, CHUNK, CHUNK_COUNT, COST, IS_REPEATED = range(6)  # as in tess_planned_task
 
 Box = tuple[range, ...]  # of chunk indices
 
 
+class Handle(bytearray):
+    """Stands for a Python function in expressions (array/_functions/execution.py)."""
+
+    def stand_in(self, result: Any) -> Any:
+        """Return a function without inputs that is declared like a result, and is only planned."""
+        raise NotImplementedError
+
+
+class Source(abc.ABC):
+    """A kernel whose chunks are the results of Python tasks (array/_functions/from_tasks.py)."""
+
+    @abc.abstractmethod
+    def as_function(
+        self, chunk: Callable[..., Any], memo: Any, numbers: Iterable[int], inputs: Sequence[Any]
+    ) -> list[Any]:
+        """Return its arrays, if the tasks with these numbers give `chunk(number, *blocks)`."""
+
+    @abc.abstractmethod
+    def unpickled(self, data: Any, shape: tuple[int, ...]) -> list[Any]:
+        """Return the arrays of a box of chunks whose pickle is an array of bytes on the workers."""
+
+    @abc.abstractmethod
+    def handed_over(self, parts: list[Any]) -> list[Any]:
+        """Return arrays that refer only to the list `parts`, which may be cleared once they persist."""
+
+
+with_delayed_calls = weakref.WeakValueDictionary[int, Handle]()  # by their tokens
+
+
 def handles_of(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the handles of the Python functions that the arrays call."""
-    kernels = hooks.loaded("function_runner")
-    found = _core.lenders(how.session, tuple(arrays)) if kernels and arrays else []
-    return [x for x in found if isinstance(x, kernels.FunctionHandle)]
+    found = _core.lenders(how.session, tuple(arrays)) if arrays else []
+    return [x for x in found if isinstance(x, Handle)]
 
 
 class PlannedTasks(NamedTuple):
@@ -106,6 +137,30 @@ def substituted_throughout(
         arrays = made
 
 
+def packed(chunks: Sequence[Sequence[int]]) -> tuple[bytes, ...]:
+    """Return chunks of these sizes in the form that the extension takes."""
+    return tuple(array("q", sizes).tobytes() for sizes in chunks)
+
+
+def lent(data: Any, dtype: str, chunks: Sequence[Sequence[int]]) -> Any:
+    """Return an array that reads the memory of a NumPy array."""
+    return _core.from_buffer(current(), data, dtype, packed(chunks))
+
+
+def zeros(chunks: Sequence[Sequence[int]], dtype: Any) -> Any:
+    """Return an array of zeros, for a dtype of the engine."""
+    return _core.full(current(), tuple(map(sum, chunks)), packed(chunks), dtype.name, 0)
+
+
+def in_form_of(result: Any, x: Any) -> Any:
+    """Return `x` as a substitute for the result of a function. None stays None.
+
+    The planner treats it like that result, so the bits of a compute do not depend on the feed.
+    """
+    form = result.dtype.name, result.shape, packed(result.chunks)
+    return None if x is None else _core.apply(None, 0, b"", x, (x,), (form,), 0, ())[0]
+
+
 def without_origin(x: Any) -> Any:
     """Return a new handle of an expression, which is neither corrected nor made by Python tasks."""
     return _core.annotated(x, x._encoded, _core.annotated(x).ndim > x.ndim)
@@ -146,7 +201,7 @@ class Layout:
 def _joined(tree: Any, axis: int, piece: Callable[[Box], Any]) -> Any:
     if type(tree) is not list:
         return piece(tree)
-    return hooks.array.concatenate([_joined(part, axis + 1, piece) for part in tree], axis)
+    return _core.routines.concatenate([_joined(part, axis + 1, piece) for part in tree], axis)
 
 
 class Cover:
@@ -193,6 +248,6 @@ class Cover:
                 return by_box[box].rechunk(chunks)
             if rest is not None:
                 return rest[self.layout.region_of_box(box)].rechunk(chunks)
-            return hooks.array.zeros(tuple(map(sum, chunks)), dtype=dtype, chunks=chunks)
+            return zeros(chunks, dtype)
 
         return _joined(self._tree, 0, piece).rechunk((*self.layout.chunks, *whole))

@@ -15,10 +15,12 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from typing import Any
 
+import numpy as np
+
 from tessera._graph import plan
 from tessera._graph.delayed import Delayed
 from tessera._graph.executor import Executor
-from tessera._graph.expressions import Cover, Layout
+from tessera._graph.expressions import Cover, Layout, Source, lent
 from tessera._graph.nodes import Node, Request, _run_fused, fused, postorder, private_inputs
 from tessera._graph.placement import may_run_in_engine
 from tessera._graph.reuse.result_log import SMALL_BYTES as SMALL_BYTES
@@ -26,7 +28,6 @@ from tessera._graph.scheduling import Scheduling
 from tessera._graph.tasks import task
 from tessera._runtime import progress, sessions
 from tessera._serialize.identity import unique_key
-from tessera._util import hooks
 
 BOX_BYTES, BOX_CHUNKS, BOXES_MAX = 2**22, 1024, 4096
 EARLIER_MAX = 8  # results of unknown size that are kept while a program streams
@@ -40,12 +41,17 @@ def bytes_of(request: Request) -> int:
     return int(count * request.args[0].wholes[0].itemsize)
 
 
-def _spillable(parts: list[Any], how: Scheduling) -> list[Any]:
+def _spillable(source: Source, parts: list[Any], how: Scheduling) -> list[Any]:
     """Move NumPy arrays into the memory of the engine, which spills it at its limit."""
     with progress.redirected(lambda *_: None):
-        made = plan.persisted(hooks.task_arrays.handed_over(parts), Scheduling(how.session))
+        made = plan.persisted(source.handed_over(parts), Scheduling(how.session))
     parts.clear()
     return made
+
+
+def _as_chunk(x: Any) -> Any:
+    """Return a NumPy array as an array of one chunk, and an array of the engine as it is."""
+    return lent(x, x.dtype.name, tuple(zip(x.shape))) if isinstance(x, np.ndarray) else x
 
 
 class Misfit:
@@ -68,6 +74,7 @@ class Collected:
 
     def __init__(self, source: Any, tasks: dict[int, Node], how: Scheduling) -> None:
         self._form, self._tasks, layout = source.form.in_compute(how.memo), tasks, source.layout
+        self._source: Source = source
         self.is_small = len(tasks) * source.chunk_bytes <= SMALL_BYTES
         count = min(BOX_CHUNKS, BOX_BYTES // max(1, source.chunk_bytes))
         self._cover = Cover(layout, tasks, max(1, count, len(tasks) // BOXES_MAX))
@@ -79,7 +86,7 @@ class Collected:
             collect = self._form._collect_on_worker if is_remote else self._form._collect
             node = Node(None, collect, [layout.chunks_of_box(box), *own])
             node.is_remote = is_remote
-            self.inputs.append(Node(None, _spillable, [node, how]) if spills else node)
+            self.inputs.append(Node(None, _spillable, [source, node, how]) if spills else node)
 
     def arrays(self, executor: Executor, remote: Any) -> list[Any]:
         """Return an array for each result of the source."""
@@ -87,10 +94,10 @@ class Collected:
         for node, box in zip(self.inputs, self._cover.boxes, strict=True):
             if node.is_remote and (pickled := remote.stored(node.value)) is not None:
                 shape = tuple(map(sum, self._cover.layout.chunks_of_box(box)))
-                boxes.append(hooks.task_arrays.unpickled(pickled, self._form, shape))
+                boxes.append(self._source.unpickled(pickled, shape))
             else:
                 parts = parts_of_box(remote.value(node.value)) if node.is_remote else node.value
-                boxes.append(list(map(hooks.task_arrays.as_chunk, parts)))
+                boxes.append(list(map(_as_chunk, parts)))
         return [
             self._cover.joined([parts[number] for parts in boxes], dtype, inner)
             for number, (dtype, inner) in enumerate(self._form.results)
@@ -145,7 +152,7 @@ class Streamed:
             constants = remote.constants([node.value for node in self.inputs])
             calls = {number: self._calls(node) for number, node in self._tasks.items()}
             chunk = partial(_computed, constants, calls)
-        return hooks.task_arrays.from_function(chunk, self._source, self._memo, self._tasks)
+        return list(self._source.as_function(chunk, self._memo, self._tasks, ()))
 
     def close(self) -> None:
         self._running.clear()

@@ -16,6 +16,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.expressions import lent
 from tessera._graph.scheduling import Scheduling
 from tessera._runtime import sessions
 from tessera._util import hooks
@@ -44,16 +45,17 @@ class _Instance:
     """The expression in the session of one thread."""
 
     def __init__(self, words: bytes, sources: Sequence[Any], encoding: Any) -> None:
+        handle_for = hooks.FunctionHandle  # first, since it loads the class of arrays
         self.inputs: Inputs = {}
         self.handles: list[Any] = []
         arrays, tags = [], []
         for what, *details in sources:
             if what == "data":
-                arrays.append(hooks.task_arrays.lent(*details))
+                arrays.append(lent(*details))
                 tags.append(0)
                 continue
             kernel = partial(_given_chunk, self.inputs, *details) if what == "tasks" else details[0]
-            self.handles.append(handle := hooks.task_arrays.handle_for(kernel))
+            self.handles.append(handle := handle_for(kernel, 0, is_source=False))
             arrays.append(_core.from_buffer(sessions.current(), handle, "uint8", (-1,)))
             tags.append(handle.token)
         numbers = memoryview(zlib.decompress(words)).cast("q").tolist()
@@ -72,7 +74,6 @@ class InlinedExpression:
         return InlinedExpression, self._definition
 
     def _compute(self, region: tuple[slice, ...], inputs: Inputs) -> Any:
-        _ = hooks.array.Array  # a new process must load the package before it builds an array
         if (session := sessions.current()) not in self._instances:
             self._instances[session] = _Instance(*self._definition)
         instance = self._instances[session]

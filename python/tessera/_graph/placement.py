@@ -4,9 +4,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 from tessera._graph.annotations import NOT_RETRIED
+from tessera._graph.cluster import Queue
 from tessera._graph.delayed import Delayed, _itself, has_retries, needs_the_queue
 from tessera._graph.nodes import Kind, Node, Request, function_of, postorder
 from tessera._graph.task_graph import Awaited
@@ -48,7 +48,7 @@ def _direct_inputs(node: Node) -> Sequence[Node]:
     return node.args if isinstance(node, Request) else node.inputs
 
 
-def place(order: Sequence[Node], roots: Sequence[Node], queue: Any, keeps_results: bool) -> None:
+def place(order: Sequence[Node], roots: Sequence[Node], queue: Queue, keeps_results: bool) -> None:
     """Set `is_remote` for the tasks in `order`, and for the requests whose arrays they read.
 
     If one node needs this process, all delayed calls stay here, as they do if the client sends none.

@@ -13,7 +13,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph.collections import tasks_of
-from tessera._graph.expressions import handles_of
+from tessera._graph.expressions import handles_of, with_delayed_calls
 from tessera._graph.results import Results
 from tessera._graph.scheduling import (
     CallingThread,
@@ -31,21 +31,18 @@ from tessera._graph.writes import Write
 from tessera._runtime import memory, sessions
 from tessera._runtime import progress as _progress
 from tessera._serialize import pickling
-from tessera._util import hooks
 from tessera._util.warnings import warn
 
 
 def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the Python functions that the arrays call, if the compute has to know them."""
-    kernels = hooks.loaded("function_runner")
     has_log = how.memo is not None and how.memo.log is not None
-    is_needed = kernels and (how.limit or has_log or kernels.with_delayed_calls)
-    return handles_of(arrays, how) if is_needed else []
+    return handles_of(arrays, how) if how.limit or has_log or with_delayed_calls else []
 
 
 def _needs_staging(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> bool:
     """Whether the arrays read Python tasks that no staged compute has provided for."""
-    if not getattr(hooks.loaded("function_runner"), "with_delayed_calls", None):
+    if not with_delayed_calls:
         return False
     handles = handles_of(list(map(_core.alias, arrays)) if how.is_chosen else arrays, how)
     known = results.functions if results else ()
@@ -134,7 +131,9 @@ def run_routine(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:
         return routine()
     how = scheduling_of({})._replace(session=sessions.current() if own.closed else own)
     if _needs_staging(arrays, how, None):
-        return hooks.evaluation.evaluate_routine(arrays, routine, how)
+        from tessera._graph.evaluation import evaluate_routine
+
+        return evaluate_routine(arrays, routine, how)
     return _run(lambda _: routine(), arrays, how, None)
 
 
@@ -147,13 +146,19 @@ def _private(x: Any, how: Scheduling, results: Results | None) -> Any:
     return x if x.session is how.session or not how.is_chosen else _core.alias(x)
 
 
-def _sharing_context(arrays: tuple[Any, ...], how: Scheduling) -> Any:
-    kernels = hooks.loaded("function_runner")
-    return (
-        contextlib.nullcontext()
-        if kernels is None
-        else kernels.sharing_context(how.session, arrays)
-    )
+@contextlib.contextmanager
+def _sharing_context(arrays: Sequence[Any], how: Scheduling) -> Iterator[None]:
+    """Let the functions of a compute see the context variables of this thread, as in Dask."""
+    context = contextvars.copy_context()
+    handles = handles_of(arrays, how) if len(context) > 0 else []
+    for handle in handles:
+        handle.context = context
+    try:
+        yield
+    finally:
+        for handle in handles:
+            if handle.context is context:  # unless another thread computes it too
+                handle.context = None
 
 
 def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
@@ -164,9 +169,13 @@ def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = N
     if not arrays:
         return []
     if how.memo is None and not all(x._origin is None and x._is_counted for x in arrays):
-        return hooks.evaluation.computed(arrays, how)
+        from tessera._graph.evaluation import computed
+
+        return computed(arrays, how)
     if _needs_staging(arrays, how, results):
-        return list(hooks.evaluation.evaluate(arrays, (), how)[0])
+        from tessera._graph.evaluation import evaluate
+
+        return list(evaluate(arrays, (), how)[0])
     own = tuple([_private(x, how, results) for x in arrays])
     outs = tuple([memory.empty(x.shape, x.dtype) for x in own])
     with _sharing_context(own, how):
@@ -177,7 +186,9 @@ def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = N
 def persisted(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
     """Compute arrays, and return new arrays that keep their chunks."""
     if _needs_staging(arrays, how, results):
-        return hooks.evaluation.evaluate((), arrays, how)[1]
+        from tessera._graph.evaluation import evaluate
+
+        return evaluate((), arrays, how)[1]
     own = tuple([_private(x, how, results) for x in arrays])
     handles = function_handles(own, how)
     with _sharing_context(own, how):
@@ -191,9 +202,9 @@ def _direct_session(x: Any) -> _core.Session | None:
     """Return the session for a compute of `x` without options, if the engine needs no help."""
     if not _core.is_plain(x) or x._is_fortran or (x._alternative is not None and tasks_of(x)):
         return None
-    session, kernels = default_session(), hooks.loaded("function_runner")
+    session = default_session()
     # Functions on chunks need help only with delayed calls and with context variables.
-    if session and kernels and (kernels.with_delayed_calls or contextvars.copy_context()):
+    if session and (with_delayed_calls or contextvars.copy_context()):
         return None if handles_of((x,), Scheduling(session)) else session
     return session
 

@@ -14,13 +14,12 @@ from tessera import _core
 from tessera._graph import plan
 from tessera._graph.discovery import Discovery
 from tessera._graph.executor import Executor
-from tessera._graph.expressions import substituted
+from tessera._graph.expressions import in_form_of, substituted
 from tessera._graph.feeds import Collected, Streamed, feed_for, leave_results, needed_tasks
 from tessera._graph.holds import Hold
 from tessera._graph.nodes import Kind, Node, Request
 from tessera._graph.results import Results
 from tessera._graph.scheduling import Scheduling
-from tessera._util import hooks
 
 Bind = Callable[[Sequence[Any]], list[Any]]
 
@@ -104,8 +103,7 @@ class Program(Node):
             given[token, 0] = given[hold.token, number] = hold.value[number]
 
         def substitute(handle: Any, number: int, result: Any) -> Any:
-            found = given.get((handle.token, number))
-            return None if found is None else hooks.task_arrays.in_form_of(result, found)
+            return in_form_of(result, given.get((handle.token, number)))
 
         def bind(arrays: Sequence[Any]) -> list[Any]:
             own = graph.with_absorbed(arrays)

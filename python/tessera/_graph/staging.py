@@ -19,6 +19,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph import feeds
 from tessera._graph.absorption import absorbed
+from tessera._graph.cluster import Queue
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.executor import READERS_MAX
 from tessera._graph.expressions import CHUNK, TARGET, handles_of, needed_chunks
@@ -225,7 +226,7 @@ def staged(
     roots_in: Callable[[Discovery], list[Node]],
     how: Scheduling,
     choices: Choices,
-    queue: Any,
+    queue: Queue | None,
     keeps_results: bool,
 ) -> Staged | None:
     """Divide the compute of the nodes that `roots_in` adds to a graph. `queue` is a cluster's.
@@ -233,7 +234,7 @@ def staged(
     Returns None if an array has to wait for a step that finds its size.
     """
     while True:
-        graph = Discovery(how, choices, queue and queue.started_calls())
+        graph = Discovery(how, choices, queue.started_calls() if queue else None)
         roots = roots_in(graph)
         graph.complete()
         if graph.must_wait:

@@ -13,8 +13,8 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph.snapshots import Captured
+from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import serial_of, unique_key
-from tessera._serialize.values import Promise
 from tessera._util.nested import SCALARS, leaves, mapped, parts_of, rebuilt
 
 GRAPH_PREFIX = "graph:"  # of the keys of calls that come from a graph in Dask's format

@@ -8,6 +8,7 @@ import contextvars
 import os
 import threading
 from collections.abc import Iterator
+from typing import Any
 
 from tessera import _core
 from tessera._runtime import settings
@@ -16,6 +17,7 @@ _embedded: list[_core.Session] = []
 _own: list[_core.Session] = []
 _clients: list[_core.Session] = []
 _inner: dict[tuple[int, int], _core.Session] = {}  # by thread, and by the depth of its calls
+dispatchers: dict[_core.Session, Any] = {}  # which submit the calls of the open clients
 _chosen = contextvars.ContextVar[_core.Session | None]("session", default=None)
 
 
@@ -110,6 +112,7 @@ def _forget() -> None:
     _own.clear()
     _inner.clear()
     _clients.clear()
+    dispatchers.clear()
     _chosen.set(None)
 
 

@@ -238,3 +238,19 @@ class Ticket:
         """
         _core.ticket_cancel(self.handle)
         return isinstance(self._error(None), CancelledError)
+
+
+class Promise:
+    """A future of a client. As an argument it stands for its result."""
+
+    def _task_in(self, dispatcher: Any) -> Any:
+        """The run that makes the result."""
+        raise NotImplementedError
+
+    def _value(self, timeout: float | None = None) -> Any:
+        """Wait for the result."""
+        raise NotImplementedError
+
+    def _as_argument(self) -> Any:
+        """The handle of a ticket whose result is the same, as a plain value."""
+        raise NotImplementedError

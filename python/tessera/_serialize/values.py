@@ -12,7 +12,8 @@ from typing import Any
 
 from tessera import _core
 from tessera._runtime import tickets
-from tessera._util import hooks, nested
+from tessera._runtime.tickets import Promise
+from tessera._util import nested
 
 # Kinds of include/tessera/value.h.
 BYTES, BIG_INT, MAP, KEYWORDS, ARRAY, PERSISTED, TICKET, TAGGED = 5, 6, 9, 10, 11, 12, 13, 14
@@ -35,24 +36,9 @@ class PersistedArray:
         self.dtype, self.token, self.array = dtype, token, array
 
     def borrowed(self, home: _core.Session) -> Any:
-        hooks.array  # noqa: B018 - loading it gives the extension its class of arrays
+        import tessera.array  # noqa: F401 - it gives the extension its class of arrays
+
         return _core.borrow(home, self.dtype, self.token)
-
-
-class Promise:
-    """A future of a client. As an argument it stands for its result."""
-
-    def _task_in(self, dispatcher: Any) -> Any:
-        """The run that makes the result."""
-        raise NotImplementedError
-
-    def _value(self, timeout: float | None = None) -> Any:
-        """Wait for the result."""
-        raise NotImplementedError
-
-    def _as_argument(self) -> Any:
-        """The handle of a ticket whose result is the same, as a plain value."""
-        raise NotImplementedError
 
 
 def _copy(value: Any, other: Callable[[Any], Any] | None) -> Any:
@@ -121,7 +107,9 @@ def parts_of(value: Any, home: _core.Session | None) -> Parts:
     if _has_elements(value):
         return _elements(value)
     if _is_expression(value):
-        token = hooks.evaluation.kept(tickets.for_arrays(home), value)
+        from tessera._graph.evaluation import kept
+
+        token = kept(tickets.for_arrays(home), value)
         return PERSISTED, value.dtype.name, token, b"", b""
     from tessera._util.tagged import tagged
 

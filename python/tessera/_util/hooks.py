@@ -9,14 +9,13 @@ module, which is imported when the hook is first used.
 from __future__ import annotations
 
 import importlib
-import sys
 from typing import TYPE_CHECKING, Any
 
 __all__ = [
+    "FunctionHandle",
     "array",
     "array_api",
     "bind",
-    "cluster_graphs",
     "dask_array",
     "dask_collections",
     "dask_distributed",
@@ -25,13 +24,10 @@ __all__ = [
     "dask_protocol",
     "distributed",
     "encodings",
-    "evaluation",
     "grid",
-    "loaded",
     "masked",
     "patches",
     "strings",
-    "task_arrays",
     "unsized",
 ]
 
@@ -46,14 +42,12 @@ if TYPE_CHECKING:
     from tessera._compat.dask import graphs as dask_graphs
     from tessera._compat.dask import modules as dask_modules
     from tessera._compat.dask import protocol as dask_protocol
-    from tessera._distributed.client import graphs as cluster_graphs
-    from tessera._graph import evaluation
     from tessera.array import _grid as grid
     from tessera.array._classes import masked
     from tessera.array._encodings import dispatch as encodings
     from tessera.array._encodings import strings
-    from tessera.array._functions import from_tasks as task_arrays
     from tessera.array._functions import unsized
+    from tessera.array._functions.execution import FunctionHandle
 
     array: Any  # the public functions, which also take masked arrays and arrays of objects
 else:
@@ -61,18 +55,12 @@ else:
     def __getattr__(name):
         if name not in _modules:
             raise AttributeError(f"there is no hook {name!r}")
-        globals()[name] = importlib.import_module(_modules[name])
+        home, _, attribute = _modules[name].partition(":")
+        module = importlib.import_module(home)
+        globals()[name] = getattr(module, attribute) if attribute else module
         return globals()[name]
 
 
 def bind(**modules: str) -> None:
     """Name the module behind each hook."""
     _modules.update(modules)
-
-
-def loaded(name: str) -> Any:
-    """Return the module of a hook if it has been imported, or else None.
-
-    `function_runner` is used only in this way: without it, no array has a Python function.
-    """
-    return sys.modules.get(_modules[name])

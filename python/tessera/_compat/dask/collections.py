@@ -22,7 +22,7 @@ from tessera._graph.explicit import Lazy, delayed_of
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Constant, Deferred
-from tessera._serialize.values import Promise
+from tessera._runtime.tickets import Promise
 from tessera._util import hooks
 from tessera._util.nested import leaves, mapped
 

@@ -31,9 +31,10 @@ from tessera._distributed.calls.task_state import (
 )
 from tessera._graph.delayed import _itself
 from tessera._graph.labels import label_of_call
-from tessera._runtime import tickets
+from tessera._runtime import sessions, tickets
+from tessera._runtime.tickets import Promise
 from tessera._serialize import values as _values
-from tessera._serialize.values import PersistedArray, Promise
+from tessera._serialize.values import PersistedArray
 
 INPUTS_MAX = 128  # whose inline results fit the arguments of one task
 SMALL_BYTES = 2**11  # of a pickle that always travels with its call
@@ -46,8 +47,7 @@ FORKED = (
 )
 
 is_in_sync = contextvars.ContextVar("is_in_sync", default=False)  # on the loop of a client
-by_session: dict[_core.Session, Dispatcher] = {}  # of the open clients
-os.register_at_fork(after_in_child=by_session.clear)
+by_session: dict[_core.Session, Dispatcher] = sessions.dispatchers
 
 
 class _Pickle(NamedTuple):
@@ -63,10 +63,10 @@ def as_list(*values: Any) -> list[Any]:
 class Dispatcher(Registry):
     """Submits calls for a client, which it does not keep alive."""
 
-    def __init__(self, client: Any, address: str, allow_pickle: bool | None) -> None:
+    def __init__(self, client: Any, address: str, allow_pickle: bool | None, queue: Any) -> None:
         super().__init__(client.session, os.urandom(8).hex())
         self.client, self.address, self.cluster = weakref.ref(client), address, client.cluster
-        self.allow_pickle = allow_pickle
+        self.allow_pickle, self.queue = allow_pickle, queue  # the class of its computes' queues
         self.is_asynchronous = self.is_dask = self.wants_threads = False
         self.watcher = Watcher()
         self.watch = self.watcher.add

@@ -281,7 +281,7 @@ class TaskState:
             _core.ticket_terminate(self.handle, tickets.CANCEL_GRACE_MS)
 
 
-INPUTS = (TaskState, values.Promise, tickets.Ticket)  # what stands for a result among arguments
+INPUTS = (TaskState, tickets.Promise, tickets.Ticket)  # what stands for a result among arguments
 
 
 def ended(tasks: Sequence[TaskState]) -> list[int]:

@@ -14,7 +14,7 @@ from typing import Any, Self
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.futures import attached, reference_to
 from tessera._distributed.client.named import _Counted, _Shared
-from tessera._serialize.values import Promise
+from tessera._runtime.tickets import Promise
 
 
 class Semaphore(_Counted):

@@ -19,7 +19,7 @@ from tessera._graph.delayed import _itself
 from tessera._graph.task_graph import futures_in
 from tessera._runtime import tickets
 from tessera._runtime.clock import seconds_of
-from tessera._serialize.values import Promise
+from tessera._runtime.tickets import Promise
 
 
 class _Common(Promise):

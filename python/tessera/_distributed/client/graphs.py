@@ -25,10 +25,11 @@ from tessera._distributed.client.futures import Future
 from tessera._distributed.client.remote_values import Item, RemoteValues
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
-from tessera._graph.annotations import NO_RESOURCES, annotated, refuse_resources
-from tessera._graph.delayed import Delayed, _itself, option_of
+from tessera._graph.annotations import annotated
+from tessera._graph.cluster import Queue, Tick
+from tessera._graph.delayed import Delayed, _itself
 from tessera._graph.discovery import Choices, Discovery
-from tessera._graph.nodes import Node, Request, Template, _run_fused, fused, postorder
+from tessera._graph.nodes import Node, Template, _run_fused, fused, postorder
 from tessera._graph.placement import needs_this_process, only_assembles
 from tessera._graph.program import Program
 from tessera._graph.reuse import worker_logs
@@ -43,14 +44,11 @@ from tessera._runtime import resources, tickets
 from tessera._serialize import pickling
 from tessera._serialize.identity import unique_key
 from tessera._util.nested import mapped
-from tessera._util.warnings import warn
 from tessera.tasks._task import options_of
 
 GROUPS_PER_THREAD = 8  # that fusion leaves at least, so that the workers end at about the same time
 GROUP_TASKS_MAX = 2048
 FETCHED_BYTES_MAX = 2**28  # of the result logs of all workers
-
-Tick = Callable[[], None]
 
 
 def _options(queued: dict[str, Any]) -> tickets.Options:
@@ -77,12 +75,12 @@ def _constants(group: Group) -> dict[int, Any]:
     return {id(x): x for x in parts if not isinstance(x, (Node, int, float, slice))}
 
 
-class Queue:
-    """The tasks of one compute on a cluster. Without a Client, it takes none."""
+class ClientQueue(Queue):
+    """The tasks of one compute on the cluster of a Client."""
 
-    def __init__(self, how: Scheduling) -> None:
-        self._how = how._replace(through=None)
-        self._dispatcher: Any = dispatch.by_session.get(how.session)
+    def __init__(self, dispatcher: Any, how: Scheduling) -> None:
+        super().__init__(how)
+        self._dispatcher = dispatcher
         self._queued: dict[str, Any] = {}
         self._is_shared = False  # with later computes
         self._gathered: set[Node] = set()
@@ -93,26 +91,16 @@ class Queue:
         self._groups: list[tuple[Any, Sequence[Node], dict[Node, int | None]]] = []
 
     def takes_calls(self) -> bool:
-        return self._dispatcher is not None and bool(self._dispatcher.pickles_calls())
+        return bool(self._dispatcher.pickles_calls())
 
     def takes_code(self) -> bool:
-        return self._dispatcher is not None and pickling.is_open(self._how.session)
+        return pickling.is_open(self._how.session)
 
     def tell_of_local_calls(self) -> None:
-        if self._dispatcher is not None:
-            self._dispatcher.here.tell()
-
-    def check_resources(self, order: Sequence[Node], local: Iterable[Node]) -> None:
-        """Only calls that go through the queue can hold resources."""
-        for_all = (self._how.queued or {}).get("resources")
-        if for_all and any(isinstance(node, Request) for node in order):
-            refuse_resources("arrays", self._how.session)
-        elif any(for_all or option_of(node.origin, "resources") for node in local):
-            warn(NO_RESOURCES.format("compute", "calls that run in this process"))
+        self._dispatcher.here.tell()
 
     def started_calls(self) -> Callable[[Hashable], Future | None] | None:
-        """Return a function that finds the calls which an earlier compute has started and holds."""
-        if (dispatcher := self._dispatcher) is None or not dispatcher.started:
+        if not (dispatcher := self._dispatcher).started:
             return None
 
         def started(key: Hashable) -> Future | None:
@@ -124,7 +112,6 @@ class Queue:
 
     @contextlib.contextmanager
     def running(self, work: Staged, keeps_results: bool) -> Iterator[None]:
-        """Prepare for the tasks of a compute, and cancel them if it fails."""
         if any(node.is_remote for node in work.tasks):
             self._queued = annotated() | (self._how.queued or {})
             has_arrays = work.graph.requests or work.graph.expressions
@@ -190,7 +177,6 @@ class Queue:
         return min(count // (threads * GROUPS_PER_THREAD), GROUP_TASKS_MAX)
 
     def submit(self, tasks: Sequence[Node]) -> None:
-        """Submit tasks whose other inputs are done or submitted."""
         groups = groups_of(tasks, self._gathered, self._group_size(len(tasks)))
         users = Counter(key for group in groups for key in _constants(group))
         for group in groups:
@@ -209,9 +195,7 @@ class Queue:
             places = {node: x.index if type(x) is Item else None for node, x in values.items()}
             self._groups.append((weakref.ref(runs[0]), group.tasks, places))
 
-    @staticmethod
-    def is_run(value: Any) -> bool:
-        """Whether the value of a node stands for a result that is on the workers."""
+    def is_run(self, value: Any) -> bool:
         return type(value) in (Item, TaskState)
 
     def _held(self, value: Any) -> Delayed:
@@ -221,10 +205,7 @@ class Queue:
         return holding(Future(self._how.session, value) if type(value) is TaskState else value)
 
     def keep_results(self, nodes: Sequence[Node], boxes: Sequence[Any], tick: Tick) -> None:
-        """Let the submitted tasks end, and put the results that still exist into the memo.
-
-        Those are the results that no task has read yet, or only tasks that have failed.
-        """
+        """The results that still exist are those that no task has read, or only failed ones."""
         memo = self._how.memo
         self.wait((node.value for node in nodes), tick, raises=False)
         for reference, tasks, places in self._groups:
@@ -243,7 +224,6 @@ class Queue:
                 memo.known |= dict(feed.results_in(number, self._held(value)))
 
     def result_logs(self, name: str) -> list[tuple[Groups, bool]]:
-        """Return what `ResultLog.taken` returns for the log of this name on each worker."""
         if not self.takes_code():
             return [({}, False)]
         rows = [row for row in self._dispatcher.status()["workers"] if row["allows_pickle"]]
@@ -258,7 +238,6 @@ class Queue:
         ]
 
     def finished(self) -> int:
-        """Return the number of Python tasks that have ended."""
         runs = ((reference(), size) for reference, size in self._submitted)
         return sum(size for one, size in runs if one is None or one.status() != "pending")
 
@@ -276,14 +255,12 @@ class Queue:
             tick()
 
     def fetch(self, nodes: Sequence[Node], tick: Tick) -> None:
-        """Replace the runs of nodes by their results."""
         self.wait((node.value for node in nodes), tick)
         remote = RemoteValues(self._how, self._blocks)
         for node in nodes:
             node.value = remote.value(node.value)
 
     def future(self, node: Node) -> Future:
-        """Return a future for the result of a submitted task."""
         if type(node.value) is not TaskState:
             node.value = self._send((_itself, [node.value], {}), 1)
         self._dispatcher.futures.add(made := Future(self._how.session, node.value))
@@ -311,7 +288,7 @@ def submitted(
     dispatcher: dispatch.Dispatcher, values: Sequence[Any], queued: dict[str, Any]
 ) -> list[Future] | None:
     """Submit delayed values that take no arrays, and return their futures; else None."""
-    queue = Queue(how := Scheduling(dispatcher.home, queued=queued))
+    queue = ClientQueue(dispatcher, how := Scheduling(dispatcher.home, queued=queued))
     graph = Discovery(how, Choices(), queue.started_calls())
     roots = list(map(graph.node_of, values))
     if not queue.takes_calls() or not graph.complete_without_arrays():

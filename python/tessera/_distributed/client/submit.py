@@ -18,10 +18,10 @@ from tessera._distributed.client.futures import Future
 from tessera._graph.annotations import annotated
 from tessera._runtime import resources, tickets
 from tessera._runtime.errors import NOT_ON_WORKERS
+from tessera._runtime.tickets import Promise
 from tessera._serialize import pickling, registry
 from tessera._serialize.identity import claim_of
 from tessera._serialize.tokens import key_of
-from tessera._serialize.values import Promise
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
 from tessera.tasks._task import Task, options_of

@@ -11,12 +11,11 @@ import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, TypeVar
 
+from tessera._graph.cluster import queue_of
 from tessera._graph.reuse.memo import Memo, holding
 from tessera._graph.reuse.result_log import TASKS
 from tessera._graph.scheduling import Scheduling
-from tessera._runtime import sessions
 from tessera._runtime.errors import UndeclaredError
-from tessera._util import hooks
 from tessera._util.warnings import warn
 
 Result = TypeVar("Result")
@@ -41,8 +40,8 @@ def warn_of_second_runs(memo: Memo) -> None:
 def _keep_results(memo: Memo, how: Scheduling) -> None:
     assert memo.log is not None
     name, logs = memo.log.name, [memo.log.taken()]
-    if not sessions.is_local(how.session):
-        logs += hooks.cluster_graphs.Queue(how).result_logs(name)
+    if queue := queue_of(how):
+        logs += queue.result_logs(name)
     for groups, is_complete in logs:
         for key, result in groups.pop(TASKS, {}).items():
             memo.known[key] = holding(result)

@@ -8,16 +8,14 @@ also take several *attempts*, if declarations turn out to be false. Each of thos
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
-from functools import cached_property
 from typing import Any
 
 from tessera._graph.delayed import Delayed, delayed
-from tessera._graph.expressions import substituted, substituted_throughout
+from tessera._graph.expressions import in_form_of, substituted, substituted_throughout
 from tessera._graph.reuse.result_log import ResultLog
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
-from tessera._serialize.values import Promise
-from tessera._util import hooks
+from tessera._runtime.tickets import Promise
 
 
 def holding(result: Any, length: int | None = None) -> Delayed:
@@ -31,6 +29,7 @@ class Memo:
 
     def __init__(self, *, is_lasting: bool = False) -> None:
         self.is_lasting = is_lasting
+        self.resolver: Any = None  # which the first array that needs one supplies
         self.wanted: list[Any] = []  # the lazy values of the compute, and of its running steps
         self.known: dict[Hashable, Delayed] = {}  # what holds the results of calls, by their keys
         self.held: dict[tuple[int, int], Any] = {}  # persisted results, by token and number
@@ -43,13 +42,12 @@ class Memo:
         self.misfit: Exception | None = None  # which ended the last attempt, until it is reported
         self.has_lost_results = self.has_writes = self.has_written = self.is_in_step = False
 
-    @cached_property
-    def resolver(self) -> Any:
-        return hooks.unsized.Resolver(self.is_lasting)
-
     def real(self, x: Any, how: Scheduling) -> Any:
         """Return the array that `x` stands for in this compute, or None if that takes a step."""
-        return x if x._origin is None and x._is_counted else self.resolver.real(x, how)
+        if x._origin is None and x._is_counted:
+            return x
+        self.resolver = self.resolver or x._resolver(self.is_lasting)
+        return self.resolver.real(x, how)
 
     def floats_of(self, key: str | None) -> Sequence[tuple[int, Any]]:
         """Return the dtypes to which a function's results must not be rounded. A write rounds."""
@@ -58,14 +56,11 @@ class Memo:
     def bound(self, arrays: Sequence[Any], how: Scheduling) -> list[Any]:
         """Return expressions that read the corrected and the held results of functions."""
 
-        def in_form(result: Any, x: Any) -> Any:
-            return None if x is None else hooks.task_arrays.in_form_of(result, x)
-
         def corrected(handle: Any, number: int, result: Any) -> Any:
-            return in_form(result, self.corrected.get((handle.key, number)))
+            return in_form_of(result, self.corrected.get((handle.key, number)))
 
         def held(handle: Any, number: int, result: Any) -> Any:
-            return in_form(result, self.held.get((handle.token, number)))
+            return in_form_of(result, self.held.get((handle.token, number)))
 
         made = substituted_throughout(arrays, corrected, how) if self.corrected else arrays
         return substituted(made, held, how) if self.held else list(made)

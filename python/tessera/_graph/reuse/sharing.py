@@ -21,7 +21,6 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkTask, Task
 from tessera._graph.writes import Write
-from tessera._util import hooks
 from tessera._util.nested import leaves
 
 LAZY = (_core.Array, Deferred)
@@ -63,7 +62,7 @@ class _Work:
         if (handle.token, number) not in self._stand_ins:
             hold = self.holds.setdefault(handle.token, Hold(handle.token))
             hold.wholes[number] = result
-            made = self._stand_ins[handle.token, number] = hooks.task_arrays.stand_in(result)
+            made = self._stand_ins[handle.token, number] = handle.stand_in(result)
             self._holds_by_stand_in[handles_of([made], self._how)[0].token] = hold
         return self._stand_ins[handle.token, number]
 

@@ -15,6 +15,7 @@ from typing import Any, SupportsIndex
 import numpy as np
 
 from tessera import _core, config
+from tessera._graph.expressions import packed as packed
 from tessera._runtime.limits import check_chunk_objects
 from tessera.utils import parse_bytes
 
@@ -92,11 +93,6 @@ def grid_sizes(sizes: Iterable[Any]) -> tuple[Any, ...]:
     if type(sizes) is UnknownSizes:
         return sizes
     return tuple(np.nan if size != size else int(size) for size in sizes)
-
-
-def packed(chunks: Sequence[Sequence[int]]) -> AxisChunks:
-    """Return chunks of these sizes in the form that the extension takes."""
-    return tuple(array("q", sizes).tobytes() for sizes in chunks)
 
 
 def _whole(number: Any, what: str = "chunks") -> int:

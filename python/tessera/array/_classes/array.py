@@ -30,6 +30,7 @@ from tessera.array._classes import display, methods
 from tessera.array._classes import protocol as _protocol
 from tessera.array._classes.operators import add_operators
 from tessera.array._functions.layouts import declared_shape
+from tessera.array._functions.resolver import Resolver
 from tessera.array._ops.apply import map_blocks as _map_blocks
 from tessera.array._ops.creation.basic import zeros_like
 from tessera.array._ops.elementwise import composed
@@ -177,6 +178,8 @@ class Array(_core.Array):
     @property
     def _key_array(self) -> Any:
         return np.array(hooks.dask_graphs.ArrayProtocol(self).__dask_keys__(), object)
+
+    _resolver = Resolver
 
     def _chunk_task(self, index: tuple[int, ...]) -> Delayed:
         """Return a task for one chunk. The array must not be assigned to afterwards."""

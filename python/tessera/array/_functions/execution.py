@@ -8,20 +8,20 @@ memory directly.
 
 from __future__ import annotations
 
-import contextlib
 import contextvars
 import functools
 import os
 import sys
 import traceback
 import weakref
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid
+from tessera._graph.expressions import Handle, Source, with_delayed_calls
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
@@ -33,7 +33,7 @@ from tessera._util.warnings import warn
 from tessera.array._base.chunk_types import evaluated, is_foreign_type, is_masked
 from tessera.array._base.dtypes import fitted
 from tessera.array._functions import describe
-from tessera.array._functions.apply import Kernel, Task, bound_arguments
+from tessera.array._functions.apply import Kernel, Task, apply, bound_arguments
 from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
 from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
 
@@ -41,14 +41,9 @@ Box = tuple[memoryview, str, bytes, bytes, bytes]  # elements, dtype, and start,
 Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
 
 _handles: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
-with_delayed_calls: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
 
 
-class SourceKernel:
-    """The base of a kernel whose chunks are the results of Python tasks."""
-
-
-class FunctionHandle(bytearray):
+class FunctionHandle(Handle):
     """A byte that holds a kernel. It is lent to the library, which knows how long it is needed."""
 
     def __init__(self, kernel: Kernel, task_count: int, is_source: bool) -> None:
@@ -57,7 +52,7 @@ class FunctionHandle(bytearray):
         self.token = int.from_bytes(os.urandom(7)) + 1  # no other process has the same
         self.calls = next((x for x in bound_arguments(kernel) if type(x) is Calls), Calls())
         parts = (kernel, *bound_arguments(kernel))
-        self.source: Any = next((x for x in parts if isinstance(x, SourceKernel)), None)
+        self.source: Any = next((x for x in parts if isinstance(x, Source)), None)
         # The kernel as running computes have wrapped it, by their inner sessions or else by None.
         self.running: dict[_core.Session | None, Kernel] = {}
         self.gate: Gate | None = None  # of the compute that is running
@@ -80,6 +75,9 @@ class FunctionHandle(bytearray):
         """Whether it reads a large file, so that a second pass is better than holding its chunks."""
         return bool(getattr(innermost(self.kernel), "is_read_again", False))
 
+    def stand_in(self, result: Any) -> Any:
+        return apply(lambda _: (), [], [(result.dtype, result.chunks)])[0]
+
     def watched_by(self, memo: Any) -> Kernel:
         """Return the kernel for a compute with this memo."""
         return kernel_in(memo, self)
@@ -95,22 +93,6 @@ def key_of_function(error: errors.UndeclaredError) -> Any:
     """Return the key of the function that an error complains of, or None."""
     handle = _handles.get(error.function) if type(error.function) is int else None
     return error.function if handle is None else serial_of(without_watch(innermost(handle.kernel)))
-
-
-@contextlib.contextmanager
-def sharing_context(session: _core.Session, arrays: tuple[Any, ...]) -> Iterator[None]:
-    """Let the functions of a compute see the context variables of this thread, as in Dask."""
-    context = contextvars.copy_context()
-    found = _core.lenders(session, arrays) if len(context) > 0 else []
-    handles = [x for x in found if isinstance(x, FunctionHandle)]
-    for handle in handles:
-        handle.context = context
-    try:
-        yield
-    finally:
-        for handle in handles:
-            if handle.context is context:  # unless another thread computes it too
-                handle.context = None
 
 
 def _numbers(packed: bytes) -> tuple[int, ...]:

@@ -16,19 +16,17 @@ from typing import Any
 
 import numpy as np
 
-from tessera import _core
 from tessera._graph.delayed import Delayed
-from tessera._graph.expressions import Layout
+from tessera._graph.expressions import Layout, Source
 from tessera._graph.feeds import Misfit, parts_of_box
 from tessera._graph.tasks import Block
 from tessera._runtime.errors import UndeclaredError
-from tessera._runtime.sessions import current
 from tessera._serialize import pickling
-from tessera.array._base.chunks import Sizes, packed
+from tessera.array._base.chunks import Sizes
 from tessera.array._base.dtypes import check_precision
 from tessera.array._functions import marshal
-from tessera.array._functions.apply import Kernel, Result, Task, apply, pass_on
-from tessera.array._functions.execution import FunctionHandle, SourceKernel, check_dense, checked
+from tessera.array._functions.apply import Result, Task, apply
+from tessera.array._functions.execution import check_dense, checked
 from tessera.array._functions.watched import unwatched
 
 Shape = tuple[int, ...]
@@ -101,7 +99,7 @@ class ChunkForm:
         return marshal._unpacked((part[(*region, ...)].copy() for part in box), self._form, False)
 
 
-class TaskSource(SourceKernel):
+class TaskSource(Source):
     """The kernel of `from_tasks`. It is called only by a compute that was not staged."""
 
     __name__ = "tasks"
@@ -125,6 +123,18 @@ class TaskSource(SourceKernel):
     def task(self, number: int) -> Delayed:
         return self._block(self.layout.index(number))
 
+    def as_function(
+        self, chunk: Callable[..., Any], memo: Any, numbers: Iterable[int], inputs: Sequence[Any]
+    ) -> list[Any]:
+        kernel = partial(tasks, self.form.in_compute(memo), chunk, set(numbers))
+        return marshal.apply(kernel, inputs, self.form.declared(self._chunks))
+
+    def unpickled(self, data: Any, shape: Shape) -> list[Any]:
+        return apply(_unpickled, [data.rechunk(-1)], self.form.declared(tuple(zip(shape))))
+
+    def handed_over(self, parts: list[Any]) -> list[Any]:
+        return apply(lambda _: parts, [], [(x.dtype, tuple(zip(x.shape))) for x in parts])
+
     def __call__(self, task: Task) -> list[Any]:
         return [self.task(task.number).compute(scheduler="sync")]
 
@@ -146,63 +156,13 @@ def from_tasks(
 
 @unwatched
 def tasks(form: ChunkForm, chunk: Callable[..., Any], numbers: set[int], task: Task) -> list[Any]:
-    """The kernel of `from_function`, whose name plans show."""
+    """The kernel of `TaskSource.as_function`, whose name plans show."""
     shape = tuple(part.stop - part.start for part in task.region[: form.ndim])
     if task.number not in numbers:  # this plan reads it, but uses no element
         return form.zeros(shape)
     return form.parts(chunk(task.number, *task.blocks), shape)
 
 
-def from_function(
-    chunk: Callable[..., Any],
-    source: TaskSource,
-    memo: Any,
-    numbers: Iterable[int],
-    inputs: Sequence[Any] = (),
-) -> list[Any]:
-    """Return the arrays of a source whose needed tasks have the results `chunk(number, *blocks)`."""
-    kernel = partial(tasks, source.form.in_compute(memo), chunk, set(numbers))
-    return marshal.apply(kernel, inputs, source.form.declared(source._chunks))
-
-
 @unwatched
 def _unpickled(task: Task) -> Any:
     return parts_of_box(pickling.loads(memoryview(task.blocks[0]), is_own=True))
-
-
-def unpickled(data: Any, form: ChunkForm, shape: Shape) -> list[Any]:
-    """Return the arrays of a box whose pickle is an array of bytes on the workers."""
-    return apply(_unpickled, [data.rechunk(-1)], form.declared(tuple(zip(shape))))
-
-
-def handed_over(parts: list[Any]) -> list[Any]:
-    """Return arrays that refer only to the list `parts`, which may be cleared once they persist."""
-    return apply(lambda _: parts, [], [(x.dtype, tuple(zip(x.shape))) for x in parts])
-
-
-def lent(data: Any, dtype: str, chunks: Sizes) -> Any:
-    """Return an array that reads the memory of a NumPy array."""
-    return _core.from_buffer(current(), data, dtype, packed(chunks))
-
-
-def as_chunk(x: Any) -> Any:
-    """Return a NumPy array as an array of one chunk, and an array of the engine as it is."""
-    return lent(x, x.dtype.name, tuple(zip(x.shape))) if isinstance(x, np.ndarray) else x
-
-
-def handle_for(kernel: Kernel) -> FunctionHandle:
-    """Return a handle for a function of an expression that is read from its words."""
-    return FunctionHandle(kernel, 0, is_source=False)
-
-
-def stand_in(x: Any) -> Any:
-    """Return a function without inputs that is declared like `x`, and is only ever planned."""
-    return apply(lambda _: (), [], [(x.dtype, x.chunks)])[0]
-
-
-def in_form_of(result: Any, x: Any) -> Any:
-    """Return `x` as a substitute for the result of a function.
-
-    The planner treats it like that result, so the bits of a compute do not depend on the feed.
-    """
-    return pass_on(x, (result.dtype, result.chunks))

@@ -14,13 +14,10 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from tessera import _core
-from tessera._graph.collections import Masked, has_grid, is_expression
-from tessera._graph.evaluation import real_arrays
-from tessera._graph.reuse.attempts import attempted
-from tessera._graph.scheduling import Scheduling, scheduling_of
+from tessera._graph.collections import is_expression
+from tessera._graph.evaluation import lasting
+from tessera._graph.evaluation import resolve as resolve
 from tessera._runtime.dry_run import ComputeNeeded
-from tessera._serialize.tokens import given_name, with_name
 from tessera.array._functions.apply import Kernel, Result
 from tessera.array._functions.layouts import Layout, Output, axes_of_chunks, is_pending, placeholder
 from tessera.array._functions.marshal import MaskedType, plain_type
@@ -39,39 +36,6 @@ from tessera.array._functions.recorded import postponed, recorded
 from tessera.array._functions.recorded_masks import apply_to_masked as apply_to_masked
 from tessera.array._functions.released import _run_measured as _run_measured
 from tessera.array._functions.released import _run_unpadded as _run_unpadded
-from tessera.array._functions.resolver import Resolver as Resolver
-
-
-def _lasting(arrays: Sequence[Any], how: Scheduling | None) -> list[Any]:
-    """Return the real arrays. Unless this is a part of a compute, placeholders keep them."""
-    how = how or scheduling_of({})
-
-    def attempt(own: Scheduling) -> list[Any]:
-        real = real_arrays(arrays, own)
-        if how.memo is None:
-            own.memo.resolver.keep_sizes()
-        return real
-
-    return attempted(attempt, arrays, how, is_lasting=True)
-
-
-def resolve(*arrays: Any, how: Scheduling | None = None) -> None:
-    """Replace the placeholders among the arrays by what they stand for."""
-    pending = list(filter(is_pending, arrays))
-    for x, made in zip(pending, _lasting(pending, how) if pending else (), strict=True):
-        if isinstance(made, Masked):
-            raise TypeError(
-                "a function returned masked chunks; declare that with meta=numpy.ma.array([])"
-            )
-        if has_grid(made):
-            raise TypeError(
-                f"a function returned chunks of type {type(made._meta).__name__}; declare that "
-                "with meta="
-            )
-        # A graph may already refer to the chunks of `x` by its name.
-        name = x.name if given_name(x) or x._origin.step.token else None
-        _core.replace(x, _core.alias(made))
-        with_name(x, name)
 
 
 def derived(
@@ -104,7 +68,7 @@ def _applied_to(
         return declared(build, kernel, arrays, [result], make_grids)[0]
     made = placeholder(Output(Function(build, kernel, arrays, [result], make_grids), 0))
     # A masked array needs its shape at once.
-    return _lasting([made], None)[0] if isinstance(result[0], MaskedType) else made
+    return lasting([made], None)[0] if isinstance(result[0], MaskedType) else made
 
 
 def applied(

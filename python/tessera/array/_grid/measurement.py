@@ -28,8 +28,8 @@ from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Constant
 from tessera._graph.tasks import task
 from tessera._runtime import settings
+from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import unique_key
-from tessera._serialize.values import Promise
 from tessera._util import policy
 from tessera.array._base.chunk_types import is_foreign, is_masked, leading, meta_of
 from tessera.array._base.chunks import is_unknown

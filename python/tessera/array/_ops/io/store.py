@@ -28,10 +28,10 @@ from tessera._graph.task_graph import TaskGraph
 from tessera._graph.writes import Write, deferred
 from tessera._runtime import sessions
 from tessera._runtime.limits import check_chunk_objects
+from tessera._runtime.tickets import Promise
 from tessera._serialize import pickling
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import with_name
-from tessera._serialize.values import Promise
 from tessera._util import hooks
 from tessera._util.locations import is_zarr_array
 from tessera._util.warnings import warn, warn_unknown

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a staged compute asks of a cluster. `executor.py` runs the tasks that stay in this process."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
+
+from tessera._graph.annotations import NO_RESOURCES, refuse_resources
+from tessera._graph.delayed import option_of
+from tessera._graph.nodes import Node, Request
+from tessera._graph.scheduling import Scheduling
+from tessera._graph.task_graph import Constant
+from tessera._runtime import sessions
+from tessera._util.warnings import warn
+
+Tick = Callable[[], None]
+
+
+class Queue:
+    """The Python tasks of one compute on a cluster.
+
+    This class takes no tasks, like a cluster without a Client. A Client supplies a subclass.
+    """
+
+    def __init__(self, how: Scheduling) -> None:
+        self._how = how._replace(through=None)
+
+    def takes_calls(self) -> bool:
+        """Whether delayed calls may be sent to the workers."""
+        return False
+
+    def takes_code(self) -> bool:
+        """Whether the workers allow pickle."""
+        return False
+
+    def tell_of_local_calls(self) -> None:
+        """Tell the user that calls stay in this process."""
+
+    def check_resources(self, order: Sequence[Node], local: Iterable[Node]) -> None:
+        """Only calls that go through the queue can hold resources."""
+        for_all = (self._how.queued or {}).get("resources")
+        if for_all and any(isinstance(node, Request) for node in order):
+            refuse_resources("arrays", self._how.session)
+        elif any(for_all or option_of(node.origin, "resources") for node in local):
+            warn(NO_RESOURCES.format("compute", "calls that run in this process"))
+
+    def started_calls(self) -> Callable[[Any], Any] | None:
+        """Return a function that finds the calls which an earlier compute has started and holds."""
+        return None
+
+    def running(self, work: Any, keeps_results: bool) -> contextlib.AbstractContextManager[None]:
+        """Prepare for the tasks of a compute, and cancel them if it fails."""
+        return contextlib.nullcontext()
+
+    def submit(self, tasks: Sequence[Node]) -> None:
+        """Submit tasks whose other inputs are done or submitted."""
+        raise NotImplementedError
+
+    def finished(self) -> int:
+        """Return the number of Python tasks that have ended."""
+        return 0
+
+    def fetch(self, nodes: Sequence[Node], tick: Tick) -> None:
+        """Replace the runs of nodes by their results."""
+
+    def future(self, node: Node) -> Any:
+        """Return a future for the result of a submitted task."""
+        raise NotImplementedError
+
+    def run_program(self, program: Any, run: Callable[[Any], Any], tick: Tick) -> Any:
+        """Run a program after its inputs. `run` takes the object that has their results."""
+        return run(self)
+
+    def constants(self, results: Sequence[Any]) -> list[Constant]:
+        return list(map(Constant, results))
+
+    def is_run(self, value: Any) -> bool:
+        """Whether the value of a node stands for a result that is on the workers."""
+        return False
+
+    def keep_results(self, nodes: Sequence[Node], boxes: Sequence[Any], tick: Tick) -> None:
+        """Let the submitted tasks end, and put the results that still exist into the memo."""
+
+    def result_logs(self, name: str) -> list[tuple[Any, bool]]:
+        """Return what `ResultLog.taken` returns for the log of this name on each worker."""
+        return [({}, False)]
+
+
+def queue_of(how: Scheduling) -> Queue | None:
+    """Return the queue for a compute, or None if this process runs all of it."""
+    if sessions.is_local(how.session):
+        return None
+    client = sessions.dispatchers.get(how.session)
+    return Queue(how) if client is None else client.queue(client, how)
