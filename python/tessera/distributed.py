@@ -39,6 +39,7 @@ from tessera._distributed.client.report import performance_report
 from tessera._distributed.client.waiting import as_completed, progress, wait
 from tessera._distributed.cluster.base import Cluster, setting_seconds
 from tessera._distributed.cluster.local import LocalCluster
+from tessera._distributed.cluster.local import check_types as _check_types
 from tessera._distributed.cluster.servers import Nanny, Scheduler, Security, Worker
 from tessera._graph.explicit import get
 from tessera._runtime import sessions as _sessions
@@ -174,6 +175,7 @@ class Client(Work):
         asynchronous: bool = False,
         **cluster: Any,
     ) -> None:
+        _check_types("Client", locals())
         _settings.check_cluster()
         if timeout is None:
             timeout = setting_seconds(TIMEOUT_SETTING, _settings.get(TIMEOUT_SETTING))

@@ -2,6 +2,7 @@
 """The options of Client and LocalCluster, and where and how often a client computes."""
 
 import logging
+import re
 import socket
 
 import numpy as np
@@ -88,3 +89,35 @@ def test_a_local_cluster_listens_and_logs_where_it_is_told(tmp_path, capfd):
 def test_a_client_warns_if_its_cluster_ends_with_unfinished_tasks():
     with pytest.warns(UserWarning, match="2 unfinished tasks"), Client(n_workers=0) as client:
         client.map("nobody.offers_this", [1, 2])
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("n_workers", "two"),
+        ("n_workers", 2.0),
+        ("threads_per_worker", "2"),
+        ("memory_limit", ["1GB"]),
+        ("scheduler_port", 80.5),
+        ("dashboard_address", ("localhost", 0)),
+        ("silence_logs", 1.5),
+        ("host", 127),
+        ("local_directory", 3),
+        ("python_modules", "tasks.py"),
+        ("modules", None),
+        ("allow_pickle", "no"),
+        ("insecure", "no"),
+        ("address", 4),
+        ("scheduler_file", 4),
+        ("timeout", [1]),
+        ("set_as_default", "no"),
+    ],
+)
+def test_an_argument_of_the_wrong_type_is_named(name, value):
+    with pytest.raises(TypeError, match=f"{name} must be .*, not {re.escape(repr(value))}"):
+        Client(**{name: value})
+
+
+def test_a_cluster_takes_integers_of_numpy():
+    with LocalCluster(np.int64(0), np.int32(1), np.float64(0.1)) as cluster:
+        assert cluster.worker_count == 0

@@ -8,7 +8,11 @@ import json
 import math
 import os
 from collections.abc import Iterable, Mapping
+from datetime import timedelta
+from numbers import Integral, Real
 from typing import Any
+
+import numpy as np
 
 from tessera import _core
 from tessera._distributed.cluster.base import (
@@ -27,16 +31,28 @@ from tessera._util.warnings import warn, warn_unknown
 
 SETTLE_SECONDS = 5.0  # for which a new cluster waits for its workers
 LOG_CHARACTERS_MAX = 4000  # in the error about a worker that has failed
+TYPES: tuple[tuple[str, Any, str], ...] = (
+    ("n_workers threads_per_worker", Integral | None, "an integer"),
+    ("scheduler_port dashboard_address", Integral | str | None, "an integer or text"),
+    ("silence_logs", Integral | str, "a bool or a logging level"),
+    ("memory_limit", Real | str | None, 'a number or text such as "4GB"'),
+    ("timeout", Real | str | timedelta | None, 'a number of seconds or text such as "30s"'),
+    ("host interface", str | None, "text"),
+    ("local_directory scheduler_file", str | os.PathLike | None, "a path"),
+    ("address", str | os.PathLike | Cluster | None, "text, a path or a cluster of Tessera"),
+    ("modules python_modules allow_paths allow_urls", Iterable, "a list"),
+    ("allow_pickle processes set_as_default asynchronous", Integral | np.bool_ | None, "a bool"),
+    ("insecure", Integral, "a bool"),
+)
 
 
-def _limit_flags(
-    paths: Iterable[str | os.PathLike[str]], urls: Iterable[str], *, insecure: bool
-) -> list[str]:
-    """The flags of a worker that rule out --allow-pickle."""
-    if isinstance(paths, str) or isinstance(urls, str):
-        raise TypeError("LocalCluster: allow_paths and allow_urls must be lists")
-    flags = [f"--allow-path={absolute(path)}" for path in paths]
-    return flags + [f"--allow-url={url}" for url in urls] + ["--insecure"] * insecure
+def check_types(what: str, arguments: Mapping[str, Any]) -> None:
+    """Raise a TypeError for an argument of a client or a cluster that does not fit `TYPES`."""
+    for names, kinds, wanted in TYPES:
+        for name in filter(arguments.__contains__, names.split()):
+            value = arguments[name]
+            if not isinstance(value, kinds) or (kinds is Iterable and isinstance(value, str)):
+                raise TypeError(f"{what}: {name} must be {wanted}, not {value!r}")
 
 
 def _usual_count(processors: int, threads_per_worker: int | None) -> int:
@@ -137,11 +153,13 @@ class LocalCluster(Cluster):
         asynchronous: bool = False,
         **ignored: Any,
     ) -> None:
+        check_types("LocalCluster", locals())
         warn_unknown("LocalCluster", ignored)
         is_threaded = processes is not None and not processes
         if is_threaded:
             warn("LocalCluster: processes=False has no effect on arrays; workers are processes")
-        limits = _limit_flags(allow_paths, allow_urls, insecure=insecure)
+        limits = [f"--allow-path={absolute(path)}" for path in allow_paths]
+        limits += [f"--allow-url={url}" for url in allow_urls] + ["--insecure"] * insecure
         if allow_pickle and limits:
             raise ValueError(
                 "LocalCluster: allow_pickle=True cannot be combined with allow_paths, allow_urls or "
@@ -164,7 +182,7 @@ class LocalCluster(Cluster):
         threads = threads_per_worker or min(
             max(1, processors // max(1, count)), machine.THREADS_MAX
         )
-        is_soft = memory_limit == "auto"  # a function may take more than an equal share
+        is_soft = str(memory_limit) == "auto"  # a function may take more than an equal share
         if is_soft:
             memory_limit = f"{1 / max(1, count):.3f}"
         super().__init__(WorkDirectory())
