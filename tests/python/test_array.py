@@ -114,6 +114,27 @@ def test_an_error_tells_the_line_of_the_program():
         x.mean(axis=5)
 
 
+def test_a_missing_method_points_to_the_function_of_its_name():
+    x = make()
+    masked = da.ma.masked_less(x, 0)
+    for array, name, function in [
+        (x, "sort", "da.sort"),
+        (masked, "sort", "da.sort"),
+        (x, "partition", "da.partition"),
+        (x, "median", "da.median"),
+        (x, "norm", "da.linalg.norm"),
+        (x, "rfft", "da.fft.rfft"),
+        (masked, "getmaskarray", "da.ma.getmaskarray"),
+    ]:
+        with pytest.raises(AttributeError, match=f"no {name}; use {function}") as caught:
+            getattr(array, name)
+        assert caught.value.obj is None  # or else Python would suggest a similar method too
+    with pytest.raises(AttributeError, match="did you mean reshape"):
+        x.reshap(-1)
+    with pytest.raises(AttributeError, match=r"no normalize(?!; use)"):  # a helper of da.fft
+        x.normalize()
+
+
 def test_what_is_missing_names_the_nearest():
     x = make()
     with pytest.raises(AttributeError, match="no from_tiledb; use from_array"):

@@ -3,7 +3,10 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable
+
+import numpy as np
 
 GRAPH = "Tessera has no task graph, but x.explain() shows how an array would be computed"
 NEAREST = {
@@ -24,6 +27,11 @@ def attribute_error(what: str, name: str, names: Iterable[str]) -> AttributeErro
     """The error for `name`, which `what` has not."""
     if name in NEAREST:
         return AttributeError(f"{what} has no {name}; {NEAREST[name]}")
+    for part in ("", ".ma", ".linalg", ".fft") if what == "an array" and name[:1] != "_" else ():
+        found = getattr(sys.modules.get(f"tessera.array{part}"), "__dict__", {}).get(name)
+        if callable(found) and (not part or hasattr(getattr(np, part[1:]), name)):
+            # With `name`, Python adds no suggestion of its own.
+            return AttributeError(f"{what} has no {name}; use da{part}.{name}()", name=name)
     close = [] if name.startswith("_") else _closest(name, names)
     hint = f"; did you mean {close[0]}?" if close else ""
     return AttributeError(f"{what} has no {name}{hint}")

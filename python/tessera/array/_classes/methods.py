@@ -180,12 +180,12 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
 
 
 def to_svg(self: Array, size: int = 500) -> str:
-    """Draw the grid of chunks.
+    """Draw the grid of chunks. Dashed lines stand for unknown sizes, or for too many chunks.
 
     Parameters
     ----------
     size : int, default 500
-        Size of the drawing in pixels.
+        The length of the longest edge in pixels.
 
     Returns
     -------
