@@ -27,7 +27,7 @@ LETTER = 8  # the width of a digit
 
 def _axes(x: Array) -> tuple[Axis, ...]:
     """What is known about the axes without a compute."""
-    x = x.data if isinstance(x, Masked) else x
+    x = x._backing.data if isinstance(x, Masked) else x
     if has_grid(x):
         return axes_of_chunks(hooks.grid.as_declared(x).chunks)
     if x._is_counted and max(x.numblocks, default=0) > CHUNK_OBJECTS_MAX:
