@@ -140,15 +140,14 @@ def test_data_frames_are_shuffled_without_dasks_workers():
 
 
 def test_dasks_own_cluster_is_never_loaded():
-    found = served("""
+    code = """
         import importlib.util, distributed
         print(importlib.util.find_spec("distributed.scheduler"))
-        try:
-            import distributed.scheduler
-        except ModuleNotFoundError as error:
-            print("own scheduler" in str(error))
-    """)
-    assert found == "None\nTrue\n"
+        import distributed.scheduler
+    """
+    done = run("-m", "tessera", "-c", textwrap.dedent(code))
+    assert done.stdout == "None\n"
+    assert "ModuleNotFoundError" in done.stderr and "own scheduler" in done.stderr
 
 
 def test_without_dask_what_is_not_served_says_so(tmp_path, monkeypatch):
@@ -159,13 +158,16 @@ def test_without_dask_what_is_not_served_says_so(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
     code = """
         import importlib.util, dask.array as da, dask.base, dask.highlevelgraph, dask.utils
+        import contextlib, io, sys
         print(importlib.util.find_spec("dask.dataframe"))
         for attempt in ("import dask.dataframe", "import dask.bag; dask.bag.from_sequence",
                         "dask.highlevelgraph.HighLevelGraph.from_collections('x', {})"):
             try:
                 exec(attempt)
             except Exception as error:
-                print(type(error).__name__, "essera" in str(error))
+                with contextlib.redirect_stderr(io.StringIO()) as shown:
+                    sys.excepthook(type(error), error.with_traceback(None), None)
+                print(type(error).__name__, "essera" in shown.getvalue())
         x = da.arange(4, chunks=2)
         graph = {**x.dask, ("y", 0): (abs, (x.name, 1))}
         print(da.Array(graph, "y", ((2,),), int).compute(), len(dask.base.tokenize(x)))

@@ -30,15 +30,8 @@ CLIENT = ("distributed", "_compat.dask.distributed")
 BASE = ("_compat.dask.graphs",)
 STAND_INS = ("_compat.dask.stand_ins", "_compat.dask.testing")
 ARRAY_PARTS = (
-    "fft",
-    "image",
-    "lib",
+    *("fft", "image", "lib", "linalg", "ma", "overlap", "random", "stats"),
     "lib.stride_tricks",
-    "linalg",
-    "ma",
-    "overlap",
-    "random",
-    "stats",
 )
 ARRAY_FILES = """blockwise core creation einsumfuncs gufunc percentile rechunk reductions reshape
     routines ufunc wrap"""
@@ -101,6 +94,13 @@ def _missing(name: str) -> str:
     return f"neither Tessera nor the installed Dask has {name}"
 
 
+def _explain(usual: Any, kind: Any, error: BaseException, traceback: Any) -> None:
+    """Say why an import failed. A finder cannot, since `find_spec` has to return None."""
+    if isinstance(error, ModuleNotFoundError) and str(error.name).partition(".")[0] in PACKAGES:
+        error.add_note(_missing(str(error.name)))
+    usual(kind, error, traceback)
+
+
 def _serves(module: str, source: ModuleType, name: str) -> bool:
     """Whether an attribute of our module `source` has the meaning of that name in Dask's `module`.
 
@@ -158,9 +158,6 @@ class _Finder:
             if name.startswith("dask.array."):
                 spec.loader = installed.ArrayModuleLoader(name, str(spec.origin))
             return spec
-        is_import = sys._getframe(2).f_code.co_name == "_find_and_load_unlocked"
-        if is_import and name.partition(".")[0] in PACKAGES:  # find_spec() has to return None
-            raise ModuleNotFoundError(_missing(name), name=name)
         return None
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
@@ -207,6 +204,7 @@ def install() -> None:
     vars(policy).update(policy.IN_DASK_MODE)
     SOURCES.update({} if installed.is_installed() else WITHOUT_DASK)
     sys.meta_path.insert(0, _Finder())
+    sys.excepthook = partial(_explain, sys.excepthook)
     sys.path.insert(1, installed.SHIMS)  # child processes inherit the path, but not the finder
     for name in ("joblib", "xarray"):
         imports.when_imported(name, partial(releases.adapt, name, f"{__package__}.{name}"))

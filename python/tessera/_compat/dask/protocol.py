@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Dask's protocol for collections, so that `dask.compute` and `dask.delayed` compute ours.
 
-To Dask, each of our objects is a graph of one task. Dask is imported only when it asks.
+To Dask, each of our objects is a graph of one task. Its functions get a `Collection` in the place
+of the object, whose attributes `dask`, `expr` and `optimize` they would misread.
 """
 
 from __future__ import annotations
@@ -11,27 +12,20 @@ import operator
 import os
 import sys
 import threading
-from collections.abc import Iterator
-from types import FrameType
+from functools import partial
 from typing import Any
 
-from tessera._graph.delayed import delayed
-from tessera._serialize.identity import expression_key
-from tessera._util import hooks, policy
+from tessera import _core
+from tessera._compat import releases
+from tessera._compat.patches import Function, with_globals, wraps
+from tessera._util import hooks, imports, policy
 
-CALLERS_MAX = 20  # how far up the stack a call from Dask is looked for
-
-
-def _callers() -> Iterator[tuple[str, str]]:
-    """The module and the function of each caller outside this package, innermost first."""
-    frame: FrameType | None = sys._getframe()
-    for _ in range(CALLERS_MAX):
-        if frame is None:
-            return
-        module = frame.f_globals.get("__name__", "")
-        if not module.startswith("tessera."):
-            yield module, frame.f_code.co_name
-        frame = frame.f_back
+# The functions that replace any operand of a data frame by its attribute `expr`.
+READERS_OF_EXPR = {
+    "dask._expr": "_unpack_collections",
+    "dask.dataframe.dask_expr._core": "_unpack_collections",
+    "dask.dataframe.dask_expr._expr": "_extract_meta",
+}
 
 
 class _Request:
@@ -78,8 +72,8 @@ def _first(results: list[Any]) -> Any:
 
 
 def is_asked_by_dask() -> bool:
-    """Whether the innermost caller outside this package is in Dask."""
-    return next(_callers(), ("", ""))[0].startswith("dask.")
+    """Dask gets a `Collection`, so it does not ask our objects."""
+    return False
 
 
 class Collection:
@@ -119,11 +113,15 @@ class Collection:
     def _rebuilt(self, graph: Any, **unused: Any) -> Any:
         """`dask.persist` passes the result, and `dask.optimize` the tasks that would make it."""
         values = list(graph.values())
-        is_computed = len(values) == 1 and not _is_ours(values[0])
-        return self._holding(values[0]) if is_computed else self._value
+        if len(values) != 1 or _is_ours(values[0]):
+            return self._value
+        is_future = isinstance(values[0], getattr(sys.modules.get("distributed"), "Future", ()))
+        return self._holding(values[0].result() if is_future else values[0])
 
     def _holding(self, value: Any) -> Any:
         """Return an object like this one whose result is `value`."""
+        from tessera._graph.delayed import delayed
+
         return delayed(value, traverse=False)
 
 
@@ -133,7 +131,14 @@ class _ArrayCollection(Collection):
     __slots__ = ()
 
     def __dask_tokenize__(self) -> str:
+        from tessera._serialize.identity import expression_key
+
         return f"tessera-array-{expression_key(self._value)}"
+
+    def _rebuilt(self, graph: Any, **options: Any) -> Any:
+        if options.get("rename"):
+            raise NotImplementedError("Dask cannot bind, clone or wait on an array of Tessera")
+        return super()._rebuilt(graph)
 
     def _holding(self, value: Any) -> Any:
         return hooks.array.from_array(value, self._value.chunks)
@@ -142,25 +147,70 @@ class _ArrayCollection(Collection):
 def attribute_of_array(array: Any, name: str) -> Any:
     """Return an attribute of the protocol for an array, or raise AttributeError.
 
-    An array is a collection only to `dask.compute` and `dask.persist`. Other libraries take a
-    collection that has a shape for an array of Dask; xarray would find two chunk managers for it.
+    With a direct import it has none. Other libraries take a collection that has a shape for an array
+    of Dask, and xarray would find two chunk managers for it.
     """
-    if policy.exposes_task_graphs:
-        return getattr(hooks.dask_graphs.ArrayProtocol(array), name)
-    callers = [one for one in _callers() if one != ("dask.base", "is_dask_collection")]
-    module = callers[0][0] if callers else ""
-    is_computed = module in ("dask.base", "dask._expr")
-    if is_computed and name != "__dask_tokenize__":
-        return getattr(_ArrayCollection(array), name)
-    if module.startswith("xarray.") and ("dask.base", "_unpack") in callers:
-        raise TypeError(
-            "dask.compute and dask.persist cannot reach arrays of Tessera in objects of xarray; "
-            "use tessera.compute and tessera.persist, or the methods of the object"
-        )
-    raise AttributeError(name)
+    if not policy.exposes_task_graphs:
+        raise AttributeError(name)
+    return getattr(hooks.dask_graphs.ArrayProtocol(array), name)
 
 
 def attribute_of_delayed(value: Any, name: str) -> Any:
     """Return an attribute of the protocol for a delayed value."""
     kind = hooks.dask_graphs.DelayedProtocol if policy.exposes_task_graphs else Collection
     return getattr(kind(value), name)
+
+
+def _as_collection(value: Any) -> Any:
+    from tessera._graph.delayed import Delayed
+
+    if isinstance(value, _core.Array):
+        return _ArrayCollection(value)
+    return Collection(value) if isinstance(value, Delayed) else value
+
+
+def _is_computed(value: Any) -> Any:
+    """Whether `dask.compute` computes an argument."""
+    from tessera._graph.collections import lazy_variables
+
+    if lazy_variables(value):
+        raise TypeError(
+            "dask.compute and dask.persist cannot reach arrays of Tessera in objects of xarray; "
+            "use tessera.compute and tessera.persist, or the methods of the object"
+        )
+    return isinstance(value, _core.Array) or sys.modules["dask.base"].is_dask_collection(value)
+
+
+def _find_collections(usual: Function, /, *args: Any, **keywords: Any) -> Any:
+    found, repack = with_globals(usual, is_dask_collection=_is_computed)(*args, **keywords)
+    return list(map(_as_collection, found)), repack
+
+
+def _join_graphs(usual: Function, /, collections: Any, *args: Any, **keywords: Any) -> Any:
+    if isinstance(collections, (tuple, list, set)):
+        return usual(list(map(_as_collection, collections)), *args, **keywords)
+    return usual(_as_collection(collections), *args, **keywords)
+
+
+def _take_argument(usual: Function, /, value: Any) -> Any:
+    """A function that Dask delays gets our arrays as they are."""
+    return usual(value if isinstance(value, _core.Array) else _as_collection(value))
+
+
+def _take_operand(usual: Function, /, value: Any, *args: Any, **keywords: Any) -> Any:
+    return usual(value, *args, **keywords) if _as_collection(value) is value else value
+
+
+def adapt() -> None:
+    """Wrap the functions through which a real Dask takes collections."""
+    if policy.exposes_task_graphs:
+        return
+    wrap = partial(wraps, everywhere=True)
+    wrap("dask.base:unpack_collections")(_find_collections)
+    if releases.has("dask.base:collections_to_expr"):
+        wrap("dask.base:collections_to_expr")(_join_graphs)
+    else:
+        wrap("dask.delayed:unpack_collections")(_take_argument)
+    for module, name in READERS_OF_EXPR.items():
+        install = wrap(f"{module}:{name}", optional=True)
+        imports.when_imported(module, partial(install, _take_operand))
