@@ -20,11 +20,14 @@ FOLDER_FILES_MAX = 30
 LAYERS = [
     *"""
     _core _daemon _ranks _util utils _runtime config _serialize _graph delayed
-    array._base array._functions array._ops
+    array._base array._functions array._grid array._ops
     array._ops.elementwise array._ops.creation array._ops.manipulation array._ops.apply
     array._ops.indexing array._ops.scan array._ops.reduction array._ops.sort array._ops.statistics
     array._ops.signal array.overlap array._ops.random array.random array._ops.linalg array._ops.fft
-    array._ops.io array._encodings array._classes array._grid array array_api
+    array._ops.io array._encodings array._classes array array_api
+    array._classes.masked array.ma array._encodings.dispatch array._grid.ufuncs array._grid.gather
+    array._grid.reductions array._grid.products array._grid.composed array._grid.primitives
+    array._grid.rules array._grid.released
     _serialize.values
     base diagnostics tasks
     _distributed _distributed.calls _distributed.client _distributed.cluster _distributed.slurm

@@ -428,14 +428,16 @@ replace(PyObject *module, PyObject *args)
 static PyObject *
 backed(PyObject *module, PyObject *args)
 {
-    PyTypeObject *kind = NULL;
+    PyObject *given = NULL;
     PyObject *backing = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O!O:backed", &PyType_Type, &kind, &backing)) {
+    if (!PyArg_ParseTuple(args, "OO:backed", &given, &backing)) {
         return NULL;
     }
-    if (!PyType_IsSubtype(kind, tsi_py_array_type)) {
-        return PyErr_Format(PyExc_TypeError, "backed: %R is not a class of arrays", kind);
+    PyTypeObject *kind = given == Py_None ? tsi_py_result_type : (PyTypeObject *)given;
+    if (kind == NULL || !PyType_Check((PyObject *)kind) ||
+        !PyType_IsSubtype(kind, tsi_py_array_type)) {
+        return PyErr_Format(PyExc_TypeError, "backed: %R is not a class of arrays", given);
     }
     struct tsi_py_array *made = (struct tsi_py_array *)PyType_GenericAlloc(kind, 0);
     if (made != NULL) {
@@ -526,7 +528,7 @@ PyMethodDef tsi_py_array_methods[] = {
     {"selection_operands", selection_operands, METH_O,
      "selection_operands(x, /)\n--\n\nElements, mask and axis of an uncounted selection, or None."},
     {"backed", backed, METH_VARARGS,
-     "backed(kind, backing, /)\n--\n\nAn instance of `kind` that has no expression."},
+     "backed(kind, backing, /)\n--\n\nA handle without an expression. `kind` may be None."},
     {"alias", alias, METH_VARARGS,
      "alias(x, counts_anew=False, /)\n--\n\nA new handle of the expression of `x`. With "
      "`counts_anew`, counting the handle of a selection leaves `x` uncounted."},

@@ -22,7 +22,6 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import config as config
 from tessera._core import version as __version__
-from tessera._util import hooks as _hooks
 from tessera._util import moved as _moved
 
 if TYPE_CHECKING:
@@ -50,24 +49,6 @@ _HOMES = {
     "delayed": "delayed",
 }
 
-_hooks.bind(
-    FunctionHandle="tessera.array._functions.execution:FunctionHandle",
-    array="tessera.array",
-    array_api="tessera.array_api",
-    dask_array="tessera._compat.dask.array",
-    dask_collections="tessera._compat.dask.collections",
-    dask_distributed="tessera._compat.dask.distributed",
-    dask_graphs="tessera._compat.dask.graphs",
-    dask_modules="tessera._compat.dask.modules",
-    dask_protocol="tessera._compat.dask.protocol",
-    distributed="tessera.distributed",
-    encodings="tessera.array._encodings.dispatch",
-    grid="tessera.array._grid",
-    masked="tessera.array._classes.masked",
-    patches="tessera._compat.patches",
-    strings="tessera.array._encodings.strings",
-    unsized="tessera.array._functions.unsized",
-)
 sys.meta_path.append(_moved.Finder())
 
 
@@ -92,7 +73,9 @@ def load_ipython_extension(shell: object) -> None:
     shell : InteractiveShell
         The IPython shell. It is not used.
     """
-    _hooks.dask_modules.install()
+    from tessera._compat.dask.modules import install
+
+    install()
 
 
 class _Package(ModuleType):

@@ -6,12 +6,16 @@ from __future__ import annotations
 import abc
 import sys
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._util import hooks, policy
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+    from tessera.array._grid.grid import Grid
 
 
 class Masked:
@@ -20,12 +24,39 @@ class Masked:
     __slots__ = ()
 
 
-class Tasks(abc.ABC):
-    """The chunks of an array as Python tasks (array/_grid/arrays.py)."""
+class Backing(abc.ABC):
+    """What a handle has in place of an expression: the parts of a masked array, or `Tasks`.
+
+    It also has the handle's properties, such as `shape`, which the extension asks it for.
+    """
+
+    meta: Any
+
+    @abc.abstractmethod
+    def copy(self) -> Backing:
+        """Return a backing for another handle."""
+
+    @abc.abstractmethod
+    def cast(self, dtype: Any) -> Array:
+        """Return an array with the elements converted to `dtype`."""
 
     @abc.abstractmethod
     def whole(self, *, as_array: bool = False) -> Deferred:
         """Return a call that joins the chunks. Without axes it gives an element, unless `as_array`."""
+
+
+class Tasks(Backing):
+    """The chunks of an array as Python tasks. `x._as_tasks()` returns them for any array."""
+
+    grid: Grid
+
+    @abc.abstractmethod
+    def declared(self) -> Array:
+        """Return an array with this backing, whose `shape` and `chunks` have NaN if unknown."""
+
+    @abc.abstractmethod
+    def with_blocks(self, blocks: Sequence[Any]) -> Array:
+        """Return an array of the same form whose chunks are the results of other tasks."""
 
 
 ARRAYS = (_core.Array,)
@@ -127,7 +158,7 @@ def as_deferred(value: Any) -> Any:
         return tasks.whole()
     if isinstance(value, Masked):
         masked: Any = value
-        return masked._whole()
+        return masked._backing.whole()
     variables = lazy_variables(value)
     if not variables:
         return value

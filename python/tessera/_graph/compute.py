@@ -172,7 +172,7 @@ def _persisted(values: Any, found: dict[int, Any], how: Scheduling) -> Any:
 
     def kept(x: Any) -> Any:
         if id(x) in blocks:
-            return hooks.grid.with_blocks(x, list(map(replace, blocks[id(x)])))
+            return x._backing.with_blocks(list(map(replace, blocks[id(x)])))
         return made[id(x)]
 
     def kept_like(x: Any) -> Any:

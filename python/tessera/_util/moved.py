@@ -35,6 +35,13 @@ def exception_class(module: str, qualified_name: str) -> type[Exception] | None:
     return kind if isinstance(kind, type) and issubclass(kind, Exception) else None
 
 
+def attribute(module: str, name: str) -> Any:
+    """The `__getattr__` of a module that still exists, but has lost names that pickles may hold."""
+    if name.startswith("__") or (found := current_name(module, name)) == (module, name):
+        raise AttributeError(f"module {module!r} has no attribute {name!r}")
+    return getattr(importlib.import_module(found[0]), found[1])
+
+
 class _MovedModule(ModuleType):
     def __getattr__(self, name: str) -> Any:
         if name in ("__cached__", "__file__", "__path__"):

@@ -4,10 +4,6 @@
 When you move or rename something that a release has, add a row and update the rows that lead to it.
 """
 
-from types import ModuleType
-
-from tessera._util import hooks
-
 MODULES = {
     "_administration": "_distributed.client.administration",
     "_annotations": "_graph.annotations",
@@ -147,6 +143,8 @@ MODULES = {
     "array._laws_discrete": "array._ops.random.discrete",
     "array._laws_gamma": "array._ops.random.gamma",
     "array._laws_integers": "array._ops.random.integers",
+    "array._functions.producers": "array._ops.sort.producers",
+    "array._functions.recorded_masks": "array._classes.dispatch",
     "array._layout": "_graph.order",
     "array._linalg": "array._ops.linalg.products",
     "array._linalg_decompose": "array._ops.linalg.decompose",
@@ -249,13 +247,15 @@ NAMES = {
     "_served.metadata:Served": "_compat.dask.metadata:DaskDistribution",
     "_values:Kept": "_serialize.values:PersistedArray",
     "array._adapt:ObjectsError": "array._base.adapt:ChunkTypeError",
-    "array._adapt:_is_masked": "_util.released_names:is_masked",
-    "array._adapt:object_rules": "_util.released_names:object_rules",
+    "array._adapt:_is_masked": "array._grid.released:is_masked",
+    "array._adapt:object_rules": "array._grid.released:object_rules",
     "array._apply:place_of": "array._functions.apply:chunk_index",
+    "array._base.adapt:dispatch": "array._classes.dispatch:dispatch",
     "array._blockwise:finest_cuts": "array._ops.apply.blockwise:finest_chunking",
     "array._blockwise:with_gaps": "array._ops.apply.blockwise:with_references",
     "array._create:from_npy": "array._ops.io.open:from_npy",
     "array._elementwise:placed": "array._ops.elementwise.table:assigned_to_out",
+    "array._functions.recorded:_dispatched": "array._classes.dispatch:_dispatched",
     "array._laws:Laws": "array._ops.random.distributions:Distributions",
     "array._laws_continuous:ContinuousLaws": "array._ops.random.continuous:ContinuousDistributions",
     "array._laws_discrete:DiscreteLaws": "array._ops.random.discrete:DiscreteDistributions",
@@ -274,13 +274,3 @@ NAMES = {
     "celery._offers:offers_of": "celery._execution:registrations_of",
     "celery._serving:offers": "celery._startup:registrations",
 }
-
-
-def object_rules() -> ModuleType:
-    """Release 0.2.0 pickled functions such as `stack` with their code, which calls this."""
-    return hooks.grid
-
-
-def is_masked(argument: object) -> bool:
-    """Those pickles call this too."""
-    return hooks.masked.has_only_masks([argument])

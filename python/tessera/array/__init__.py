@@ -56,11 +56,11 @@ from tessera.array import ndimage as ndimage
 from tessera.array import overlap as overlap
 from tessera.array import random as random
 from tessera.array._aliases import *
-from tessera.array._base import adapt as _adapt
 from tessera.array._base import dtypes as _dtypes
 from tessera.array._base import missing as _missing
 from tessera.array._base.chunk_types import register_chunk_type as register_chunk_type
 from tessera.array._classes.array import *
+from tessera.array._classes.dispatch import adapt as _adapt
 from tessera.array._classes.protocol import API_VERSION as __array_api_version__
 from tessera.array._ops.apply.blockwise import *
 from tessera.array._ops.apply.gufunc import *
@@ -124,9 +124,10 @@ complex128 = np.dtype(np.complex128)
 for _name, _function in (_table.FUNCTIONS | _reduce.FUNCTIONS_OF_TABLE | _DERIVED).items():
     globals().setdefault(_name, _function)
 for _namespace in (globals(), vars(fft), vars(linalg), vars(overlap)):
-    _adapt.adapt(_namespace)
+    _adapt(_namespace)
+_table.add_folds(globals())
 lib.stride_tricks.sliding_window_view = sliding_window_view
-_hooks.patches.watch()
+_hooks.watch_libraries()
 
 if TYPE_CHECKING:  # without __getattr__, type checkers report misspelt names
     from tessera.array import image as image

@@ -12,16 +12,17 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+import tessera.array as da
 from tessera import _core
 from tessera._graph import collections as _collections
 from tessera._runtime import sessions as _sessions
 from tessera._util import policy
 from tessera._util import warnings as _warnings
-from tessera.array._base import adapt as _adapt
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.missing import attribute_error
+from tessera.array._classes.dispatch import adapt as _adapt
 from tessera.array._classes.masked import MaskedArray as MaskedArray
-from tessera.array._classes.masked import are_known_to_differ, da
+from tessera.array._classes.masked import are_known_to_differ
 from tessera.array._classes.masked import masked as _masked
 from tessera.array._functions.origins import is_recorded, with_fallback
 from tessera.array._ops.convert import asarray
@@ -584,7 +585,7 @@ def zeros_like(a: Any, **options: Any) -> MaskedArray:
 
 
 empty_like = zeros_like
-_adapt.adapt(globals())
+_adapt(globals())
 
 
 if not TYPE_CHECKING:  # so that type checkers report misspelt names

@@ -17,7 +17,7 @@ import numpy as np
 
 from tessera._graph.collections import has_grid, tasks_of
 from tessera._serialize.registry import registered
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.chunks import axes_in, is_unknown
 from tessera.array._base.dtypes import constant
@@ -122,10 +122,12 @@ def _is_float(value: Any) -> bool:
 
 def _widened_grid(x: Any, halos: Sequence[Halo]) -> Any:
     """Pad each axis at its ends, and cut it into overlapping parts."""
+    from tessera.array._grid.operations import widened
+
     for axis, halo in enumerate(halos):
         if not any(halo[:2]):
             continue
-        x = hooks.grid.array_of(hooks.grid.grid_of(x).sized("overlap", [axis]))
+        x = x._as_tasks().grid.sized("overlap", [axis]).as_array()
         sizes = x.chunks[axis]
         margins, spans = _margins(sizes, halo), pairwise([0, *accumulate(sizes)])
         shift = margins[0][0]
@@ -137,7 +139,7 @@ def _widened_grid(x: Any, halos: Sequence[Halo]) -> Any:
             slice(shift + start - before, shift + end + after)
             for (start, end), (before, after) in pairs
         ]
-        x = hooks.grid.widened(x, {axis: parts})
+        x = widened(x, {axis: parts})
     return x
 
 

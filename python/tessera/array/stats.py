@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from tessera._graph.delayed import delayed
-from tessera.array._base import adapt as _adapt
 from tessera.array._base.calls import number_of
 from tessera.array._base.missing import attribute_error
+from tessera.array._classes.dispatch import adapt as _adapt
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import where
 from tessera.array._ops.reduction.table import Axis, of_some
@@ -390,4 +390,4 @@ if not TYPE_CHECKING:
         raise attribute_error("tessera.array.stats", name, __all__)
 
 
-_adapt.adapt(globals())
+_adapt(globals())

@@ -25,7 +25,6 @@ from tessera._graph.task_graph import Deferred
 from tessera._graph.visualize import Graph
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import hooks
 
 INPUT_LAYERS_MAX, INPUT_TASKS_MAX = 64, 20_000
 
@@ -89,7 +88,7 @@ def _layer(x: Any) -> Mapping[Hashable, Any]:
 
 def _given_graph(x: Any) -> Any:
     """Return the HighLevelGraph that an array was made from, or None."""
-    graph = hooks.grid.grid_of(x).graph if tasks_of(x) else None
+    graph = x._as_tasks().grid.graph if tasks_of(x) else None
     return graph if graph is not None and x.name in graph.layers else None
 
 

@@ -16,6 +16,7 @@ import numpy as np
 
 from tessera._compat.dask import installed
 from tessera._graph.collections import ARRAYS, variables_of
+from tessera._graph.compute import persist
 from tessera._graph.delayed import Delayed, delayed
 from tessera._graph.evaluation import evaluate
 from tessera._graph.explicit import Lazy, delayed_of
@@ -23,7 +24,6 @@ from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Constant, Deferred
 from tessera._runtime.tickets import Promise
-from tessera._util import hooks
 from tessera._util.nested import leaves, mapped
 
 
@@ -114,18 +114,16 @@ def _persisted_tasks(graph: Any, keys: list[Any], how: Scheduling) -> list[Any]:
     """Compute keys of a graph, and return tasks that give their results."""
     results = evaluate(delayed_of(graph, keys), (), how, keeps_results=True)[0]
     if futures := [one for one in results if isinstance(one, Promise)]:
-        hooks.distributed.wait(futures)
+        from tessera._distributed.client.waiting import wait
+
+        wait(futures)
     return [(Lazy(delayed(x)) if isinstance(x, Promise) else Constant(x),) for x in results]
 
 
 def persisted(values: Any, how: Scheduling, options: dict[str, Any]) -> Any:
     """Return `values` with each foreign collection persisted."""
     arrays, others = _sorted(values)
-    held = (
-        dict(zip(arrays, hooks.array.persist(*arrays.values(), **options), strict=True))
-        if arrays
-        else {}
-    )
+    held = dict(zip(arrays, persist(*arrays.values(), **options), strict=True)) if arrays else {}
     made = {}
     if others:
         if not installed.is_installed():

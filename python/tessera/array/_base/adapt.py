@@ -1,24 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The point at which a call of a public function or method goes to the engine, or elsewhere.
-
-The choice depends only on the arguments. If one is masked or needs a grid of Python tasks, the call
-goes to array/_grid/rules.py. If one has an unknown size, it goes to array/_functions/unsized.py.
-"""
+"""What the arguments of a public call need: the engine, or the rules for masks or grids."""
 
 from __future__ import annotations
 
-import functools
-from collections.abc import Callable, Iterable, Iterator
-from types import FunctionType
+from collections.abc import Iterable
+from functools import partial
 from typing import Any
 
 import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked as Masked
-from tessera._util import hooks
-from tessera._util.nested import SCALARS, leaves
-from tessera.array._base import shortcuts
+from tessera._util import moved
+from tessera._util.nested import SCALARS
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 
 # Where Dask calls the first parameters otherwise than NumPy, or takes them by name.
@@ -34,25 +28,10 @@ DASK_NAMES = {
     "tensordot": ("lhs", "rhs"),
 }
 
-JOINING = ("column_stack", "concat", "concatenate", "dstack", "hstack", "stack", "vstack")
-
-# The sizes of their results depend on the elements.
-SELECTING = {
-    *("argwhere", "bincount", "intersect1d", "setdiff1d", "setxor1d", "union1d"),
-    *("unique", "unique_all", "unique_counts", "unique_inverse", "unique_values"),
-}
-# These build no array, and take all kinds.
-NOT_DISPATCHED = (
-    *("compute", "compute_chunk_sizes", "copy", "explain", "item", "persist", "store"),
-    *("to_dask_dataframe", "to_delayed", "to_device", "to_svg", "visualize"),
-)
-
 # What arguments need, from the least to the most general.
 ENGINE, UNSIZED, MASKS, GRID = range(4)
 PLAIN = frozenset({*SCALARS, slice, type, type(...)})
 NESTING_MAX = 32  # since a list may hold itself
-
-_adapted: dict[Callable[..., Any], Callable[..., Any]] = {}
 
 
 class ChunkTypeError(TypeError):
@@ -109,59 +88,14 @@ def need_of(values: Iterable[Any], depth: int = 0) -> int:
     return found
 
 
-def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
-    """Call the public function `name`, whose implementation for expressions is `function`."""
-    need = need_of((*args, *options.values()) if options else args)
-    if need == MASKS and not all(x._is_counted for x in leaves((args, options), _core.Array)):
-        return hooks.unsized.apply_to_masked(name, function, args, options)
-    if need >= MASKS:
-        return hooks.grid.apply(name, function, args, options)
-    if need == UNSIZED or name in SELECTING:
-        return hooks.unsized.apply(name, function, args, options)
-    return function(*args, **options)
-
-
-def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a function that passes its calls to `dispatch`, and knows Dask's parameter names."""
-    names, joins = DASK_NAMES.get(name, ()), name in JOINING
-
-    @functools.wraps(function)
-    def call(*args: Any, **options: Any) -> Any:
-        if (
-            name in shortcuts.BY_NAME
-            and (made := shortcuts.BY_NAME[name](*args, **options)) is not None
-        ):
-            return made
-        while len(args) < len(names) and names[len(args)] in options:
-            args = (*args, options.pop(names[len(args)]))
-        if joins and args and isinstance(args[0], Iterator):
-            args = (list(args[0]), *args[1:])
-        return dispatch(name, function, args, options)
-
-    return function if function.__name__ in NOT_DISPATCHED else call
-
-
-def adapt(namespace: dict[str, Any]) -> None:
-    """Replace the public functions of a module. Two names of one function stay so."""
-    module = namespace["__name__"]
-    prefix = f"{module}.".removeprefix("tessera.array.")
-    for name, function in list(namespace.items()):
-        if type(function) is FunctionType and name == function.__name__ and name[0] != "_":
-            is_listed = not prefix or name in namespace.get("__all__", ())
-            is_operation = is_listed or function.__module__ == module
-            if is_operation and function not in _adapted and name not in NOT_DISPATCHED:
-                _adapted[function] = dispatching(prefix + name, function)
-                _adapted[function].__module__ = module  # so that a pickle holds its name
-    for name, function in list(namespace.items()):
-        if type(function) is FunctionType and function in _adapted:
-            namespace[name] = _adapted[function]
-
-
 def become(x: Any, made: Any) -> None:
     """Let the handle `x` stand for the array `made`, which must not be used afterwards."""
     if has_mask(x) != has_mask(made):
-        if has_mask(x) or type(x) is hooks.array.Array:
+        if has_mask(x) or type(x) is type(made.data):
             x.__class__ = type(made)
         else:  # a subclass keeps its class
-            made = hooks.grid.as_declared(made)
+            made = made._as_tasks().declared()
     _core.replace(x, made)
+
+
+globals()["__getattr__"] = partial(moved.attribute, __name__)

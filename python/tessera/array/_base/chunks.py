@@ -10,6 +10,7 @@ import operator
 import re
 from array import array
 from collections.abc import Hashable, Iterable, Mapping, Sequence
+from itertools import accumulate, pairwise
 from typing import Any, SupportsIndex
 
 import numpy as np
@@ -27,6 +28,7 @@ Size = SupportsIndex | float | Sequence[SupportsIndex | float] | np.ndarray[Any,
 Axes = SupportsIndex | Sequence[SupportsIndex]
 AxisChunks = tuple[int | bytes, ...]
 Sizes = tuple[tuple[int, ...], ...]  # of all chunks on each axis
+Chunking = dict[Hashable, tuple[int, ...]]  # the chunks of axes, by their labels
 
 AUTO_BYTES = 2**24
 WHOLE = -1
@@ -268,3 +270,33 @@ def count(shape: tuple[int, ...]) -> int:
 def axes_of(axis: Any, ndim: int, what: str) -> tuple[int, ...] | None:
     """The axes that `axis` names, for the extension; each once."""
     return None if axis is None else axes_in(axis, ndim, what)
+
+
+def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
+    """Return the chunking that has the boundaries of both."""
+    if one == other or (sum(other) == 1 and sum(one) != 1):
+        return one
+    if sum(one) == 1:
+        return other
+    if is_unknown((*one, *other)):
+        if len(one) != len(other):
+            raise ValueError(
+                f"the axes with the label {label!r} have unknown chunk sizes and different numbers "
+                "of chunks; call x.compute_chunk_sizes() first"
+            )
+        return one if is_unknown(one) else other
+    if sum(one) != sum(other):
+        raise ValueError(
+            f"the axes with the label {label!r} have different lengths, {sum(one)} and {sum(other)}"
+        )
+    ends = sorted({0, *accumulate(one), *accumulate(other)})
+    return tuple(end - start for start, end in pairwise(ends)) or (0,)
+
+
+def common_chunking(inputs: Sequence[tuple[Any, tuple[Hashable, ...]]]) -> Chunking:
+    """Return, for each label, the chunks that have the boundaries of all inputs."""
+    chunking: Chunking = {}
+    for x, labels in inputs:
+        for label, sizes in zip(labels, x.chunks, strict=True):
+            chunking[label] = _common(label, chunking.get(label, sizes), sizes)
+    return chunking

@@ -14,8 +14,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import has_grid
-from tessera._util import hooks
+from tessera._graph.collections import Backing
 from tessera.array._base.adapt import refusal
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import dtype_name, dtype_of, is_encoded
@@ -110,11 +109,10 @@ def time_scalar(value: Any) -> Any:
 def cast(x: Any, dtype: Any) -> Array:
     """Convert the elements of `x` as NumPy's `astype` does."""
     kind = dtype_of(dtype)
-    if has_grid(x) or not can_be_stored(kind):
-        return hooks.grid.cast(x, kind)  # type: ignore[no-any-return]
-    if x._backing is not None:  # it is masked
-        return x._view(cast(x.data, kind), x.mask)  # type: ignore[no-any-return]
+    backing: Backing | None = x._backing if can_be_stored(kind) else x._as_tasks()
+    if backing is not None:
+        return backing.cast(kind)
     if x._encoded is None and x._origin is None and not is_encoded(kind):
         return make.cast(x, dtype_name(kind))
-    made: Array = hooks.encodings.converted(x, kind)
+    made: Array = x._converted(kind)
     return made

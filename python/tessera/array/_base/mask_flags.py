@@ -13,8 +13,14 @@ from typing import Any
 import numpy as np
 
 from tessera._graph.collections import Masked
+from tessera._util.nested import leaves
 
 MISSING, HARD = 1, 2
+
+# Values of `_was_clear`, with which functions that know no masks take a masked array. It is CLEAR
+# if it is made only of NumPy's masked arrays in which nothing was masked. It is PRESUMED clear if
+# its mask comes from a file or a function: netCDF4 returns masked arrays for every variable.
+PRESUMED, CLEAR = 1, 2
 
 
 def parts_of(x: Any) -> list[Any]:
@@ -42,3 +48,13 @@ def chunk_of(data: Any, flags: Any, fill_value: Any) -> Any:
         is_hard = flags.size > 0 and bool(flags.min() >= HARD)
         flags = (flags & MISSING).astype(bool)
     return np.ma.masked_array(data, flags, fill_value=fill_value, hard_mask=is_hard)
+
+
+def clearness(*values: Any) -> int:
+    """The lowest `_was_clear` of the masked arrays among the values."""
+    found: Any = leaves(values, (Masked, np.ma.MaskedArray))
+    each = (
+        CLEAR * (not np.ma.is_masked(x)) if isinstance(x, np.ndarray) else x._was_clear
+        for x in found
+    )
+    return min(each, default=CLEAR)

@@ -13,21 +13,22 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph import visualize as _visualize
-from tessera._graph.collections import tasks_of
+from tessera._graph.collections import Tasks, has_grid, tasks_of
+from tessera._graph.compute import compute
 from tessera._graph.explicit import named_arrays
 from tessera._runtime.sessions import current
 from tessera._serialize import tokens
 from tessera._util import hooks, policy
 from tessera._util.warnings import PACKAGE
 from tessera.array import overlap
-from tessera.array._base.adapt import become, dispatch
+from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.chunk_types import is_foreign, is_scipy
-from tessera.array._base.declare import method
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.missing import attribute_error
 from tessera.array._classes import display, methods
 from tessera.array._classes import protocol as _protocol
+from tessera.array._classes.dispatch import dispatch, method
 from tessera.array._classes.operators import add_operators
 from tessera.array._functions.layouts import declared_shape
 from tessera.array._functions.resolver import Resolver
@@ -54,6 +55,7 @@ if TYPE_CHECKING:
     from numpy.typing import DTypeLike, NDArray
 
     from tessera._graph.delayed import Delayed
+    from tessera.array._classes.masked import MaskedArray
 
 
 __all__ = ["Array"]
@@ -121,8 +123,13 @@ class Array(_core.Array):
     ) -> Self:
         if dask is None or name is None or chunks is None:
             raise TypeError("Array: a graph, a name and chunks are required; see also from_array")
-        made: Self = hooks.grid.array_from_graph(cls, dask, name, chunks, dtype, meta, shape)
-        return made
+        from tessera.array._grid.from_graph import array_from_graph
+
+        made = array_from_graph(dask, name, chunks, dtype, meta, shape)
+        if cls is not Array:
+            plain, made = made, _core.backed(cls, None)
+            _core.replace(made, plain._as_tasks().declared() if has_mask(plain) else plain)
+        return tokens.with_name(made, name)  # type: ignore[no-any-return]
 
     @property
     def dtype(self) -> np.dtype[Any]:
@@ -146,7 +153,7 @@ class Array(_core.Array):
                 f"_meta: chunks must be NumPy arrays or arrays like them, not {type(meta).__name__}"
             )
         if type(meta) is not type(self._meta) and not isinstance(meta, np.generic):
-            self._become(hooks.grid.redeclared(self, self._chunks, meta))
+            self._redeclare(self._chunks, meta)
         elif meta.dtype != self.dtype:  # Dask takes the dtype of an array from here
             self._become(self.astype(meta.dtype))
         if type(meta) is np.ndarray:
@@ -155,16 +162,21 @@ class Array(_core.Array):
     @property
     def _chunks(self) -> Any:
         """The chunks. Libraries assign this when they know the sizes better than a graph did."""
-        return hooks.grid.declared_chunks(self)
+        return self.chunks if self._is_counted else self._as_tasks().grid.chunks
 
     @_chunks.setter
     def _chunks(self, chunks: Any) -> None:
         if tuple(map(tuple, chunks)) != self._chunks:
-            self._become(hooks.grid.redeclared(self, chunks, self._meta))
+            self._redeclare(chunks, self._meta)
 
     def _set_shape(self, shape: Any) -> None:
         """Carry out `x.shape = shape`."""
         become(self, self.reshape(shape))
+
+    def _redeclare(self, chunks: Any, meta: Any) -> None:
+        from tessera.array._grid.from_graph import redeclared
+
+        self._become(redeclared(self, chunks, meta))
 
     def _become(self, made: Array) -> None:
         name = tokens.given_name(self)
@@ -181,9 +193,25 @@ class Array(_core.Array):
 
     _resolver = Resolver
 
+    def _converted(self, dtype: np.dtype[Any]) -> Array:
+        """Cast the elements, where the array has an origin or either dtype is encoded."""
+        return hooks.cast_encoded(self, dtype)  # type: ignore[no-any-return]
+
+    def _with_mask(self, mask: Any = False, fill_value: Any = None) -> MaskedArray:
+        """Return a masked array with these elements."""
+        return hooks.MaskedArray(self, mask, fill_value)
+
+    def _as_tasks(self) -> Tasks:
+        """Return the chunks as Python tasks, whatever makes them."""
+        from tessera.array._grid.arrays import Backing, grid_of
+
+        return self._backing if has_grid(self) else Backing(grid_of(self))
+
     def _chunk_task(self, index: tuple[int, ...]) -> Delayed:
         """Return a task for one chunk. The array must not be assigned to afterwards."""
-        return hooks.grid.block_of(self, index)
+        from tessera.array._grid.arrays import block_of
+
+        return block_of(self, index)
 
     @property
     def size(self) -> int:
@@ -285,7 +313,7 @@ class Array(_core.Array):
     @property
     def mT(self) -> Array:
         """The array with its last two axes swapped."""
-        return hooks.array.matrix_transpose(self)  # type: ignore[no-any-return]
+        return hooks.array.matrix_transpose(self)
 
     @property
     def real(self) -> Array:
@@ -319,7 +347,7 @@ class Array(_core.Array):
                 if self._backing
                 else np.asarray(self.compute(), dtype)
             )
-        if is_scipy(whole := hooks.array.compute(tasks.whole(as_array=True))[0]):
+        if is_scipy(whole := compute(tasks.whole(as_array=True))[0]):
             raise TypeError(
                 "a sparse array is not converted implicitly; call x.compute().toarray()"
             )
@@ -351,7 +379,7 @@ class Array(_core.Array):
         return (self[i] for i in range(len(self)))
 
     def __contains__(self, value: Any) -> bool:
-        return bool(hooks.array.any(self == value))
+        return bool(np.any(self == value))
 
     def __copy__(self) -> Array:
         return self.copy("K")

@@ -12,7 +12,7 @@ import numpy as np
 from tessera._graph.collections import Masked, has_grid
 from tessera._runtime.limits import CHUNK_OBJECTS_MAX
 from tessera._serialize.tokens import given_name
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._functions.layouts import Axis, axes_of_chunks, layout_of
 from tessera.utils import format_bytes
@@ -29,7 +29,7 @@ def _axes(x: Array) -> tuple[Axis, ...]:
     """What is known about the axes without a compute."""
     x = x._backing.data if isinstance(x, Masked) else x
     if has_grid(x):
-        return axes_of_chunks(hooks.grid.as_declared(x).chunks)
+        return axes_of_chunks(x._backing.grid.chunks)
     if x._is_counted and max(x.numblocks, default=0) > CHUNK_OBJECTS_MAX:
         return tuple(map(Axis, x.shape))
     return axes_of_chunks(x.chunks) if x._is_counted else layout_of(x).axes

@@ -11,19 +11,22 @@ from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 
+import tessera.array as da
 from tessera import _core
-from tessera._graph.collections import has_grid
+from tessera._graph.collections import Backing, has_grid
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import tokenize
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera._util.nested import leaves, mapped
-from tessera.array._base import mask_flags
-from tessera.array._base.adapt import MASKS, Masked, MaskError, become, dispatch, has_mask, need_of
+from tessera.array._base.adapt import MASKS, Masked, MaskError, become, has_mask, need_of
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import cast_exactly, constant
+from tessera.array._base.encoded import cast
+from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._classes.array import Array
+from tessera.array._classes.dispatch import dispatch
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
 from tessera.array._ops.convert import (
@@ -31,11 +34,10 @@ from tessera.array._ops.convert import (
     asarray,
     expression_of,
     is_container,
+    masked_of_numpy,
     without_mask,
 )
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
-
-da = hooks.array
 
 # Results of these are masked where they are not defined.
 DIVIDING = ("divide", "floor_divide", "fmod", "remainder")
@@ -47,11 +49,6 @@ PRODUCTS = ("dot", "matmul", "outer", "tensordot")
 UNMASKING = ("histogram", "linalg.", "stats.")  # their formulas assume that nothing is missing
 ASSIGNING = ("assign", "put", "put_along_axis", "setitem")
 OF_ELEMENTS = {*FUNCTIONS, "around", "isclose", "nan_to_num", "ufunc"}
-
-# Values of `_was_clear`, with which functions that know no masks take a masked array. It is CLEAR
-# if it is made only of NumPy's masked arrays in which nothing was masked. It is PRESUMED clear if
-# its mask comes from a file or a function: netCDF4 returns masked arrays for every variable.
-PRESUMED, CLEAR = 1, 2
 
 
 @registered
@@ -80,7 +77,7 @@ def _spread(truths: Any, data: Array) -> Array:
     return made
 
 
-class _Parts:
+class _Parts(Backing):
     """The backing of a masked array."""
 
     hardness: Array | None = None
@@ -103,6 +100,13 @@ class _Parts:
         made = _Parts(self.data.copy(), self.mask.copy(), self.fill, self.was_clear)
         made.hardness = self.hardness  # which is never changed in place
         return made
+
+    def cast(self, dtype: Any) -> Array:
+        return of_parts([cast(self.data, dtype), *self.arrays[1:]], self.fill, self.was_clear)
+
+    def whole(self, *, as_array: bool = False) -> Deferred:
+        # This builds no array: each step of a compute calls it, and would find a new size to count.
+        return Deferred(_computed, self.data, self.mask, self.fill, self.hardness)
 
 
 def _part(name: str, doc: str) -> Any:
@@ -170,6 +174,9 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         """Set the hardness of a new array, and return the array. None stands for a soft mask."""
         self._hardness = None if hardness is None else _spread(hardness, self.data)
         return self
+
+    def _hardness_array(self) -> Any:
+        return _spread(False, self.data) if self._hardness is None else self._hardness
 
     def _view(self, data: Any, mask: Any) -> MaskedArray:
         """Like `like`, but the result has the hardness too, which is broadcast to `data`."""
@@ -280,7 +287,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
             The cast array.
         """
         if has_grid(data := self.data.astype(dtype, **options)):
-            return hooks.grid.cast(self, data.dtype)  # type: ignore[no-any-return]
+            return self._as_tasks().cast(data.dtype)  # type: ignore[no-any-return]
         return self._view(data, self.mask)
 
     def store(self, target: Any, **options: Any) -> Any:
@@ -310,10 +317,6 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
             A value that computes to the result of `compute`.
         """
         return Delayed(_computed, self.data, self.mask, self._fill, self._hardness)
-
-    def _whole(self) -> Deferred:
-        # This builds no array: each step of a compute calls it, and would find a new size to count.
-        return Deferred(_computed, self.data, self.mask, self._fill, self._hardness)
 
     def __bool__(self) -> bool:
         return bool(self.data if self.ndim else self.filled(0))  # only `masked` itself is false
@@ -368,37 +371,10 @@ def has_only_masks(values: Any) -> bool:
     return need_of(values) == MASKS
 
 
-def clearness(*values: Any) -> int:
-    """The lowest `_was_clear` of the masked arrays among the values."""
-    found = leaves(values, (MaskedArray, np.ma.MaskedArray))
-    each = (
-        x._was_clear if isinstance(x, MaskedArray) else CLEAR * (not np.ma.is_masked(x))
-        for x in found
-    )
-    return min(each, default=CLEAR)
-
-
-def of_numpy(x: Any, convert: Callable[[Any], Any]) -> MaskedArray:
-    data = convert(np.asarray(x))
-    made = MaskedArray(data, np.ma.getmask(x) if np.ma.is_masked(x) else False)
-    if x is not np.ma.masked and x.fill_value != made.fill_value:
-        made.fill_value = x.fill_value
-    made._was_clear = clearness(x)
-    return made._hardened(True) if x.hardmask else made
-
-
-def of_result(data: Array, flags: Array, kind: marshal.MaskedType) -> MaskedArray:
-    """The masked array whose chunks a function has returned."""
-    if kind.is_hard is not None:
-        return MaskedArray(data, flags, kind.fill_value)._hardened(kind.is_hard or None)
-    made = MaskedArray(data, flags & mask_flags.MISSING, kind.fill_value)
-    return made._hardened(flags & mask_flags.HARD)
-
-
 def masked(x: Any) -> MaskedArray:
     """Anything as a masked array."""
     if isinstance(x, np.ma.MaskedArray):
-        return of_numpy(x, asarray)
+        return masked_of_numpy(x, asarray)
     x = asarray(x) if is_container(x) else x
     if isinstance(x, (list, tuple)) and leaves(x, (MaskedArray, np.ma.MaskedArray)):
         x = da.stack([masked(part) for part in x])
@@ -421,11 +397,6 @@ def as_index(x: Any) -> Any:
     if policy.ignores_index_masks:
         return x.data
     return x.filled(False) if x.dtype == bool else without_mask(x, "x[…]")
-
-
-def _hardness_of(x: Any) -> Any:
-    hardness = (x := masked(x))._hardness
-    return _spread(False, x.data) if hardness is None else hardness
 
 
 def _protected(old: MaskedArray, new: MaskedArray) -> MaskedArray:
@@ -465,7 +436,7 @@ def moved(name: str, letters: str, args: Any) -> Any:
         is_soft = getattr(args[0], "_hardness", None) is None
         return joined(*parts) if is_soft else _protected(args[0], joined(*parts))
     if any(x._hardness is not None for x in found):
-        parts.append(call(_hardness_of))
+        parts.append(call(lambda x: masked(x)._hardness_array()))
     return tuple(map(joined, *parts)) if type(parts[0]) is tuple else joined(*parts)
 
 

@@ -17,7 +17,7 @@ from tessera._graph.order import ordered
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import scheduling_of
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
@@ -114,8 +114,8 @@ def astype(
         return self.real.astype(dtype, order=order)
     is_same = not copy and self.dtype == dtype
     kind = dtype_of(dtype)
-    convert_to = cast if kind.isnative or has_mask(self) else hooks.grid.cast
-    made = self if is_same else convert_to(self, kind)
+    is_swapped = not kind.isnative and not has_mask(self)
+    made = self if is_same else self._as_tasks().cast(kind) if is_swapped else cast(self, kind)
     return ordered("astype", made, order, self)
 
 
@@ -140,6 +140,12 @@ def transpose(self: Array, *axes: Any) -> Array:
     """
     order = axes[0] if len(axes) == 1 and not isinstance(axes[0], int) else axes
     return shape.transpose(self, order or None)
+
+
+def _viewed(x: Array, dtype: np.dtype[Any]) -> Any:
+    from tessera.array._grid.operations import viewed
+
+    return viewed(x, dtype)
 
 
 def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array:
@@ -172,11 +178,11 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
     kind = np.dtype(self.dtype if dtype is None else dtype)
     native = kind.newbyteorder("=")
     if convert.is_swapped(self):
-        self = expression_of(hooks.grid.viewed(self, self.dtype.newbyteorder("=")), "view")
+        self = expression_of(_viewed(self, self.dtype.newbyteorder("=")), "view")
     elif kind != (self := expression_of(self, "view")).dtype:
         convert.refuse_swapped(self)
     made = reinterpreted(self, native) if order == "C" else reinterpreted(self.T, native).T
-    return made if kind.isnative else hooks.grid.viewed(made, kind)
+    return made if kind.isnative else _viewed(made, kind)
 
 
 def to_svg(self: Array, size: int = 500) -> str:
@@ -244,9 +250,7 @@ def copy(self: Array, order: str = "C") -> Array:
     """
     if self._backing is None:
         return ordered("copy", _core.alias(self), order, self)
-    made: Array = _core.backed(
-        type(self) if has_mask(self) else hooks.array.Array, self._backing.copy()
-    )
+    made: Array = _core.backed(type(self) if has_mask(self) else None, self._backing.copy())
     made._alternative = self._alternative
     return ordered("copy", made, order, self)
 
@@ -421,7 +425,7 @@ def compress(self: Array, condition: Any, axis: int | None = None) -> Array:
 def compute_chunk_sizes(x: Any) -> Array:
     name = given_name(x)
     if has_grid(x):
-        become(x, hooks.grid.array_of(hooks.grid.grid_of(x).counted))
+        become(x, x._backing.grid.counted.as_array())
     else:
         for part in parts_of(x):
             select.compute_chunk_sizes(part)

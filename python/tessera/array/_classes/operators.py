@@ -12,8 +12,9 @@ from tessera._graph.collections import has_grid
 from tessera._graph.task_graph import Deferred
 from tessera._util import hooks
 from tessera.array._base import shortcuts
-from tessera.array._base.adapt import MASKS, dispatch, dispatching, need_of
+from tessera.array._base.adapt import MASKS, need_of
 from tessera.array._base.dtypes import is_encoded
+from tessera.array._classes.dispatch import dispatch, dispatching
 from tessera.array._classes.protocol import has_own_way
 from tessera.array._ops import convert
 
@@ -112,7 +113,7 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
         operands = (other, self) if swapped else (self, other)
         try:
             if (need := need_of(operands)) == MASKS:
-                return hooks.masked.operate(name, *operands)
+                return hooks.masked_operator(name, *operands)
             return dispatch(name, function, operands, {}) if need else function(*operands)
         except TypeError:
             if not compares or not _are_unlike(self, other):

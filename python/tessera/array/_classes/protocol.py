@@ -12,13 +12,14 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid
+from tessera._graph.compute import compute
 from tessera._util import hooks, policy
 from tessera._util.nested import leaves
 from tessera.array._base import shortcuts
-from tessera.array._base.adapt import dispatch
 from tessera.array._base.chunk_types import is_operand_type
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.missing import NEAREST
+from tessera.array._classes.dispatch import dispatch
 from tessera.array._ops.apply.foreign_ufuncs import apply_foreign, is_foreign
 from tessera.array._ops.convert import is_operand, without_mask
 from tessera.array._ops.elementwise.table import ALIASES
@@ -107,10 +108,10 @@ def apply_function(function: Callable[..., Any], types: Any, args: Any, options:
     if found is None and policy.falls_back_to_numpy:
         message = f"{'.'.join((library, *path))} is not lazy, so its arguments are computed"
         warnings.warn(message, FutureWarning, stacklevel=3)
-        args, options = hooks.array_api.compute(args, options)
+        args, options = compute(args, options)
         return function(*args, **options)
     if found is None and any(not has_fixed_size(x.dtype) for x in leaves(args, _core.Array)):
-        return hooks.grid.in_memory(".".join(path), function, args, options)
+        return hooks.in_memory(".".join(path), function, args, options)
     if found is None:
         raise _refuse(".".join(path))
     return found(*args, **options)

@@ -15,10 +15,10 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array as da
 from tessera import _core
 from tessera._graph.plan import explained
 from tessera._serialize.registry import registered
-from tessera._util import hooks
 from tessera.array._base.adapt import MASKS, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._base.encoded import cast, storage_of, stored
@@ -59,7 +59,7 @@ def _is_repeatable(name: str) -> bool:
 
 def _public(name: str) -> Any:
     """The function of the package, which takes masked arrays too."""
-    return getattr(hooks.array, name)
+    return getattr(da, name)
 
 
 def _routine(name: str, *args: Any) -> Any:
@@ -84,7 +84,9 @@ def _product(name: str, *args: Any) -> Any:
     """A function may have returned masks that it had not declared. They leave out terms."""
     function = partial(_routine, name)
     if need_of(args) == MASKS:
-        return hooks.masked.apply(name, function, args, {})
+        from tessera.array._classes import masked
+
+        return masked.apply(name, function, args, {})
     return function(*args)
 
 

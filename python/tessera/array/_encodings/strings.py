@@ -11,7 +11,6 @@ import numpy as np
 
 from tessera.array._base.calls import make
 from tessera.array._base.encoded import encoded, storage_of, stored
-from tessera.array._functions.apply import pass_on
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.creation.basic import arange
 from tessera.array._ops.elementwise.table import FUNCTIONS, where
@@ -24,18 +23,6 @@ def resized(x: Any, dtype: np.dtype[Any]) -> Any:
     units, (have,), (want,) = stored(x), storage_of(x.dtype)[1], storage_of(dtype)[1]
     made = units[..., :want] if want <= have else make.pad(units, x.ndim, 0, want - have, 0)
     return encoded(made, dtype)
-
-
-def field(x: Any, key: str | list[str]) -> Any:
-    """Return one field of records, or records with some of the fields."""
-    dtype = np.empty(0, x.dtype)[key].dtype  # which raises for a name that is unknown
-    if isinstance(key, list):
-        return encoded(stored(x), dtype)
-    whole, offset = x.dtype.fields[key][:2]
-    unit, inner = storage_of("uint8" if dtype.kind == "b" else dtype)
-    chunks = (*x.chunks, *((size,) for size in (*whole.shape, *inner)))
-    raw = pass_on(stored(x)[..., offset : offset + whole.itemsize], (unit, chunks))
-    return raw.astype(bool) if dtype.kind == "b" else encoded(raw, dtype)
 
 
 def _are_equal(a: Any, b: Any) -> Any:

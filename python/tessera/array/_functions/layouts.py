@@ -10,9 +10,9 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from tessera import _core
+from tessera._graph.expressions import zeros
 from tessera._serialize.identity import combined_key
-from tessera._util import hooks
-from tessera.array._base.encoded import with_origin
+from tessera.array._base.encoded import encoded, storage_of, with_origin
 
 
 class Axis(NamedTuple):
@@ -84,7 +84,9 @@ def is_pending(x: Any) -> bool:
 def placeholder(origin: Output) -> Any:
     """Return a pending array. Its expression only supplies the dtype and the number of axes."""
     dtype, axes = origin.layout
-    return with_origin(hooks.array.zeros((1,) * len(axes), dtype), origin, True)
+    unit, inner = storage_of(dtype)
+    made = zeros([(size,) for size in (1,) * len(axes) + inner], unit)
+    return with_origin(encoded(made, dtype), origin, True)
 
 
 def axes_of_chunks(chunks: Any) -> tuple[Axis, ...]:

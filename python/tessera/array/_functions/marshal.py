@@ -155,7 +155,7 @@ def apply(
     if any(type(kind) is ChunkType for kind in kinds):
         kept: Any = dict(enumerate(results[0][1], -len(results[0][1])))
         labelled = [(x, tuple(range(-x.ndim, 0))) for x in inputs]
-        return list(map(hooks.grid.array_of, hooks.grid.applied(kernel, labelled, kept, results)))
+        return [grid.as_array() for grid in hooks.apply_to_grids(kernel, labelled, kept, results)]
     if not any(isinstance(kind, MaskedType) or is_encoded(kind) for kind in kinds):
         return _apply.apply(kernel, inputs, results, is_sliceable=is_sliceable)
     forms = list(map(_form, kinds))
@@ -186,8 +186,12 @@ def _result(made: Any, kind: Any, inputs: Sequence[Any]) -> Any:
     data = encoded(next(made), plain_type(kind))
     if not isinstance(kind, MaskedType):
         return data
-    masked = hooks.masked.of_result(data, next(made), kind)
-    masked._was_clear = min(hooks.masked.PRESUMED, hooks.masked.clearness(*inputs))
+    if kind.is_hard is None:
+        masked = data._with_mask((flags := next(made)) & mask_flags.MISSING, kind.fill_value)
+        masked._hardened(flags & mask_flags.HARD)
+    else:
+        masked = data._with_mask(next(made), kind.fill_value)._hardened(kind.is_hard or None)
+    masked._was_clear = min(mask_flags.PRESUMED, mask_flags.clearness(*inputs))
     return masked
 
 

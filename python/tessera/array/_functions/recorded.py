@@ -23,8 +23,8 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera._serialize.tokens import given_name, key_of, with_name
+from tessera._util import moved
 from tessera._util.nested import leaves, mapped
-from tessera.array._base.adapt import dispatch
 from tessera.array._functions.layouts import (
     Layout,
     Output,
@@ -33,7 +33,6 @@ from tessera.array._functions.layouts import (
     placeholder,
     with_layout,
 )
-from tessera.array._functions.producers import RULES
 from tessera.array._functions.stand_ins import inferred
 
 # The number of chunks that these return does not depend on the sizes of the chunks.
@@ -194,11 +193,6 @@ def recorded(
     return result
 
 
-def _dispatched(name: str, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
-    """Replay a public call. A function may have returned masks that it had not declared."""
-    return dispatch(name, function, args, options)
-
-
 def _with_sizes_computed(call: Callable[[], Any]) -> Any:
     """Make a call that cannot be recorded. `--report` lists these calls."""
     return _at_once(call)
@@ -211,14 +205,4 @@ def may_record(name: str, args: Any, options: dict[str, Any]) -> bool:
     return is_repeatable and not (writes or _thread.is_replaying or is_dry_run())
 
 
-def apply(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
-    """Call the public function `name`, or record the call if it would compute a size."""
-    call, plain_name = partial(function, *args, **options), name.removeprefix("Array.")
-    if not may_record(name, args, options):
-        return call()
-    with contextlib.suppress(ComputeNeeded):
-        return dry_run(call)
-    with contextlib.suppress(ComputeNeeded):
-        replay = partial(_dispatched, name, function)
-        return recorded(plain_name, RULES.get(name, function), replay, args, options)
-    return _with_sizes_computed(call)
+globals()["__getattr__"] = partial(moved.attribute, __name__)

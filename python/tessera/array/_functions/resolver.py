@@ -30,8 +30,9 @@ from tessera._runtime.dry_run import ComputeNeeded
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize import pickling
 from tessera._serialize.registry import registered
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera.array._base import mask_flags
+from tessera.array._base.adapt import has_mask
 from tessera.array._base.encoded import stored
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Result, Task
@@ -216,20 +217,20 @@ class Resolver:
         """Return the outputs. Expressions without origins get them too, as they were declared."""
         outputs, parts = [], []
         for result, (kind, chunks) in zip(made, function.results, strict=True):
-            x = hooks.masked.masked(result) if isinstance(kind, MaskedType) else result
             if isinstance(kind, MaskedType):
+                x = result if has_mask(result) else result._with_mask()
                 flags = (
                     mask_flags.parts_of(x)[1].astype("uint8") if kind.is_hard is None else x.mask
                 )
-                hardness = [] if kind.is_hard is False else [hooks.masked._hardness_of(x)]
+                hardness = [] if kind.is_hard is False else [x._hardness_array()]
                 outputs += [x.data, x.mask, *hardness]
                 parts += [
                     _as_declared(x.data, kind.dtype, chunks),
                     _as_declared(flags, flags.dtype, chunks),
                 ]
             else:
-                outputs.append(x)
-                parts.append(_as_declared(x, plain_type(kind), chunks))
+                outputs.append(result)
+                parts.append(_as_declared(result, plain_type(kind), chunks))
         if function.kernel is not None:
             how.memo.corrected |= {(function.key, number): x for number, x in enumerate(parts)}
         return outputs
@@ -269,7 +270,7 @@ class Resolver:
             if key not in self._measurements:  # or else a step has failed after some of its tasks
                 logged = how.memo.log.earlier.get(key, {}) if how.memo.log else {}
                 self._measurements[key] = [
-                    hooks.grid.Measurement(grid, {i: made[number] for i, made in logged.items()})
+                    grid.measurement({i: made[number] for i, made in logged.items()})
                     for number, grid in enumerate(function.grids())
                 ]
         return Sizing(

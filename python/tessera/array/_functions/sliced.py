@@ -104,7 +104,7 @@ def read_lazily(
     spans = tuple(range(sum(axis)) for axis in sizes)
     result = _type_of_chunks(*reader, meta), sizes
     if type(result[0]) is ChunkType:
-        return hooks.grid.array_of(hooks.grid.sliced(source, sizes, lock, getitem, result[0].meta))
+        return hooks.sliced_grid(source, sizes, lock, getitem, result[0].meta).as_array()
     kernel = partial(_read, *reader, spans)
     is_file = getitem is None and type(source).__module__.partition(".")[0] in FILE_LIBRARIES
     if is_file and math.prod(source.shape) * np.dtype(source.dtype).itemsize > HELD_BYTES_MAX:

@@ -18,10 +18,11 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import is_expression
+from tessera._graph.expressions import lent
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
-from tessera._util import hooks
 from tessera._util.nested import leaves
 from tessera.array._base.chunks import packed
+from tessera.array._base.encoded import as_stored, encoded
 from tessera.array._functions.layouts import Axis, Layout, layout_of, split_evenly
 
 CHUNK_LENGTH = 60  # of long stand-ins; it has many divisors, so that most reshapes accept it
@@ -46,7 +47,8 @@ def _stand_in(x: Any, layout: Layout | None, lengths: Iterator[int], count: int)
         for axis, size in zip(layout.axes, shape, strict=True)
     ]
     # With memory of its own it equals no other expression, so an assignment to it is noticed.
-    one = hooks.array.from_array(np.zeros(1, layout.dtype), -1)[0]
+    raw = as_stored(np.zeros(1, layout.dtype))
+    one = encoded(lent(raw, raw.dtype.name, tuple(zip(raw.shape))), layout.dtype)[0]
     made = _core.routines.rechunk(_core.routines.broadcast_to(one, shape), packed(chunks))
     made._is_fortran = x._is_fortran
     return made

@@ -31,9 +31,7 @@ from tessera.array._functions.origins import (
     replayable,
 )
 from tessera.array._functions.origins import with_fallback as with_fallback  # in old pickles
-from tessera.array._functions.recorded import apply as apply
 from tessera.array._functions.recorded import postponed, recorded
-from tessera.array._functions.recorded_masks import apply_to_masked as apply_to_masked
 from tessera.array._functions.released import _run_measured as _run_measured
 from tessera.array._functions.released import _run_unpadded as _run_unpadded
 

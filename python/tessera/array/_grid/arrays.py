@@ -32,16 +32,15 @@ from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joine
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.dtypes import dtype_name
 from tessera.array._base.encoded import has_fixed_size
-from tessera.array._classes.array import Array
 from tessera.array._functions.apply import Result
 from tessera.array._functions.from_tasks import from_tasks
 from tessera.array._functions.layouts import declared_chunks
 from tessera.array._functions.marshal import MaskedType, plain_type, type_of
 from tessera.array._functions.origins import Function
 from tessera.array._functions.sliced import lock_of
+from tessera.array._grid import blockwise
 from tessera.array._grid.grid import Grid, listed, spans_of
 from tessera.array._grid.indexing import selected
-from tessera.array._ops.convert import asarray
 
 
 def _assembled(counts: tuple[int, ...], dtype: Any, *blocks: Any) -> Any:
@@ -85,6 +84,18 @@ class Backing(Tasks):
         made.inputs = self.inputs
         return made
 
+    def cast(self, dtype: Any) -> Any:
+        return array_of(blockwise.cast(self.grid, dtype))
+
+    def declared(self) -> Any:
+        return _core.backed(None, Backing(self.grid, may_count=False))
+
+    def with_blocks(self, blocks: Sequence[Delayed]) -> Any:
+        old = self.grid
+        grid = listed(old.chunks, old.dtype, old.meta, blocks)
+        grid.has_dates, grid.counts_on_demand = old.has_dates, old.counts_on_demand
+        return array_of(grid)
+
     def __getstate__(self) -> dict[str, Any]:
         return vars(self) | {"inputs": ()}
 
@@ -126,26 +137,13 @@ def array_of(grid: Grid, *, is_certain: bool = False) -> Any:
     Unless the meta `is_certain`, a compute that finds other chunks corrects it.
     """
     if not is_dense(grid):
-        return _core.backed(Array, Backing(grid))
+        return _core.backed(None, Backing(grid))
     build, results = partial(_source, grid, grid.name), [(type_of(grid.meta), grid.chunks)]
     (made,) = build(None, (), results)
     if not is_certain:
         Function(build, None, (), results, lambda: [grid], grid.name).recorded([made])
         made._alternative = Backing(grid)
     return made
-
-
-def as_declared(x: Any) -> Any:
-    """Return an array backed by a grid, whose `shape` and `chunks` have NaN for unknown sizes."""
-    return _core.backed(Array, Backing(grid_of(x), may_count=False))
-
-
-def with_blocks(x: Any, blocks: Sequence[Delayed]) -> Any:
-    """Return an array like `x` whose chunks are the results of other tasks."""
-    old = grid_of(x)
-    grid = listed(old.chunks, old.dtype, old.meta, blocks)
-    grid.has_dates, grid.counts_on_demand = old.has_dates, old.counts_on_demand
-    return array_of(grid)
 
 
 def _itself(value: Any) -> Any:
@@ -234,11 +232,10 @@ def _uncounted_block(x: Any, index: ChunkIndex) -> Delayed:
 
 
 def grid_of(x: Any, *, bypasses_engine: bool = False) -> Grid:
-    """Return the grid of an array, or of anything that converts to one.
+    """Return the grid of an array.
 
     With `bypasses_engine`, tasks apply the function on chunks that `x` is the result of.
     """
-    x = x if isinstance(x, _core.Array) else asarray(x)
     other = x._backing if has_grid(x) else x._alternative
     if isinstance(other, Backing):
         return other.grid

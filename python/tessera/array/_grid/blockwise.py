@@ -12,11 +12,10 @@ import numpy as np
 
 from tessera._graph.tasks import ChunkIndex
 from tessera.array._base.chunk_types import as_chunk, is_scipy, meta_of, sample_like
-from tessera.array._base.chunks import is_unknown
+from tessera.array._base.chunks import Chunking, common_chunking, is_unknown
 from tessera.array._functions.apply import quietly
 from tessera.array._grid.grid import Grid
 from tessera.array._grid.indexing import are_paired, rechunked, sizes_of
-from tessera.array._ops.apply.blockwise import Chunking, common_chunking
 
 Function = Callable[..., Any]
 Operand = tuple[Any, Sequence[Hashable] | None]  # a grid and its labels, or a constant and None

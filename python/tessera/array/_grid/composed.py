@@ -10,9 +10,9 @@ from typing import Any
 
 import numpy as np
 
+import tessera.array as da
 from tessera import _core
 from tessera._graph.collections import Masked
-from tessera._util import hooks
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import nested
 from tessera.array._encodings import moves
@@ -20,8 +20,6 @@ from tessera.array._grid.grid import spans_of
 from tessera.array._grid.indexing import along
 from tessera.array._ops.manipulation.pad import MODES
 from tessera.array._ops.manipulation.shape import axis_of
-
-da = hooks.array
 
 
 def _stack(arrays: Sequence[Any], axis: int) -> Any:
@@ -70,13 +68,13 @@ def _pad(x: Any, axis: int, before: int, after: int, mode: int) -> Any:
 
 
 def _triangle(is_lower: bool, x: Any, k: int) -> Any:
-    below = da.tri(*x.shape[-2:], k - (not is_lower), bool, x.chunks[-2:])
+    below = da.tri(x.shape[-2], x.shape[-1], k - (not is_lower), bool, x.chunks[-2:])
     return da.where(below if is_lower else ~below, x, np.zeros((), x.dtype))
 
 
 def _select(conditions: Sequence[Any], choices: Sequence[Any], otherwise: Any) -> Any:
     pairs = zip(conditions[::-1], choices[::-1], strict=True)
-    return functools.reduce(lambda rest, pair: da.where(*pair, rest), pairs, otherwise)
+    return functools.reduce(lambda rest, pair: da.where(pair[0], pair[1], rest), pairs, otherwise)
 
 
 def _diff(x: Any, times: int, axis: int) -> Any:
@@ -118,7 +116,7 @@ def _of_truths(name: str, x: Any, *args: Any) -> Any:
     if isinstance(x, Masked):
         truths = da.ma.filled(da.astype(x, bool), False)
     else:
-        sized = hooks.grid.array_of(hooks.grid.grid_of(x).sized(name))
+        sized = x._as_tasks().grid.sized(name).as_array()
         truths = sized.map_blocks(_dense_truths, meta=np.empty(0, bool))
     return getattr(_core.routines, name)(truths, *args)
 

@@ -10,13 +10,10 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Masked
 from tessera._graph.explicit import Lazy, delayed_of, tasks_of
 from tessera._runtime.limits import check_chunk_objects
-from tessera._serialize.tokens import with_name
 from tessera.array._base.chunks import normalize_chunks
-from tessera.array._classes.array import Array
-from tessera.array._grid.arrays import array_of, as_declared, grid_of
+from tessera.array._grid.arrays import array_of, grid_of
 from tessera.array._grid.grid import Grid, listed
 
 
@@ -28,15 +25,14 @@ def _same_array(graph: Any, keys: list[Any], chunks: Any, dtype: Any, meta: Any)
         if lazy is None or lazy.index != key[1:] or (found is not None and lazy.value is not found):
             return None
         found = lazy.value
-    if not isinstance(found, Array) or (meta is not None and type(meta) is not type(found._meta)):
+    is_array = isinstance(found, _core.Array)
+    if not is_array or (meta is not None and type(meta) is not type(found._meta)):
         return None
-    return found.copy() if declared_chunks(found) == chunks and found.dtype == dtype else None
+    return found.copy() if found._chunks == chunks and found.dtype == dtype else None
 
 
-def array_from_graph(
-    kind: type, graph: Any, name: str, chunks: Any, dtype: Any, meta: Any, shape: Any
-) -> Any:
-    """Return an instance of `kind` whose chunk (i, j, ...) is the task (name, i, j, ...)."""
+def array_from_graph(graph: Any, name: str, chunks: Any, dtype: Any, meta: Any, shape: Any) -> Any:
+    """Return an array whose chunk (i, j, ...) is the task (name, i, j, ...)."""
     if not isinstance(meta, type):
         meta = getattr(meta, "_meta", meta)
         dtype = getattr(meta, "dtype", None) if dtype is None else dtype
@@ -49,18 +45,10 @@ def array_from_graph(
         grid = listed(chunks, dtype, meta, delayed_of(graph, keys, what="Array"))
         grid.counts_on_demand, grid.graph = False, layered
         made = array_of(grid)
-    if kind is not Array:
-        plain, made = made, _core.backed(kind, None)
-        _core.replace(made, as_declared(plain) if isinstance(plain, Masked) else plain)
-    return with_name(made, name)
+    return made
 
 
-def declared_chunks(x: Array) -> Any:
-    """Return the chunks of `x`, with NaN for the sizes that have not been computed."""
-    return x.chunks if x._is_counted else grid_of(x).chunks
-
-
-def redeclared(x: Array, chunks: Any, meta: Any) -> Any:
+def redeclared(x: Any, chunks: Any, meta: Any) -> Any:
     """Return an array with the very chunks of `x`, for which other sizes or types are declared."""
     old, chunks = grid_of(x, bypasses_engine=True), tuple(map(tuple, chunks))
     if tuple(map(len, chunks)) != old.numblocks:

@@ -18,6 +18,7 @@ from tessera._graph.tasks import ChunkIndex
 from tessera._util import policy
 from tessera._util.nested import mapped
 from tessera.array._base.chunk_types import ChunkType, boxed, evaluated, is_foreign, joined, nested
+from tessera.array._base.chunks import Chunking
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions.apply import Kernel, Result, Task, quietly
 from tessera.array._functions.infer import keywords_of
@@ -27,7 +28,6 @@ from tessera.array._grid.blockwise import sample_of
 from tessera.array._grid.grid import Grid
 from tessera.array._grid.indexing import merged
 from tessera.array._grid.trees import partials, tree
-from tessera.array._ops.apply.blockwise import Chunking, Labelled
 
 Function = Callable[..., Any]
 
@@ -143,7 +143,7 @@ def _meta(kind: Any) -> Any:
 
 def applied(
     kernel: Kernel,
-    inputs: Sequence[Labelled],
+    inputs: Sequence[tuple[Any, tuple[Hashable, ...]]],
     kept: Chunking,
     results: Sequence[Result],
     listed: int = 0,

@@ -119,6 +119,17 @@ class Grid:
         """Return the tasks of all chunks in C order."""
         return list(map(self.block, self.indices()))
 
+    def as_array(self) -> Any:
+        from tessera.array._grid.arrays import array_of
+
+        return array_of(self)
+
+    def measurement(self, known: dict[int, Any]) -> Any:
+        """Return the work that finds what the chunks really are, given some by their numbers."""
+        from tessera.array._grid.measurement import Measurement
+
+        return Measurement(self, known)
+
     def moved(
         self, chunks: Any, build: Callable[[ChunkIndex], Any], coverage: float | None = None
     ) -> Grid:

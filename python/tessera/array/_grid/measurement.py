@@ -35,7 +35,7 @@ from tessera.array._base.chunk_types import is_foreign, is_masked, leading, meta
 from tessera.array._base.chunks import is_unknown
 from tessera.array._base.dtypes import cast_exactly, is_wider
 from tessera.array._functions.execution import converted
-from tessera.array._grid.arrays import Backing, array_of, as_declared, is_dense
+from tessera.array._grid.arrays import Backing, array_of, is_dense
 from tessera.array._grid.grid import Grid, listed
 
 MEMORY_BYTES_MAX = 2**28
@@ -190,7 +190,7 @@ class Measurement:
             x._alternative.error = error.with_traceback(None)
             return x
         if not is_dense(made) or any(form.shape is None for form in forms):
-            return as_declared(array_of(made, is_certain=True))
+            return array_of(made, is_certain=True)._as_tasks().declared()
         if 0 in made.shape:  # the engine has a single chunk on an empty axis
             chunks = [sizes if any(sizes) else (0,) for sizes in made.chunks]
             made = Grid(chunks, dtype, meta, made.block, [made])

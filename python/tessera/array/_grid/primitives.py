@@ -8,32 +8,38 @@ only moves elements or is composed of others. Otherwise the arrays become grids.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 import numpy as np
 
+import tessera.array as da
 from tessera import _core
 from tessera._graph.collections import has_grid
-from tessera._util import hooks
 from tessera._util.nested import leaves, mapped
 from tessera.array._base.adapt import refusal
 from tessera.array._base.calls import make
-from tessera.array._base.chunk_types import concatenated, is_foreign, is_scipy, meta_of
-from tessera.array._base.chunks import is_unknown
+from tessera.array._base.chunk_types import concatenated, is_foreign, is_scipy
+from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._classes import masked
 from tessera.array._encodings.moves import SIGNATURES
 from tessera.array._grid import blockwise, composed, indexing, moves, products, reductions, ufuncs
-from tessera.array._grid.arrays import array_of, constant_of, grid_of
+from tessera.array._grid.arrays import array_of, constant_of
+from tessera.array._grid.arrays import grid_of as grid_of_array
 from tessera.array._grid.gather import gathered
 from tessera.array._grid.grid import Grid
 from tessera.array._grid.indexing import WHOLE
+from tessera.array._grid.operations import _viewed as _viewed  # in old pickles
+from tessera.array._grid.operations import layout
 from tessera.array._grid.trees import partials, tree
 from tessera.array._ops.convert import asarray, in_native_order, is_swapped, without_mask
-from tessera.array._ops.creation.basic import zeros
 from tessera.array._ops.elementwise.composed import UFUNCS
 from tessera.array._ops.indexing.keys import FIRST, NUMPY
+
+
+def grid_of(x: Any) -> Grid:
+    return grid_of_array(asarray(x))
 
 
 def _operand(x: Any) -> Any:
@@ -47,7 +53,7 @@ def _operand(x: Any) -> Any:
 def elementwise(name: str, *args: Any, **options: Any) -> Any:
     """Apply an element-wise function, which has the name and the arguments of NumPy's."""
     if not options and name in _core.ELEMENTWISE and masked.has_only_masks(args):
-        return getattr(hooks.array, name)(*args)
+        return getattr(da, name)(*args)
     operands = list(map(_operand, (*args, *options.values())))
     if not any(isinstance(x, Grid) for x in operands):
         operands[0] = grid_of(args[0])
@@ -61,60 +67,7 @@ def reduction(name: str, args: tuple[Any, ...]) -> Any:
     if has_grid(x):
         return array_of(reductions.reduced(name, grid_of(x), axes, keepdims, *rest))
     ddof = {"ddof": rest[0]} if _core.REDUCTIONS[name][1] and rest else {}
-    return getattr(hooks.array, name)(x, axis=axes, keepdims=keepdims, **ddof)
-
-
-def cast(x: Any, dtype: np.dtype[Any]) -> Any:
-    return array_of(blockwise.cast(grid_of(x), dtype))
-
-
-def _viewed(old: np.dtype[Any], new: np.dtype[Any], chunk: Any) -> Any:
-    return chunk.astype(old, casting="equiv", copy=False).view(new)
-
-
-def viewed(x: Any, dtype: np.dtype[Any]) -> Any:
-    """Return the bytes of `x` as a dtype that differs only in its byte order."""
-    return array_of(
-        blockwise.elementwise(partial(_viewed, x.dtype, dtype), grid_of(x), dtype=dtype)
-    )
-
-
-def converted(x: Any, meta: Any) -> Any:
-    """Convert the chunks of an expression to the class of `meta`."""
-    return array_of(moves.converted(grid_of(x), meta_of(meta, x.ndim, x.dtype)))
-
-
-def _layout(grid: Grid) -> Any:
-    """Return an expression with the chunks of a grid, and 1 for unknown sizes."""
-    chunks = [(1,) * len(sizes) if is_unknown(sizes) else sizes for sizes in grid.chunks]
-    dtype = grid.dtype if grid.dtype.kind in "biufc" else np.int64
-    return zeros(tuple(map(sum, chunks)), dtype, chunks)
-
-
-def rechunk(x: Any, parts: Sequence[Any], of_expression: Callable[..., Any]) -> Any:
-    """Rechunk a grid as `of_expression(x, parts)` would. An axis of unknown size can be merged."""
-    grid, parts = grid_of(x), list(parts)
-    for axis, part in enumerate(parts):
-        if is_unknown(grid.chunks[axis]):
-            sizes = np.ravel(np.array(part, object))
-            is_one = len(sizes) == 1 and (sizes[0] == -1 or is_unknown(sizes))
-            if is_one or part is None or (is_unknown(sizes) and len(sizes) == grid.numblocks[axis]):
-                grid, parts[axis] = indexing.merged(grid, [axis] * is_one), None
-            else:
-                grid = grid.sized("rechunk")
-    axes = zip(parts, of_expression(_layout(grid), parts).chunks, strict=True)
-    return array_of(indexing.rechunked(grid, [None if x is None else new for x, new in axes]))
-
-
-def widened(x: Any, spans: dict[int, list[slice]]) -> Any:
-    """Return an array whose chunks are these parts of `x`, which may overlap."""
-    return array_of(indexing.with_spans(grid_of(x), spans))
-
-
-def chosen_chunks(x: Any, axis: int, numbers: list[int]) -> Any:
-    """Return an array of some chunks of `x` along an axis."""
-    plans = {axis: [[(number, WHOLE)] for number in numbers]}
-    return array_of(indexing.regrouped(grid_of(x), plans, ("chunks", axis, repr(numbers))))
+    return getattr(da, name)(x, axis=axes, keepdims=keepdims, **ddof)
 
 
 def _gathered(name: str, *args: Any) -> Grid:
@@ -220,7 +173,7 @@ def _on_grids(rule: Callable[..., Any], *args: Any) -> Any:
 
 
 def _with_layout(name: str, rule: Callable[..., Grid], x: Grid, *args: Any) -> Grid:
-    return rule(x := x.sized(name), getattr(make, name)(_layout(x), *args).chunks)
+    return rule(x := x.sized(name), getattr(make, name)(layout(x), *args).chunks)
 
 
 ON_GRIDS: dict[str, Callable[..., Any]] = {
@@ -260,9 +213,7 @@ def routine(name: str, *args: Any) -> Any:
     if has_only_masks and name in SIGNATURES:
         return masked.moved(name, SIGNATURES[name], args)
     # Masks that hide nothing are not worth leaving the engine for.
-    is_fast = (
-        has_only_masks and masked.clearness(args) == masked.CLEAR and name not in composed.ROUTINES
-    )
+    is_fast = has_only_masks and clearness(args) == CLEAR and name not in composed.ROUTINES
     made = ROUTINES[name](*args) if name in ROUTINES and not is_fast else NotImplemented
     if made is not NotImplemented:
         return array_of(made) if isinstance(made, Grid) else made

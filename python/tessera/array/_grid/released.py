@@ -8,7 +8,8 @@ from typing import Any
 
 import numpy as np
 
-from tessera.array._grid import functions
+from tessera.array._base.adapt import MASKS, need_of
+from tessera.array._grid import functions, rules
 
 
 def read(getitem: Any, lock: Any, dtype: Any, source: Any, box: Any) -> Any:
@@ -37,3 +38,13 @@ def gathered(shape: Any, dtype: Any, keys: Sequence[Any], *blocks: Any) -> Any:
         else:
             made.reshape(-1)[target] = part.ravel()
     return made
+
+
+def object_rules() -> Any:
+    """That release pickled functions such as `stack` with their code, which calls this."""
+    return rules
+
+
+def is_masked(argument: object) -> bool:
+    """Those pickles call this too."""
+    return need_of([argument]) == MASKS

@@ -17,13 +17,15 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid
+from tessera._graph.compute import compute
 from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import ChunkTypeError, MaskError
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 from tessera.array._classes import masked
-from tessera.array._grid.primitives import converted, elementwise
+from tessera.array._grid.operations import converted
+from tessera.array._grid.primitives import elementwise
 from tessera.array._ops.apply.blockwise import blockwise
 from tessera.array._ops.convert import asarray, in_native_order
 from tessera.array._ops.elementwise.table import FUNCTIONS
@@ -98,7 +100,7 @@ def _called(name: str, function: Function, args: Any, options: dict[str, Any]) -
 def in_memory(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     """Compute the arguments, with a warning, and call a function of NumPy that has no lazy form."""
     warn(f"{name}: this operation is not lazy for such chunks, so its arguments are computed")
-    args, options = hooks.array.compute(args, options)
+    args, options = compute(args, options)
     made = function(*args, **options)
     return mapped(
         lambda x: asarray(x) if isinstance(x, (np.ndarray, np.generic)) or is_foreign(x) else x,

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import operator
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -13,7 +14,6 @@ from tessera import _core
 from tessera._graph.collections import Masked, has_grid, lazy_variables
 from tessera._runtime.sessions import current
 from tessera._serialize.tokens import private, with_name
-from tessera._util import hooks
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import MaskError, has_mask, refusal
 from tessera.array._base.chunk_types import (
@@ -34,6 +34,7 @@ from tessera.array._base.encoded import (
     stored,
     time_scalar,
 )
+from tessera.array._base.mask_flags import clearness
 from tessera.array._functions.sliced import read_lazily
 
 if TYPE_CHECKING:
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
 
     from tessera.array._base.chunks import Chunks
     from tessera.array._classes.array import Array
+    from tessera.array._classes.masked import MaskedArray
 
 __all__ = ["from_array", "from_dlpack"]
 
@@ -103,7 +105,11 @@ def expression_of(x: Any, name: str) -> Array:
 def with_chunks_like(x: Array, like: Any) -> Array:
     """Convert NumPy chunks to the type that the argument `like` or `meta` of a function asks for."""
     meta = getattr(like, "_meta", like)
-    return hooks.grid.converted(x, meta) if declares_foreign(meta) else x
+    if not declares_foreign(meta):
+        return x
+    from tessera.array._grid.operations import converted
+
+    return converted(x, meta)  # type: ignore[no-any-return]
 
 
 class _Swapped(np.ndarray[Any, Any]):
@@ -123,6 +129,15 @@ def refuse_swapped(x: Array) -> None:
             "view: the source was converted from the other byte order; take the view of the NumPy "
             "array, or convert it with astype before from_array"
         )
+
+
+def masked_of_numpy(x: Any, convert: Callable[[Any], Array]) -> MaskedArray:
+    """Convert a masked array of NumPy. `convert` does that for its elements."""
+    made = convert(np.asarray(x))._with_mask(np.ma.getmask(x) if np.ma.is_masked(x) else False)
+    if x is not np.ma.masked and x.fill_value != made.fill_value:
+        made.fill_value = x.fill_value
+    made._was_clear = clearness(x)
+    return made._hardened(True) if x.hardmask else made
 
 
 def _as_numpy(getitem: Any, source: Any, key: Any) -> Any:
@@ -201,9 +216,11 @@ def from_array(
         return read_lazily(x, chunks, lock, getitem, meta)  # type: ignore[no-any-return]
     data = x if has_mask(x) else np.asarray(x)
     if not can_be_stored(data.dtype) or (has_mask(x) and data.dtype.names):
-        return with_name(hooks.grid.array_of(hooks.grid.sliced(data, chunks)), name)  # type: ignore[no-any-return]
+        from tessera.array._grid.arrays import sliced
+
+        return with_name(sliced(data, chunks).as_array(), name)  # type: ignore[no-any-return]
     if has_mask(x):
-        return hooks.masked.of_numpy(x, partial(from_array, chunks=chunks))
+        return masked_of_numpy(x, partial(from_array, chunks=chunks))
     is_native = data.dtype.isnative
     data = data.view() if is_native else data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
     chunking = normalize(chunks, data.shape, data.itemsize)
@@ -255,11 +272,11 @@ def asarray(
     if dtype is None or can_be_stored(dtype):
         a = time_scalar(a)
     if has_mask(a) and can_be_stored(a.dtype) and not a.dtype.names:
-        return asarray(hooks.masked.of_numpy(a, partial(asarray, chunks=chunks, copy=copy)), dtype)
+        return asarray(masked_of_numpy(a, partial(asarray, chunks=chunks, copy=copy)), dtype)
     if (is_foreign(a) and not is_wrapper(a)) or has_mask(a):
         return asarray(from_array(a.copy() if copy and hasattr(a, "copy") else a, chunks), dtype)
     if isinstance(a, (list, tuple)) and _has_arrays(a):
-        return asarray(hooks.array.stack([asarray(part, copy=copy or None) for part in a]), dtype)
+        return asarray(np.stack([asarray(part, copy=copy or None) for part in a]), dtype)
     if any(one is getattr(a, "variable", a) for one in lazy_variables(a)):
         return asarray(a.data, dtype)  # of xarray
     if is_wrapper(a):

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
-from itertools import accumulate, pairwise
+from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -27,9 +27,9 @@ from tessera._graph.task_graph import (
 )
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera._util.warnings import warn_unknown
-from tessera.array._base.chunks import is_unknown
+from tessera.array._base.chunks import Chunking, common_chunking, is_unknown
 from tessera.array._functions.apply import Kernel, Result, Task
 from tessera.array._functions.infer import Trial, result_type
 from tessera.array._functions.marshal import apply, needs_grid
@@ -45,50 +45,19 @@ if TYPE_CHECKING:
 __all__ = ["blockwise", "unify_chunks"]
 
 Labelled = tuple["Array", tuple[Hashable, ...]]
-Chunking = dict[Hashable, tuple[int, ...]]
 
 
 def as_input(x: Any) -> Any:
     """Convert `x` to an array. The unknown sizes of a grid are not computed for a function."""
     made = asarray(x)
-    return with_name(hooks.grid.as_declared(made), given_name(made)) if has_grid(made) else made
+    return with_name(made._as_tasks().declared(), given_name(made)) if has_grid(made) else made
 
 
 def as_inputs(values: Sequence[Any]) -> list[Any]:
     """The same for several. Beside a grid, an expression of unknown size becomes a grid too."""
     arrays = list(map(as_input, values))
     has_tasks = any(map(has_grid, arrays))
-    return [hooks.grid.as_declared(x) if has_tasks and not x._is_counted else x for x in arrays]
-
-
-def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
-    """Return the chunking that has the boundaries of both."""
-    if one == other or (sum(other) == 1 and sum(one) != 1):
-        return one
-    if sum(one) == 1:
-        return other
-    if is_unknown((*one, *other)):
-        if len(one) != len(other):
-            raise ValueError(
-                f"the axes with the label {label!r} have unknown chunk sizes and different numbers "
-                "of chunks; call x.compute_chunk_sizes() first"
-            )
-        return one if is_unknown(one) else other
-    if sum(one) != sum(other):
-        raise ValueError(
-            f"the axes with the label {label!r} have different lengths, {sum(one)} and {sum(other)}"
-        )
-    ends = sorted({0, *accumulate(one), *accumulate(other)})
-    return tuple(end - start for start, end in pairwise(ends)) or (0,)
-
-
-def common_chunking(inputs: Sequence[tuple[Any, tuple[Hashable, ...]]]) -> Chunking:
-    """Return, for each label, the chunks that have the boundaries of all inputs."""
-    chunking: Chunking = {}
-    for x, labels in inputs:
-        for label, sizes in zip(labels, x.chunks, strict=True):
-            chunking[label] = _common(label, chunking.get(label, sizes), sizes)
-    return chunking
+    return [x._as_tasks().declared() if has_tasks and not x._is_counted else x for x in arrays]
 
 
 def aligned(inputs: Sequence[Labelled]) -> tuple[Chunking, list[Labelled]]:
@@ -177,12 +146,18 @@ def _with_own_axes(kernel: Kernel, indices: list[list[int]], task: Task) -> Sequ
     return kernel(Task(task.number, task.region, blocks))
 
 
+def _on_grids(*args: Any) -> list[Any]:
+    from tessera.array._grid.functions import applied
+
+    return applied(*args)
+
+
 def apply_by_labels(
     kernel: Kernel, inputs: Sequence[Labelled], kept: Chunking, results: Sequence[Result]
 ) -> list[Array]:
     """One task for each chunk of the axes that are `kept`, in their order."""
     if _needs_grid(inputs, [kind for kind, _ in results]):
-        return list(map(hooks.grid.array_of, hooks.grid.applied(kernel, inputs, kept, results)))
+        return [grid.as_array() for grid in _on_grids(kernel, inputs, kept, results)]
     loop = _loop(list(kept), inputs)
     views, indices = [], []
     for x, labels in inputs:
@@ -222,7 +197,7 @@ class _InTasks:
         self._made: list[Any] = []
 
     def grids(self) -> list[Any]:
-        self._made = self._made or hooks.grid.applied(*self._args)
+        self._made = self._made or _on_grids(*self._args)
         return self._made
 
     def __call__(self) -> Any:
@@ -253,7 +228,7 @@ def apply_to_chunks(
     # The engine has a single chunk on an empty axis.
     has_empty_chunks = any(len(sizes) > 1 and not any(sizes) for sizes in chunks)
     if has_empty_chunks or _needs_grid(() if is_measured else inputs, [dtype]):
-        made = hooks.grid.array_of(in_tasks())
+        made = in_tasks().as_array()
     else:
         build = partial(_built, [labels for _, labels in inputs], kept)
         made = applied(build, kernel, [x for x, _ in inputs], (dtype, chunks), in_tasks.grids)

@@ -10,7 +10,6 @@ from typing import Any
 import numpy as np
 
 from tessera._serialize.registry import registered
-from tessera._util import hooks
 from tessera.array._base.chunks import axes_in
 from tessera.array._ops.apply.gufunc import apply_gufunc
 from tessera.array._ops.convert import WEAK, asarray
@@ -33,7 +32,7 @@ def _call_namesake(ufunc: np.ufunc, x: Any, **options: Any) -> Any:
     """The functions that SciPy shares with NumPy differ only in their dtypes, so they stay native."""
     x = asarray(x)
     dtype, _ = ufunc.resolve_dtypes((x.dtype, None))
-    return getattr(hooks.array, ufunc.__name__)(asarray(x, dtype), **options)
+    return getattr(x.__array_namespace__(), ufunc.__name__)(asarray(x, dtype), **options)
 
 
 @registered

@@ -13,12 +13,11 @@ from tessera import _core
 from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._runtime.sessions import current
 from tessera._serialize.registry import registered
-from tessera.array._base.chunks import auto_bytes, shape_of, sizes_of
+from tessera.array._base.chunks import Chunking, auto_bytes, shape_of, sizes_of
 from tessera.array._functions.apply import Task, declared_dtype
 from tessera.array._functions.infer import Trial, declared_type, result_types
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
-    Chunking,
     Labelled,
     apply_declared,
     with_references,

@@ -12,13 +12,12 @@ import numpy as np
 
 from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._serialize.registry import registered
-from tessera.array._base.chunks import Sizes, axes_in, normalize_chunks, shape_of
+from tessera.array._base.chunks import Chunking, Sizes, axes_in, normalize_chunks, shape_of
 from tessera.array._functions.apply import Kernel, Task, chunk_index, tried
 from tessera.array._functions.infer import Trial, keywords_of, result_type
 from tessera.array._functions.marshal import plain_type
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
 from tessera.array._ops.apply.blockwise import (
-    Chunking,
     Labelled,
     adjusted,
     apply_to_chunks,

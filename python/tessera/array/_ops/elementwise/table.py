@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, overload
 import numpy as np
 
 from tessera import _core
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera.array._base.adapt import become
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
@@ -121,22 +121,26 @@ def _apply(
     )
 
 
-def _methods(name: str, function: Function) -> dict[str, Function]:
-    """What an operation of two operands has beside its call."""
-
+def _outer(function: Function) -> Function:
     def outer(a: Any, b: Any, /, **options: Any) -> Array:
         x, y = asarray(a), asarray(b)
         return function(x[(..., *[None] * y.ndim)], y, **options)
 
-    def along(fold: str) -> Function:
-        def apply(array: Any, axis: Any = 0, **options: Any) -> Array:
-            made: Array = getattr(hooks.array, fold)(array, axis=axis, **options)
-            return made
+    return outer
 
-        return apply
 
-    folds = zip(("reduce", "accumulate"), FOLDS.get(name, ()), strict=False)
-    return {"outer": outer} | {method: along(fold) for method, fold in folds}
+def _along(fold: Function) -> Function:
+    def apply(array: Any, axis: Any = 0, **options: Any) -> Array:
+        return fold(array, axis=axis, **options)
+
+    return apply
+
+
+def add_folds(namespace: dict[str, Any]) -> None:
+    """Give the public functions their methods `reduce` and `accumulate`."""
+    for name, folds in FOLDS.items():
+        for method, fold in zip(("reduce", "accumulate"), folds, strict=False):
+            setattr(namespace[name], method, _along(namespace[fold]))
 
 
 def ufunc(name: str, arity: int, apply: Function) -> Function:
@@ -160,7 +164,7 @@ def ufunc(name: str, arity: int, apply: Function) -> Function:
     function = by_arity[arity]
     function.__name__ = function.__qualname__ = name
     function.__module__ = "tessera.array"
-    vars(function).update(_methods(name, function) if arity == 2 else {})
+    vars(function).update({"outer": _outer(function)} if arity == 2 else {})
     theirs = vars(np).get(name)
     nout, identity = getattr(theirs, "nout", 1), getattr(theirs, "identity", None)
     vars(function).update(nin=arity, nout=nout, nargs=arity + nout, identity=identity)

@@ -10,7 +10,6 @@ import numpy as np
 
 from tessera._graph.collections import is_expression, tasks_of
 from tessera._runtime.limits import check_chunk_objects
-from tessera._util import hooks
 from tessera.array._base.calls import make
 from tessera.array._functions.layouts import Layout, axes_of_chunks, declared_chunks
 from tessera.array._functions.recorded import postponed
@@ -29,7 +28,9 @@ def _take(x: Array, axis: int, part: Any) -> Array:
     except IndexError as error:
         raise IndexError(f"x.blocks[…]: {error}".replace("axis 0", f"axis {axis}")) from None
     if chosen.size and tasks_of(x):
-        return hooks.grid.chosen_chunks(x, axis, chosen.tolist())  # type: ignore[no-any-return]
+        from tessera.array._grid.operations import chosen_chunks
+
+        return chosen_chunks(x, axis, chosen.tolist())  # type: ignore[no-any-return]
     if not is_expression(x) or x._is_counted:
         return _chunks_at(x, axis, chosen)
     chunks = list(declared_chunks(x))

@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import boxed
+from tessera.array._base.encoded import encoded, storage_of, stored
 from tessera.array._base.shortcuts import SCALARS
+from tessera.array._functions.apply import pass_on
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.manipulation.shape import INDEX_MAX
 
@@ -145,12 +147,24 @@ def _names_fields(key: Any) -> bool:
     return len(names) > 0 and all(isinstance(name, str) for name in names)
 
 
+def _field(x: Any, key: str | list[str]) -> Any:
+    """Return one field of records, or records with some of the fields."""
+    dtype = np.empty(0, x.dtype)[key].dtype  # which raises for a name that is unknown
+    if isinstance(key, list):
+        return encoded(stored(x), dtype)
+    whole, offset = x.dtype.fields[key][:2]
+    unit, inner = storage_of("uint8" if dtype.kind == "b" else dtype)
+    chunks = (*x.chunks, *((size,) for size in (*whole.shape, *inner)))
+    raw = pass_on(stored(x)[..., offset : offset + whole.itemsize], (unit, chunks))
+    return raw.astype(bool) if dtype.kind == "b" else encoded(raw, dtype)
+
+
 def getitem(x: Array, key: Any) -> Array:
     """`x[key]`."""
     if x._backing is not None and x.dtype.names and _names_fields(key):
         return x.map_blocks(operator.itemgetter(key))
     if x._encoded is not None and x.dtype.names and _names_fields(key):
-        return asarray(hooks.strings.field(x, key))
+        return asarray(_field(x, key))
     return _read(x, key, NUMPY)
 
 

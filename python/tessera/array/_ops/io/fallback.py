@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._util import hooks
 from tessera._util.warnings import warn
+from tessera.array._ops.convert import from_array
 from tessera.array._ops.io import hdf5_read, netcdf3, zarr_python
 from tessera.array._ops.io.entry import Entry, ForeignDataset
 from tessera.array._ops.io.files import File, library, text_of
@@ -116,5 +116,5 @@ def array_of(entry: Entry, chunks: Chunks, decode_cf: bool) -> Array:
     if chunks is None:
         is_unsized = source.dtype.hasobject or source.dtype.kind == "T"
         chunks = (entry.chunks or -1) if is_unsized or "zarr" in entry.format else "auto"
-    x: Array = hooks.array.from_array(source, chunks)
+    x = from_array(source, chunks)
     return _unpacked(x, entry) if decode_cf and x.dtype.kind in "iuf" else x

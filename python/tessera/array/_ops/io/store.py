@@ -32,7 +32,6 @@ from tessera._runtime.tickets import Promise
 from tessera._serialize import pickling
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import with_name
-from tessera._util import hooks
 from tessera._util.locations import is_zarr_array
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base.adapt import MaskError
@@ -121,7 +120,7 @@ class _Destination:
 
     def _like_source(self, kernel: Any, inputs: Sequence[Array]) -> Any:
         made = apply(kernel, inputs, [(type_of(x), x.chunks) for x in self.parts])
-        return made[0] if len(made) == 1 else hooks.masked.MaskedArray(*made)
+        return made[0] if len(made) == 1 else made[0]._with_mask(made[1])
 
     def passed(self) -> Any:
         """The array, to compute which writes it on the way."""
@@ -451,7 +450,7 @@ def to_delayed(x: Array, optimize_graph: bool = True) -> Any:
     >>> chunks[1].compute()
     array([3, 4])
     """
-    x = x.copy() if x._is_counted else hooks.grid.as_declared(x)
+    x = x.copy() if x._is_counted else x._as_tasks().declared()
     check_chunk_objects("to_delayed", x.npartitions)
     found = np.empty(x.numblocks, object)
     for index in np.ndindex(x.numblocks):

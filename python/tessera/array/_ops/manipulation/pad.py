@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._util import hooks
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import constant
 from tessera.array._ops.convert import asarray
@@ -112,7 +111,7 @@ def pad(
     if callable(mode):
         x = pad(x, widths)
         for axis, width in enumerate(widths):
-            filled = hooks.array.apply_along_axis(
+            filled: Any = np.apply_along_axis(  # type: ignore[call-arg]
                 _fill, axis, x, mode, width, axis, kwargs, dtype=x.dtype, shape=(x.shape[axis],)
             )
             x = filled.rechunk(x.chunks)

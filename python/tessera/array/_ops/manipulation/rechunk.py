@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._graph.collections import has_grid
-from tessera._util import hooks, policy
+from tessera._util import policy
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import auto_bytes, axes_in, normalize, normalize_chunks
 from tessera.array._ops.convert import asarray
@@ -96,8 +96,10 @@ def rechunk(
         parts = parts if are_sizes and sum(parts) == a.size else parts[: a.ndim]
     is_by_axes = isinstance(parts, (tuple, list)) and len(parts) == a.ndim
     if has_grid(a) and not a._is_counted:
+        from tessera.array._grid import operations
+
         choose = partial(rechunk, block_size_limit=block_size_limit, balance=balance)
-        return hooks.grid.rechunk(a, parts if is_by_axes else [parts] * a.ndim, choose)  # type: ignore[no-any-return]
+        return operations.rechunk(a, parts if is_by_axes else [parts] * a.ndim, choose)  # type: ignore[no-any-return]
     if is_by_axes:
         parts = [a.chunks[axis] if part is None else part for axis, part in enumerate(parts)]
     several = parts if isinstance(parts, (tuple, list)) else [parts]

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._util import hooks
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import is_foreign
@@ -151,8 +150,10 @@ def reduction(
     samples = (np.ones([1 + (i in axes[:1]) for i in range(a.ndim)], y.dtype) for y in (a, *more))
     is_dense = not has_mask(a) and not needs_grid([a, *more], [declared_type(dtype, meta)])
     if not (concatenate and is_dense) or _folded_dtype(bound(chunk), output_size, *samples) is None:
+        from tessera.array._grid.functions import reduction as on_grids
+
         functions = bound(chunk), bound(combine or aggregate), bound(aggregate, keepdims)
-        made = hooks.grid.reduction(
+        made = on_grids(
             [a, *more],
             functions,
             axes,

@@ -10,10 +10,10 @@ from tessera import _core
 from tessera._graph.plan import run_routine
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import axes_of
-from tessera.array._functions.producers import RULES
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.manipulation.shape import moveaxis
 from tessera.array._ops.reduction.table import FUNCTIONS_OF_TABLE
+from tessera.array._ops.sort.producers import RULES
 from tessera.array._ops.sort.sorting import isin
 
 if TYPE_CHECKING:

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._util import hooks
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import shape_of
 from tessera.array._ops.convert import asarray
@@ -364,6 +363,6 @@ def isin(
     """
     x, tests = asarray(element), asarray(test_elements)
     if tests.dtype.kind == "O":  # such as a list with None
-        return hooks.array.isin(x, tests, invert=invert)  # type: ignore[no-any-return]
+        return np.isin(x, tests, invert=invert)  # type: ignore[return-value]
     found = make.isin(x, tests)
     return FUNCTIONS["logical_not"](found) if invert else found

@@ -13,6 +13,7 @@ from tessera._graph.compute import persist
 from tessera.array._base.calls import make, number_of
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import where
+from tessera.array._ops.sort import producers
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -317,3 +318,10 @@ def bincount(
             return asarray(weighted)
     counts = make.bincount(labels, each, -1 if length is None else length)
     return counts if counts.size >= minlength else make.bincount(labels, each, minlength)
+
+
+def _form_of_counts(x: Any, weights: Any = None, *args: Any, **options: Any) -> Any:
+    return producers.unsized(bincount(x, weights, length=1).dtype, None)
+
+
+producers.RULES["bincount"] = _form_of_counts

@@ -1,0 +1,189 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The point at which a call of a public function or method goes to the engine, or elsewhere.
+
+The choice depends only on the arguments. If one is masked or needs a grid of Python tasks, the call
+goes to array/_grid/rules.py. If one has an unknown size, the call may be recorded.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import re
+from collections.abc import Callable, Iterator
+from functools import partial
+from types import FunctionType
+from typing import Any, cast
+
+from tessera import _core
+from tessera._graph.collections import Masked, arrays_of
+from tessera._runtime.dry_run import ComputeNeeded, dry_run
+from tessera._util import hooks
+from tessera._util.nested import leaves, mapped
+from tessera.array._base import shortcuts
+from tessera.array._base.adapt import DASK_NAMES, MASKS, UNSIZED, need_of
+from tessera.array._base.declare import Function
+from tessera.array._functions import recorded
+from tessera.array._ops.sort.producers import RULES
+
+JOINING = ("column_stack", "concat", "concatenate", "dstack", "hstack", "stack", "vstack")
+
+# The sizes of their results depend on the elements.
+SELECTING = {
+    *("argwhere", "bincount", "intersect1d", "setdiff1d", "setxor1d", "union1d"),
+    *("unique", "unique_all", "unique_counts", "unique_inverse", "unique_values"),
+}
+# These build no array, and take all kinds.
+NOT_DISPATCHED = (
+    *("compute", "compute_chunk_sizes", "copy", "explain", "item", "persist", "store"),
+    *("to_dask_dataframe", "to_delayed", "to_device", "to_svg", "visualize"),
+)
+
+_adapted: dict[Callable[..., Any], Callable[..., Any]] = {}
+_FIRST_PARAMETER = re.compile(r"(Parameters\n *-+\n)( *)(\w+) : .*\n(?:\2 .*\n)*")
+_NO_PARAMETERS = re.compile(r" *Parameters\n *-+\n *\n")
+
+
+def _dispatched(name: str, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
+    """Replay a public call. A function may have returned masks that it had not declared."""
+    return dispatch(name, function, args, options)
+
+
+def _apply_unsized(
+    name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]
+) -> Any:
+    """Call the public function `name`, or record the call if it would compute a size."""
+    call, plain_name = partial(function, *args, **options), name.removeprefix("Array.")
+    if not recorded.may_record(name, args, options):
+        return call()
+    with contextlib.suppress(ComputeNeeded):
+        return dry_run(call)
+    with contextlib.suppress(ComputeNeeded):
+        replay = partial(_dispatched, name, function)
+        return recorded.recorded(plain_name, RULES.get(name, function), replay, args, options)
+    return recorded._with_sizes_computed(call)
+
+
+class _Slot:
+    """Stands for a masked argument, whose arrays are the `number`-th list of a call."""
+
+    def __init__(self, x: Any, number: int) -> None:
+        self.details, self.number = _details(x), number
+
+
+def _details(x: Any) -> tuple[Any, int]:
+    """Return what a masked array has besides its arrays."""
+    return x._fill, x._was_clear
+
+
+def _on_parts(name: str, function: Callable[..., Any], parts: Any, args: Any, options: Any) -> Any:
+    """Make the call. Returns the arrays and the details of a masked result, or the result and None."""
+
+    def joined(x: Any) -> Any:
+        return hooks.masked_of_parts(parts[x.number], *x.details) if type(x) is _Slot else x
+
+    made = dispatch(name, function, *mapped(joined, (args, options)))
+    return (arrays_of(made), _details(made)) if isinstance(made, Masked) else (made, None)
+
+
+def _apply_to_masked(
+    call: Callable[[], Any],
+    name: str,
+    function: Callable[..., Any],
+    args: Any,
+    options: dict[str, Any],
+) -> Any:
+    """The same for `call`, which has masked arguments. It is recorded as one call on their parts.
+
+    Otherwise it would count the elements and the mask in separate computes, which may see different
+    results of a function.
+    """
+    is_in_place = name in ("__setitem__", "put", "put_along_axis") or "out" in options
+    if is_in_place or not recorded.may_record(name, args, options):
+        return call()
+    with contextlib.suppress(ComputeNeeded):
+        return dry_run(call)
+    parts: list[Any] = []
+
+    def split(x: Any) -> Any:
+        if not isinstance(x, Masked):
+            return x
+        parts.append(list(arrays_of(x)))
+        return _Slot(x, len(parts) - 1)
+
+    with contextlib.suppress(ComputeNeeded):
+        given, run = mapped(split, (args, options)), partial(_on_parts, name, function)
+        made, details = recorded.recorded("masked", run, run, (parts, *given), {})
+        return made if details is None else hooks.masked_of_parts(made, *details)
+    return call()
+
+
+def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
+    """Call the public function `name`, whose implementation for expressions is `function`."""
+    need = need_of((*args, *options.values()) if options else args)
+    if need >= MASKS:
+        call = partial(hooks.apply_rules, name, function, args, options)
+        if need == MASKS and not all(x._is_counted for x in leaves((args, options), _core.Array)):
+            return _apply_to_masked(call, name, function, args, options)
+        return call()
+    if need == UNSIZED or name in SELECTING:
+        return _apply_unsized(name, function, args, options)
+    return function(*args, **options)
+
+
+def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a function that passes its calls to `dispatch`, and knows Dask's parameter names."""
+    names, joins = DASK_NAMES.get(name, ()), name in JOINING
+
+    @functools.wraps(function)
+    def call(*args: Any, **options: Any) -> Any:
+        if (
+            name in shortcuts.BY_NAME
+            and (made := shortcuts.BY_NAME[name](*args, **options)) is not None
+        ):
+            return made
+        while len(args) < len(names) and names[len(args)] in options:
+            args = (*args, options.pop(names[len(args)]))
+        if joins and args and isinstance(args[0], Iterator):
+            args = (list(args[0]), *args[1:])
+        return dispatch(name, function, args, options)
+
+    return function if function.__name__ in NOT_DISPATCHED else call
+
+
+def adapt(namespace: dict[str, Any]) -> None:
+    """Replace the public functions of a module. Two names of one function stay so."""
+    module = namespace["__name__"]
+    prefix = f"{module}.".removeprefix("tessera.array.")
+    for name, function in list(namespace.items()):
+        if type(function) is FunctionType and name == function.__name__ and name[0] != "_":
+            is_listed = not prefix or name in namespace.get("__all__", ())
+            is_operation = is_listed or function.__module__ == module
+            if is_operation and function not in _adapted and name not in NOT_DISPATCHED:
+                _adapted[function] = dispatching(prefix + name, function)
+                _adapted[function].__module__ = module  # so that a pickle holds its name
+    for name, function in list(namespace.items()):
+        if type(function) is FunctionType and function in _adapted:
+            namespace[name] = _adapted[function]
+
+
+def _for_method(docstring: str, first: str) -> str:
+    """Remove the entry of the parameter `first`, which is the array itself in a method."""
+    found = _FIRST_PARAMETER.search(docstring)
+    if found is None or found[3] != first:
+        return docstring
+    return _NO_PARAMETERS.sub("", docstring[: found.end(1)] + docstring[found.end() :], 1)
+
+
+def method(function: Function, name: str | None = None) -> Function:
+    """Return a function that takes an array first as a method of Array, with its own docstring."""
+    code = function.__code__
+    made = FunctionType(
+        code, function.__globals__, name, function.__defaults__, function.__closure__
+    )
+    made.__kwdefaults__, made.__annotations__ = function.__kwdefaults__, function.__annotations__
+    made.__name__ = name or function.__name__
+    made.__module__, made.__qualname__ = "tessera.array", f"Array.{made.__name__}"
+    made.__doc__ = _for_method(function.__doc__ or "", code.co_varnames[0])
+    is_public = function.__name__[0] != "_" and not function.__module__.endswith(".methods")
+    return cast(Function, dispatching(function.__name__ if is_public else made.__qualname__, made))
