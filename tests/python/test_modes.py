@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The differences between a direct import and Dask mode, and how a real Dask sees our objects."""
 
+import pathlib
+import re
 import subprocess
 import sys
 import types
@@ -10,6 +12,13 @@ import dask.graph_manipulation
 import pytest
 import tessera
 import tessera.array as da
+from tessera._util import policy
+
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
+PACKAGE = SOURCE / "python/tessera"
+POLICIES = set(policy.IN_DASK_MODE)
+READERS_MAX = 2  # one installs Dask mode, and one passes it on to the workers
+TABLE = re.compile(r"^\|.*\| Under `python -m tessera`.*\n\|[-|]+\n((?:\|.*\n)+)", re.M)
 
 
 def output(*words):
@@ -17,6 +26,59 @@ def output(*words):
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout
+
+
+def files_with(pattern):
+    paths = (path for path in PACKAGE.rglob("*.py") if re.search(pattern, path.read_text("utf-8")))
+    return {path.relative_to(PACKAGE).as_posix() for path in paths}
+
+
+def names_by_row():
+    """The names in the comment of each row of the manual's tables that compare the two modes."""
+    pages = (path.read_text("utf-8") for path in (SOURCE / "docs").rglob("*.md"))
+    rows = [row for page in pages for table in TABLE.findall(page) for row in table.splitlines()]
+    return {row: " ".join(re.findall("<!--(.*?)-->", row)).split() for row in rows}
+
+
+def is_replaced(name):
+    """Whether Dask mode has its own version of "module.name". Importing it would have effects."""
+    module, _, name = name.partition(".")
+    pattern = rf'__all__ = \[[^]]*"{name}"|\.{name} = True'
+    return bool(name) and f"_compat/dask/{module}.py" in files_with(pattern)
+
+
+def test_every_policy_has_a_row_in_the_manual():
+    assert POLICIES - {name for names in names_by_row().values() for name in names} == set()
+
+
+def test_every_row_in_the_manual_names_what_decides_it():
+    for row, names in names_by_row().items():
+        assert names and all(name in POLICIES or is_replaced(name) for name in names), row
+
+
+def test_every_policy_is_asked():
+    assert [name for name in POLICIES if not files_with(rf"\bpolicy\.{name}\b")] == []
+
+
+def test_no_policy_is_imported_by_name():
+    """Such a copy would keep its value when Dask mode is turned on."""
+    assert files_with(r"_util\.policy import") == set()
+
+
+def test_no_more_files_read_the_mode():
+    readers = files_with(r"mode\.is_dask\b|_util\.mode import|_util import .*\bmode\b")
+    assert len(readers) <= READERS_MAX, f"ask a policy of _util/policy.py instead: {readers}"
+
+
+def test_only_warnings_and_reports_look_at_callers():
+    found = files_with(r"\b_getframe\b|\bf_back\b|inspect\.(stack|currentframe)|extract_stack")
+    assert {path for path in found if not path.startswith("_timing/")} == {"_util/warnings.py"}
+
+
+def test_dask_mode_reverses_every_policy():
+    code = "from tessera._util import policy as p; print([vars(p)[n] for n in p.IN_DASK_MODE])"
+    expected = [not getattr(policy, name) for name in policy.IN_DASK_MODE]
+    assert output("-m", "tessera", "-c", code) == f"{expected}\n"
 
 
 @pytest.mark.parametrize(
