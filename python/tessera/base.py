@@ -8,11 +8,11 @@ from typing import Any
 
 from tessera._graph.annotations import annotate
 from tessera._graph.collections import ARRAYS, is_of_dask, lazy_variables
+from tessera._graph.compute import compute, persist
 from tessera._graph.task_graph import Deferred
 from tessera._graph.visualize import visualize
 from tessera._serialize.tokens import normalize_token, tokenize
 from tessera._util.warnings import warn_unknown
-from tessera.array import compute, persist
 
 __all__ = [
     "annotate",

@@ -22,6 +22,9 @@ class Masked:
     """What a masked array is known by where its module is not loaded."""
 
     __slots__ = ()
+    if TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any: ...
 
 
 class Backing(abc.ABC):
@@ -69,8 +72,7 @@ def is_expression(x: Any) -> bool:
 
 def arrays_of(x: Any) -> list[Any]:
     """Return the expressions that a masked array consists of, or else just the array."""
-    masked: Any = x
-    return list(masked._backing.arrays) if isinstance(x, Masked) else [x]
+    return list(x._backing.arrays) if isinstance(x, Masked) else [x]
 
 
 def has_grid(x: Any) -> bool:
@@ -117,8 +119,7 @@ def _with_data(value: Any, data: Sequence[Any]) -> Any:
 def with_arrays_changed(change: Callable[[Any], Any], value: Any) -> Any:
     """Apply `change` to an array, or to the arrays in a masked array or an object of xarray."""
     if isinstance(value, Masked):
-        masked: Any = value
-        return masked._with_parts(change)
+        return value._with_parts(change)
     if isinstance(value, _core.Array):
         return change(value)
     data = [with_arrays_changed(change, one._data) for one in lazy_variables(value)]
@@ -143,7 +144,7 @@ def is_of_dask(value: Any) -> bool:
 def as_argument(value: Any) -> Any:
     """Like `as_deferred`, but a delayed value of Dask is converted too, or in Dask mode any graph."""
     if policy.runs_dask_collections and hasattr(type(value), "__dask_graph__"):
-        return as_deferred(hooks.dask_collections.as_delayed(value))
+        return as_deferred(hooks.foreign_as_delayed(value))
     is_theirs = isinstance(value, getattr(sys.modules.get("dask.delayed"), "Delayed", ()))
     if not is_theirs or isinstance(value, Deferred):
         return as_deferred(value)
@@ -157,8 +158,7 @@ def as_deferred(value: Any) -> Any:
     if (tasks := tasks_of(value)) is not None:
         return tasks.whole()
     if isinstance(value, Masked):
-        masked: Any = value
-        return masked._backing.whole()
+        return value._backing.whole()
     variables = lazy_variables(value)
     if not variables:
         return value

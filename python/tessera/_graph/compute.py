@@ -100,7 +100,7 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
         return tuple(elements(args, scheduling_of(options)))
     values = _prepared(args, traverse)
     if policy.runs_dask_collections:
-        values = hooks.dask_collections.as_delayed(values, options.get("optimize_graph", True))
+        values = hooks.foreign_as_delayed(values, options.get("optimize_graph", True))
     values = mapped(lambda x: as_deferred(in_order_of(x)), values)
     how = scheduling_of(options, may_have_calls=True)
     return _finished(evaluate(values, (), how)[0], "compute", options)
@@ -146,7 +146,7 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     values = args if are_plain else _prepared(args, traverse)
     how = scheduling_of(options, may_have_calls=not are_plain)
     if policy.runs_dask_collections and not are_plain:
-        values = hooks.dask_collections.persisted(values, how, options)
+        values = hooks.foreign_persisted(values, how, options)
     found: dict[int, Any] = {}
     for leaf in leaves(values, object):
         with_arrays_changed(lambda x: found.setdefault(id(x), x), leaf)

@@ -20,7 +20,7 @@ from tessera._graph.task_graph import Deferred
 from tessera._serialize.identity import claim_of, combined_key
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import key_of
-from tessera._util import hooks, policy
+from tessera._util import hooks, imports, policy
 from tessera._util.nested import leaves, parts_of
 from tessera._util.warnings import warn_unknown
 
@@ -47,9 +47,7 @@ class _DaskAttribute:
         return self.__get__(value)()
 
     def __get__(self, value: Any, owner: type | None = None) -> Any:
-        return (
-            self if value is None else hooks.dask_protocol.attribute_of_delayed(value, self._name)
-        )
+        return self if value is None else hooks.attribute_of_delayed(value, self._name)
 
 
 class Delayed(Deferred):
@@ -214,11 +212,9 @@ class Delayed(Deferred):
         return types.MethodType(self, instance) if is_method else self
 
     def __getattr__(self, name: str) -> Delayed:
-        is_dasks = name in ("dask", "expr", "optimize") and hooks.dask_protocol.is_asked_by_dask()
-        is_dasks = is_dasks or (name == "dask" and policy.exposes_task_graphs)
-        if is_dasks and name == "dask":
+        if name == "dask" and policy.exposes_task_graphs:
             return self.__dask_graph__()  # type: ignore[no-any-return]
-        if is_dasks or name.startswith("_"):
+        if name.startswith("_"):
             raise AttributeError(f"a delayed value has no attribute {name!r}")
         made = Delayed(getattr, self, name)
         made._key = labelled_key(getattr, combined_key(self._key, name))
@@ -386,3 +382,7 @@ def delayed(
     made = Delayed(_itself, Captured(obj, by_reference=True) if is_opaque else obj)
     made._length, made._is_pure, made._name = nout, pure, name
     return made._shared(made._call[1]) if pure else made
+
+
+if not policy.exposes_task_graphs:
+    imports.when_imported("dask", lambda: hooks.adapt_dask())

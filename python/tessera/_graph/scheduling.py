@@ -92,7 +92,7 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
     may_report = policy.reports_to_callbacks and how.through is None
     has_callbacks = may_report and ("dask.callbacks" in sys.modules or options.get("callbacks"))
     if has_callbacks and sessions.is_local(how.session):
-        return how._replace(observer=hooks.dask_graphs.observer_for(options.get("callbacks")))
+        return how._replace(observer=hooks.observer_for(options.get("callbacks")))
     return how
 
 

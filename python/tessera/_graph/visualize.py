@@ -184,11 +184,7 @@ def graph_of(x: Any) -> Any:
     Under `python -m tessera` it is also a task graph, with the key `(name, i, j, ...)` for each
     chunk.
     """
-    if policy.exposes_task_graphs:
-        return hooks.dask_graphs.graph_of(x)
-    if hooks.dask_protocol.is_asked_by_dask():  # which would take it for a graph of its own
-        raise AttributeError("dask")
-    return Graph(x)
+    return hooks.ChunkGraph(x) if policy.exposes_task_graphs else Graph(x)
 
 
 def _saved(plan: Plan, filename: Any, format: str | None) -> Plan:

@@ -125,7 +125,7 @@ def after_header(data: bytes | memoryview) -> memoryview:
             "workers need the same version of Python, which TESSERA_PYTHON selects for a worker"
         )
     if serves_dask and "dask" not in sys.modules:
-        hooks.dask_modules.install()
+        hooks.enter_dask_mode()
     return memoryview(data)[len(line) + 1 :]
 
 

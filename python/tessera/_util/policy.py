@@ -4,8 +4,6 @@
 Each line has the value with `import tessera`. In Dask mode, every policy has the opposite value.
 """
 
-from tessera._util import hooks, imports
-
 takes_booleans_as_mask = False  # `take` selects where booleans are true
 keeps_list_axis = False  # the axis of the only list in an index does not move to the front
 ignores_index_masks = False  # a masked array that is an index counts as its data
@@ -33,5 +31,3 @@ passes_for_dask = False  # xarray and flox take the arrays for Dask's, so they n
 loads_for_xarray = True  # lazy labels, masks and objects are computed where xarray would refuse
 
 IN_DASK_MODE = {name: not value for name, value in globals().items() if isinstance(value, bool)}
-
-imports.when_imported("dask", lambda: hooks.dask_protocol.adapt())

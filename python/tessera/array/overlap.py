@@ -122,7 +122,7 @@ def _is_float(value: Any) -> bool:
 
 def _widened_grid(x: Any, halos: Sequence[Halo]) -> Any:
     """Pad each axis at its ends, and cut it into overlapping parts."""
-    from tessera.array._grid.operations import widened
+    from tessera.array._grid.arrays import widened
 
     for axis, halo in enumerate(halos):
         if not any(halo[:2]):

@@ -8,12 +8,13 @@ import contextlib
 import importlib
 import inspect
 import sys
+from collections.abc import Mapping
 from typing import Any
 
 import numpy as np
 
 import tessera.array as da
-from tessera._compat.dask import installed
+from tessera._compat.dask import graphs, installed
 from tessera._compat.dask.modules import ARRAY_FILES
 from tessera._compat.dask.orders import (
     empty_like,
@@ -25,6 +26,8 @@ from tessera._compat.dask.orders import (
     zeros_like,
 )
 from tessera._graph.collections import lazy_variables
+from tessera._graph.task_graph import Deferred
+from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import private, with_name
 from tessera._util import imports
 from tessera._util.positions import with_positions
@@ -123,3 +126,34 @@ def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
                     inspect.signature(found).bind(*args, **options)
                     return found
     return None
+
+
+def _rebuilt_array(
+    graph: Any, name: str, chunks: Any, meta: Any, *, rename: Mapping[str, str] | None = None
+) -> Any:
+    own: Any = getattr(graph, "collections", ())
+    if len(own) == 1 and not isinstance(own[0], Deferred) and own[0].chunks == chunks:
+        return own[0]
+    return da.Array(graph, (rename or {}).get(name, name), chunks, meta=meta)
+
+
+class ArrayProtocol(graphs.Protocol):
+    """Dask's protocol for an array, which wrappers such as Pint's quantities pass on."""
+
+    def __dask_keys__(self) -> list[Any]:
+        def keys(prefix: tuple[Any, ...], counts: tuple[int, ...]) -> Any:
+            return [keys((*prefix, i), counts[1:]) for i in range(counts[0])] if counts else prefix
+
+        check_chunk_objects("__dask_keys__", self._collection.npartitions, "keys")
+        found = keys((self._collection.name,), self._collection.numblocks)
+        return found if type(found) is list else [found]
+
+    def __dask_layers__(self) -> tuple[str]:
+        return (self._collection.name,)
+
+    def __dask_postcompute__(self) -> tuple[Any, ...]:
+        return graphs._joined, ()
+
+    def __dask_postpersist__(self) -> tuple[Any, ...]:
+        x = self._collection
+        return _rebuilt_array, (x.name, x.chunks, x._meta)

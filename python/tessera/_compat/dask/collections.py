@@ -6,9 +6,11 @@ Dask optimizes their graphs, and Tessera runs the tasks as delayed calls.
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import math
 from collections.abc import Sequence
+from concurrent.futures import CancelledError
 from itertools import accumulate, pairwise
 from typing import Any
 
@@ -113,10 +115,9 @@ def as_delayed(values: Any, optimize_graph: bool = True) -> Any:
 def _persisted_tasks(graph: Any, keys: list[Any], how: Scheduling) -> list[Any]:
     """Compute keys of a graph, and return tasks that give their results."""
     results = evaluate(delayed_of(graph, keys), (), how, keeps_results=True)[0]
-    if futures := [one for one in results if isinstance(one, Promise)]:
-        from tessera._distributed.client.waiting import wait
-
-        wait(futures)
+    for future in (one for one in results if isinstance(one, Promise)):
+        with contextlib.suppress(CancelledError):
+            future.exception()  # type: ignore[attr-defined]  # which waits
     return [(Lazy(delayed(x)) if isinstance(x, Promise) else Constant(x),) for x in results]
 
 

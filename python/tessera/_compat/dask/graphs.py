@@ -12,16 +12,13 @@ import numpy as np
 import tessera._compat.dask.config  # noqa: F401 - it applies Dask's rules to the settings
 from tessera import base, config
 from tessera._compat.dask import collections
-from tessera._compat.dask.callbacks import observer_for as observer_for
 from tessera._graph import explicit
 from tessera._graph.collections import ARRAYS, lazy_variables
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import sessions
-from tessera._runtime.limits import check_chunk_objects
 from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
 from tessera._util.warnings import warn_unknown
-from tessera.array import Array
 from tessera.base import annotate, compute, optimize, persist
 
 __all__ = [
@@ -35,13 +32,6 @@ __all__ = [
     "persist",
     "visualize",
 ]
-
-
-def graph_of(collection: Any) -> Any:
-    """Return the task graph of an array or a delayed value."""
-    from tessera._compat.dask.chunk_graphs import ChunkGraph
-
-    return ChunkGraph(collection)
 
 
 def _unchanged(graph: Any, keys: Any, **options: Any) -> Any:
@@ -63,15 +53,6 @@ def _joined(results: Any) -> Any:
     return joined(results, 0)
 
 
-def _rebuilt_array(
-    graph: Any, name: str, chunks: Any, meta: Any, *, rename: Mapping[str, str] | None = None
-) -> Any:
-    own: Any = getattr(graph, "collections", ())
-    if len(own) == 1 and not isinstance(own[0], Deferred) and own[0].chunks == chunks:
-        return own[0]
-    return Array(graph, (rename or {}).get(name, name), chunks, meta=meta)
-
-
 def _first(results: list[Any]) -> Any:
     return results[0]
 
@@ -84,14 +65,16 @@ def _rebuilt_delayed(
     return Delayed((name, *index) if type(key) is tuple else name, graph, length)
 
 
-class _Protocol:
+class Protocol:
     """The attributes of Dask's protocol that arrays and delayed values have in common."""
 
     def __init__(self, collection: Any) -> None:
         self._collection = collection
 
     def __dask_graph__(self) -> Any:
-        return graph_of(self._collection)
+        from tessera._compat.dask.chunk_graphs import ChunkGraph
+
+        return ChunkGraph(self._collection)
 
     __dask_optimize__ = staticmethod(_unchanged)
 
@@ -100,29 +83,7 @@ class _Protocol:
         return get
 
 
-class ArrayProtocol(_Protocol):
-    """Dask's protocol for an array, which wrappers such as Pint's quantities pass on."""
-
-    def __dask_keys__(self) -> list[Any]:
-        def keys(prefix: tuple[Any, ...], counts: tuple[int, ...]) -> Any:
-            return [keys((*prefix, i), counts[1:]) for i in range(counts[0])] if counts else prefix
-
-        check_chunk_objects("__dask_keys__", self._collection.npartitions, "keys")
-        found = keys((self._collection.name,), self._collection.numblocks)
-        return found if type(found) is list else [found]
-
-    def __dask_layers__(self) -> tuple[str]:
-        return (self._collection.name,)
-
-    def __dask_postcompute__(self) -> tuple[Any, ...]:
-        return _joined, ()
-
-    def __dask_postpersist__(self) -> tuple[Any, ...]:
-        x = self._collection
-        return _rebuilt_array, (x.name, x.chunks, x._meta)
-
-
-class DelayedProtocol(_Protocol):
+class DelayedProtocol(Protocol):
     """Dask's protocol for a delayed value."""
 
     def __dask_keys__(self) -> list[Any]:

@@ -14,12 +14,11 @@ import os
 from typing import Any
 
 from tessera import _core
-from tessera._graph.collections import Masked, has_grid
+from tessera._graph.collections import arrays_of, has_grid
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.tokens import given_name
 from tessera._util.locations import is_zarr_array
 from tessera._util.nested import leaves
-from tessera.array._functions.marshal import parts_of
 
 
 def inputs_of(x: Any) -> list[Any]:
@@ -39,8 +38,7 @@ def _has_keys(x: Any) -> bool:
 
 
 def _expressions(x: Any) -> list[Any]:
-    parts = parts_of(x) if isinstance(x, Masked) else [x]
-    return [one for one in parts if one._backing is None and not one._is_pending]
+    return [one for one in arrays_of(x)[:2] if one._backing is None and not one._is_pending]
 
 
 class _ZarrArray:

@@ -18,7 +18,7 @@ from typing import Any
 from tessera import _core
 from tessera._compat import releases
 from tessera._compat.patches import Function, with_globals, wraps
-from tessera._util import hooks, imports, policy
+from tessera._util import imports, policy
 
 # The functions that replace any operand of a data frame by its attribute `expr`.
 READERS_OF_EXPR = {
@@ -38,10 +38,12 @@ class _Request:
         self._thread = threading.get_ident()
 
     def __call__(self) -> tuple[Any, ...]:
+        from tessera._graph.compute import compute
+
         # Only Dask's synchronous scheduler runs a task on the thread that built the graph.
         is_synchronous = self._thread == threading.get_ident()
         scheduler = "sync" if is_synchronous else None
-        return tuple(hooks.array.compute(*self.objects, scheduler=scheduler))
+        return compute(*self.objects, scheduler=scheduler)
 
     def __dask_tokenize__(self) -> tuple[str, ...]:
         return (self._token,)
@@ -69,11 +71,6 @@ def _merge(graph: Any, keys: Any, **options: Any) -> dict[Any, Any]:
 
 def _first(results: list[Any]) -> Any:
     return results[0]
-
-
-def is_asked_by_dask() -> bool:
-    """Dask gets a `Collection`, so it does not ask our objects."""
-    return False
 
 
 class Collection:
@@ -141,24 +138,16 @@ class _ArrayCollection(Collection):
         return super()._rebuilt(graph)
 
     def _holding(self, value: Any) -> Any:
-        return hooks.array.from_array(value, self._value.chunks)
-
-
-def attribute_of_array(array: Any, name: str) -> Any:
-    """Return an attribute of the protocol for an array, or raise AttributeError.
-
-    With a direct import it has none. Other libraries take a collection that has a shape for an array
-    of Dask, and xarray would find two chunk managers for it.
-    """
-    if not policy.exposes_task_graphs:
-        raise AttributeError(name)
-    return getattr(hooks.dask_graphs.ArrayProtocol(array), name)
+        return self._value.__array_namespace__().from_array(value, self._value.chunks)
 
 
 def attribute_of_delayed(value: Any, name: str) -> Any:
     """Return an attribute of the protocol for a delayed value."""
-    kind = hooks.dask_graphs.DelayedProtocol if policy.exposes_task_graphs else Collection
-    return getattr(kind(value), name)
+    if not policy.exposes_task_graphs:
+        return getattr(Collection(value), name)
+    from tessera._compat.dask.graphs import DelayedProtocol
+
+    return getattr(DelayedProtocol(value), name)
 
 
 def _as_collection(value: Any) -> Any:

@@ -158,8 +158,7 @@ def _access_chunks(usual: Function, /, values: Any, *args: Any, **keywords: Any)
 def _unmask(usual: Function, /, data: Any, *args: Any, **keywords: Any) -> Any:
     """xarray turns the mask of NumPy's and Dask's arrays into NaN."""
     if isinstance(data, Masked):
-        masked: Any = data
-        data = where_method(masked.data, ~masked.mask)
+        data = where_method(data.data, ~data.mask)
     return usual(data, *args, **keywords)
 
 

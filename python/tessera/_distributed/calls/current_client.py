@@ -118,4 +118,4 @@ def worker_client(timeout: Any = None, separate_thread: bool = True) -> Iterator
 
 def client_class() -> Any:
     """The class that `Client` means in this process."""
-    return (hooks.dask_distributed if policy.looks_up_dask_names else hooks.distributed).Client
+    return hooks.DaskClient if policy.looks_up_dask_names else hooks.Client

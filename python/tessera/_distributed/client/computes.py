@@ -29,7 +29,7 @@ def _snapshot(leaf: Any) -> Any:
 
 
 def _gets_future_in_dask(value: Any) -> bool:
-    return isinstance(value, (dict, set)) or hooks.dask_graphs.is_dask_collection(value)
+    return isinstance(value, (dict, set)) or hooks.is_dask_collection(value)
 
 
 def _picked(futures: list[Any], indices: Any) -> Any:

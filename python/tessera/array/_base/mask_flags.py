@@ -27,10 +27,9 @@ def parts_of(x: Any) -> list[Any]:
     """Return the elements and the flags of a lazy masked array, or else just the array."""
     if not isinstance(x, Masked):
         return [x]
-    masked: Any = x
-    if masked._hardness is None:
-        return [masked.data, masked.mask]
-    return [masked.data, masked._hardness.astype(np.uint8) * HARD | masked.mask]
+    if x._hardness is None:
+        return [x.data, x.mask]
+    return [x.data, x._hardness.astype(np.uint8) * HARD | x.mask]
 
 
 def of_chunk(chunk: Any) -> Any:

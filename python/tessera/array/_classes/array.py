@@ -189,7 +189,7 @@ class Array(_core.Array):
 
     @property
     def _key_array(self) -> Any:
-        return np.array(hooks.dask_graphs.ArrayProtocol(self).__dask_keys__(), object)
+        return np.array(hooks.ArrayProtocol(self).__dask_keys__(), object)
 
     _resolver = Resolver
 
@@ -199,7 +199,7 @@ class Array(_core.Array):
 
     def _with_mask(self, mask: Any = False, fill_value: Any = None) -> MaskedArray:
         """Return a masked array with these elements."""
-        return hooks.MaskedArray(self, mask, fill_value)
+        return hooks.MaskedArray(self, mask, fill_value)  # type: ignore[no-any-return]
 
     def _as_tasks(self) -> Tasks:
         """Return the chunks as Python tasks, whatever makes them."""
@@ -313,7 +313,7 @@ class Array(_core.Array):
     @property
     def mT(self) -> Array:
         """The array with its last two axes swapped."""
-        return hooks.array.matrix_transpose(self)
+        return hooks.array.matrix_transpose(self)  # type: ignore[no-any-return]
 
     @property
     def real(self) -> Array:
@@ -402,9 +402,9 @@ class Array(_core.Array):
 
         def __getattr__(self, name):
             if name.startswith("__dask_"):
-                return hooks.dask_protocol.attribute_of_array(self, name)
+                return _protocol.dask_attribute(self, name)
             if policy.falls_back_to_dask and name in ("A", "to_backend", "to_tiledb"):
-                return hooks.dask_array.own_attribute(self, name)
+                return hooks.attribute_of_dask(self, name)
             if self._backing is not None and name[0] != "_" and not has_fixed_size(self.dtype):
                 if name == "tolist":
                     return lambda: np.asarray(self).tolist()

@@ -12,7 +12,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph import compute as _compute
-from tessera._graph.collections import has_grid, tasks_of
+from tessera._graph.collections import arrays_of, has_grid, tasks_of
 from tessera._graph.order import ordered
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import scheduling_of
@@ -22,7 +22,7 @@ from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
 from tessera.array._classes import display
-from tessera.array._functions.marshal import parts_of, reinterpreted
+from tessera.array._functions.marshal import reinterpreted
 from tessera.array._ops import convert
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.elementwise.table import FUNCTIONS
@@ -143,7 +143,7 @@ def transpose(self: Array, *axes: Any) -> Array:
 
 
 def _viewed(x: Array, dtype: np.dtype[Any]) -> Any:
-    from tessera.array._grid.operations import viewed
+    from tessera.array._grid.arrays import viewed
 
     return viewed(x, dtype)
 
@@ -427,7 +427,7 @@ def compute_chunk_sizes(x: Any) -> Array:
     if has_grid(x):
         become(x, x._backing.grid.counted.as_array())
     else:
-        for part in parts_of(x):
+        for part in arrays_of(x)[:2]:
             select.compute_chunk_sizes(part)
     return with_name(x, name)  # type: ignore[no-any-return]
 

@@ -41,12 +41,23 @@ def namespace(api_version: str | None) -> ModuleType:
     """The module with the functions of the Python array API."""
     if api_version not in (None, "2021.12", "2022.12", "2023.12", "2024.12", API_VERSION):
         raise ValueError(f"version {api_version!r} of the array API is not supported")
-    return hooks.array_api
+    return hooks.array_api  # type: ignore[no-any-return]
 
 
 def _refuse(name: str) -> TypeError:
     nearest = NEAREST.get(name, "call x.compute() first to get a NumPy array")
     return TypeError(f"numpy.{name} is not implemented for Tessera arrays; {nearest}")
+
+
+def dask_attribute(array: Any, name: str) -> Any:
+    """Return an attribute of Dask's protocol for collections, or raise AttributeError.
+
+    With a direct import there is none. Other libraries take a collection that has a shape for an
+    array of Dask, and xarray would find two chunk managers for it.
+    """
+    if not policy.exposes_task_graphs:
+        raise AttributeError(name)
+    return getattr(hooks.ArrayProtocol(array), name)
 
 
 class OfClass:
@@ -56,7 +67,7 @@ class OfClass:
         self._name = name
 
     def __get__(self, array: Any, owner: type | None = None) -> Any:
-        return hooks.dask_protocol.attribute_of_array(array, self._name)
+        return dask_attribute(array, self._name)
 
 
 def _chunk_types(values: Any) -> tuple[type, ...]:

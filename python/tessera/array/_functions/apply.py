@@ -87,23 +87,6 @@ def pass_on(x: Array, result: Result, halos: Sequence[Halo] = ()) -> Array:
     return made
 
 
-def reinterpreted(x: Array, dtype: np.dtype[Any]) -> Array:
-    """The bytes of `x` as elements of `dtype`."""
-    if dtype.kind == "b":  # kernels rely on truths that are 0 or 1
-        return reinterpreted(x, np.dtype("uint8")).astype(bool)
-    if dtype.itemsize == x.itemsize:
-        return pass_on(x, (dtype, x.chunks))
-    if x.ndim == 0 or x.shape[-1] * x.itemsize % dtype.itemsize != 0:
-        raise ValueError(
-            f"view: cannot view an array of shape {x.shape} and dtype {x.dtype} as {dtype}, "
-            "because the size of its last axis in bytes is not a multiple of the new item size"
-        )
-    if any(size * x.itemsize % dtype.itemsize for size in x.chunks[-1]):
-        x = x.rechunk({-1: x.chunksize[-1] + -x.chunksize[-1] % (dtype.itemsize // x.itemsize)})
-    last = tuple(size * x.itemsize // dtype.itemsize for size in x.chunks[-1])
-    return pass_on(x, (dtype, (*x.chunks[:-1], last)))
-
-
 def chunk_index(number: int, counts: Sequence[int]) -> tuple[int, ...]:
     """Where a chunk is among `counts` chunks an axis."""
     return tuple(int(index) for index in np.unravel_index(number, tuple(counts)))

@@ -46,17 +46,10 @@ class MaskedType(NamedTuple):
     is_hard: bool | None = None  # None if each chunk tells that
 
 
-def parts_of(x: Any) -> list[Any]:
-    """Return the elements and the mask of a masked array, or else just the array."""
-    masked: Any = x
-    return [masked.data, masked.mask] if isinstance(x, Masked) else [x]
-
-
 def type_of(x: Any) -> Any:
     """Return the dtype of an array of ours or of NumPy's, or its MaskedType or ChunkType."""
     if isinstance(x, Masked):
-        masked: Any = x
-        return MaskedType(masked.dtype, masked._fill)
+        return MaskedType(x.dtype, x._fill)
     if isinstance(x, np.ma.MaskedArray):
         return MaskedType(x.dtype, None if x is np.ma.masked else x._fill_value)  # type: ignore[attr-defined]
     if has_grid(x) or is_foreign(x):
@@ -203,12 +196,11 @@ def pass_on(x: Any, result: Result, halos: Sequence[_apply.Halo] = ()) -> Array:
 
 def reinterpreted(x: Any, dtype: np.dtype[Any]) -> Array:
     """Return the bytes of `x` as elements of `dtype`, either of which may be encoded."""
-    if x._encoded is None and not is_encoded(dtype):
-        return _apply.reinterpreted(x, dtype)
     (unit, inner), raw = storage_of(dtype), stored(x)
-    if raw.ndim == x.ndim and not inner:
-        return encoded(raw if raw.dtype == unit else _apply.reinterpreted(raw, unit), dtype)
-    if dtype.kind == "b":
+    are_numbers = raw.ndim == x.ndim and not inner
+    if are_numbers and (raw is not x or is_encoded(dtype)):
+        return encoded(raw if raw.dtype == unit else reinterpreted(raw, unit), dtype)
+    if dtype.kind == "b":  # kernels rely on truths that are 0 or 1
         return reinterpreted(x, np.dtype("uint8")).astype(bool)
     if dtype.itemsize == x.itemsize:
         return pass_on(x, (dtype, x.chunks))
@@ -218,6 +210,7 @@ def reinterpreted(x: Any, dtype: np.dtype[Any]) -> Array:
             "because the size of its last axis in bytes is not a multiple of the new item size"
         )
     if any(size * x.itemsize % dtype.itemsize for size in x.chunks[-1]):
-        x = x.rechunk({-1: x.chunksize[-1] + -x.chunksize[-1] % dtype.itemsize})
+        step = dtype.itemsize // x.itemsize if are_numbers else dtype.itemsize
+        x = x.rechunk({-1: x.chunksize[-1] + -x.chunksize[-1] % step})
     last = tuple(size * x.itemsize // dtype.itemsize for size in x.chunks[-1])
     return pass_on(x, (dtype, (*x.chunks[:-1], last)))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Converts between arrays and grids.
+"""Converts between arrays and grids, and has the operations that the C library lacks for grids.
 
 An array whose chunks the engine cannot hold has a grid as its backing. A grid of dense chunks with
 known sizes becomes an expression instead, so all later operations are fused and planned. The handle
@@ -16,7 +16,7 @@ from __future__ import annotations
 import copy
 import operator
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
@@ -25,11 +25,12 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Masked, Tasks, has_grid
 from tessera._graph.delayed import Delayed
+from tessera._graph.expressions import zeros
 from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkIndex, chunk_task, task
 from tessera.array._base import mask_flags
 from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, meta_of
-from tessera.array._base.chunks import normalize_chunks
+from tessera.array._base.chunks import is_unknown, normalize_chunks
 from tessera.array._base.dtypes import dtype_name
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions.apply import Result
@@ -38,9 +39,8 @@ from tessera.array._functions.layouts import declared_chunks
 from tessera.array._functions.marshal import MaskedType, plain_type, type_of
 from tessera.array._functions.origins import Function
 from tessera.array._functions.sliced import lock_of
-from tessera.array._grid import blockwise
+from tessera.array._grid import blockwise, indexing, moves
 from tessera.array._grid.grid import Grid, listed, spans_of
-from tessera.array._grid.indexing import selected
 
 
 def _assembled(counts: tuple[int, ...], dtype: Any, *blocks: Any) -> Any:
@@ -215,10 +215,9 @@ def block_of(x: Any, index: ChunkIndex) -> Delayed:
     if has_grid(x) or isinstance(other, Backing) or not x._is_counted:
         return grid_of(x).block(index)
     if isinstance(x, Masked):
-        masked: Any = x
         data, mask = (block_of(part, index) for part in mask_flags.parts_of(x))
-        key = f"masked-{data._key}-{mask._key}-{masked._fill!r}"
-        return task(key, _masked_chunk, masked._fill, data, mask)
+        key = f"masked-{data._key}-{mask._key}-{x._fill!r}"
+        return task(key, _masked_chunk, x._fill, data, mask)
     return chunk_task(x, index, partial(_undeclared_block, other) if callable(other) else None)
 
 
@@ -245,7 +244,55 @@ def grid_of(x: Any, *, bypasses_engine: bool = False) -> Grid:
         made: Grid = other()
         return made
     if x._backing is None and (found := _core.selection_operands(x)) and found[1].ndim == 1:
-        return selected(grid_of(found[0]), grid_of(found[1]), found[2])
+        return indexing.selected(grid_of(found[0]), grid_of(found[1]), found[2])
     if x._backing is None and not x._is_counted and (chunks := declared_chunks(x)) is not None:
         return Grid(chunks, x.dtype, x._meta, partial(_uncounted_block, x.copy()))
     return Grid(x.chunks, x.dtype, x._meta, partial(block_of, x.copy()))
+
+
+def _viewed(old: np.dtype[Any], new: np.dtype[Any], chunk: Any) -> Any:
+    return chunk.astype(old, casting="equiv", copy=False).view(new)
+
+
+def viewed(x: Any, dtype: np.dtype[Any]) -> Any:
+    """Return the bytes of `x` as a dtype that differs only in its byte order."""
+    return array_of(
+        blockwise.elementwise(partial(_viewed, x.dtype, dtype), grid_of(x), dtype=dtype)
+    )
+
+
+def converted(x: Any, meta: Any) -> Any:
+    """Convert the chunks of an expression to the class of `meta`."""
+    return array_of(moves.converted(grid_of(x), meta_of(meta, x.ndim, x.dtype)))
+
+
+def layout(grid: Grid) -> Any:
+    """Return an expression with the chunks of a grid, and 1 for unknown sizes."""
+    chunks = [(1,) * len(sizes) if is_unknown(sizes) else sizes for sizes in grid.chunks]
+    return zeros(chunks, grid.dtype if grid.dtype.kind in "biufc" else np.dtype(np.int64))
+
+
+def rechunk(x: Any, parts: Sequence[Any], of_expression: Callable[..., Any]) -> Any:
+    """Rechunk a grid as `of_expression(x, parts)` would. An axis of unknown size can be merged."""
+    grid, parts = grid_of(x), list(parts)
+    for axis, part in enumerate(parts):
+        if is_unknown(grid.chunks[axis]):
+            sizes = np.ravel(np.array(part, object))
+            is_one = len(sizes) == 1 and (sizes[0] == -1 or is_unknown(sizes))
+            if is_one or part is None or (is_unknown(sizes) and len(sizes) == grid.numblocks[axis]):
+                grid, parts[axis] = indexing.merged(grid, [axis] * is_one), None
+            else:
+                grid = grid.sized("rechunk")
+    axes = zip(parts, of_expression(layout(grid), parts).chunks, strict=True)
+    return array_of(indexing.rechunked(grid, [None if x is None else new for x, new in axes]))
+
+
+def widened(x: Any, spans: dict[int, list[slice]]) -> Any:
+    """Return an array whose chunks are these parts of `x`, which may overlap."""
+    return array_of(indexing.with_spans(grid_of(x), spans))
+
+
+def chosen_chunks(x: Any, axis: int, numbers: list[int]) -> Any:
+    """Return an array of some chunks of `x` along an axis."""
+    plans = {axis: [[(number, indexing.WHOLE)] for number in numbers]}
+    return array_of(indexing.regrouped(grid_of(x), plans, ("chunks", axis, repr(numbers))))

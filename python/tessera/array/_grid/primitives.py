@@ -25,13 +25,12 @@ from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._classes import masked
 from tessera.array._encodings.moves import SIGNATURES
 from tessera.array._grid import blockwise, composed, indexing, moves, products, reductions, ufuncs
-from tessera.array._grid.arrays import array_of, constant_of
+from tessera.array._grid.arrays import _viewed as _viewed  # in old pickles
+from tessera.array._grid.arrays import array_of, constant_of, layout
 from tessera.array._grid.arrays import grid_of as grid_of_array
 from tessera.array._grid.gather import gathered
 from tessera.array._grid.grid import Grid
 from tessera.array._grid.indexing import WHOLE
-from tessera.array._grid.operations import _viewed as _viewed  # in old pickles
-from tessera.array._grid.operations import layout
 from tessera.array._grid.trees import partials, tree
 from tessera.array._ops.convert import asarray, in_native_order, is_swapped, without_mask
 from tessera.array._ops.elementwise.composed import UFUNCS

@@ -24,7 +24,7 @@ from tessera._util.warnings import warn
 from tessera.array._base.adapt import ChunkTypeError, MaskError
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 from tessera.array._classes import masked
-from tessera.array._grid.operations import converted
+from tessera.array._grid.arrays import converted
 from tessera.array._grid.primitives import elementwise
 from tessera.array._ops.apply.blockwise import blockwise
 from tessera.array._ops.convert import asarray, in_native_order
@@ -111,7 +111,7 @@ def in_memory(name: str, function: Function, args: Any, options: dict[str, Any])
 def _of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
     """Return Dask's function, unless that is the caller: its ufuncs, for one, call ours."""
     is_usable = policy.falls_back_to_dask and name not in _delegated.get()
-    return hooks.dask_array.own_function(name, args, options) if is_usable else None
+    return hooks.function_of_dask(name, args, options) if is_usable else None
 
 
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:

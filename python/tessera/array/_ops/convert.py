@@ -76,13 +76,12 @@ def without_mask(x: Any, name: str) -> Any:
     """Return `x` for the operation `name`, which knows no masks, or raise if it may have one."""
     if not isinstance(x, Masked):
         return x
-    masked: Any = x
-    if not masked._was_clear:
+    if not x._was_clear:
         raise MaskError(
             f"{name}: this function does not support masked arrays; pass x.filled(nan) or "
             "x.compressed() instead"
         )
-    return masked._unmasked()
+    return x._unmasked()
 
 
 def is_swapped(x: Any) -> bool:
@@ -107,7 +106,7 @@ def with_chunks_like(x: Array, like: Any) -> Array:
     meta = getattr(like, "_meta", like)
     if not declares_foreign(meta):
         return x
-    from tessera.array._grid.operations import converted
+    from tessera.array._grid.arrays import converted
 
     return converted(x, meta)  # type: ignore[no-any-return]
 

@@ -28,7 +28,7 @@ def _take(x: Array, axis: int, part: Any) -> Array:
     except IndexError as error:
         raise IndexError(f"x.blocks[…]: {error}".replace("axis 0", f"axis {axis}")) from None
     if chosen.size and tasks_of(x):
-        from tessera.array._grid.operations import chosen_chunks
+        from tessera.array._grid.arrays import chosen_chunks
 
         return chosen_chunks(x, axis, chosen.tolist())  # type: ignore[no-any-return]
     if not is_expression(x) or x._is_counted:

@@ -59,10 +59,9 @@ def _parts(source: Any, target: Any) -> list[Array]:
     """Return the arrays that are written: the elements, and the mask if the target takes one."""
     if not isinstance(source, Masked):
         return [source]
-    masked: Any = source
     # An object that is no array, such as a proxy for a file, decides itself what a mask means.
-    is_writer = not masked._was_clear and not hasattr(type(target), "__getitem__")
-    return [masked.data, masked.mask] if hasattr(target, "mask") or is_writer else [_plain(masked)]
+    is_writer = not source._was_clear and not hasattr(type(target), "__getitem__")
+    return [source.data, source.mask] if hasattr(target, "mask") or is_writer else [_plain(source)]
 
 
 def _plain(masked: Any) -> Any:

@@ -96,10 +96,10 @@ def rechunk(
         parts = parts if are_sizes and sum(parts) == a.size else parts[: a.ndim]
     is_by_axes = isinstance(parts, (tuple, list)) and len(parts) == a.ndim
     if has_grid(a) and not a._is_counted:
-        from tessera.array._grid import operations
+        from tessera.array._grid import arrays
 
         choose = partial(rechunk, block_size_limit=block_size_limit, balance=balance)
-        return operations.rechunk(a, parts if is_by_axes else [parts] * a.ndim, choose)  # type: ignore[no-any-return]
+        return arrays.rechunk(a, parts if is_by_axes else [parts] * a.ndim, choose)  # type: ignore[no-any-return]
     if is_by_axes:
         parts = [a.chunks[axis] if part is None else part for axis, part in enumerate(parts)]
     several = parts if isinstance(parts, (tuple, list)) else [parts]
