@@ -4,11 +4,15 @@
 A module may import modules of its own layer and of earlier ones. Imports inside functions count,
 and so does a module's name in `import_module` or `sys.modules`. Imports under `TYPE_CHECKING` do
 not count, because they never run.
+
+The hooks of _util/hooks.py lead to later layers. The lines that use one are counted, and their number
+may only fall.
 """
 
 import ast
 import collections
 import posixpath
+import re
 from collections.abc import Iterator, Mapping
 
 PACKAGE = "python/tessera/"
@@ -27,8 +31,7 @@ LAYERS = [
     array._ops.io array._encodings array._classes array array_api
     array._classes.masked array.ma array._encodings.dispatch array._grid.ufuncs array._grid.gather
     array._grid.reductions array._grid.products array._grid.composed array._grid.primitives
-    array._grid.rules array._grid.released
-    _serialize.values
+    array._grid.rules array._grid.released _serialize.values
     base diagnostics tasks
     _distributed _distributed.calls _distributed.client _distributed.cluster _distributed.slurm
     jobqueue distributed messages worker celery mpi _worker
@@ -36,7 +39,9 @@ LAYERS = [
     """.split(),  # noqa: SIM905
     "",
 ]
-REMEDY = "move the code, or call it through _util/hooks.py"
+REMEDY = "move the code, or call a method of an interface (docs/ARCHITECTURE.md)"
+HOOKS = PACKAGE + "_util/hooks.py"
+HOOK_LINES = 29  # lower this when you remove a use
 LOOKUPS = ("importlib.import_module", "import_module", "__import__", "sys.modules.get")
 
 
@@ -84,6 +89,48 @@ def _import_breaches(path: str, text: str) -> Iterator[tuple[str, int, str]]:
             yield path, line, f"{name} is in a later layer than {own} (scripts/layers.py); {REMEDY}"
 
 
+def _hook_uses(tree: ast.Module) -> Iterator[tuple[int, str | None]]:
+    """Yield the line and the name of each use of a hook. None means a use that could hide others."""
+    names = set()
+    for node in ast.walk(tree):
+        if isinstance(node, ast.ImportFrom) and f".{node.module}".endswith("._util"):
+            names |= {x.asname or x.name for x in node.names if x.name == "hooks"}
+        elif isinstance(node, (ast.Import, ast.ImportFrom)) and "_util.hooks" in ast.unparse(node):
+            yield node.lineno, None
+    aliases = [x.value for x in tree.body if isinstance(x, (ast.Assign, ast.AnnAssign))]
+    for node in ast.walk(tree):
+        for child in ast.iter_child_nodes(node):
+            if isinstance(child, ast.Name) and child.id in names:
+                is_plain = isinstance(node, ast.Attribute) and node not in aliases
+                yield child.lineno, node.attr if is_plain else None
+
+
+def _is_defined(home: str, files: Mapping[str, str]) -> bool:
+    module, _, name = home.partition(":")
+    stem = PACKAGE + module.replace(".", "/")
+    text = files.get(f"{stem}.py") or files.get(f"{stem}/__init__.py")
+    return bool(text and (not name or re.search(rf"^(def|class) {name}\b", text, re.M)))
+
+
+def hook_breaches(files: Mapping[str, str]) -> Iterator[tuple[str, int, str]]:
+    """Yield those breaches that concern hooks."""
+    (table,) = (x.value for x in ast.parse(files[HOOKS]).body if isinstance(x, ast.Assign))
+    homes, lines, used = ast.literal_eval(table), set(), set()
+    for path, text in files.items():
+        if path.startswith(PACKAGE) and path.endswith(".py") and "hooks" in text:
+            for line, name in _hook_uses(ast.parse(text)):
+                lines.add((path, line))
+                used.add(name)
+                if name not in homes:
+                    yield path, line, "write a hook as hooks.name where it is used, and declare it"
+    for name, home in homes.items():
+        if name not in used or not _is_defined(home, files):
+            yield HOOKS, 0, f"the hook {name} is not used, or there is no {home}"
+    if len(lines) != HOOK_LINES:
+        remedy = REMEDY if len(lines) > HOOK_LINES else "lower HOOK_LINES in scripts/layers.py"
+        yield HOOKS, 0, f"{len(lines)} lines use a hook instead of {HOOK_LINES}; {remedy}"
+
+
 def breaches(files: Mapping[str, str]) -> Iterator[tuple[str, int, str]]:
     """Yield the path, line and description of each breach. `files` has the texts by their paths."""
     paths = [path for path in files if path.startswith(PACKAGE)]
@@ -94,3 +141,4 @@ def breaches(files: Mapping[str, str]) -> Iterator[tuple[str, int, str]]:
     for path in paths:
         if path.endswith(".py"):
             yield from _import_breaches(path, files[path])
+    yield from hook_breaches(files)
