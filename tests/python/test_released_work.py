@@ -124,3 +124,11 @@ def test_beat_knows_its_last_run(stored):
     written = json.loads((stored / "celerybeat-schedule.json").read_text())["last_runs"]["hourly"]
     (entry,) = Beat(work.app, str(stored / "celerybeat-schedule")).entries
     assert entry.last_run_at == datetime.datetime.fromisoformat(written)
+
+
+def test_a_name_that_left_its_module_is_found():
+    """Pickles of functions such as `Array.__neg__` hold their code, which calls this."""
+    dispatch = pickle.loads(b"ctessera.array._base.adapt\ndispatch\n.")
+    assert dispatch("negative", da.negative, (da.asarray(2),), {}).compute() == -2
+    with pytest.raises(AttributeError):
+        pickle.loads(b"ctessera.array._base.adapt\nnothing\n.")

@@ -6,6 +6,8 @@ import gc
 import io
 import os
 import signal
+import subprocess
+import sys
 import threading
 import weakref
 
@@ -236,3 +238,20 @@ def test_numpy_source_beyond_the_memory_limit_is_rechunked(chunks):
         assert np.array_equal(da.sort(x + 1, axis=0)[5].compute(), np.sort(data + 1, axis=0)[5])
         lines = x.rechunk((-1, 2, -1)).map_blocks(lambda block: block[::-1], dtype="f4")
         assert np.array_equal(lines.compute(), data[::-1])
+
+
+def test_without_a_client_calls_stay_in_this_process(cluster):
+    program = """
+import os
+import numpy as np
+import tessera.array as da
+from tessera import delayed
+
+x = da.arange(6, chunks=2)
+assert delayed(os.getpid)().compute() == os.getpid()
+assert delayed(sum)(x).compute() == 15
+assert (x + da.from_delayed(delayed(np.ones)(6), (6,), float)).sum().compute() == 21
+assert x.map_blocks(np.add, delayed(abs)(-2), dtype=int).sum().compute() == 27
+"""
+    environment = os.environ | {"TESSERA_SCHEDULER": str(cluster.scheduler_file)}
+    subprocess.run([sys.executable, "-c", program], env=environment, check=True, timeout=120)

@@ -155,10 +155,8 @@ def as_argument(value: Any) -> Any:
 
 def as_deferred(value: Any) -> Any:
     """Return a deferred call that computes one of the lazy objects above, or else `value`."""
-    if (tasks := tasks_of(value)) is not None:
-        return tasks.whole()
-    if isinstance(value, Masked):
-        return value._backing.whole()
+    if backing := tasks_of(value) or (isinstance(value, Masked) and value._backing):
+        return backing.whole()
     variables = lazy_variables(value)
     if not variables:
         return value

@@ -168,14 +168,11 @@ def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = N
     """
     if not arrays:
         return []
-    if how.memo is None and not all(x._origin is None and x._is_counted for x in arrays):
-        from tessera._graph.evaluation import computed
+    is_open = how.memo is None and not all(x._origin is None and x._is_counted for x in arrays)
+    if is_open or _needs_staging(arrays, how, results):
+        from tessera._graph.evaluation import computed, evaluate
 
-        return computed(arrays, how)
-    if _needs_staging(arrays, how, results):
-        from tessera._graph.evaluation import evaluate
-
-        return list(evaluate(arrays, (), how)[0])
+        return computed(arrays, how) if is_open else list(evaluate(arrays, (), how)[0])
     own = tuple([_private(x, how, results) for x in arrays])
     outs = tuple([memory.empty(x.shape, x.dtype) for x in own])
     with _sharing_context(own, how):

@@ -20,9 +20,7 @@ from xarray.core.parallel import check_result_variables, infer_template
 
 import tessera.array as da
 from tessera._compat.xarray.backend import runs_python
-from tessera._compat.xarray.quantities import (
-    with_units_inside,
-)
+from tessera._compat.xarray.quantities import with_units_inside
 from tessera._graph.collections import has_grid, is_of_dask, lazy_variables, with_arrays_changed
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured

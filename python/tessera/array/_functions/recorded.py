@@ -23,7 +23,6 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera._serialize.tokens import given_name, key_of, with_name
-from tessera._util import moved
 from tessera._util.nested import leaves, mapped
 from tessera.array._functions.layouts import (
     Layout,
@@ -203,6 +202,3 @@ def may_record(name: str, args: Any, options: dict[str, Any]) -> bool:
     is_repeatable = not any(isinstance(arg, Iterator) for arg in (*args, *options.values()))
     writes = name.removeprefix("Array.").startswith("to_")  # which needs the real arrays, once
     return is_repeatable and not (writes or _thread.is_replaying or is_dry_run())
-
-
-globals()["__getattr__"] = partial(moved.attribute, __name__)

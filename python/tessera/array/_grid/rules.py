@@ -115,7 +115,10 @@ def _of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
 
 
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
-    """Call the public function `name`, whose implementation for expressions is `function`."""
+    """Call the public function `name`, whose implementation for expressions is `function`.
+
+    Only the call shows whether it has a rule: `pad` has one for some modes, for example.
+    """
     if name.startswith("ma."):  # masked arrays are always in this machine's byte order
         args = mapped(in_native_order, args)
     try:

@@ -275,7 +275,8 @@ def asarray(
     if (is_foreign(a) and not is_wrapper(a)) or has_mask(a):
         return asarray(from_array(a.copy() if copy and hasattr(a, "copy") else a, chunks), dtype)
     if isinstance(a, (list, tuple)) and _has_arrays(a):
-        return asarray(np.stack([asarray(part, copy=copy or None) for part in a]), dtype)
+        parts = [asarray(part, copy=copy or None) for part in a]
+        return asarray(parts[0].__array_namespace__().stack(parts), dtype)
     if any(one is getattr(a, "variable", a) for one in lazy_variables(a)):
         return asarray(a.data, dtype)  # of xarray
     if is_wrapper(a):

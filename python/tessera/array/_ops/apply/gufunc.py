@@ -17,11 +17,7 @@ from tessera.array._base.chunks import Chunking, auto_bytes, shape_of, sizes_of
 from tessera.array._functions.apply import Task, declared_dtype
 from tessera.array._functions.infer import Trial, declared_type, result_types
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
-from tessera.array._ops.apply.blockwise import (
-    Labelled,
-    apply_declared,
-    with_references,
-)
+from tessera.array._ops.apply.blockwise import Labelled, apply_declared, with_references
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.creation.basic import zeros
 

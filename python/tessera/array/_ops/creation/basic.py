@@ -21,12 +21,7 @@ from tessera.array._ops.creation.filled import (
     zeros,
     zeros_like,
 )
-from tessera.array._ops.creation.ranges import (
-    arange,
-    indices,
-    linspace,
-    meshgrid,
-)
+from tessera.array._ops.creation.ranges import arange, indices, linspace, meshgrid
 from tessera.array._ops.creation.ranges import coordinates as coordinates
 from tessera.array._ops.creation.slice_grids import mgrid, ogrid
 

@@ -16,10 +16,7 @@ from tessera.array._base.chunks import Sizes, normalize, normalize_chunks, sizes
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import encoded, time_scalar
 from tessera.array._ops.convert import asarray, check_device
-from tessera.array._ops.creation.filled import (
-    _is_encoded,
-    empty,
-)
+from tessera.array._ops.creation.filled import _is_encoded, empty
 from tessera.array._ops.elementwise.table import FUNCTIONS
 
 if TYPE_CHECKING:

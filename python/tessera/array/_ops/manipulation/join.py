@@ -21,13 +21,7 @@ from tessera.array._ops.manipulation.repeat import (
     tile,
     vsplit,
 )
-from tessera.array._ops.manipulation.shape import (
-    atleast_1d,
-    atleast_2d,
-    atleast_3d,
-    axis_of,
-    ravel,
-)
+from tessera.array._ops.manipulation.shape import atleast_1d, atleast_2d, atleast_3d, axis_of, ravel
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

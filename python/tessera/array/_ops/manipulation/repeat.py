@@ -13,12 +13,7 @@ from tessera import _core
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import shape_of
 from tessera.array._ops.convert import asarray, index_array
-from tessera.array._ops.manipulation.shape import (
-    axis_of,
-    broadcast_to,
-    ravel,
-    reshape,
-)
+from tessera.array._ops.manipulation.shape import axis_of, broadcast_to, ravel, reshape
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

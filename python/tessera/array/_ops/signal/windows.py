@@ -22,10 +22,7 @@ if TYPE_CHECKING:
     from tessera.array._base.chunks import Size
     from tessera.array._classes.array import Array
 
-__all__ = [
-    "coarsen",
-    "sliding_window_view",
-]
+__all__ = ["coarsen", "sliding_window_view"]
 
 NDIM_MAX = 16
 
