@@ -65,35 +65,19 @@ INTERNAL = (
 
 # Settings that are None or empty by default are left out.
 _DEFAULTS: dict[str, dict[str, Any]] = {
-    "tokenize": {
-        "ensure-deterministic": False,
-    },
-    "array": {
-        "backend": "numpy",
-        "chunk-size": "128MiB",
-        "chunk-size-tolerance": 1.25,
-    },
-    "array.rechunk": {
-        "threshold": 4,
-    },
-    "array.svg": {
-        "size": 120,
-    },
-    "optimization.annotations": {
-        "fuse": True,
-    },
-    "optimization.tune": {
-        "active": True,
-    },
+    "tokenize": {"ensure-deterministic": False},
+    "array": {"backend": "numpy", "chunk-size": "128MiB", "chunk-size-tolerance": 1.25},
+    "array.rechunk": {"threshold": 4},
+    "array.svg": {"size": 120},
+    "optimization.annotations": {"fuse": True},
+    "optimization.tune": {"active": True},
     "optimization.fuse": {
         "ave-width": 1,
         "max-height": math.inf,
         "rename-keys": True,
         "delayed": False,
     },
-    "distributed": {
-        "version": 2,
-    },
+    "distributed": {"version": 2},
     "distributed.scheduler": {
         "allowed-failures": 3,
         "bandwidth": 100000000,
@@ -150,14 +134,8 @@ _DEFAULTS: dict[str, dict[str, Any]] = {
         "pre-spawn-environ.MKL_NUM_THREADS": 1,
         "pre-spawn-environ.OPENBLAS_NUM_THREADS": 1,
     },
-    "distributed.client": {
-        "heartbeat": "5s",
-        "scheduler-info-interval": "2s",
-    },
-    "distributed.deploy": {
-        "lost-worker-timeout": "15s",
-        "cluster-repr-interval": "500ms",
-    },
+    "distributed.client": {"heartbeat": "5s", "scheduler-info-interval": "2s"},
+    "distributed.deploy": {"lost-worker-timeout": "15s", "cluster-repr-interval": "500ms"},
     "distributed.adaptive": {
         "interval": "1s",
         "target-duration": "5s",

@@ -21,7 +21,7 @@ import numpy as np
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import axes_in, normalize
-from tessera.array._base.missing import attribute_error
+from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._ops.apply.map_blocks import map_blocks
 from tessera.array._ops.convert import asarray, check_device
 from tessera.array._ops.fft.many_axes import fft2, fftn, ifft2, ifftn, irfft2, irfftn, rfft2, rfftn
@@ -244,7 +244,4 @@ def fft_wrap(
     return transform
 
 
-if not TYPE_CHECKING:
-
-    def __getattr__(name: str) -> Any:
-        raise attribute_error("tessera.array.fft", name, globals())
+_explain_missing(globals(), globals())

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from numpy.linalg import LinAlgError
 
 from tessera.array._base.calls import make
-from tessera.array._base.missing import attribute_error
+from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.linalg import products as _products
 from tessera.array._ops.linalg.decompose import (
@@ -239,7 +239,4 @@ def trace(x: Any, /, *, offset: int = 0, dtype: DTypeLike | None = None) -> Arra
     return _products.trace(x, offset, -2, -1, dtype)
 
 
-if not TYPE_CHECKING:
-
-    def __getattr__(name: str) -> Any:
-        raise attribute_error("tessera.array.linalg", name, globals())
+_explain_missing(globals(), globals())

@@ -19,7 +19,7 @@ from tessera._runtime import sessions as _sessions
 from tessera._util import policy
 from tessera._util import warnings as _warnings
 from tessera.array._base.adapt import has_mask
-from tessera.array._base.missing import attribute_error
+from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._classes.dispatch import adapt as _adapt
 from tessera.array._classes.masked import MaskedArray as MaskedArray
 from tessera.array._classes.masked import are_known_to_differ
@@ -588,7 +588,4 @@ empty_like = zeros_like
 _adapt(globals())
 
 
-if not TYPE_CHECKING:  # so that type checkers report misspelt names
-
-    def __getattr__(name):
-        raise attribute_error("tessera.array.ma", name, globals())
+_explain_missing(globals(), globals())

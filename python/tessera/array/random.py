@@ -24,6 +24,7 @@ from tessera import _core
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.missing import attribute_error
+from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import assigned_to_out
 from tessera.array._ops.random.continuous import ContinuousDistributions
@@ -478,7 +479,4 @@ __all__ = [
 ]
 
 
-if not TYPE_CHECKING:
-
-    def __getattr__(name: str) -> Any:
-        raise attribute_error("tessera.array.random", name, globals())
+_explain_missing(globals(), globals())

@@ -15,7 +15,7 @@ import numpy as np
 
 from tessera._graph.delayed import delayed
 from tessera.array._base.calls import number_of
-from tessera.array._base.missing import attribute_error
+from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._classes.dispatch import adapt as _adapt
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import where
@@ -384,10 +384,7 @@ def normaltest(a: Any, axis: Axis = 0, nan_policy: str = "propagate") -> Any:
     return _judged(_tails.chi_square, both, 2)
 
 
-if not TYPE_CHECKING:
-
-    def __getattr__(name: str) -> Any:
-        raise attribute_error("tessera.array.stats", name, __all__)
+_explain_missing(globals(), __all__)
 
 
 _adapt(globals())

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable
+from typing import Any
 
 import numpy as np
 
@@ -35,3 +36,12 @@ def attribute_error(what: str, name: str, names: Iterable[str]) -> AttributeErro
     close = [] if name.startswith("_") else _closest(name, names)
     hint = f"; did you mean {close[0]}?" if close else ""
     return AttributeError(f"{what} has no {name}{hint}")
+
+
+def explain_missing(namespace: dict[str, Any], names: Iterable[str]) -> None:
+    """Give a module a `__getattr__`, which type checkers do not see, that suggests one of `names`."""
+
+    def refuse(name: str) -> None:
+        raise attribute_error(namespace["__name__"], name, names)
+
+    namespace["__getattr__"] = refuse
