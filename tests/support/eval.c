@@ -171,31 +171,30 @@ result_of(const struct tess_array *x, const int64_t place[TESS_NDIM_MAX])
     return offset_of(x, kept);
 }
 
-// Of each element of the result in turn, gathers what is folded into it.
+// Sorts the operand's elements by the element of the result that they are folded into.
 static bool
 eval_reduce(const struct tess_array *x, const struct test_value *operand, int64_t count,
             struct test_value *out)
 {
     const struct tess_array *from = x->operand[0];
     const int64_t total = tsi_node_count(from);
+    const int64_t each = count > 0 ? total / count : 0;
     struct test_value *gathered = calloc((size_t)total + 1, sizeof *gathered);
+    int64_t *found = calloc((size_t)count + 1, sizeof *found);
+    const bool ok = gathered != NULL && found != NULL;
     int64_t place[TESS_NDIM_MAX];
-    if (gathered == NULL) {
-        return false;
+    for (int64_t at = 0; ok && at < total; at++) {
+        place_of(from, at, place);
+        const int64_t result = result_of(x, place);
+        gathered[result * each + found[result]++] = operand[at];
     }
-    for (int64_t result = 0; result < count; result++) {
-        int64_t found = 0;
-        for (int64_t at = 0; at < total; at++) {
-            place_of(from, at, place);
-            if (result_of(x, place) == result) {
-                gathered[found++] = operand[at];
-            }
-        }
-        out[result] =
-            test_value_fold(x->reduce.reduction, x->dtype, gathered, found, x->reduce.ddof);
+    for (int64_t result = 0; ok && result < count; result++) {
+        out[result] = test_value_fold(x->reduce.reduction, x->dtype, gathered + result * each,
+                                      found[result], x->reduce.ddof);
     }
+    free(found);
     free(gathered);
-    return true;
+    return ok;
 }
 
 static void
