@@ -49,6 +49,12 @@ def size_of(value: Any, depth: int = 0) -> int | None:
     return None if None in sizes else sum(sizes) + 8 * len(sizes)
 
 
+def check_cancelled() -> None:
+    """Stop a task whose attempt has failed. The compute does not wait for it."""
+    if _core.is_cancelled():
+        raise RuntimeError("the compute has ended")
+
+
 class ResultLog:
     """Results by their groups and keys. Any thread may use it."""
 
@@ -103,8 +109,7 @@ class ResultLog:
         with self._changed:
             if self._misfit is not None:
                 raise self._misfit
-            if _core.is_cancelled():
-                raise RuntimeError("the compute has ended")
+            check_cancelled()
             self._running += 1
 
     def end_call(self) -> None:
@@ -115,7 +120,8 @@ class ResultLog:
     def note_misfit(self, error: BaseException) -> None:
         """Let no further function start, and keep the results of those that run."""
         with self._changed:
-            self._misfit = self._misfit or error
+            if not _core.is_cancelled():  # or else the log may serve the next attempt already
+                self._misfit = self._misfit or error
 
     def wait(self, seconds: float | None = None) -> None:
         """Wait for the running functions, which the end of their program would interrupt."""

@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 import numpy as np
 
-from tessera._graph.reuse.result_log import ResultLog, size_of
+from tessera._graph.reuse.result_log import ResultLog, check_cancelled, size_of
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.registry import registered
 from tessera.array._base.chunk_types import evaluated, is_masked
@@ -155,6 +155,7 @@ def _run_watched(kernel: Kernel, watch: Watch | None, task: Task) -> Sequence[An
         own = map(_as_declared, task.blocks, watch.inputs)
         task = task._replace(blocks=[*own, *task.blocks[given:]])
     if watch.has_ended:
+        check_cancelled()
         return kernel(task)
     place = repr(task.region) if watch.is_sliceable else task.number
     if (made := watch.earlier.get(place)) is None and watch.log is not None:
