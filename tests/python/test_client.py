@@ -96,9 +96,9 @@ def test_a_client_warns_if_its_cluster_ends_with_unfinished_tasks():
     [
         ("n_workers", "two"),
         ("n_workers", 2.0),
-        ("threads_per_worker", "2"),
+        ("threads_per_worker", "two"),
         ("memory_limit", ["1GB"]),
-        ("scheduler_port", 80.5),
+        ("scheduler_port", [80]),
         ("dashboard_address", ("localhost", 0)),
         ("silence_logs", 1.5),
         ("host", 127),
@@ -110,12 +110,17 @@ def test_a_client_warns_if_its_cluster_ends_with_unfinished_tasks():
         ("address", 4),
         ("scheduler_file", 4),
         ("timeout", [1]),
-        ("set_as_default", "no"),
     ],
 )
 def test_an_argument_of_the_wrong_type_is_named(name, value):
     with pytest.raises(TypeError, match=f"{name} must be .*, not {re.escape(repr(value))}"):
         Client(**{name: value})
+
+
+@pytest.mark.parametrize("count", ["3", 3.0])
+def test_the_number_of_threads_may_come_from_the_environment_or_a_division(count):
+    with Client(n_workers=1, threads_per_worker=count, dashboard_address=None) as client:
+        assert list(client.nthreads().values()) == [3]
 
 
 def test_a_cluster_takes_integers_of_numpy():

@@ -116,6 +116,12 @@ def test_a_function_on_partitions_gets_a_delayed_value():
     assert made.compute().a.tolist() == [3, 4, 5]
 
 
+def test_dask_finds_the_name_and_the_scheduler_of_an_array():
+    x = da.ones(2)
+    assert len(dask.base.get_collection_names(x)) == 1
+    assert dask.base.get_scheduler(collections=[x])({"a": (abs, -1)}, "a") == 1
+
+
 def test_dask_cannot_make_an_array_wait():
     with pytest.raises(NotImplementedError, match="cannot bind"):
         dask.graph_manipulation.bind(da.ones(2), dask.delayed(abs)(1))

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import importlib
+import importlib.util
 import sys
 from functools import partial
 from importlib.machinery import ModuleSpec
@@ -94,11 +94,14 @@ def _missing(name: str) -> str:
     return f"neither Tessera nor the installed Dask has {name}"
 
 
-def _explain(usual: Any, kind: Any, error: BaseException, traceback: Any) -> None:
-    """Say why an import failed. A finder cannot, since `find_spec` has to return None."""
-    if isinstance(error, ModuleNotFoundError) and str(error.name).partition(".")[0] in PACKAGES:
-        error.add_note(_missing(str(error.name)))
-    usual(kind, error, traceback)
+def _find_spec(usual: Any, /, name: str, package: str | None = None) -> Any:
+    """The finder raises an error that says why a module is missing, but this has to return None."""
+    try:
+        return usual(name, package)
+    except ModuleNotFoundError as error:
+        if error.name != importlib.util.resolve_name(name, package):
+            raise
+        return None
 
 
 def _serves(module: str, source: ModuleType, name: str) -> bool:
@@ -158,6 +161,8 @@ class _Finder:
             if name.startswith("dask.array."):
                 spec.loader = installed.ArrayModuleLoader(name, str(spec.origin))
             return spec
+        if name.partition(".")[0] in PACKAGES:
+            raise ModuleNotFoundError(_missing(name), name=name)
         return None
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
@@ -204,7 +209,7 @@ def install() -> None:
     vars(policy).update(policy.IN_DASK_MODE)
     SOURCES.update({} if installed.is_installed() else WITHOUT_DASK)
     sys.meta_path.insert(0, _Finder())
-    sys.excepthook = partial(_explain, sys.excepthook)
+    patches.wraps("importlib.util:find_spec", everywhere=True)(_find_spec)
     sys.path.insert(1, installed.SHIMS)  # child processes inherit the path, but not the finder
     for name in ("joblib", "xarray"):
         imports.when_imported(name, partial(releases.adapt, name, f"{__package__}.{name}"))

@@ -186,6 +186,16 @@ def _take_argument(usual: Function, /, value: Any) -> Any:
     return usual(value if isinstance(value, _core.Array) else _as_collection(value))
 
 
+def _take_collection(usual: Function, /, collection: Any) -> Any:
+    return usual(_as_collection(collection))
+
+
+def _choose_scheduler(usual: Function, /, *args: Any, **keywords: Any) -> Any:
+    if keywords.get("collections"):
+        keywords["collections"] = list(map(_as_collection, keywords["collections"]))
+    return usual(*args, **keywords)
+
+
 def _take_operand(usual: Function, /, value: Any, *args: Any, **keywords: Any) -> Any:
     return usual(value, *args, **keywords) if _as_collection(value) is value else value
 
@@ -196,6 +206,8 @@ def adapt() -> None:
         return
     wrap = partial(wraps, everywhere=True)
     wrap("dask.base:unpack_collections")(_find_collections)
+    wrap("dask.base:get_collection_names")(_take_collection)
+    wrap("dask.base:get_scheduler")(_choose_scheduler)
     if releases.has("dask.base:collections_to_expr"):
         wrap("dask.base:collections_to_expr")(_join_graphs)
     else:

@@ -7,6 +7,7 @@ import contextlib
 import json
 import math
 import os
+import re
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from numbers import Integral, Real
@@ -32,16 +33,16 @@ from tessera._util.warnings import warn, warn_unknown
 SETTLE_SECONDS = 5.0  # for which a new cluster waits for its workers
 LOG_CHARACTERS_MAX = 4000  # in the error about a worker that has failed
 TYPES: tuple[tuple[str, Any, str], ...] = (
-    ("n_workers threads_per_worker", Integral | None, "an integer"),
-    ("scheduler_port dashboard_address", Integral | str | None, "an integer or text"),
+    ("n_workers", Integral | None, "an integer"),
+    ("scheduler_port dashboard_address", Real | str | None, "an integer or text"),
     ("silence_logs", Integral | str, "a bool or a logging level"),
     ("memory_limit", Real | str | None, 'a number or text such as "4GB"'),
     ("timeout", Real | str | timedelta | None, 'a number of seconds or text such as "30s"'),
     ("host interface", str | None, "text"),
-    ("local_directory scheduler_file", str | os.PathLike | None, "a path"),
+    ("local_directory scheduler_file", str | bytes | os.PathLike | None, "a path"),
     ("address", str | os.PathLike | Cluster | None, "text, a path or a cluster of Tessera"),
     ("modules python_modules allow_paths allow_urls", Iterable, "a list"),
-    ("allow_pickle processes set_as_default asynchronous", Integral | np.bool_ | None, "a bool"),
+    ("allow_pickle", Integral | np.bool_ | None, "a bool"),
     ("insecure", Integral, "a bool"),
 )
 
@@ -177,7 +178,9 @@ class LocalCluster(Cluster):
         local_directory = local_directory or settings.temporary_directory()
         if local_directory is not None:
             os.makedirs(absolute(local_directory), exist_ok=True)
-        processors = machine.processors()
+        if not re.fullmatch(r"\d+(\.0)?", given := str(threads_per_worker or 0)):
+            raise TypeError(f"LocalCluster: threads_per_worker must be a count, not {given!r}")
+        processors, threads_per_worker = machine.processors(), int(float(given))
         count = n_workers if n_workers is not None else _usual_count(processors, threads_per_worker)
         threads = threads_per_worker or min(
             max(1, processors // max(1, count)), machine.THREADS_MAX
