@@ -31,27 +31,10 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "append",
-    "array_split",
-    "block",
-    "column_stack",
-    "concat",
-    "concatenate",
-    "diagflat",
-    "diagonal",
-    "dsplit",
-    "dstack",
-    "hsplit",
-    "hstack",
-    "repeat",
-    "resize",
-    "roll",
-    "split",
-    "stack",
-    "tile",
-    "vsplit",
-    "vstack",
-]
+    "append", "array_split", "block", "column_stack", "concat", "concatenate", "diagflat",
+    "diagonal", "dsplit", "dstack", "hsplit", "hstack", "repeat", "resize", "roll", "split",
+    "stack", "tile", "vsplit", "vstack",
+]  # fmt: skip
 
 
 def _arrays(what: str, seq: Iterable[Any], dtype: DTypeLike | None = None) -> list[Array]:

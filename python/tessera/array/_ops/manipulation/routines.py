@@ -32,18 +32,9 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "apply_over_axes",
-    "array",
-    "asarray",
-    "clip",
-    "iscomplexobj",
-    "may_share_memory",
-    "ndim",
-    "shape",
-    "shares_memory",
-    "size",
-    "unstack",
-]
+    "apply_over_axes", "array", "asarray", "clip", "iscomplexobj", "may_share_memory", "ndim",
+    "shape", "shares_memory", "size", "unstack",
+]  # fmt: skip
 
 
 def clip(x: Any, /, min: Any = None, max: Any = None, out: Any = None, **names: Any) -> Array:

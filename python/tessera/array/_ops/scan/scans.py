@@ -35,19 +35,9 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "cummax",
-    "cummin",
-    "cumprod",
-    "cumreduction",
-    "cumsum",
-    "cumulative_prod",
-    "cumulative_sum",
-    "diff",
-    "ediff1d",
-    "nancumprod",
-    "nancumsum",
-    "push",
-]
+    "cummax", "cummin", "cumprod", "cumreduction", "cumsum", "cumulative_prod", "cumulative_sum",
+    "diff", "ediff1d", "nancumprod", "nancumsum", "push",
+]  # fmt: skip
 
 
 def cumreduction(
