@@ -47,6 +47,7 @@ from tessera._runtime import settings as _settings
 from tessera._runtime import tickets as _tickets
 from tessera._runtime.clock import seconds_of as _seconds
 from tessera._serialize import pickling as _pickling
+from tessera._util import scoped as _scoped
 from tessera._util.imports import DISTRIBUTED_PARTS
 from tessera._util.warnings import warn, warn_unknown
 from tessera.jobqueue import SLURMCluster
@@ -275,12 +276,8 @@ class Client(Work):
         None
             The client is current until the block ends.
         """
-        token = _current_client.current.set(self)
-        try:
-            with _sessions.using(self.session):
-                yield
-        finally:
-            _current_client.current.reset(token)
+        with _scoped.variable(_current_client.current, self), _sessions.using(self.session):
+            yield
 
     @awaitable
     def shutdown(self, *, asynchronous: bool | None = None) -> None:

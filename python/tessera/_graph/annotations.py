@@ -11,6 +11,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._runtime import resources, sessions
+from tessera._util import scoped
 from tessera._util.warnings import warn, warn_unknown
 
 QUEUE_OPTIONS = ("priority", "resources", "retries")
@@ -88,11 +89,8 @@ def annotate(**annotations: Any) -> Iterator[None]:
     if options.get("resources"):
         resources.text_of("annotate", options["resources"])
     block = _Block(options, _innermost.get())
-    token = _innermost.set(block)
-    try:
+    with scoped.variable(_innermost, block):
         yield
-    finally:
-        _innermost.reset(token)
     if options.get("retries") and not block.is_used:
         warn(NOT_RETRIED)
     if options.get("resources") and not block.is_used:

@@ -31,6 +31,7 @@ from tessera._graph.tasks import Task
 from tessera._runtime import progress, sessions
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.tokens import given_name, with_name
+from tessera._util import scoped
 from tessera._util.warnings import warn
 
 
@@ -189,12 +190,9 @@ def _take_step(how: Scheduling) -> None:
     memo, step = how.memo, how.memo.resolver.next_step(how)
     calls, holds = shared([*step.tasks, *step.arrays], [*memo.wanted, *step.arrays], how)
     memo.resolver.forget_waiting()
-    was_in_step, memo.is_in_step = memo.is_in_step, True
-    try:
+    with scoped.attribute(memo, "is_in_step", True):
         arrays = [x for hold in holds for x in hold.arrays]
         results, held = evaluate([*calls, *step.tasks], arrays, how, keeps_results=True)
-    finally:
-        memo.is_in_step = was_in_step
     for call, result in zip(calls, results, strict=False):
         memo.known[call._key] = holding(result)
     rest = iter(held)

@@ -18,7 +18,7 @@ from tessera._runtime import sessions
 from tessera._runtime.dry_run import check_may_compute
 from tessera._runtime.machine import processors
 from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
-from tessera._util import hooks, policy
+from tessera._util import hooks, policy, scoped
 from tessera._util.warnings import warn, warn_unknown
 
 OPTIONS = ("num_workers", "optimize_graph", "pool", "scheduler", "sync")
@@ -71,12 +71,11 @@ _thread = _Thread()
 @contextlib.contextmanager
 def inheriting(how: Scheduling) -> Iterator[None]:
     """Let computes without options run as `how` says, because they are steps of that compute."""
-    before, _thread.inherited = _thread.inherited, how._replace(is_chosen=False)
-    try:
-        with sessions.using(how.session):
-            yield
-    finally:
-        _thread.inherited = before
+    with (
+        scoped.attribute(_thread, "inherited", how._replace(is_chosen=False)),
+        sessions.using(how.session),
+    ):
+        yield
 
 
 def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -> Scheduling:

@@ -5,9 +5,10 @@ from __future__ import annotations
 
 import contextlib
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 from tessera import _core
+from tessera._util import scoped
 
 Progress = Callable[[int, int, float], object]  # tasks done, tasks in all, seconds
 
@@ -23,34 +24,19 @@ class _OfThread(threading.local):
 _of_thread = _OfThread()
 
 
-@contextlib.contextmanager
-def stopped_by(check: Callable[[], object]) -> Iterator[None]:
+def stopped_by(check: Callable[[], object]) -> contextlib.AbstractContextManager[None]:
     """Call `check` while this thread waits for computes. Its exception cancels them."""
-    before, _of_thread.check = _of_thread.check, check
-    try:
-        yield
-    finally:
-        _of_thread.check = before
+    return scoped.attribute(_of_thread, "check", check)
 
 
-@contextlib.contextmanager
-def observed_by(observer: Progress) -> Iterator[None]:
+def observed_by(observer: Progress) -> contextlib.AbstractContextManager[None]:
     """Tell `observer` of the progress of this thread's computes, besides the last listener."""
-    before, _of_thread.observer = _of_thread.observer, observer
-    try:
-        yield
-    finally:
-        _of_thread.observer = before
+    return scoped.attribute(_of_thread, "observer", observer)
 
 
-@contextlib.contextmanager
-def redirected(other: Progress) -> Iterator[None]:
+def redirected(other: Progress) -> contextlib.AbstractContextManager[None]:
     """Tell `other` in place of the last listener, while this thread runs a part of a compute."""
-    before, _of_thread.listener = _of_thread.listener, other
-    try:
-        yield
-    finally:
-        _of_thread.listener = before
+    return scoped.attribute(_of_thread, "listener", other)
 
 
 def listener() -> Progress | None:

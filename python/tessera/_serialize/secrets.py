@@ -6,8 +6,10 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
+
+from tessera._util import scoped
 
 SECRET_NAME = re.compile(
     "key|secret|token|pass|credential|connection_string|auth|cookie", re.IGNORECASE
@@ -28,14 +30,9 @@ def without_secrets(options: Any) -> Any:
     }
 
 
-@contextlib.contextmanager
-def for_cluster() -> Iterator[None]:
+def for_cluster() -> contextlib.AbstractContextManager[None]:
     """Within this, StorageOptions are pickled without secrets."""
-    token = _is_for_cluster.set(True)
-    try:
-        yield
-    finally:
-        _is_for_cluster.reset(token)
+    return scoped.variable(_is_for_cluster, True)
 
 
 class StorageOptions(dict[str, Any]):

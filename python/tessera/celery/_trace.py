@@ -10,9 +10,10 @@ import logging
 import random
 import time
 import traceback
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
+from tessera._util import scoped
 from tessera.celery import _ids, signals, states
 from tessera.celery._current import local
 from tessera.celery._request import Context
@@ -42,13 +43,8 @@ class ExceptionInfo:
         return self.traceback
 
 
-@contextlib.contextmanager
-def without_joining() -> Iterator[None]:
-    before, local.may_join = local.may_join, False
-    try:
-        yield
-    finally:
-        local.may_join = before
+def without_joining() -> contextlib.AbstractContextManager[None]:
+    return scoped.attribute(local, "may_join", False)
 
 
 def with_autoretry(task: Any, run: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:

@@ -7,6 +7,7 @@ import contextlib
 from collections.abc import Iterator
 from typing import Any
 
+from tessera._util import scoped as _scoped
 from tessera.celery import _current
 from tessera.celery._group_result import GroupResult, ResultSet
 from tessera.celery._result import AsyncResult, EagerResult
@@ -31,11 +32,8 @@ def allow_join_result() -> Iterator[None]:
         Inside the block, `get` does not raise RuntimeError. Waiting can deadlock if all workers do
         it.
     """
-    before, _current.local.may_join = _current.local.may_join, True
-    try:
+    with _scoped.attribute(_current.local, "may_join", True):
         yield
-    finally:
-        _current.local.may_join = before
 
 
 def result_from_tuple(parts: Any, app: Any = None) -> Any:

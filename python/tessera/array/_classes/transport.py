@@ -17,6 +17,7 @@ from tessera._graph.plan import elements
 from tessera._graph.scheduling import Scheduling
 from tessera._runtime import sessions
 from tessera._serialize import pickling
+from tessera._util import scoped
 from tessera.array._base.encoded import encoded, stored
 from tessera.array._ops.convert import from_array
 
@@ -30,11 +31,8 @@ def _pickled_kernel(handle: Any) -> bytes:
         raise ValueError(
             "pickle: a function on chunks refers to an array that is made from its results"
         )
-    before = _pickling.set((*_pickling.get(), handle.token))
-    try:
+    with scoped.variable(_pickling, (*_pickling.get(), handle.token)):
         return pickling.dumps(handle.kernel)
-    finally:
-        _pickling.reset(before)
 
 
 class _Source:

@@ -23,6 +23,7 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera._serialize.tokens import given_name, key_of, with_name
+from tessera._util import scoped
 from tessera._util.nested import leaves, mapped
 from tessera.array._functions.layouts import (
     Layout,
@@ -54,11 +55,8 @@ _thread = _Thread()
 
 def _at_once(call: Callable[[], Any]) -> Any:
     """Return `call()`, during which public calls compute the sizes that they need."""
-    before, _thread.is_replaying = _thread.is_replaying, True
-    try:
+    with scoped.attribute(_thread, "is_replaying", True):
         return call()
-    finally:
-        _thread.is_replaying = before
 
 
 def _counted(x: Any) -> Any:

@@ -18,7 +18,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.compute import compute
-from tessera._util import hooks, policy
+from tessera._util import hooks, policy, scoped
 from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import ChunkTypeError, MaskError
@@ -135,8 +135,5 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
             if eager is None or not may_load:
                 raise
             return in_memory(name, eager, args, options)
-    before = _delegated.set((*_delegated.get(), name))
-    try:
+    with scoped.variable(_delegated, (*_delegated.get(), name)):
         return theirs(*args, **options)
-    finally:
-        _delegated.reset(before)
