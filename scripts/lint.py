@@ -4,7 +4,10 @@
 # Runs clang-tidy 14 over every file that a build compiles, or over those whose path begins with one
 # of the prefixes:
 #
-#   python3 scripts/lint.py [--jobs N] [--slowest N] [--nodes N] BUILD-DIRECTORY [PREFIX]...
+#   python3 scripts/lint.py [--jobs N] [--slowest N] [--nodes N] [--since COMMIT] BUILD-DIRECTORY [PREFIX]...
+#
+# --since selects the files that differ from a commit, and for each header that differs, one file
+# that includes it. It selects all files if the settings differ, or if Git does not know the commit.
 #
 # --nodes limits the states that the static analyzer explores in one function. Most of the time goes
 # into the few functions that reach the default of 225,000. Such a run neither uses nor replaces the
@@ -82,6 +85,32 @@ def key_of(command, paths, version):
     return hashlib.sha256("\0".join(seen).encode()).hexdigest()
 
 
+def changed_since(commit):
+    """The absolute paths of the files that differ from a commit or are new; None if Git fails."""
+    paths = set()
+    for words in (["diff", "--name-only", "--relative", "-z", commit, "--"],
+                  ["ls-files", "--others", "--exclude-standard", "-z"]):
+        run = subprocess.run(["git", *words], capture_output=True, text=True, check=False)
+        if run.returncode != 0:
+            return None
+        paths |= {os.path.abspath(name) for name in run.stdout.split("\0") if os.path.isfile(name)}
+    return paths
+
+
+def covering(changed, paths, commands):
+    """Those of the paths that have changed, and enough others to include each changed header."""
+    if changed is None or any(path.endswith("/.clang-tidy") for path in changed):
+        return paths
+    headers_of = functools.cache(lambda path: set(map(os.path.normpath, included(commands[path]) or [])))
+    selected = [path for path in paths if path in changed]
+    for header in sorted(path for path in changed if path.endswith((".h", ".def"))):
+        nearest = sorted(paths, key=lambda path: -len(os.path.commonpath([path, header])))
+        user = next((path for path in selected + nearest if header in headers_of(path)), None)
+        if user is not None and user not in selected:
+            selected.append(user)
+    return selected
+
+
 class Linter:
     def __init__(self, build, database, nodes):
         self.verdicts = build / "lint"
@@ -120,6 +149,7 @@ def arguments():
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--slowest", type=int, default=0, metavar="N", help="tell the slowest N files")
     parser.add_argument("--nodes", type=int, metavar="N", help="a limit for the static analyzer")
+    parser.add_argument("--since", metavar="COMMIT", help="look only at what has changed")
     parser.add_argument("build", type=pathlib.Path)
     parser.add_argument("prefixes", nargs="*", type=os.path.abspath)
     return parser.parse_args()
@@ -130,6 +160,9 @@ def main():
     commands = first_commands(options.build)
     paths = [path for path in commands
              if not options.prefixes or path.startswith(tuple(options.prefixes))]
+    has_files = bool(paths)
+    if options.since:
+        paths = covering(changed_since(options.since), paths, commands)
     # The largest files first, so that no processor waits for a large one at the end.
     paths.sort(key=os.path.getsize, reverse=True)
     with tempfile.TemporaryDirectory() as database:
@@ -144,7 +177,7 @@ def main():
     complaints = sum(not clean for clean, _, _ in results)
     looked = sum(looked for _, looked, _ in results)
     print(f"{len(results)} files, {looked} looked at, {complaints} with complaints")
-    return 1 if complaints > 0 or not results else 0
+    return 1 if complaints > 0 or not has_files else 0
 
 
 if __name__ == "__main__":

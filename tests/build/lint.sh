@@ -9,12 +9,13 @@
 set -eu
 
 source=$(cd "$(dirname "$0")/../.." && pwd)
-for tool in clang clang-tidy-14; do
+for tool in clang clang-tidy-14 git; do
     command -v "$tool" >/dev/null 2>&1 || exit 77
 done
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
 mkdir "$place/build"
+cd "$place"
 clean='int twice(int x);'
 dirty='static inline int half(int x) { if (x > 1) return x / 2; return 0; }'
 cp "$source/.clang-tidy" "$place/.clang-tidy"
@@ -36,7 +37,7 @@ compile()
 END
 }
 
-# expect WHEN STATUS LAST-LINE [PREFIX]
+# expect WHEN STATUS LAST-LINE [ARGUMENT]
 expect()
 {
     status=0
@@ -53,7 +54,13 @@ expect "at first" 0 "2 files, 2 looked at, 0 with complaints"
 expect "again" 0 "2 files, 0 looked at, 0 with complaints"
 expect "one of them" 0 "1 files, 0 looked at, 0 with complaints" "$place/engine/b"
 expect "none of them" 1 "0 files, 0 looked at, 0 with complaints" "$place/engine/c"
+git init -q
+git add .clang-tidy engine
+git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -qm first
+expect "no change" 0 "0 files, 0 looked at, 0 with complaints" --since=HEAD
+expect "an unknown commit" 0 "2 files, 0 looked at, 0 with complaints" --since=0123abcd
 echo "$dirty" >>"$place/engine/a.h"
+expect "a changed header" 1 "1 files, 1 looked at, 1 with complaints" --since=HEAD
 expect "a header with a fault" 1 "2 files, 1 looked at, 1 with complaints"
 grep -q 'a.h:2:.*braces-around-statements' "$place/out" || { cat "$place/out"; exit 1; }
 expect "the same once more" 1 "2 files, 1 looked at, 1 with complaints"
@@ -65,6 +72,7 @@ expect "another command" 0 "2 files, 1 looked at, 0 with complaints"
 echo '  - key: bugprone-nothing' >>"$place/.clang-tidy"
 echo '    value: 1' >>"$place/.clang-tidy"
 expect "other settings" 0 "2 files, 2 looked at, 0 with complaints"
+expect "changed settings" 0 "2 files, 0 looked at, 0 with complaints" --since=HEAD
 echo 'Checks: -readability-braces-around-statements' >"$place/engine/.clang-tidy"
 expect "settings of a folder" 0 "2 files, 2 looked at, 0 with complaints"
 rm "$place/engine/.clang-tidy"
