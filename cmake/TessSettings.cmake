@@ -10,6 +10,14 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
+# Builds with tests go through ccache where it is installed.
+find_program(TESSERA_CCACHE ccache)
+foreach(language IN ITEMS C CXX)
+    if(TESSERA_TESTS AND TESSERA_CCACHE AND NOT DEFINED CMAKE_${language}_COMPILER_LAUNCHER)
+        set(CMAKE_${language}_COMPILER_LAUNCHER ${TESSERA_CCACHE})
+    endif()
+endforeach()
+
 # Contracting a*b+c to one rounding would make results depend on the compiler and the processor.
 # Functions with arrays or whose locals have their address taken guard the stack; in the cores, which
 # are many small functions, only those with arrays of characters do: there the guards of the others

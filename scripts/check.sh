@@ -8,15 +8,16 @@
 #   format   clang-format 14 would change nothing
 #   tidy     the project's own rules, scripts/tidy.py
 #   lint     clang-tidy 14 has no complaint; it looks again only at what has changed
-#   skim     only when named: as lint, but the static analyzer follows fewer paths, for CI
+#   skim     only when named: as lint, but only for what has changed since the commit in .ci/linted,
+#            and the static analyzer follows fewer paths
 #   python   ruff and mypy have no complaint (scripts/python-lint.sh)
-#   gcc      gcc builds everything, warnings are errors; all tests pass, optimized
+#   gcc      gcc builds everything, warnings are errors; the tests of scripts/test.sh pass, optimized
+#   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
 #   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
 #            libraries (scripts/python-releases.sh); it needs micromamba
 #   clang    clang builds everything, warnings are errors
 #   asan     all tests pass under AddressSanitizer and UndefinedBehaviorSanitizer
-#   sanitize only when named: the Python tests of that gate and a few of the others, for CI
-#   instrument  only when named: builds what sanitize runs
+#   sanitize only when named: the Python tests of that gate and a few of the others
 #   tsan     race, sim and the examples pass under ThreadSanitizer, with --long unit, api and cluster
 #   sim      the simulator passes 1,000 seeds that the tests do not have, with --long 10,000
 #   fuzz     the fuzz targets pass their corpus, with --long a minute each of new inputs
@@ -31,7 +32,7 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python gcc newest clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python gcc thorough newest clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
@@ -60,7 +61,7 @@ gate_lint()
 gate_skim()
 {
     cmake --preset clang
-    python3 scripts/lint.py --jobs "$jobs" --nodes 50000 build/clang
+    python3 scripts/lint.py --jobs "$jobs" --nodes 50000 --since "$(cat .ci/linted)" build/clang
 }
 
 gate_python()
@@ -77,9 +78,16 @@ build()
 
 gate_gcc()
 {
+    sh scripts/test.sh
+}
+
+gate_thorough()
+{
     sh scripts/python-releases.sh oldest
     build test
-    ctest --preset test
+    ctest --preset thorough -j "$((jobs + 1))" --output-junit thorough.xml \
+        --test-output-size-passed 1000000
+    python3 scripts/skips.py build/test/thorough.xml
 }
 
 gate_newest()
@@ -102,16 +110,11 @@ gate_asan()
     ctest --preset asan
 }
 
-gate_instrument()
+gate_sanitize()
 {
     cmake --preset asan
     cmake --build --preset asan -j "$jobs" --target python_core tessera-cli tessera-scheduler \
-        tessera-store tessera-worker api_test_lifetime api_test_store sim_main
-}
-
-gate_sanitize()
-{
-    gate_instrument
+        tessera-store tessera-worker api_test_lifetime api_tests sim_main
     ctest --preset asan -R '^(python\..*|api\.(lifetime|store))$' --output-junit report.xml \
         --test-output-size-passed 1000000
     python3 scripts/skips.py --sanitized build/asan/report.xml
@@ -162,7 +165,7 @@ for word in "$@"; do
         tsan_labels='race|sim|examples|api|cluster|unit'
         all_gates="$all_gates aarch64"
         ;;
-    aarch64 | instrument | sanitize | skim) gates="$gates $word" ;;
+    aarch64 | sanitize | skim) gates="$gates $word" ;;
     *)
         case " $all_gates " in
         *" $word "*) gates="$gates $word" ;;

@@ -30,7 +30,7 @@ packages_of()
         ;;
     test)
         packages_of python
-        echo g++ gfortran make dpkg-dev file libcriterion-dev python3-numpy python3-cloudpickle
+        echo ccache g++ gfortran make dpkg-dev file libcriterion-dev python3-numpy python3-cloudpickle
         echo python3-yaml hdf5-filter-plugin openssl iproute2 graphviz openmpi-bin redis-server tzdata
         ;;
     check)

@@ -8,13 +8,17 @@ set -eu
 
 cd "$(dirname "$0")/.."
 env=build/python-env
+mkdir -p build
+exec 9>"$env.lock"
+if command -v flock >/dev/null; then
+    flock 9 # the tests and the checks may ask for it at the same time
+fi
 wanted=$(cat tests/python/requirements.txt docs/requirements.txt)
 if [ "$wanted" = "$(cat "$env/installed.txt" 2>/dev/null)" ]; then
     exit 0
 fi
 sh scripts/install-deps.sh python
 rm -rf "$env"
-mkdir -p build
 python3 -m venv "$env"
 "$env/bin/python" -m pip install --quiet --disable-pip-version-check \
     -r tests/python/requirements.txt -r docs/requirements.txt

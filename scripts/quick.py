@@ -16,17 +16,13 @@ from collections import Counter, defaultdict
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 SECONDS_MAX = 100  # which leaves time for the last test to end
-C_TESTS_MAX = 12  # each has to be linked
+C_TESTS_MAX = 24
 DEFINITION = re.compile(r"^(?:(?: *def|class) )?([a-zA-Z]\w+)[(:]", re.M)
 HUNK = re.compile(r"^@@ \S+ \+(\d+)(?:,(\d+))? @@", re.M)
 OF_THE_PACKAGE = ("test_docstrings", "test_public_names")  # which check every public name
 
+NOT_THOROUGH = "-m", "not thorough"
 QUICK_LABELS = "unit|api|examples|fuzz|race"
-# The files of Python tests that take five seconds or more.
-SLOW_TOPICS = """batch buckets call_processes calls celery celery_peer decompose delivery large_results
-    layouts manual misfits mpi operations optimizer_random pauses releases sequences served servers
-    sessions small_matrices statistics store_fallback store_safety task_control tasks transfers types
-    unruly watching_python with_dask xarray_engine xarray_lazy xarray_objects xarray_sources"""
 
 
 def git(*words: str) -> str:
@@ -91,31 +87,28 @@ def run_changed(revision: str) -> None:
         found = closest(sorted(ROOT.glob("tests/python/test_*.py")), changed, revision)
         python_tests = [test.name for test in found] or ["test_array.py"]
 
-    targets = [f"{test.parent.name}_{test.stem}" for test in c_tests]
-    if left := targets[C_TESTS_MAX:]:
+    names = [f"{test.parent.name}.{test.stem.removeprefix('test_')}" for test in c_tests]
+    if left := names[C_TESTS_MAX:]:
         print("These C tests are less close, and will not run:", *left)
-        del targets[C_TESTS_MAX:]
+        del names[C_TESTS_MAX:]
     run("cmake", "--preset", "test", "--log-level=WARNING")  # which finds new files
-    run("cmake", "--build", "--preset", "test", "--target", "python_package", *targets)
-    if targets:
-        names = "|".join(target.replace("_test_", r"\.", 1) for target in targets)
-        run("ctest", "--preset", "test", "-R", f"^({names})$")
+    run("cmake", "--build", "--preset", "test", "--target", "python_package", *["suites"] * bool(names))
+    if names:
+        run("ctest", "--preset", "test", "-R", f"^({'|'.join(map(re.escape, names))})$")
     if python_tests:
         seconds = max(10, round(start + SECONDS_MAX - time.monotonic()))
-        run("sh", "tests/python/run.sh", "build/test", f"--seconds={seconds}", *python_tests)
+        run("sh", "tests/python/run.sh", "build/test", f"--seconds={seconds}", *NOT_THOROUGH, *python_tests)
 
 
 def run_suites() -> None:
     run("cmake", "--build", "--preset", "test")
     run("ctest", "--preset", "test", "--progress", "-L", QUICK_LABELS)
-    slow = [f"--ignore=test_{topic}.py" for topic in SLOW_TOPICS.split()]
-    run("sh", "tests/python/run.sh", "build/test", *slow)
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("revision", nargs="?", default="HEAD", metavar="REVISION")
-    parser.add_argument("--suites", action="store_true", help="run the quick suites instead")
+    parser.add_argument("--suites", action="store_true", help="run the quick C suites instead")
     options = parser.parse_args()
     if options.suites:
         run_suites()

@@ -17,7 +17,7 @@ import sys
 from collections.abc import Iterator
 from xml.etree import ElementTree
 
-CASE = re.compile(r"^(?:ok - .* # SKIP.*|SKIPPED .*)$", re.MULTILINE)
+CASE = re.compile(r"^SKIPPED .*$", re.MULTILINE)
 NEED_NAMESPACES = ("cluster.test_addresses", "cluster.test_hosts")
 
 

@@ -1,15 +1,24 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Installs what the tests need, builds everything with warnings as errors, and runs all tests.
-# Further arguments go to ctest: sh scripts/test.sh -R unit
+# Installs what the tests need, builds everything with warnings as errors, and runs the tests, except
+# for the slow ones of `scripts/check.sh thorough`. Further arguments go to ctest:
+#
+#   sh scripts/test.sh -R unit
 
 set -eu
 
 cd "$(dirname "$0")/.."
 sh scripts/install-deps.sh test
-sh scripts/python-env.sh
-sh scripts/python-releases.sh oldest
-cmake --preset test
-cmake --build --preset test -j 2
-ctest --preset test "$@"
+cores=$(nproc)
+
+# The build does not need the Python packages, so they are installed meanwhile.
+sh scripts/python-env.sh &
+packages=$!
+status=0
+{ cmake --preset test && cmake --build --preset test -j "$cores"; } || status=$?
+wait "$packages"
+[ "$status" -eq 0 ] || exit "$status"
+
+# Many tests wait for processes or timeouts, so more of them run at once than there are cores.
+ctest --preset test -j "$((cores + 2))" "$@"

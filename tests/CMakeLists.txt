@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Every test is one program and one entry of ctest:
+# The entries of ctest. Those with the label `thorough` run only in scripts/check.sh.
 #
-#   unit/test_*.c, api/test_*.c   Criterion suites, one program a file; with TESSERA_PLAIN_TESTS,
+#   unit/test_*.c, api/test_*.c   Criterion suites, one entry a file; with TESSERA_PLAIN_TESTS,
 #                                 without Criterion and under ThreadSanitizer, they are run by plain/
 #   race/*.c                      plain programs with threads, the ones that ThreadSanitizer runs
 #   sim/*_main.c                  plain programs; the other files of sim/ are linked to each
@@ -36,7 +36,6 @@ function(tess_add_test name label)
         TESSERA_BIN=${PROJECT_BINARY_DIR}/bin
         TESSERA_SOURCE=${PROJECT_SOURCE_DIR}
         TESSERA_SCHEDULER=
-        CRITERION_OUTPUTS=tap:-
         TESSERA_CHECK_MEMORY=1
         TESSERA_SANITIZED=${TESSERA_SANITIZE}
         ASAN_OPTIONS=handle_sigbus=0:detect_stack_use_after_return=1
@@ -45,10 +44,15 @@ function(tess_add_test name label)
         TSAN_OPTIONS=handle_sigbus=0:halt_on_error=1:suppressions=${PROJECT_SOURCE_DIR}/tests/race/tsan.supp)
 endfunction()
 
-# Tests that start daemons run one at a time. Together they take longest, so they start first, and
-# the other tests run beside them.
-function(tess_run_in_turn name)
-    set_tests_properties(${name} PROPERTIES RESOURCE_LOCK cluster COST 1000 SKIP_RETURN_CODE 77)
+# Tests that start daemons take longest, so they start first. They end with 77 if the machine lacks
+# something that they need.
+function(tess_start_early)
+    set_tests_properties(${ARGN} PROPERTIES COST 100 SKIP_RETURN_CODE 77)
+endfunction()
+
+# Tests that are slow and rarely fail.
+function(tess_thorough)
+    set_property(TEST ${ARGN} APPEND PROPERTY LABELS thorough)
 endfunction()
 
 # What the tests share: helpers that any test may call.
@@ -61,7 +65,7 @@ else()
     target_link_libraries(tess_support INTERFACE ${all_layers})
 endif()
 
-# There are hundreds of test programs, and gold links them several times faster.
+# There are a hundred test programs, and gold links them several times faster.
 include(CheckLinkerFlag)
 check_linker_flag(C -fuse-ld=gold TESS_HAS_GOLD)
 
@@ -76,16 +80,37 @@ function(tess_plain_test target)
     endif()
 endfunction()
 
-# A file of Criterion tests.
+# The files of a folder are linked into one program, except for those that replace a function of the
+# C library, or that planted.cmake links in another way.
+set(own_programs
+    api_test_forked api_test_lifetime api_test_memory api_test_save api_test_steady
+    unit_test_codegen unit_test_cores_steady unit_test_journal_file unit_test_npy_pairs
+    unit_test_npy_write unit_test_slab)
+
+# A file of Criterion tests. Its entry selects the suites of the file, so no other file of the
+# folder may use their names.
 function(tess_test folder source)
     cmake_path(GET source STEM stem)
-    string(REGEX REPLACE "^test_" "" suite ${stem})
-    set(target ${folder}_${stem})
-    tess_plain_test(${target} ${source})
-    target_link_libraries(${target} PRIVATE tess_criterion m)
-    # Optimizing the assertions any further takes longer than running them.
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
-    tess_add_test(${folder}.${suite} ${folder} COMMAND ${target})
+    string(REGEX REPLACE "^test_" "${folder}." name ${stem})
+    set(target ${folder}_tests)
+    if(${folder}_${stem} IN_LIST own_programs)
+        set(target ${folder}_${stem})
+    endif()
+    if(NOT TARGET ${target})
+        tess_plain_test(${target})
+        add_dependencies(suites ${target})
+        target_link_libraries(${target} PRIVATE tess_criterion m)
+        # Optimizing the assertions any further takes longer than running them.
+        target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+    endif()
+    target_sources(${target} PRIVATE ${source})
+
+    file(STRINGS ${source} suites REGEX "^Test\\(")
+    list(TRANSFORM suites REPLACE "^Test\\(([A-Za-z0-9_]+),.*" "\\1")
+    list(REMOVE_DUPLICATES suites)
+    list(JOIN suites "|" suites)
+    tess_add_test(${name} ${folder} COMMAND ${target} --filter "@(${suites})/*")
+    set_property(TEST ${name} APPEND PROPERTY FAIL_REGULAR_EXPRESSION "Tested: 0 ")
 endfunction()
 
 if(NOT TESSERA_FUZZ)
@@ -95,14 +120,18 @@ if(NOT TESSERA_FUZZ)
         target_include_directories(tess_criterion PUBLIC plain)
         target_link_libraries(tess_criterion PRIVATE tess_settings tess_warnings)
     else()
-        add_library(tess_criterion ALIAS PkgConfig::criterion)
+        add_library(tess_criterion OBJECT unit/report_skips.c)
+        target_link_libraries(tess_criterion PUBLIC PkgConfig::criterion
+                                             PRIVATE tess_settings tess_warnings)
     endif()
+    add_custom_target(suites)
     foreach(folder IN ITEMS unit api)
         file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/test_*.c)
         foreach(source IN LISTS sources)
             tess_test(${folder} ${source})
         endforeach()
     endforeach()
+    tess_thorough(unit.battery) # test vectors fix the generator's bits
 endif()
 
 if(NOT TESSERA_FUZZ)

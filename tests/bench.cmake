@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# tessera-bench: its command line and reports, and every bench once in its smallest size. It starts
-# daemons, which share the machine's processors with those of the cluster tests.
+# tessera-bench: its command line and reports, and every bench once in its smallest size.
 
 if(NOT TESSERA_BENCH)
     return()
@@ -12,8 +11,9 @@ foreach(source IN LISTS shell_scripts)
     cmake_path(GET source STEM stem)
     string(REGEX REPLACE "^test_" "" name ${stem})
     tess_add_test(bench.${name} bench COMMAND sh ${source})
-    tess_run_in_turn(bench.${name})
+    tess_start_early(bench.${name})
 endforeach()
+tess_thorough(bench.quick)
 
 tess_plain_test(bench_stats ${CMAKE_CURRENT_SOURCE_DIR}/bench/stats.c
                             ${PROJECT_SOURCE_DIR}/bench/bench_stats.c

@@ -14,6 +14,7 @@ tess_add_test(build.lint build COMMAND sh ${build_tests}/lint.sh)
 tess_add_test(build.number build COMMAND sh ${build_tests}/number.sh ${CMAKE_C_COMPILER})
 tess_add_test(build.skips build COMMAND sh ${build_tests}/skips.sh)
 set_tests_properties(build.lint PROPERTIES SKIP_RETURN_CODE 77)
+tess_thorough(build.arguments build.layers build.lint)
 
 # Programs that know nothing of a sanitizer cannot load a library that was built with one.
 if(TESSERA_SANITIZE STREQUAL "")
@@ -23,4 +24,5 @@ if(TESSERA_SANITIZE STREQUAL "")
                   COMMAND sh ${build_tests}/install.sh ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER})
     tess_add_test(build.package build
                   COMMAND sh ${build_tests}/package.sh ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER})
+    tess_thorough(build.package)
 endif()

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Tests that start the daemons of this build, which they find by the environment variables that
-# tess_add_test() sets. Their daemons share the machine's processors, so they run one at a time.
+# tess_add_test() sets. Each has a directory and ports of its own, so they can run together.
 
 # An entry of ctest for real processes. With a sanitizer they take more memory, which is then not
 # measured (TESSERA_SANITIZED).
 function(tess_add_cluster_test name)
     tess_add_test(cluster.${name} cluster ${ARGN})
-    tess_run_in_turn(cluster.${name})
+    tess_start_early(cluster.${name})
 endfunction()
 
 file(GLOB programs CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cluster/*.c)
@@ -24,6 +24,7 @@ foreach(source IN LISTS shell_scripts)
 endforeach()
 
 set_tests_properties(cluster.limits PROPERTIES TIMEOUT 1300) # longer than it gives itself
+tess_thorough(cluster.limits)
 
 set(held_calls tsi_exec_run tsi_run_check tsi_pipeline_run)
 tess_planted_daemon(held_worker worker/daemon)

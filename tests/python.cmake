@@ -9,10 +9,9 @@ endif()
 
 set(python_tests ${CMAKE_CURRENT_SOURCE_DIR}/python)
 
-# Each starts a cluster too.
 function(tess_add_python_test name)
     tess_add_test(python.${name} python COMMAND sh ${python_tests}/run.sh ${ARGN})
-    tess_run_in_turn(python.${name})
+    tess_start_early(python.${name})
     set_tests_properties(python.${name} PROPERTIES TIMEOUT 1800)
 endfunction()
 
@@ -26,31 +25,50 @@ if(TESSERA_SANITIZE)
     tess_add_python_test(sanitized_arrays ${PROJECT_BINARY_DIR}
         test_array.py test_conversions.py test_index.py test_keywords.py test_objects.py
         test_requests.py test_routines.py test_select.py test_store_objects.py test_zarr.py)
-    # These hardly depend on timing, so they run beside the others.
-    set_tests_properties(python.sanitized_arrays PROPERTIES RESOURCE_LOCK "")
     return()
 endif()
 
-tess_add_test(python.install python COMMAND sh ${python_tests}/install.sh ${PROJECT_BINARY_DIR})
-tess_add_test(python.site python COMMAND sh ${python_tests}/site.sh ${PROJECT_BINARY_DIR})
-tess_add_test(python.types python
-              COMMAND sh ${python_tests}/run.sh ${PROJECT_BINARY_DIR} test_types.py)
-set_tests_properties(python.install python.site python.types PROPERTIES
-    SKIP_RETURN_CODE 77 TIMEOUT 900)
-# Two halves, so that each has time to spare on a slow machine.
-tess_add_python_test(tests_a_to_n ${PROJECT_BINARY_DIR} "--ignore-glob=test_[!a-n]*.py")
-tess_add_python_test(tests_o_to_z ${PROJECT_BINARY_DIR} "--ignore-glob=test_[a-n]*.py"
-    --ignore test_types.py)
-tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR}
-    test_objects.py test_requests.py test_store_objects.py test_xarray.py test_xarray_lazy.py
-    test_xarray_values.py)
+# Two entries for the same files. NAME_thorough has the tests with that mark (python/conftest.py).
+function(tess_add_python_tiers name)
+    tess_add_python_test(${name} ${ARGN} -m "not thorough")
+    tess_add_python_test(${name}_thorough ${ARGN} -m thorough)
+    tess_thorough(python.${name}_thorough)
+    set_tests_properties(python.${name} PROPERTIES COST 200)
+endfunction()
 
-tess_add_python_test(served --served ${PROJECT_BINARY_DIR}
+# The files are dealt out to shards. Each shard takes some seconds to import the libraries.
+file(GLOB files CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/test_*.py)
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR shards "${cores} + 4")
+if(shards GREATER 32)
+    set(shards 32)
+endif()
+set(index 0)
+foreach(file IN LISTS files)
+    math(EXPR shard "${index} % ${shards} + 1")
+    math(EXPR index "${index} + 1")
+    list(APPEND shard_${shard} ${file})
+endforeach()
+foreach(shard RANGE 1 ${shards})
+    tess_add_python_tiers(shard_${shard} ${PROJECT_BINARY_DIR} ${shard_${shard}})
+endforeach()
+
+tess_add_python_tiers(served --served ${PROJECT_BINARY_DIR}
     served_chunks.py served_frames.py test_dask_meanings.py test_dask_protocols.py
     test_identity.py test_run_once.py test_scalars.py test_task_limit.py test_task_model.py
     test_xarray_chunk_types.py)
+
+# Without Dask, flox and bottleneck.
+tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR} test_requests.py test_xarray.py)
+tess_add_python_test(bare_thorough --bare ${PROJECT_BINARY_DIR}
+    test_objects.py test_store_objects.py test_xarray_lazy.py test_xarray_values.py)
 
 # The oldest supported releases of the libraries, and two of xarray that are older still.
 tess_add_python_test(oldest --oldest ${PROJECT_BINARY_DIR} test_releases.py unsupported_xarray.py)
 tess_add_python_test(oldest_served --oldest --served ${PROJECT_BINARY_DIR} test_releases.py
     test_dask_protocols.py -k "not test_process")
+
+tess_add_test(python.install python COMMAND sh ${python_tests}/install.sh ${PROJECT_BINARY_DIR})
+tess_add_test(python.site python COMMAND sh ${python_tests}/site.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(python.install python.site PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)
+tess_thorough(python.bare_thorough python.oldest python.oldest_served python.install python.site)

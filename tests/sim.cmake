@@ -24,14 +24,19 @@ foreach(part RANGE 3)
     math(EXPR first "1 + ${part} * ${seeds_of_part}")
     tess_add_test(sim.seeds_${part} sim COMMAND sim_main --seeds ${first} ${seeds_of_part})
 endforeach()
+tess_thorough(sim.seeds_1 sim.seeds_2 sim.seeds_3)
 
 # A lost chunk of a published array is to come from a client that has left for good.
 tess_add_test(sim.gone_client sim COMMAND sim_main --seed 21855)
-tess_add_test(sim.loops sim COMMAND sim_main --loops --seeds 1 100)
-tess_add_test(sim.mixed sim COMMAND sim_main --mixed --seeds 1 200)
+tess_add_test(sim.loops sim COMMAND sim_main --loops --seeds 1 20)
+tess_add_test(sim.loops_thorough sim COMMAND sim_main --loops --seeds 21 80)
+tess_add_test(sim.mixed sim COMMAND sim_main --mixed --seeds 1 50)
+tess_add_test(sim.mixed_thorough sim COMMAND sim_main --mixed --seeds 51 150)
+tess_thorough(sim.loops_thorough sim.mixed_thorough)
 tess_add_test(sim.big sim COMMAND sim_main --big 200 100000)
 if(TESSERA_SANITIZE STREQUAL "")
     tess_add_test(sim.exhaustive sim COMMAND sim_main --exhaustive)
+    tess_thorough(sim.exhaustive)
 endif()
 
 # The cores once more, with room for the mistakes of engine/base/planted.h. The objects are named
@@ -46,6 +51,7 @@ target_compile_definitions(sim_planted_main PRIVATE TSI_PLANT)
 # A mistake may well be one that a sanitizer stops at, in words that fail the test.
 if(TESSERA_SANITIZE STREQUAL "")
     tess_add_test(sim.planted sim COMMAND sim_planted_main)
+    tess_thorough(sim.planted)
 endif()
 
 # The cores and the index maps a third time, with a call in each basic block that counts it.
@@ -60,4 +66,5 @@ if(TESSERA_SANITIZE STREQUAL "")
     foreach(setting IN ITEMS one four loss spill)
         tess_add_test(sim.scale_${setting} sim COMMAND sim_scale_main all all ${setting})
     endforeach()
+    tess_thorough(sim.scale_four sim.scale_loss sim.scale_spill)
 endif()

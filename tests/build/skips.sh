@@ -10,10 +10,10 @@ room=$(mktemp -d)
 trap 'rm -rf "$room"' EXIT
 cd "$room"
 cat >CTestTestfile.cmake <<'END'
-add_test(passes echo "ok - suite::case")
+add_test(passes echo "Passing: 1")
 add_test(whole sh -c "exit 77")
 set_tests_properties(whole PROPERTIES SKIP_RETURN_CODE 77)
-add_test(criterion echo "ok - suite::case  # SKIP a sanitizer is in the way")
+add_test(criterion echo "SKIPPED suite::case: a sanitizer is in the way")
 add_test(pytest echo "SKIPPED [1] test_a.py:1: no browser")
 END
 

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the tests that registered themselves, each in a child of its own, and says which failed.
+// As with Criterion, --filter PATTERN selects tests by SUITE/NAME.
 
 #include <criterion/criterion.h>
+#include <fnmatch.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <sys/wait.h>
@@ -73,13 +75,22 @@ passes(const struct plain_test *test)
                                : test->signal == 0 && WEXITSTATUS(status) == test->exit_code;
 }
 
-int
-main(void)
+static bool
+is_selected(const struct plain_test *test, const char *filter)
 {
+    char name[256];
+    (void)snprintf(name, sizeof name, "%s/%s", test->suite, test->name);
+    return fnmatch(filter, name, FNM_EXTMATCH) == 0;
+}
+
+int
+main(int argc, char **argv)
+{
+    const char *filter = argc == 3 && strcmp(argv[1], "--filter") == 0 ? argv[2] : "*";
     int count = 0;
     int failed = 0;
     for (const struct plain_test *test = tests; test != NULL; test = test->next) {
-        if (test->name != NULL) {
+        if (test->name != NULL && is_selected(test, filter)) {
             count++;
             if (!passes(test)) {
                 failed++;
@@ -88,5 +99,5 @@ main(void)
         }
     }
     printf("%d tests, %d failed\n", count, failed);
-    return failed == 0 ? 0 : 1;
+    return count > 0 && failed == 0 ? 0 : 1;
 }

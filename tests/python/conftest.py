@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fixtures that all tests may use, and the option --seconds."""
+"""Fixtures that all tests may use, the marks for slow tests, and the option --seconds."""
 
+import collections
+import gc
+import random
 import time
 
 import pytest
@@ -10,8 +13,42 @@ from places import anywhere, cluster  # noqa: F401
 START = time.monotonic()
 
 
+@pytest.fixture(params=["some", pytest.param("all", marks=pytest.mark.thorough)])
+def rounds(request):
+    """Returns how many of a number of random cases a test runs: a sixth, or all if thorough."""
+    return lambda count: count if request.param == "all" else count // 6
+
+
 def pytest_addoption(parser):
     parser.addoption("--seconds", type=float, help="start no further test after this time")
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "thorough: a test that scripts/test.sh leaves to check.sh")
+    config.addinivalue_line("markers", "sample(count): all but `count` cases are thorough")
+
+
+@pytest.hookimpl(tryfirst=True)  # before -m selects by marks
+def pytest_collection_modifyitems(items):
+    sampled = collections.defaultdict(list)
+    for item in items:
+        if item.get_closest_marker("sample"):
+            sampled[item.path.name, item.originalname].append(item)
+    for (_, name), cases in sampled.items():
+        (count,) = cases[0].get_closest_marker("sample").args
+        random.Random(name).shuffle(cases)  # a stride could select one value of a parameter
+        for item in cases[count:]:
+            item.add_marker(pytest.mark.thorough)
+
+
+def pytest_collection_finish():
+    gc.freeze()  # so that gc.collect() in a test need not visit all that has been imported
+
+
+def pytest_sessionfinish(session, exitstatus):
+    is_thorough = session.config.getoption("markexpr") == "thorough"
+    if is_thorough and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK  # a shard need not have any
 
 
 def pytest_runtest_protocol(item):

@@ -32,7 +32,8 @@ python=$source/build/$env/bin/python
 room=$(mktemp -d)
 trap 'rm -rf "$room"' EXIT
 
-"$python" "$source/tests/python/unpack.py" "$build" "$room"
+site=$build/site/$env
+"$python" "$source/tests/python/unpack.py" "$build" "$site"
 if [ -n "$bare" ]; then
     "$python" -m venv --without-pip "$room/env"
     packages=$(echo "$room"/env/lib/python3*/site-packages)
@@ -42,7 +43,10 @@ if [ -n "$bare" ]; then
     "$python" -c 'from importlib.util import find_spec
 assert not any(map(find_spec, ["dask", "flox", "bottleneck"]))'
 fi
-export PYTHONPATH="$room" PYTHONDONTWRITEBYTECODE=1 TESSERA_BIN="$build/bin"
+export PYTHONPATH="$site" PYTHONDONTWRITEBYTECODE=1 TESSERA_BIN="$build/bin"
+# The libraries that give the expected values are quickest so on small arrays. NumPy's threads would
+# spin while other tests use the cores. Tessera reads neither variable.
+export OPENBLAS_NUM_THREADS=1 NUMBA_OPT=0
 
 # The runtime has to be the first library of the process, and has to find that of C++ for packages
 # that throw. Python leaks by design, and its own allocator would hide errors.

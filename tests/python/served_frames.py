@@ -40,6 +40,7 @@ def frame(place):
     return dd.from_pandas(TABLE, npartitions=4)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("name", QUERIES)
 def test_a_query_gives_what_pandas_does(frame, name):
     assert_frame_equal(QUERIES[name](frame).compute(), QUERIES[name](TABLE))

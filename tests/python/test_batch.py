@@ -217,6 +217,7 @@ def test_work_fails_with_the_reason_why_no_worker_comes(site):
             client.submit(abs, 1).result(PATIENCE)
 
 
+@pytest.mark.thorough
 def test_adapt_replaces_a_job_before_it_drains_and_ends_idle_ones(site):
     with cluster_of() as cluster, Client(cluster) as client:
         cluster.adapt(maximum_jobs=1, interval=0.05)
@@ -254,6 +255,7 @@ def test_a_job_that_drains_lets_its_call_end_and_is_not_replaced(site):
         assert not (site / "cancelled").exists()
 
 
+@pytest.mark.thorough
 def test_the_workers_of_a_job_restart_with_their_plugins_and_end_it_by_retiring(site):
     with cluster_of(worker_extra_args=["--resources 'GPU=1 B=2'"]) as cluster:
         with Client(cluster, allow_pickle=True) as client:
@@ -282,6 +284,7 @@ def preempt(site, cluster):
     until(lambda: not (site / "1.job").exists())
 
 
+@pytest.mark.thorough
 def test_work_waits_for_a_preempted_job_that_is_requeued(site, monkeypatch):
     monkeypatch.setattr(control, "POLL_SECONDS_MAX", 0.02)
     with cluster_of(1) as cluster, Client(cluster) as client:
@@ -299,6 +302,7 @@ def test_work_waits_for_a_preempted_job_that_is_requeued(site, monkeypatch):
     assert (site / "count").read_text() == "\n" and (site / "cancelled").read_text() == "1\n"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("end", ["NODE_FAIL", ""])
 def test_a_job_that_is_requeued_after_its_end_is_cancelled_on_close(site, monkeypatch, end):
     monkeypatch.setattr(control, "POLL_SECONDS_MAX", 0.02)

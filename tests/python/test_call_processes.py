@@ -139,6 +139,7 @@ def test_a_program_may_end_without_closing_its_client():
     assert subprocess.check_output([sys.executable, "-c", code], timeout=PATIENCE) == b"7\n"
 
 
+@pytest.mark.thorough
 def test_a_call_uses_the_served_modules_of_dask(tmp_path):
     (script := tmp_path / "script.py").write_text("""if True:
         import logging, dask, dask.array as da

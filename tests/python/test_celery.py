@@ -114,6 +114,7 @@ def test_example_runs_and_its_broker_is_not_contacted(site):
     assert "still in use" in refused.stderr
 
 
+@pytest.mark.thorough
 def test_workflow_outlives_the_worker_that_ran_the_scheduler(site):
     first = site.worker("-n", "first")
     code = "print(chord([hold.s('held'), add.s(1, 1)])(add.s([3])).id)"
@@ -134,6 +135,7 @@ def test_workflow_outlives_the_worker_that_ran_the_scheduler(site):
     assert site.python("print(add.delay(1, 1).get())").stdout == "2\n"
 
 
+@pytest.mark.thorough
 def test_call_waits_while_there_is_no_scheduler(site):
     worker = site.worker()
     code = "from tasks import *; add.delay(1, 1).get(); print(flush=True); input(); "

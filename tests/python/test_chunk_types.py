@@ -119,6 +119,7 @@ def check(kind, name):
         assert type(found).__module__.split(".")[:2] == type(whole).__module__.split(".")[:2]
 
 
+@pytest.mark.sample(56)
 @pytest.mark.parametrize(("kind", "name"), CASES)
 def test_values_and_types(kind, name):
     check(kind, name)
@@ -151,7 +152,7 @@ def test_reductions_skip_nan(name, kind):
     assert_same(found.compute(), getattr(np, name)(dense(whole), axis=1))
 
 
-def test_random_indices_and_chunkings():
+def test_random_indices_and_chunkings(rounds):
     rng = np.random.default_rng(1)
 
     def entry(size):
@@ -163,7 +164,7 @@ def test_random_indices_and_chunkings():
         )
         return [*choices, rng.integers(-size, size, 4)][rng.integers(4)]
 
-    for _ in range(150):
+    for _ in range(rounds(150)):
         shape = tuple(rng.integers(1, 7, 3).tolist())
         values = np.arange(np.prod(shape)).reshape(shape).astype(object)
         chunks = [np.diff([0, *sorted(rng.integers(0, n + 1, 2)), n]) for n in shape]
@@ -337,6 +338,7 @@ def test_a_norm_of_small_integers_does_not_overflow(order):
     assert_same(found.compute(), np.linalg.norm(values, order, 1))
 
 
+@pytest.mark.thorough
 def test_two_selections_of_sparse_rows_are_combined_by_position():
     x, i = da.from_array(sparse.COO.from_numpy(VALUES), CHUNKS), da.arange(6, chunks=CHUNKS[:1])
     made = (x[i < 3] - x[i > 2]).compute()

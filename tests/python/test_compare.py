@@ -39,6 +39,7 @@ def ends(dtype):
     return np.array(sorted(inside | {limits.min, limits.max}), dtype)
 
 
+@pytest.mark.sample(48)
 @pytest.mark.parametrize("right", DTYPES)
 @pytest.mark.parametrize("left", DTYPES)
 def test_arrays_compare_as_numpys(left, right):
@@ -50,6 +51,7 @@ def test_arrays_compare_as_numpys(left, right):
         check(getattr(da, name)(x, y), want)
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("dtype", INTEGERS)
 def test_numbers_beyond_a_type_compare_as_numpys(dtype):
     a = ends(dtype)

@@ -50,6 +50,7 @@ def check(got, want, count=1):
     assert np.all(apart <= tolerance * (np.abs(expected[known]) + (count > 1)))
 
 
+@pytest.mark.sample(39)
 @pytest.mark.parametrize("name", _core.ELEMENTWISE)
 def test_operation_is_numpys_or_refuses(name):
     arity = _core.ELEMENTWISE[name][1]

@@ -35,6 +35,7 @@ print(json.dumps({
 """
 
 
+@pytest.mark.thorough
 def test_a_helper_is_not_the_public_function_of_its_name():
     command = [sys.executable, "-I", "-c", EXPORTS, *MODULES.split()]
     exports = json.loads(subprocess.check_output(command))

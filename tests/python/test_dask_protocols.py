@@ -213,10 +213,8 @@ def test_the_graph_of_a_delayed_value_has_the_layers_of_the_inputs():
     assert x.dask.dependencies[x.name] == {second.key} and first.key in x.dask.layers
 
 
-@pytest.mark.parametrize("zarr_format", [2, 3])
+@pytest.mark.parametrize("zarr_format", [2, 3] if zarr.__version__ >= "3" else [2])
 def test_a_graph_names_the_zarr_array_that_it_reads(tmp_path, zarr_format):
-    if zarr_format > int(zarr.__version__[0]):
-        pytest.skip("this zarr-python does not have the format")
     path = str(tmp_path.resolve() / "a.zarr")
     options = {"zarr_format": zarr_format} if zarr.__version__ >= "3" else {}
     zarr.open_array(path, mode="w", shape=(4,), chunks=(2,), dtype="i4", **options)[:] = 7

@@ -146,6 +146,7 @@ def test_eigenvalues():
         close(linalg.eigvals(x), values)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("dtype", DTYPES)
 def test_spectra_in_phases(dtype):
     """From 192 rows on, the reduction, the values and blocks of vectors are tasks of their own."""
@@ -174,6 +175,7 @@ def tridiagonal(diagonal, beside):
     return np.diag(diagonal) + beside * (np.eye(len(diagonal), k=1) + np.eye(len(diagonal), k=-1))
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("dtype", DTYPES)
 def test_eigenvectors_of_halves_with_equal_or_close_eigenvalues(anywhere, dtype):
     precision = np.finfo(dtype).eps

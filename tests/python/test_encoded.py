@@ -91,6 +91,7 @@ def test_chunks_hide_the_width(data):
             too_far()
 
 
+@pytest.mark.sample(1)
 def test_functions_and_stores(data, anywhere, tmp_path):
     x, target = lazy(data).persist(), np.empty_like(data)
     check(da.map_blocks(copied, x), data)

@@ -90,6 +90,7 @@ def check_error(name, data, chunks, n, axis):
     return got
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("types", [("float32", "complex64"), ("float64", "complex128")])
 @pytest.mark.parametrize("name", OF_ONE_AXIS[:4])
 def test_every_kind_of_length(name, types):

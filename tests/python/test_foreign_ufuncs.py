@@ -18,6 +18,7 @@ def same(got, want):
     np.testing.assert_array_equal(got.compute(), want, strict=True)
 
 
+@pytest.mark.sample(4)
 @pytest.mark.parametrize("dtype", DTYPES)
 def test_elements_are_reduced_and_scanned_in_order(anywhere, dtype):
     data = DATA.astype(dtype)

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 
+import pytest
 from daemons import PATIENCE, Daemons, until
 
 MODULE = """
@@ -90,6 +91,7 @@ def run(room, code, **environment):
     )
 
 
+@pytest.mark.thorough
 def test_a_client_with_its_own_cluster_works_in_forked_children(tmp_path):
     arguments = "threads_per_worker=2, python_modules=['chores.py']"
     assert run(tmp_path, FORKING.format(arguments=arguments)).stdout == "True 7\n"

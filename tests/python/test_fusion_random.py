@@ -157,11 +157,11 @@ def check(seed, seen):
             np.testing.assert_allclose(got, wanted, 1e-3, 1e-5, err_msg=f"seed {seed}")
 
 
-def test_fused_loops_give_the_results_of_numpy():
+def test_fused_loops_give_the_results_of_numpy(rounds):
     seen = collections.Counter()
-    for seed in range(SEEDS):
+    for seed in range(rounds(SEEDS)):
         check(seed, seen)
-    assert min(seen[kind] for kind in ("fused", "in bands", "pick")) > SEEDS // 10, seen
+    assert min(seen[kind] for kind in ("fused", "in bands", "pick")) > rounds(SEEDS) // 10, seen
 
 
 def test_fused_loops_run_on_a_cluster():

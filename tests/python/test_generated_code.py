@@ -65,6 +65,7 @@ def run_with(**variables):
     return subprocess.check_output([sys.executable, "-c", code], env=environment).split()
 
 
+@pytest.mark.thorough
 def test_the_switches_do_not_change_any_bit():
     plain = run_with(TESSERA_CODEGEN="off", TESSERA_FOLD_DRAWN="off")
     assert run_with(TESSERA_CODEGEN="always") == plain

@@ -57,6 +57,7 @@ def by_loop(data, labels, func, count):
     return found
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("name", LABELS)
 def test_every_statistic_of_every_pattern(name):
     labels, count = LABELS[name], LABELS[name].max() + 2
@@ -163,6 +164,7 @@ def check_wide_rows():
     return digest.hexdigest()
 
 
+@pytest.mark.thorough
 def test_wide_rows_have_the_same_bits_on_each_instruction_set():
     code = [sys.executable, "-c", "import test_groups; print(test_groups.check_wide_rows())"]
     path = os.pathsep.join([os.path.dirname(__file__), *sys.path])

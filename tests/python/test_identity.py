@@ -66,6 +66,7 @@ ARGUMENTS = {
 }
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("name", ARGUMENTS)
 def test_pure_calls_are_equal_exactly_if_their_arguments_are(client, name):
     make, function = ARGUMENTS[name]
@@ -114,6 +115,7 @@ def test_pure_calls_on_equal_arrays_run_once(make, log):
     assert log.count() == 2
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("make", EQUAL_ARRAYS)
 def test_memory_that_is_equal_now_may_differ_at_the_compute(make):
     one, other = VALUES.copy(), VALUES.copy()

@@ -73,6 +73,7 @@ def test_grouped_statistics_of_times_are_exact(spread, has_nat, layout, is_lazy)
         assert found.compute().view("i8").tolist() == want, name
 
 
+@pytest.mark.sample(10)
 @pytest.mark.parametrize("kind", "Mm")
 @pytest.mark.parametrize("name", ["quantile", "nanquantile"])
 @pytest.mark.parametrize(
@@ -136,6 +137,7 @@ def test_the_mean_of_long_durations_does_not_wrap(name, spread):
     assert found.view("i8").tolist() == [expected(name, row, "m") for row in values.tolist()]
 
 
+@pytest.mark.sample(18)
 @pytest.mark.parametrize("dtype", ["M8[ns]", "M8[D]", "m8[ns]"])
 @pytest.mark.parametrize("axis", [None, 0, 1])
 @pytest.mark.parametrize("has_nat", [False, True])

@@ -16,6 +16,7 @@ def large(dtype, rows=1031):
     return np.random.default_rng(1).integers(0, 100, (rows, columns)).astype(dtype)
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("dtype", DTYPES)
 def test_results_in_bands(dtype):
     a = large(dtype)
@@ -40,6 +41,7 @@ def test_only_results_that_are_not_transposed_get_bands():
     assert "(256, 2048)" not in (x.T + 1).explain()
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("dtype", DTYPES)
 def test_takes_and_assignments_write_parts_of_rows(dtype):
     a = large(dtype)
@@ -81,6 +83,7 @@ def test_points_behind_other_axes():
         x.vindex[:, [6], [0]]
 
 
+@pytest.mark.sample(4)
 @pytest.mark.parametrize("dtype", DTYPES)
 @pytest.mark.parametrize("chunks", [(4, -1, -1, -1), (1, 5, -1, -1), (4, -1, -1, 40)])
 def test_reshapes_of_computed_results(dtype, chunks):

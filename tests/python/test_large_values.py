@@ -45,6 +45,7 @@ KINDS = {
 }
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("make", KINDS.values(), ids=KINDS)
 def test_the_next_call_gets_the_same_memory_and_may_change_it(client, chained, make):
     def produce():

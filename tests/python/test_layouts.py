@@ -21,6 +21,7 @@ def operations(x):
     return re.findall(r"^%\d+ +(\w+)", x.explain(), re.MULTILINE)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("dtype", DTYPES)
 def test_reductions_over_and_beside_a_short_last_axis(dtype):
     for width in (2, 3, 4, 5):
@@ -105,6 +106,7 @@ def test_thin_chunks_are_reduced_together_in_the_order_of_the_tree(dtype):
     same(x[:5].min(0), a[:5].min(0))
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("dtype", ["u1", "c8"])
 @pytest.mark.parametrize("chunks", [(300, 310), (300, -1)])
 @pytest.mark.parametrize("axis", [0, 1])
@@ -132,6 +134,7 @@ def test_large_results_with_narrow_or_few_chunks():
     same(da.from_array(a, -1).T.astype(float), a.T.astype(float))
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize("dtype", ALL_DTYPES)
 def test_scans_of_long_rows_with_gaps(dtype):
     a = numbers((9, 2500, 3), dtype) != 0 if dtype == "float16" else numbers((9, 2500, 3), dtype)
@@ -176,6 +179,7 @@ def test_running_sums_of_positive_numbers_never_fall():
     np.testing.assert_array_equal(stacked.T, sums)
 
 
+@pytest.mark.sample(10)
 @pytest.mark.parametrize("dtype", DTYPES)
 def test_windows_that_convert_wide_or_long_boxes(dtype):
     for shape, chunks, window in [
@@ -204,6 +208,7 @@ def test_a_function_may_change_a_chunk_that_is_part_of_a_larger_array():
     np.testing.assert_array_equal(a, numbers((90, 200)))
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("dtype", ["f4", "f8"])
 @pytest.mark.parametrize("chunks", [370, -1])
 def test_the_bits_of_a_product_do_not_depend_on_where_its_factors_lie(dtype, chunks):

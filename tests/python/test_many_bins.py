@@ -16,6 +16,7 @@ def sample(size):
     return rng.integers(0, BINS, size, "i4"), rng.random(size)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("size", [2**21 + 5, 2**24 + 5])
 def test_arrays_in_memory_and_computed_ones_give_the_same_bits(size):
     labels, weights = sample(size)

@@ -24,6 +24,7 @@ def x():
     return da.from_array(DATA, (2, (1, 3, 2)))
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize(("shape", "chunks"), GRIDS)
 def test_every_dtype_goes_through_every_grid(shape, chunks):
     for dtype in (*DTYPES, "complex64", "complex128"):

@@ -106,6 +106,7 @@ def test_signing_with_awkward_names(bucket):
         da.from_zarr("s3://absent/a", storage_options=lab)
 
 
+@pytest.mark.thorough
 def test_more_keys_than_a_page_has(bucket, monkeypatch):
     monkeypatch.setenv("AWS_PROFILE", "lab")
     a = np.arange(1, 1011)

@@ -44,6 +44,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", CHANGES)
 def test_changed_library_works_after_one_warning(tmp_path, name):
     (warning,) = warnings_of(tmp_path, *CHANGES[name])

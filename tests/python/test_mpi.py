@@ -91,6 +91,7 @@ def site(tmp_path_factory):
         yield Site(tmp_path_factory.mktemp("mpi"), stack)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("count", [1, 2, 3, 5])
 def test_tour_is_as_with_mpi4py(site, count):
     tour = HERE / "mpi_tour.py"
@@ -108,6 +109,7 @@ def test_tour_is_as_with_mpi4py(site, count):
             assert found.read_text().splitlines() == expected.read_text().splitlines()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "line", "words"),
     [
@@ -124,6 +126,7 @@ def test_examples_run_both_ways(site, name, line, words):
     assert site.run(*MPIRUN, 2, sys.executable, site.with_mpi4py(EXAMPLES / name)) == [line]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("flags", "variables"), [((), {}), (TCP, FAR)], ids=["near", "far"])
 def test_messages_move_without_calls_and_outlive_their_sender(site, flags, variables):
     code = """
@@ -176,6 +179,7 @@ def test_sums_have_the_bits_of_rank_order(site):
     assert site.run(*launcher(3), *python(code)) == ["0", "1", "2"]
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(
     ("death", "status", "flags", "variables"),
     [

@@ -6,6 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 import tessera
 
 RUNNER = Path(__file__).parents[2] / "bench/npbench.py"
@@ -30,6 +31,7 @@ def write_program(checkout, name, body):
         (checkout / path).write_text(text)
 
 
+@pytest.mark.thorough
 def test_changed_arguments_are_checked_and_peers_are_reused(tmp_path):
     for name, body in BODIES.items():
         write_program(tmp_path, name, body)

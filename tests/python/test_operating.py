@@ -91,6 +91,7 @@ def test_signatures_begin_with_those_of_dask():
         assert [name for name in ours if name != "asynchronous"] == names
 
 
+@pytest.mark.thorough
 def test_plugins_and_files_reach_all_code_on_later_and_restarted_workers(daemons, tmp_path):
     name, marks = f"uploaded_{uuid.uuid4().hex}", tmp_path / "marks"
     (module := tmp_path / f"{name}.py").write_text("VALUE = 1")

@@ -285,9 +285,9 @@ def results_of(seed, folder):
     return arrays, check
 
 
-def test_each_pass_on_and_off_gives_the_results_of_numpy(tmp_path):
+def test_each_pass_on_and_off_gives_the_results_of_numpy(tmp_path, rounds):
     applied = collections.Counter()
-    for seed in range(SEEDS):
+    for seed in range(rounds(SEEDS)):
         arrays, check = results_of(seed, tmp_path)
         plan = repr(tessera.visualize(*arrays, filename=None))
         names = re.findall(r"\w+", "".join(re.findall(r"optimizer passes: (.*)", plan)))
@@ -297,11 +297,13 @@ def test_each_pass_on_and_off_gives_the_results_of_numpy(tmp_path):
         for name in names:
             with tessera.config.set({"optimization.disable": [name]}):
                 check(da.compute(*arrays), f"without {name}")
-    assert set(applied) == PASSES, applied
+    assert set(applied) <= PASSES, applied
+    if rounds(SEEDS) == SEEDS:  # some passes are rare
+        assert set(applied) == PASSES, applied
 
 
-def test_optimized_programs_run_on_a_cluster(tmp_path):
+def test_optimized_programs_run_on_a_cluster(tmp_path, rounds):
     with Client(n_workers=2, threads_per_worker=1, allow_pickle=True, dashboard_address=None):
-        for seed in range(SEEDS // 6):
+        for seed in range(rounds(SEEDS // 6)):
             arrays, check = results_of(seed, tmp_path)
             check(da.compute(*arrays), "on a cluster")

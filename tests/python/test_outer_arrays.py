@@ -211,6 +211,7 @@ def test_on_a_cluster(processes):
         assert tessera.delayed(lambda: x.max().compute())().compute() == 49
 
 
+@pytest.mark.thorough
 def test_an_array_that_cannot_be_sent_still_has_its_shape():
     large = da.from_array(np.broadcast_to(np.uint8(1), (2**28 + 1,)))
     with Client(n_workers=1, threads_per_worker=1, dashboard_address=None):

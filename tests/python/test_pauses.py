@@ -129,6 +129,7 @@ def test_a_stopped_scheduler_is_not_taken_for_one_without_workers(tmp_path):
             assert future.result(PATIENCE) == 4
 
 
+@pytest.mark.thorough
 def test_a_scheduler_that_was_stopped_for_long_loses_nothing_unless_it_is_replaced(tmp_path):
     with contextlib.ExitStack() as stack:
         lasting, replaced = rooms(stack, tmp_path, 2)

@@ -75,6 +75,7 @@ def test_complex_numbers(dtype):
         np.testing.assert_array_equal(raised(exact, n), exact**n)
 
 
+@pytest.mark.sample(6)
 @pytest.mark.parametrize("dtype", ["bool", "int8", *FLOATS, "complex64"])
 def test_a_constant_array_of_exponents_broadcasts_and_promotes(anywhere, dtype):
     a = np.arange(5).astype(dtype)

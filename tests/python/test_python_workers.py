@@ -70,7 +70,7 @@ def test_nothing_else_is_offered(x, function):
 
 
 def test_an_exception_has_its_kind_and_place(x):
-    with pytest.raises(KeyError, match=r"no such band.*chunk_functions\.py:\d+"):
+    with pytest.raises(KeyError, match=r"(?s)no such band.*chunk_functions\.py\", line \d+"):
         x.map_blocks(mine.broken, dtype=float).compute()
     check(x.sum(), DATA.sum())
 

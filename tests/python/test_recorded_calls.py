@@ -71,6 +71,7 @@ CALLS = [
 ]
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("rows", ROWS.values(), ids=ROWS)
 def test_calls_are_lazy_and_know_the_axes_that_do_not_depend_on_the_size(rows):
     for call, shape in CALLS:

@@ -23,7 +23,6 @@ import zarr
 from places import Source
 from release_work import CHUNKS, GROUPED, OTHER, weather
 from tessera._serialize.secrets import for_cluster
-from tessera._util import mode
 from tessera.distributed import Client
 
 pytestmark = pytest.mark.filterwarnings("ignore", "error:Tessera is not compatible")
@@ -251,6 +250,7 @@ def test_text_is_read_from_a_zip_file(tmp_path):
     assert xr.load_dataset(packed, engine="tessera").name.values.tolist() == WORDS.tolist()
 
 
+@pytest.mark.thorough
 def test_work_on_a_cluster(tmp_path, cluster):
     with Client(cluster) as client:
         for work in (GROUPED["mean"], OTHER["map_blocks"], OTHER["fields of dates"]):
@@ -274,6 +274,7 @@ SUMS = (
 )
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("order", IMPORTS)
 def test_process_gives_no_warning_in_any_order_of_imports(order):
     *words, code = IMPORTS[order]
@@ -283,7 +284,6 @@ def test_process_gives_no_warning_in_any_order_of_imports(order):
     assert "Tessera" not in done.stderr
 
 
-def test_dask_mode_has_the_signatures_of_the_installed_dask():
-    if mode.is_dask:
-        pytest.skip("the comparison starts both kinds of process itself")
+@pytest.mark.thorough
+def test_processes_in_dask_mode_have_the_signatures_of_the_installed_dask():
     assert dask_signatures.compared() == []

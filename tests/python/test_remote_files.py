@@ -30,6 +30,7 @@ def asked_bytes(server):
     return [int(last) + 1 - int(first) for first, last in ranges]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("libver", ["earliest", ("v110", "v110")])
 def test_hdf5_of_every_dtype_layout_and_filter(server, libver):
     all_cases = list(cases(2 * len(ALL_DTYPES), ndim=(0, 3)))

@@ -38,6 +38,7 @@ def check_sums(report):
     assert sum(map(int, percents)) == 100
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("words", [["job.py"], ["-m", "job"], ["-c", PROGRAM]], ids=lambda w: w[0])
 def test_slow_paths_are_listed_with_the_lines_that_made_them(tmp_path, words):
     (tmp_path / "job.py").write_text(PROGRAM)
@@ -61,6 +62,7 @@ def test_the_size_of_a_selection_of_objects_is_listed_too(tmp_path):
     assert ":1: compute (1 run)" in run(tmp_path, "--report", "-c", code).stderr
 
 
+@pytest.mark.thorough
 def test_with_a_client_it_says_that_workers_are_not_measured(tmp_path):
     client = "import distributed; distributed.Client(n_workers=1, dashboard_address=None); "
     done = run(tmp_path, "--report", "-c", client + PROGRAM)

@@ -69,6 +69,7 @@ def test_other_values_come_back_as_they_are():
     assert tessera.compute({delayed("key"): 1}) == ({"key": 1},)
 
 
+@pytest.mark.sample(4)
 @pytest.mark.parametrize(
     "run",
     [

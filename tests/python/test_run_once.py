@@ -24,7 +24,7 @@ from chunk_functions import masked_below, odd
 from places import Source
 from tessera._graph.reuse import result_log
 from tessera._util import mode
-from tessera.array._functions import sliced
+from tessera.array._functions import execution, sliced
 from tessera.distributed import Client, LocalCluster
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
@@ -100,6 +100,7 @@ UNSIZED = [
 ]
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("source", SOURCES)
 def test_unknown_sizes_share_a_source_with_the_rest_of_the_compute(place, source, log):
     x = source(log)
@@ -176,6 +177,7 @@ def noted(log, word, function, block):
     return log(function(block), word)
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize("misfit", MISFITS)
 @pytest.mark.parametrize("source", SOURCES)
 def test_a_false_declaration_repeats_no_function(place, source, misfit, log):
@@ -198,6 +200,49 @@ def test_false_declarations_of_many_delayed_values(place, misfit, log):
     parts = [da.from_delayed(call(VALUES[-4:] * 1), (4,), meta=INTEGERS) for _ in range(12)]
     found = da.concatenate([part * 1 for part in parts[:6]] + parts[6:]).sum().compute()
     assert (found, log.count()) == (12 * MISFITS[misfit](VALUES[-4:]).sum(), 12)
+
+
+class Straggler:
+    """Holds the first thread that calls `function`, as a busy machine might, until `release`."""
+
+    def __init__(self, function):
+        self._function, self._first = function, threading.Lock()
+        self._released, self._returned = threading.Event(), threading.Event()
+
+    def __call__(self, *args):
+        if not self._first.acquire(blocking=False):
+            return self._function(*args)
+        try:
+            self._released.wait(60)
+            return self._function(*args)
+        finally:
+            self._returned.set()
+
+    def release(self):
+        self._released.set()
+        assert self._returned.wait(60)
+
+
+def test_a_task_of_a_failed_attempt_starts_no_function_after_the_compute(log, monkeypatch):
+    monkeypatch.setattr(execution, "_run", straggler := Straggler(execution._run))
+    x = da.arange(2**21, chunks=2**20).map_blocks(
+        lambda block: np.ma.masked_equal(log(block) % 2, 0), meta=INTEGERS
+    )
+    assert da.ma.count(x).compute() == 2**20
+    straggler.release()
+    assert log.count() == 2
+
+
+def test_a_task_of_a_failed_attempt_does_not_fail_the_next(log, monkeypatch):
+    monkeypatch.setattr(execution, "_note_misfit", straggler := Straggler(execution._note_misfit))
+    taken = result_log.ResultLog.taken
+    monkeypatch.setattr(
+        result_log.ResultLog, "taken", lambda self: (taken(self), straggler.release())[0]
+    )
+    x = da.arange(2**22, chunks=2**20).map_blocks(
+        lambda block: np.ma.masked_equal(log(block) % 2, 0), meta=INTEGERS
+    )
+    assert (da.ma.count(x).compute(), log.count()) == (2**21, 4)
 
 
 def test_a_function_that_is_running_finishes_before_the_next_attempt(log):
@@ -307,6 +352,7 @@ DECLARED_SINGLE = [
 ]
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize("make", DECLARED_SINGLE)
 def test_doubles_are_rounded_to_a_declared_float32_unless_dask_keeps_them(place, make):
     y = make(da.from_array(VALUES, 4))

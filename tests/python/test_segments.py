@@ -97,6 +97,7 @@ def test_long_loops_give_the_results_of_numpy(loop):
     check(loop, GRID, 1 - GRID, x, y)
 
 
+@pytest.mark.sample(4)
 @pytest.mark.parametrize("dtype", ALL_DTYPES)
 def test_arrays_of_every_dtype_and_chunking_are_carried(dtype):
     rng = np.random.default_rng(ALL_DTYPES.index(dtype))
@@ -126,6 +127,7 @@ def test_long_loops_run_on_a_cluster():
             check(loop, GRID, 1 - GRID, x, y)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("takes", [False, True])
 def test_sums_in_a_long_loop_have_the_same_bits_on_a_cluster(takes):
     """A take from the caller's memory consists of other operations in an embedded session."""
@@ -148,6 +150,7 @@ def test_sums_in_a_long_loop_have_the_same_bits_on_a_cluster(takes):
         assert iterate() == embedded
 
 
+@pytest.mark.thorough
 def test_a_loop_may_have_more_steps_than_a_plan_has_operations():
     a, x = np.arange(9), da.arange(9)
     for array in (a, x):
@@ -181,6 +184,7 @@ def test_an_invariant_is_read_and_computed_once():
     assert results[0].explain().count(" memory ") == 1
 
 
+@pytest.mark.thorough
 def test_an_error_names_the_line_of_its_own_iteration():
     def halve(block):
         if block[0] < 2.0**-1000:

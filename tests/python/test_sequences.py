@@ -165,11 +165,11 @@ class Program(RuleBasedStateMachine):
 
 
 @pytest.mark.usefixtures("anywhere")
-def test_any_sequence_gives_what_numpy_gives():
+def test_any_sequence_gives_what_numpy_gives(rounds):
     run_state_machine_as_test(
         Program,
         settings=settings(
-            max_examples=60,
+            max_examples=rounds(60),
             stateful_step_count=30,
             deadline=None,
             derandomize=True,

@@ -127,6 +127,7 @@ def test_servers_as_objects_and_the_backend_of_joblib():
     assert found == "True False\nraised\n"
 
 
+@pytest.mark.thorough
 def test_dasks_own_modules_work_with_ours(tmp_path):
     program = pathlib.Path(__file__).with_name("dask_program.py"), tmp_path / "log"
     expected = output(*program).splitlines()
@@ -140,14 +141,15 @@ def test_data_frames_are_shuffled_without_dasks_workers():
 
 
 def test_dasks_own_cluster_is_never_loaded():
-    code = """
+    found = served("""
         import importlib.util, distributed
         print(importlib.util.find_spec("distributed.scheduler"))
-        import distributed.scheduler
-    """
-    done = run("-m", "tessera", "-c", textwrap.dedent(code))
-    assert done.stdout == "None\n"
-    assert "ModuleNotFoundError" in done.stderr and "own scheduler" in done.stderr
+        try:
+            import distributed.scheduler
+        except ModuleNotFoundError as error:
+            print("own scheduler" in str(error))
+    """)
+    assert found == "None\nTrue\n"
 
 
 def test_without_dask_what_is_not_served_says_so(tmp_path, monkeypatch):
@@ -158,16 +160,13 @@ def test_without_dask_what_is_not_served_says_so(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
     code = """
         import importlib.util, dask.array as da, dask.base, dask.highlevelgraph, dask.utils
-        import contextlib, io, sys
         print(importlib.util.find_spec("dask.dataframe"))
         for attempt in ("import dask.dataframe", "import dask.bag; dask.bag.from_sequence",
                         "dask.highlevelgraph.HighLevelGraph.from_collections('x', {})"):
             try:
                 exec(attempt)
             except Exception as error:
-                with contextlib.redirect_stderr(io.StringIO()) as shown:
-                    sys.excepthook(type(error), error.with_traceback(None), None)
-                print(type(error).__name__, "essera" in shown.getvalue())
+                print(type(error).__name__, "essera" in str(error))
         x = da.arange(4, chunks=2)
         graph = {**x.dask, ("y", 0): (abs, (x.name, 1))}
         print(da.Array(graph, "y", ((2,),), int).compute(), len(dask.base.tokenize(x)))

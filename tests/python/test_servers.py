@@ -159,6 +159,7 @@ def secure_server(root, name):
     return Server(root, tls), str(certificate)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(
     "variable", ["AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE", "REQUESTS_CA_BUNDLE"]
 )

@@ -118,6 +118,7 @@ def resident_bytes():
         return int(file.read().split()[1]) * os.sysconf("SC_PAGESIZE")
 
 
+@pytest.mark.thorough
 def test_small_computes_leave_nothing_behind():
     """TESSERA_EXAMPLES tells how many. To keep one expression of each would take megabytes."""
 
@@ -214,6 +215,7 @@ def uses_jacobi(x):
     return x.explain().count(" call ") > 6
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("name", "threads", "limit"), [("eigh", 1, 80), ("svd", 2, 110)])
 def test_the_largest_matrix_that_is_decomposed_whole_fits_its_worker(name, threads, limit):
     def vectors(n):
@@ -228,6 +230,7 @@ def test_the_largest_matrix_that_is_decomposed_whole_fits_its_worker(name, threa
             assert (vectors(n) ** 2).sum().compute() == pytest.approx(n, rel=1e-4)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("chunks", [(73, 40, 100), (73, 7, 100), (73, 40, (1, 60, 39))])
 def test_numpy_source_beyond_the_memory_limit_is_rechunked(chunks):
     data = np.random.default_rng(0).random((2190, 40, 100), dtype="f4")

@@ -45,6 +45,7 @@ def test_matrices_times_vectors(dtype, order):
             same(x[0] @ y[: shape[1], 1], a[0] @ b[: shape[1], 1])
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("dtype", FLOATS)
 @pytest.mark.parametrize("order", ["C", "F"])
 def test_narrow_and_symmetric_products(dtype, order):

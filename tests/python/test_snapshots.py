@@ -37,6 +37,7 @@ USES = [
 ]
 
 
+@pytest.mark.sample(19)
 @pytest.mark.parametrize("use", USES)
 def test_a_numpy_operand_is_copied(use, anywhere):
     a, data = np.array([3, 1, 2, 0]), np.arange(4)

@@ -93,6 +93,7 @@ def test_searches_take_a_sorter_and_other_dtypes():
     same(da.isin([2**62, 2**62 + 1, -1], large), [False, True, False])
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(("count", "side"), [(1000, "left"), (2**23, "right")])
 def test_a_long_array_is_searched_for_few_values_and_for_many(count, side):
     values = da.arange(count) * 7919 % 2**22
@@ -100,6 +101,7 @@ def test_a_long_array_is_searched_for_few_values_and_for_many(count, side):
     assert (found == 2 * values + 2 * (side == "right")).all()
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize("dtype", ALL)
 def test_unique_has_places_and_counts(dtype):
     for data, x in cases(dtype, (*GRIDS, *LONG[1:3], ((70, 90), (40, 50)))):

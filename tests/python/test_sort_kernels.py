@@ -58,6 +58,7 @@ def check_searches():
                 same(da.digitize(x, ordered, right), np.digitize(data, ordered, right))
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("isa", ["baseline", "avx2", None])
 def test_each_instruction_set_sorts_and_searches(isa):
     if isa is None:

@@ -138,6 +138,7 @@ def random_program(module, delayed, seed, log):
     return [rng.choice(ends)(x) for x in (arrays[-1], *rng.sample(arrays, rng.randint(0, 2)))]
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_random_mixed_graphs_run_no_more_than_in_dask(anywhere, any_size, seed, tmp_path):
     ours, theirs = Log(tmp_path / "ours"), Log(tmp_path / "theirs")
@@ -258,6 +259,7 @@ def test_a_chunk_inside_a_task_waits_for_the_inputs_of_that_task(anywhere, any_s
         assert log.path.read_text().split()[:2] == ["blocker", "chunk"]
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("make", [scipy.sparse.csr_matrix, lambda block: {"sum": block.sum()}])
 def test_undeclared_chunks_are_refused_or_made_in_another_way(anywhere, make):
     x = da.ones((4, 2), chunks=2).map_blocks(make, meta=np.empty((0, 0)))
@@ -293,6 +295,7 @@ def test_tasks_run_in_the_client_if_no_code_may_be_sent(cluster, any_size):
         assert mapped(x + 1, np.negative).max().compute() == -os.getpid() - 1
 
 
+@pytest.mark.sample(4)
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_fused_tasks_run_once_and_give_the_values_of_dask(cluster, seed, tmp_path):
     rng, log, graph = random.Random(seed), Log(tmp_path / "log"), {}

@@ -27,6 +27,7 @@ def axes_of(data):
     return (None, *range(data.ndim), *([(0, 2), (-1, 1)] if data.ndim == 3 else []))
 
 
+@pytest.mark.sample(5)
 @pytest.mark.parametrize("dtype", [*DTYPES, "float16"])
 def test_quantiles_are_exact_over_any_axes(dtype):
     rng = np.random.default_rng(1)

@@ -38,6 +38,7 @@ def write_backwards(file, header, blocks):
     file.write_bytes(header + np.array(starts, "<u4").tobytes() + b"".join(blocks[::-1]))
 
 
+@pytest.mark.sample(11)
 @pytest.mark.parametrize("shape", [EVEN, ODD])
 @pytest.mark.parametrize(
     "settings",

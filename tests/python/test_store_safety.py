@@ -211,6 +211,7 @@ for i in range(number, 24, 2):
 """
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(
     "settings", [{"zarr_format": 2, "chunks": (24, 3)}, {"chunks": 2, "shards": 24}]
 )

@@ -64,6 +64,7 @@ def test_there_may_be_more_members_than_descriptors(tmp_path):
 
 
 # The limit is reached among the members, in the table, and with the last byte.
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("missing_bytes", [50_000, 1000, 1])
 def test_a_file_size_limit_is_an_error_and_keeps_the_old_file(tmp_path, missing_bytes):
     path, array = tmp_path / "s.zip", "da.arange(10_000, chunks=100)"

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import numpy as np
+import pytest
 import tessera.array as da
 from grids import same
 
@@ -43,6 +44,7 @@ def run_with(streams):
     return subprocess.check_output([sys.executable, "-c", code], env=environment).split()
 
 
+@pytest.mark.thorough
 def test_one_stream_and_several_give_the_same_bits():
     one, several = run_with("one"), run_with("several")
     assert [a == b for a, b in zip(one, several, strict=True)] == [True] * 4

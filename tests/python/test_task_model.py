@@ -17,6 +17,7 @@ STEPS = 40
 pytestmark = pytest.mark.filterwarnings("error:compute")
 
 
+@pytest.mark.sample(7)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_programs_in_this_process(seed, tmp_path):
     Program(seed, tmp_path).run(STEPS)
@@ -28,6 +29,7 @@ def client():
         yield made
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("seed", SEEDS[::4])
 def test_programs_on_a_cluster(client, seed, tmp_path):
     Program(seed, tmp_path).run(STEPS)

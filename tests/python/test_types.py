@@ -94,6 +94,7 @@ def assert_reports_only_the_mistakes(words, folder, pattern):
     assert found == {(PROGRAM.name, line) for line in WRONG}, output
 
 
+@pytest.mark.thorough
 def test_mypy_reports_only_the_mistakes(project):
     words = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", os.devnull, "."]
     assert_reports_only_the_mistakes(words, project, r"^(\S+?):(\d+): error")
@@ -107,6 +108,7 @@ def pyright(script):
     return [f"{node}/bin/node", f"{package}/dist/{script}"]
 
 
+@pytest.mark.thorough
 def test_pyright_reports_only_the_mistakes(project):
     words = [*pyright("index.js"), "--pythonpath", sys.executable, "."]
     assert_reports_only_the_mistakes(words, project, r"^ *(\S+?):(\d+):\d+ - error")
@@ -133,6 +135,7 @@ class Editor:
                 return message["result"]
 
 
+@pytest.mark.thorough
 def test_hovering_shows_the_docstrings(tmp_path):
     uses = [
         "da.logaddexp",

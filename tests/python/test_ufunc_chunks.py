@@ -17,6 +17,7 @@ DATA = np.random.default_rng(1).random((6, 8))
 CHUNKINGS = [(2, 8), (4, (1, 4, 3))]  # without and with gaps in the caller's memory
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize(("shape", "chunks"), GRIDS)
 def test_a_chain_has_numpys_values_and_leaves_its_input_alone(anywhere, shape, chunks):
     for dtype in (*DTYPES, "float16", "complex64", "complex128"):

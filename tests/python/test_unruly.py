@@ -112,6 +112,7 @@ def test_a_job_beside_a_crashing_one_finishes(shared, tmp_path, path):
     assert "3 workers were lost" in str(guilty.exception(PATIENCE))
 
 
+@pytest.mark.thorough
 def test_a_call_outlives_any_number_of_crashes_beside_it(shared, tmp_path, path):
     call = shared.submit(unruly.stalling_task, str(path))
     for runs in range(1, 7):

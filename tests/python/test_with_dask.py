@@ -67,6 +67,7 @@ def test_several_files_are_saved_later(tmp_path):
     same([xr.load_dataset(path).t for path in paths], [np.arange(6), -np.arange(6)])
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize(
     ("function", "template"),
     [
@@ -128,6 +129,7 @@ def _weighted_sums(a, b, count):
     return (a * b).sum(-1), a[..., :1] * b[..., -1:] + np.arange(count)
 
 
+@pytest.mark.sample(17)
 @pytest.mark.parametrize("seed", range(60))
 def test_a_gufunc_has_the_values_of_dask_wherever_its_axes_are(seed):
     rng = np.random.default_rng(seed)
@@ -158,6 +160,7 @@ def _sum_and_count_tasks(block, axis, keepdims):
     return block.sum(axis, keepdims=keepdims) + 1000
 
 
+@pytest.mark.sample(4)
 @pytest.mark.parametrize("split_every", [2, 5, 9, 64, {0: 3}, {2: 4, 0: 2}])
 @pytest.mark.parametrize("axis", [0, (2, 0), None])
 def test_a_reduction_has_the_tree_of_dask(axis, split_every):

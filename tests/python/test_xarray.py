@@ -148,6 +148,7 @@ def test_map_blocks_calls_the_function_once_for_each_block_in_memory():
         made.map_blocks(lambda block: block.isel(time=[0]), template=made).compute()
 
 
+@pytest.mark.thorough
 def test_xarray_may_be_imported_after_tessera():
     program = (
         "import tessera.array as da; x = da.arange(4, chunks=2); import xarray as xr;"

@@ -40,6 +40,7 @@ OPERATIONS = {
 }
 
 
+@pytest.mark.sample(9)
 @pytest.mark.parametrize("name", OPERATIONS)
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_result_is_lazy_and_keeps_its_type(kind, name):

@@ -76,6 +76,7 @@ def hide(monkeypatch, *names):
         monkeypatch.setitem(sys.modules, name, None)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(
     ("kind", "anywhere"),
     [*((kind, "embedded") for kind in KINDS), ("NETCDF4", "cluster")],
@@ -326,6 +327,7 @@ def test_elements_of_variable_length_stay_arrays(tmp_path, engine, lengths):
         assert [list(row) for row in ds.v.values] == [list(range(n)) for n in lengths]
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize("kind", ["path", "url", "object"])
 def test_a_damaged_heap_of_strings_is_an_error(server, kind):  # noqa: F811
     names = [f"station {i}" * 40 for i in range(40)]

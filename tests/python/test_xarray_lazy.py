@@ -247,6 +247,7 @@ def check(probe, has_order=True):
         assert (ours.dtype, ours.attrs, ours.name) == (theirs.dtype, theirs.attrs, theirs.name)
 
 
+@pytest.mark.sample(11)
 @pytest.mark.parametrize("use_flox", [False, True] if find_spec("flox") else [False])
 @pytest.mark.parametrize("name", GROUPED)
 def test_groups(name, use_flox):
@@ -254,6 +255,7 @@ def test_groups(name, use_flox):
         check(GROUPED[name], name != "lazy and known")  # whose order xarray changes if lazy
 
 
+@pytest.mark.sample(21)
 @pytest.mark.parametrize("name", OTHER)
 def test_other_work(name):
     check(OTHER[name])

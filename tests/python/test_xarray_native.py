@@ -109,6 +109,7 @@ def assigned(monkeypatch):
     return names
 
 
+@pytest.mark.sample(6)
 @pytest.mark.parametrize("keeps_empty", [False, True])
 @pytest.mark.parametrize(
     ("dtype", "zarr_format", "encoding"),

@@ -106,17 +106,20 @@ def check(name):
     assert not is_array or found.dtype == (object if name == "first" else expected.dtype)
 
 
+@pytest.mark.sample(9)
 @pytest.mark.parametrize("name", DATES | OTHERS)
 def test_work_is_lazy(name):
     check(name)
 
 
+@pytest.mark.thorough
 def test_on_a_cluster(cluster):
     with Client(cluster):
         for name in ("year", "mean", "extremes", "where", "longer", "map_blocks"):
             check(name)
 
 
+@pytest.mark.sample(1)
 @pytest.mark.parametrize(("calendar", "engine"), [("noleap", "netcdf4"), ("360_day", "tessera")])
 def test_files_of_a_model(tmp_path, calendar, engine, anywhere):
     years = [model(calendar, year).drop_vars(["code", "when"]) for year in (2001, 2002)]

@@ -163,6 +163,7 @@ SPELLINGS = {
 }
 
 
+@pytest.mark.sample(10)
 @pytest.mark.parametrize("spelling", SPELLINGS)
 @pytest.mark.parametrize("side", ["source", "target"])
 @pytest.mark.parametrize("chunks", [None, 4])
@@ -289,6 +290,7 @@ def test_a_target_may_have_the_name_of_a_variable(tmp_path, monkeypatch):
     np.testing.assert_array_equal(zarr.open_array("v/v"), VALUES)
 
 
+@pytest.mark.sample(6)
 @pytest.mark.parametrize("name", ["a.zarr", "a.nc"])
 @pytest.mark.parametrize("moved", ["itself", "folder", "marked"])
 @pytest.mark.parametrize("engine", [None, "tessera"])
@@ -405,6 +407,7 @@ REWRITES = {
 }
 
 
+@pytest.mark.sample(8)
 @pytest.mark.filterwarnings("ignore::zarr.errors.UnstableSpecificationWarning")
 @pytest.mark.parametrize("how", REWRITES)
 @pytest.mark.parametrize(("engine", "zarr_format"), [("zarr", 2), ("zarr", 3), ("tessera", 3)])
@@ -421,6 +424,7 @@ def test_a_zarr_variable_that_means_something_else_is_refused(tmp_path, how, eng
                 x.chunk(**OURS).compute()
 
 
+@pytest.mark.sample(2)
 @pytest.mark.filterwarnings("ignore::zarr.errors.UnstableSpecificationWarning")
 @pytest.mark.parametrize(("engine", "zarr_format"), [("zarr", 2), ("zarr", 3), ("tessera", 3)])
 def test_a_chunked_store_may_grow_and_be_labelled(anywhere, tmp_path, engine, zarr_format):

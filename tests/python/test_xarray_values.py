@@ -55,6 +55,7 @@ def runs_no_python(x):
     return not any(hasattr(one, "kernel") for one in _core.lenders(x.session, (x,)))
 
 
+@pytest.mark.sample(5)
 @pytest.mark.filterwarnings("ignore:invalid value")
 @pytest.mark.parametrize("name", WORK)
 def test_times_and_strings(name):
@@ -82,6 +83,7 @@ def test_mask_becomes_nan():
     np.testing.assert_array_equal(x, [0, np.nan, 2])
 
 
+@pytest.mark.sample(2)
 @pytest.mark.parametrize(
     "encoding",
     [

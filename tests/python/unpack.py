@@ -1,29 +1,62 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Lays out the package of a build tree as an installation would: unpack.py BUILD DIRECTORY"""
+"""Lays out the package of a build tree as an installation would: unpack.py BUILD DIRECTORY
+
+A directory that is up to date stays as it is, so that runs at the same time can share it.
+"""
 
 import compileall
+import fcntl
 import pathlib
 import shutil
 import subprocess
 import sys
 import tomllib
 
-source = pathlib.Path(__file__).resolve().parents[2]
-build, site = map(pathlib.Path, sys.argv[1:])
-shutil.copytree(source / "python/tessera", site / "tessera")
-words = ["cmake", "--install", build, "--component", "python", "--prefix", site]
-subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
-# Without bytecode, every process that a test starts would compile the package again.
-if not compileall.compile_dir(site / "tessera", quiet=1):
-    sys.exit("unpack.py: the package does not compile")
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
 
-project = tomllib.loads((source / "pyproject.toml").read_text("utf-8"))["project"]
-version = (source / "include/tessera/version.h").read_text("utf-8").split('TEXT "')[1].split('"')[0]
-info = site / f"tessera_array-{version}.dist-info"
-info.mkdir()
-(info / "METADATA").write_text(
-    f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {version}\n"
-)
-with open(info / "entry_points.txt", "w") as file:
-    for group, entries in project["entry-points"].items():
-        print(f"[{group}]", *map(" = ".join, entries.items()), sep="\n", file=file)
+
+def state_of_inputs(build):
+    paths = [SOURCE / "pyproject.toml", *(SOURCE / "python/tessera").rglob("*")]
+    paths += [*build.glob("bin/*"), *build.glob("lib/*.so*")]
+    files = sorted(path for path in paths if path.is_file() and path.suffix != ".pyc")
+    return "\n".join([sys.version, *(f"{path} {path.stat().st_mtime_ns}" for path in files)])
+
+
+def copy_package(build, site):
+    shutil.copytree(SOURCE / "python/tessera", site / "tessera")
+    words = ["cmake", "--install", build, "--component", "python", "--prefix", site]
+    subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
+    # Without bytecode, every process that a test starts would compile the package again.
+    if not compileall.compile_dir(site / "tessera", quiet=1):
+        sys.exit("unpack.py: the package does not compile")
+
+
+def write_metadata(site):
+    project = tomllib.loads((SOURCE / "pyproject.toml").read_text("utf-8"))["project"]
+    header = (SOURCE / "include/tessera/version.h").read_text("utf-8")
+    version = header.split('TEXT "')[1].split('"')[0]
+    info = site / f"tessera_array-{version}.dist-info"
+    info.mkdir()
+    (info / "METADATA").write_text(
+        f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {version}\n"
+    )
+    with open(info / "entry_points.txt", "w") as file:
+        for group, entries in project["entry-points"].items():
+            print(f"[{group}]", *map(" = ".join, entries.items()), sep="\n", file=file)
+
+
+def main(build, site):
+    site.mkdir(parents=True, exist_ok=True)
+    with open(site / "inputs.txt", "a+") as record:
+        fcntl.flock(record, fcntl.LOCK_EX)
+        record.seek(0)
+        if record.read() != (state := state_of_inputs(build)):
+            record.truncate(0)
+            for folder in [*site.glob("tessera"), *site.glob("tessera_array-*")]:
+                shutil.rmtree(folder)
+            copy_package(build, site)
+            write_metadata(site)
+            record.write(state)
+
+
+main(*map(pathlib.Path, sys.argv[1:]))

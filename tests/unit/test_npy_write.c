@@ -437,7 +437,8 @@ static bool
 run_python(const char *script)
 {
     char command[4096];
-    snprintf(command, sizeof command, "cd '%s' && /usr/bin/python3 -c \"%s\" 2>&1", folder, script);
+    snprintf(command, sizeof command,
+             "cd '%s' && OPENBLAS_NUM_THREADS=1 /usr/bin/python3 -c \"%s\" 2>&1", folder, script);
     return system(command) == 0;
 }
 
