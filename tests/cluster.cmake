@@ -23,7 +23,6 @@ foreach(source IN LISTS shell_scripts)
     tess_add_cluster_test(${stem} COMMAND sh ${source})
 endforeach()
 
-set_tests_properties(cluster.limits PROPERTIES TIMEOUT 1300) # longer than it gives itself
 tess_thorough(cluster.limits)
 
 set(held_calls tsi_exec_run tsi_run_check tsi_pipeline_run)

@@ -70,5 +70,5 @@ tess_add_python_test(oldest_served --oldest --served ${PROJECT_BINARY_DIR} test_
 
 tess_add_test(python.install python COMMAND sh ${python_tests}/install.sh ${PROJECT_BINARY_DIR})
 tess_add_test(python.site python COMMAND sh ${python_tests}/site.sh ${PROJECT_BINARY_DIR})
-set_tests_properties(python.install python.site PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)
+set_tests_properties(python.install python.site PROPERTIES SKIP_RETURN_CODE 77)
 tess_thorough(python.bare_thorough python.oldest python.oldest_served python.install python.site)
