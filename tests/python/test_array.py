@@ -129,6 +129,8 @@ def test_a_missing_method_points_to_the_function_of_its_name():
         with pytest.raises(AttributeError, match=f"no {name}; use {function}") as caught:
             getattr(array, name)
         assert caught.value.obj is None  # or else Python would suggest a similar method too
+    with pytest.raises(AttributeError, match=r"no tolist; call x\.compute"):
+        x.tolist()
     with pytest.raises(AttributeError, match="did you mean reshape"):
         x.reshap(-1)
     with pytest.raises(AttributeError, match=r"no normalize(?!; use)"):  # a helper of da.fft

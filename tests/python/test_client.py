@@ -123,6 +123,11 @@ def test_the_number_of_threads_may_come_from_the_environment_or_a_division(count
         assert list(client.nthreads().values()) == [3]
 
 
+def test_a_negative_number_of_workers_is_refused():
+    with pytest.raises(ValueError, match="n_workers must not be negative"):
+        Client(n_workers=-1)
+
+
 def test_a_cluster_takes_integers_of_numpy():
     with LocalCluster(np.int64(0), np.int32(1), np.float64(0.1)) as cluster:
         assert cluster.worker_count == 0

@@ -75,6 +75,7 @@ def test_any_number_of_chunks_gives_a_small_drawing(shape):
 def test_masks_and_types_of_chunks_are_named():
     masked = da.ma.masked_less(da.ones(4), 0)
     assert parsed(masked)[0]["Data type"] == ["float64, with a mask"]
+    assert parsed(masked)[0]["Chunk type"] == ["numpy.ma.MaskedArray"]
     assert da.ones(4)._repr_html_() in xarray.DataArray(da.ones(4))._repr_html_()
     rows, drawing = parsed(da.from_array(sparse.eye(8, format="coo"), chunks=4))
     assert rows["Chunk type"] == ["sparse.COO"] and "Bytes" not in rows

@@ -179,7 +179,11 @@ class LocalCluster(Cluster):
         if local_directory is not None:
             os.makedirs(absolute(local_directory), exist_ok=True)
         if not re.fullmatch(r"\d+(\.0)?", given := str(threads_per_worker or 0)):
-            raise TypeError(f"LocalCluster: threads_per_worker must be a count, not {given!r}")
+            raise TypeError(
+                f"LocalCluster: threads_per_worker must be a count, not {threads_per_worker!r}"
+            )
+        if n_workers is not None and n_workers < 0:
+            raise ValueError(f"LocalCluster: n_workers must not be negative, but is {n_workers}")
         processors, threads_per_worker = machine.processors(), int(float(given))
         count = n_workers if n_workers is not None else _usual_count(processors, threads_per_worker)
         threads = threads_per_worker or min(

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 GRAPH = "Tessera has no task graph, but x.explain() shows how an array would be computed"
+OF_RESULTS = ("to_numpy", "toarray", "tobytes", "todense", "tofile", "tolist", "values")
 NEAREST = {
     "from_tiledb": "use from_array(), which reads any object that can be sliced",
     "optimize": GRAPH,
@@ -28,6 +29,8 @@ def attribute_error(what: str, name: str, names: Iterable[str]) -> AttributeErro
     """The error for `name`, which `what` has not."""
     if name in NEAREST:
         return AttributeError(f"{what} has no {name}; {NEAREST[name]}")
+    if what == "an array" and name in OF_RESULTS:
+        return AttributeError(f"{what} has no {name}; call x.compute() first", name=name)
     for part in ("", ".ma", ".linalg", ".fft") if what == "an array" and name[:1] != "_" else ():
         found = getattr(sys.modules.get(f"tessera.array{part}"), "__dict__", {}).get(name)
         if callable(found) and (not part or hasattr(getattr(np, part[1:]), name)):

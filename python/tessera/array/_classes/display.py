@@ -128,7 +128,7 @@ def html(x: Array) -> str:
         "Shape": [str(shape), str(chunk)],
         "Chunks": [f"{math.prod(counts):,}{factors}" if all(counts) else "unknown"],
         "Data type": [escape(str(x.dtype)) + ", with a mask" * np.ma.isMaskedArray(x._meta)],
-        "Chunk type": [escape(_chunk_type(x))],
+        "Chunk type": [escape(_chunk_type(x).replace("numpy.Masked", "numpy.ma.Masked"))],
     }
     table = "<tr><th></th><th>Array</th><th>Chunk</th></tr>"
     for name, cells in rows.items():
