@@ -19,7 +19,8 @@ target_link_options(tessera-bench PRIVATE -Wl,--wrap=zmq_connect)
 set(libexec ${PROJECT_BINARY_DIR}/libexec/tessera)
 file(MAKE_DIRECTORY ${libexec})
 file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/peer ${libexec}/peer SYMBOLIC)
-file(GLOB peers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/peer/*.py)
+file(GLOB peers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/peer/*.py
+                                  ${CMAKE_CURRENT_SOURCE_DIR}/peer/*.txt)
 install(FILES ${peers} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/tessera/peer)
 
 # Their inner loops may fuse multiplications and additions, and need not raise what nobody reads.

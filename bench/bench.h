@@ -64,6 +64,7 @@ struct bench {
     bool once;
     // Each run is a new process, so the first one counts too, unless only one is asked for.
     bool starts_cold;
+    bool runs_only_by_name; // its own or its suite's; `all` leaves it out
     int64_t size;
     int64_t quick_size; // with --quick
     int threads;        // 0: all that the process may use
@@ -113,6 +114,7 @@ extern const struct bench_suite bench_suite_stores;
 extern const struct bench_suite bench_suite_workloads;
 extern const struct bench_suite bench_suite_graphs;
 extern const struct bench_suite bench_suite_programs;
+extern const struct bench_suite bench_suite_workflows;
 
 // bench_suites.c: all suites, in the order of the list; ends with NULL.
 extern const struct bench_suite *const bench_suites[];

@@ -51,9 +51,9 @@ static bool
 is_chosen(const struct bench_command *command, const struct bench_suite *suite,
           const struct bench *bench)
 {
-    bool named = command->name_count == 0;
+    bool named = command->name_count == 0 && !bench->runs_only_by_name;
     for (int i = 0; i < command->name_count && !named; i++) {
-        named = strcmp(command->names[i], "all") == 0 ||
+        named = (strcmp(command->names[i], "all") == 0 && !bench->runs_only_by_name) ||
                 strcmp(command->names[i], suite->name) == 0 ||
                 strcmp(command->names[i], bench->name) == 0;
     }

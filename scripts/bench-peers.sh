@@ -6,15 +6,29 @@
 #
 #   build/release/bin/tessera-bench run all --peers
 #
+# `sh scripts/bench-peers.sh workflows` instead installs the pinned libraries of the suite
+# `workflows` into build/workflow-env, which needs Python 3.11.
+#
 # An installed tessera-bench is told of them by TESSERA_BENCH_PYTHON=$PWD/build/bench-env/bin/python.
 # The Redis that a bench needs it starts itself, on a socket of its own.
 
 set -eu
 
 cd "$(dirname "$0")/.."
-env=build/bench-env
-sh scripts/install-deps.sh bench
+case ${1:-} in
+"")
+    env=build/bench-env requirements=requirements.txt
+    sh scripts/install-deps.sh bench
+    ;;
+workflows)
+    env=build/workflow-env requirements=requirements-workflows.txt
+    ;;
+*)
+    echo "usage: sh scripts/bench-peers.sh [workflows]" >&2
+    exit 2
+    ;;
+esac
 [ -x "$env/bin/python" ] || python3 -m venv "$env"
 "$env/bin/python" -m pip install --quiet --disable-pip-version-check --upgrade \
-    -r bench/peer/requirements.txt
+    -r "bench/peer/$requirements"
 "$env/bin/python" bench/peer/versions.py

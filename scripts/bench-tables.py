@@ -13,6 +13,8 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent
 RESULTS = TOP / "bench/results/run.json"
+# The suite `workflows` needs an environment of its own, so it is published as a separate run.
+WORKFLOWS = TOP / "bench/results/workflows.json"
 SOURCE_SUITES = ("expressions", "cluster", "xarray", "programs", "workloads")
 HEADLINES = ("python-main-rng", "python-cluster-rng", "program-heat", "program-runge-kutta",
              "python-chunks", "python-map", "python-tasks")
@@ -22,6 +24,7 @@ SWEEPS = {
     "Core expressions on two workers": lambda row: row["suite"] == "cluster",
     "xarray jobs": lambda row: row["suite"] == "xarray",
     "Whole programs": lambda row: row["suite"] == "programs",
+    "Workflows of libraries": lambda row: row["suite"] == "workflows",
 }
 COLOURS = {"dask-threads": "#e69f00", "numpy": "#0072b2", "dask-distributed": "#d55e00",
            "frisky": "#009e73", "dask-flox": "#cc79a7", "others": "#666666"}
@@ -40,9 +43,19 @@ def compact(value, key=None):
     return float(f"{value:.4g}") if isinstance(value, float) else value
 
 
-def join(paths):
-    parts = [compact(json.loads(Path(path).read_bytes())) for path in paths]
-    parts.sort(key=lambda part: part["started"])
+def read(path):
+    return compact(json.loads(Path(path).read_bytes()))
+
+
+def has_workflows(part):
+    found = {row["suite"] == "workflows" for row in part["benches"]}
+    if len(found) > 1:
+        raise ValueError("the suite `workflows` must be in a document of its own")
+    return True in found
+
+
+def join(parts):
+    parts = sorted(parts, key=lambda part: part["started"])
     versions = {name: text for part in parts for name, text in part["versions"].items()}
     for part in parts:
         if part["quick"]:
@@ -56,6 +69,16 @@ def join(paths):
     rows = {row["name"]: row for part in parts for row in part["benches"]}
     command = "; ".join(dict.fromkeys(part["command"] for part in parts))
     return parts[0] | {"command": command, "versions": versions, "benches": list(rows.values())}
+
+
+def renewed(path, parts):
+    """Return the run that `parts` make up, or else the published one, or None."""
+    if not parts:
+        return join([read(path)]) if path.exists() else None
+    run = join(parts)
+    if commit := os.environ.get("BENCH_COMMIT"):
+        run["versions"]["Tessera"] = f"{run['versions'].get('Tessera', '')} at commit {commit}".strip()
+    return run
 
 
 def as_lines(run):
@@ -147,10 +170,10 @@ def over_better_peer(row):
     return min((peer["ratio"] for peer in held if "ratio" in peer), default=None)
 
 
-def summary(run):
+def summary(all_rows):
     lines = []
     for title, is_in in SWEEPS.items():
-        rows = [row for row in run["benches"] if is_in(row)]
+        rows = [row for row in all_rows if is_in(row)]
         ratios = {row["name"]: found for row in rows if (found := over_better_peer(row))}
         dask = [peer["ratio"] for row in rows for peer in peers(row)
                 if peer["name"].startswith("dask") and "ratio" in peer]
@@ -180,15 +203,22 @@ def headlines(run):
     return markdown(lines) if lines else ""
 
 
-def xarray_table(run):
-    def cell(side):
-        peak = side.get("peak_resident_bytes")
-        return own(side | {"unit": "s"}) + (f", {peak / 1e6:,.0f} MB" if peak else "")
+def time_and_memory(side):
+    peak = side.get("peak_resident_bytes")
+    return own(side | {"unit": "s"}) + (f", {peak / 1e6:,.0f} MB" if peak else "")
 
+
+def xarray_table(run):
     lines = [{"Benchmark": f"`{row['name']}`", "Job": work(row),
-              "Dask": "".join(map(cell, peers(row))), "Tessera": cell(row)}
+              "Dask": "".join(map(time_and_memory, peers(row))), "Tessera": time_and_memory(row)}
              for row in run["benches"] if row["suite"] == "xarray"]
     return markdown(lines) if lines else ""
+
+
+def workflow_table(run):
+    return markdown([{"Row": f"`{row['name']}`", "Dask": "".join(map(time_and_memory, peers(row))),
+                      "Tessera": time_and_memory(row), "Speed-up": "".join(map(ratio, peers(row)))}
+                     for row in run["benches"]])
 
 
 def chart(run):
@@ -239,27 +269,44 @@ def filled(page, **blocks):
     return text
 
 
-def main(paths):
-    run = join(paths or [RESULTS])
-    if paths and (commit := os.environ.get("BENCH_COMMIT")):
-        run["versions"]["Tessera"] = f"{run['versions'].get('Tessera', '')} at commit {commit}".strip()
+def origin(run):
     machine = "{processor}, {processors} processors, {system}".format(**run["machine"])
-    where = (f"Tessera {run['versions'].get('Tessera', '')}, measured on {run['started'][:10]}: "
-             f"{machine}, {run['versions']['kernels']} kernels.")
+    return (f"Tessera {run['versions'].get('Tessera', '')}, measured on {run['started'][:10]}: "
+            f"{machine}, {run['versions']['kernels']} kernels.")
+
+
+def command_and_versions(run):
     versions = "; ".join(f"{name} {text}" for name, text in run["versions"].items())
+    return [f"`{run['command']}`", textwrap.fill(f"{versions}.", 120, break_on_hyphens=False)]
+
+
+def main(paths):
+    parts = list(map(read, paths))
+    ordinary = [part for part in parts if not has_workflows(part)]
+    run = renewed(RESULTS, ordinary)
+    if run is None:
+        raise ValueError(f"{RESULTS} is missing")
+    workflows = renewed(WORKFLOWS, list(filter(has_workflows, parts)))
+    where, overview, details = origin(run), [summary(run["benches"])], []
+    if workflows:
+        overview = [summary(run["benches"] + workflows["benches"]),
+                    f"The workflows are from a separate run of {origin(workflows)}"]
+        details = [origin(workflows), workflow_table(workflows), *command_and_versions(workflows)]
     figure = "![All ratios against peers, sorted](reference/ratios.svg)"
     files = {
         RESULTS: as_lines(run),
         "docs/reference/ratios.svg": chart(run),
-        "README.md": filled("README.md", bench=[where, headlines(run), summary(run)]),
+        "README.md": filled("README.md", bench=[where, headlines(run), *overview]),
         "docs/reference/xarray.md": filled("docs/reference/xarray.md", xarray=[xarray_table(run)]),
-        "docs/PERFORMANCE.md": filled("docs/PERFORMANCE.md", summary=[where, summary(run), figure]),
+        "docs/PERFORMANCE.md": filled("docs/PERFORMANCE.md", summary=[where, *overview, figure]),
         "docs/reference/benchmarks.md": filled(
             "docs/reference/benchmarks.md",
-            bench=[tables(run), "### Commands and versions", f"`{run['command']}`",
-                   textwrap.fill(f"{versions}.", 120)],
-            profile=[os.environ.get("BENCH_PROFILE")]),
+            bench=[tables(run), "### Commands and versions", *command_and_versions(run)],
+            workflows=details,
+            profile=[os.environ.get("BENCH_PROFILE") if ordinary else None]),
     }
+    if workflows:
+        files[WORKFLOWS] = as_lines(workflows)
     for name, text in files.items():
         (TOP / name).write_text(text, "utf-8")
 

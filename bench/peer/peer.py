@@ -7,11 +7,13 @@ import atexit
 import contextlib
 import importlib
 import os
+import re
 import shutil
 import sys
 import tempfile
 import threading
 import time
+from pathlib import Path
 
 # A peer may be imported by processes that it starts, which have arguments of their own.
 ARGUMENTS = sys.argv[1:] if len(sys.argv) == 4 and sys.argv[2].isdigit() else ["", "1", "1"]
@@ -49,6 +51,27 @@ def scratch_file():
     room = tempfile.mkdtemp(prefix="tessera-bench-")
     atexit.register(shutil.rmtree, room, True)
     return os.path.join(room, "x.npy")
+
+
+def shared_room(suite, write):
+    """Return the directory that the contestants of one tessera-bench share.
+
+    The first one that needs it calls `write` with it, and removes it at its end. They run in turn.
+    """
+    started = Path(f"/proc/{os.getppid()}/stat").read_text().rpartition(")")[2].split()[19]
+    prefix = f"tessera-bench-{suite}-{os.getppid()}-{started}-{SIZE}-"
+    for room in Path(tempfile.gettempdir()).glob(f"{prefix}*"):
+        if room.lstat().st_uid == os.getuid():
+            return room
+    room = Path(tempfile.mkdtemp(prefix=prefix))
+    atexit.register(shutil.rmtree, room, True)
+    write(room)
+    return room
+
+
+def peak_bytes():
+    """Return the peak resident memory. Unlike ru_maxrss, it excludes that of the parent process."""
+    return int(re.search(r"VmHWM:\s*(\d+)", Path("/proc/self/status").read_text())[1]) * 1024
 
 
 def _add_entry_points(room, project_file):

@@ -10,16 +10,20 @@ import re
 import shutil
 import subprocess
 
+import workflow_packages
+
 versions = {"Python": platform.python_version()}
-for title, name in (("NumPy", "numpy"), ("Dask", "dask"),
-                    ("Dask distributed", "distributed"), ("Frisky", "frisky"),
-                    ("dask-array", "dask-array"), ("mpi4py", "mpi4py"),
-                    ("pyFFTW", "pyfftw"), ("SciPy", "scipy"),
-                    ("zarr-python", "zarr"), ("h5py", "h5py"), ("TensorStore", "tensorstore"),
-                    ("xarray", "xarray"), ("flox", "flox"), ("JAX", "jax"), ("Numba", "numba"),
-                    ("Celery", "celery"), ("redis (Python)", "redis")):
+titles = {"NumPy": "numpy", "Dask": "dask", "Dask distributed": "distributed", "Frisky": "frisky",
+          "dask-array": "dask-array", "mpi4py": "mpi4py", "pyFFTW": "pyfftw", "SciPy": "scipy",
+          "zarr-python": "zarr", "h5py": "h5py", "TensorStore": "tensorstore", "xarray": "xarray",
+          "flox": "flox", "JAX": "jax", "Numba": "numba", "Celery": "celery",
+          "redis (Python)": "redis"}
+for title, name in titles.items():
     with contextlib.suppress(importlib.metadata.PackageNotFoundError):
         versions[title] = importlib.metadata.version(name)
+if not workflow_packages.missing():  # this is the environment of the suite `workflows`
+    versions |= {name: text for name, text in workflow_packages.installed().items()
+                 if name not in titles.values()}
 for title, program in (("Open MPI", "mpirun"), ("Redis", "redis-server")):
     if shutil.which(program):
         answer = subprocess.run([program, "--version"], capture_output=True, text=True,

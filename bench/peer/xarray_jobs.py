@@ -9,19 +9,25 @@ to having the result, and its peak resident memory is the note `peak`. Tessera's
 that it wrote, is compared with Dask's in the second run of a row.
 """
 
-import atexit
 import gc
 import multiprocessing
 import os
-import re
 import shutil
-import tempfile
 import time
 import warnings
 from concurrent.futures import ProcessPoolExecutor
-from pathlib import Path
 
-from peer import JOB, SIZE, THREADS, assert_same, find_built_package, need, serve_sources
+from peer import (
+    JOB,
+    SIZE,
+    THREADS,
+    assert_same,
+    find_built_package,
+    need,
+    peak_bytes,
+    serve_sources,
+    shared_room,
+)
 
 LIBRARY = JOB.partition("-")[0]
 MAP = (144, 288)
@@ -62,22 +68,6 @@ def write_maps(room):
     os.sync()
 
 
-def find_room():
-    """Return the directory that the contestants of one tessera-bench share.
-
-    The first one that needs it writes the data, and removes it at its end. They run in turn.
-    """
-    started = Path(f"/proc/{os.getppid()}/stat").read_text().rpartition(")")[2].split()[19]
-    prefix = f"tessera-bench-xarray-{os.getppid()}-{started}-{SIZE}-"
-    for room in Path(tempfile.gettempdir()).glob(f"{prefix}*"):
-        if room.lstat().st_uid == os.getuid():
-            return room
-    room = Path(tempfile.mkdtemp(prefix=prefix))
-    atexit.register(shutil.rmtree, room, True)
-    in_new_process(write_maps, room)
-    return room
-
-
 def evaluate(library, source, room):
     """Return the seconds and the peak memory of a job. Its result is left in `room / library`."""
     out = room / library
@@ -92,7 +82,7 @@ def evaluate(library, source, room):
         result = eval(last, scope)
         values = result.values if isinstance(result, xr.DataArray) else None
         seconds = time.perf_counter() - start
-    peak = int(re.search(r"VmHWM:\s*(\d+)", Path("/proc/self/status").read_text())[1]) * 1024
+    peak = peak_bytes()
     if values is not None:
         np.save(out / "result.npy", values)
     (out / "source").write_text(source)
@@ -125,7 +115,7 @@ class Runner:
         self.source, self.count = None, 0
 
     def __call__(self, source):
-        room = find_room()
+        room = shared_room("xarray", lambda room: in_new_process(write_maps, room))
         self.count = self.count + 1 if source == self.source else 1
         self.source = source
         seconds, peak = in_new_process(evaluate, LIBRARY, source, room)

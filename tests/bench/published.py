@@ -41,8 +41,10 @@ def publish(room, *parts):
 
 
 def check_one_run_is_published():
-    (path,) = (TOP / "bench/results").iterdir()
-    run("report", path)
+    path = TOP / "bench/results/run.json"
+    for published in path.parent.iterdir():
+        assert published.name in ("run.json", "workflows.json")
+        run("report", published)
     page = (TOP / "docs/reference/benchmarks.md").read_text("utf-8")
     tables = page.split("<!-- bench: begin -->")[1].split("<!-- bench: end -->")[0]
     names = re.findall(r"^\| `(\S+)` \|", tables, re.MULTILINE)
@@ -72,6 +74,27 @@ def check_tables(room):
     assert publish(room).returncode == 0 and (room / PAGES[2]).read_text("utf-8") == page
 
 
+def workflow(name, ratio):
+    dask = {"name": "dask-threads", "kind": "peer", "ratio": ratio} | series([ratio])
+    return bench(name, [1.0], suite="workflows", rivals=[dask])
+
+
+def check_workflows_are_a_separate_run(room):
+    before = (room / "bench/results/run.json").read_bytes()
+    rows = workflow("slow", 0.5), workflow("usual", 2.0), workflow("fast", 27.0)
+    answer = publish(room, part(*rows, started="2026-02-03T00:00:00Z"))
+    assert answer.returncode == 0, answer.stderr
+    assert (room / "bench/results/run.json").read_bytes() == before
+    run("report", room / "bench/results/workflows.json")
+    assert publish(room).returncode == 0
+    readme, _, page, _ = ((room / name).read_text("utf-8") for name in PAGES)
+    assert "| Workflows of libraries (3) | 1 of 3 | 2.00 × | 3.00 × | `slow` 0.50 × |" in readme
+    assert "measured on 2026-01-01" in readme and "measured on 2026-02-03" in readme
+    assert "| `slow` | 500 ms, 10 MB | 1.00 s, 10 MB | **0.50 ×** |" in page
+    answer = publish(room, part(rows[0], expression("other", 1.0, 1.0)))
+    assert answer.returncode == 1 and "of its own" in answer.stderr
+
+
 def check_refusals(room):
     before = (room / "bench/results/run.json").read_bytes()
     for word, change in (("days", {"started": "2026-01-02T00:00:00Z"}), ("quick", {"quick": True}),
@@ -91,6 +114,7 @@ def main():
         for file in (*PAGES, "scripts/bench-tables.sh", "scripts/bench-tables.py"):
             shutil.copy(TOP / file, room / file)
         check_tables(room)
+        check_workflows_are_a_separate_run(room)
         check_refusals(room)
 
 

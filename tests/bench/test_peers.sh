@@ -39,6 +39,18 @@ if grep 'peak 0' run.html; then
     fail "the page shows a peak that was not measured"
 fi
 
+# The workflows run only by name, and say which packages they lack.
+runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run all --only 'workflow-*' \
+    --json none.json
+if grep -q '"suite"' none.json; then
+    fail "a workflow ran without being named"
+fi
+printf '#!/bin/sh\nexec python3 -B -S "$@"\n' >bare
+chmod +x bare
+runs 0 env TESSERA_BENCH_PYTHON="$room/bare" "$bin/tessera-bench" run workflows
+says "requirements-workflows.txt is not installed: anndata, dask,"
+says "xskillscore, zarr"
+
 python=$TESSERA_SOURCE/build/python-env/bin/python
 [ -x "$python" ] || python=python3
 "$python" -c 'import numpy' 2>/dev/null || exit 77
