@@ -68,6 +68,12 @@ TESS_API tess_array *tess_histogramdd(tess_array *const *coordinates, tess_array
 // fails with TESS_EINVAL if an element is negative.
 TESS_API tess_array *tess_bincount(tess_array *x, tess_array *weights, int64_t length);
 
+// Counts like tess_bincount() along the last axis of `x`, separately for each index of the other
+// axes, which keep their chunks. The last axis of the result has `length` elements. The result is
+// int64, or float64 with `weights`, which must be real. Elements outside the bins are not counted.
+// Fails with TESS_EINVAL if `length` is negative.
+TESS_API tess_array *tess_bincount_rows(tess_array *x, tess_array *weights, int64_t length);
+
 // Returns the bin index of each element as int64: the number of `edges` that it has passed. The
 // edges may be increasing or decreasing. An element equal to an edge belongs to the bin with the
 // larger values, or to the one with the smaller values if `right` is true.
@@ -81,6 +87,7 @@ TESS_END
 #define tess_histogram2d(...) TESS_SITED_ARRAY((tess_histogram2d)(__VA_ARGS__))
 #define tess_histogramdd(...) TESS_SITED_ARRAY((tess_histogramdd)(__VA_ARGS__))
 #define tess_bincount(...) TESS_SITED_ARRAY((tess_bincount)(__VA_ARGS__))
+#define tess_bincount_rows(...) TESS_SITED_ARRAY((tess_bincount_rows)(__VA_ARGS__))
 #define tess_digitize(...) TESS_SITED_ARRAY((tess_digitize)(__VA_ARGS__))
 
 #endif

@@ -6,6 +6,7 @@ import math
 import numpy as np
 import pytest
 import tessera.array as da
+from tessera.array._base.calls import make
 from tessera.distributed import Client
 
 BINS = 2**21 + 3
@@ -55,3 +56,22 @@ def test_histograms_skip_what_is_outside():
 def test_a_negative_label_is_refused():
     with pytest.raises(ValueError, match="negative element -1"):
         da.bincount(da.asarray([3, -1]), minlength=BINS).compute()
+
+
+@pytest.mark.parametrize("chunks", [-1, (2, 3, 700), (1, 4, (0, 5, 1200, 95)), (3, 2, 3)])
+def test_each_row_has_its_own_bins(chunks):
+    rng = np.random.default_rng(0)
+    labels = rng.integers(-2, 12, (3, 4, 1300))
+    for kind, weight_kind in ("i8", None), ("i1", "f4"), ("u8", "i2"), ("?", "f2"), ("i4", "f8"):
+        a, w = labels.astype(kind), rng.integers(0, 9, labels.shape).astype(weight_kind)
+        hits = a[..., None] == np.arange(10)
+        want = hits.sum(2) if weight_kind is None else (hits * w[..., None].astype(float)).sum(2)
+        x = da.from_array(a, chunks)
+        made = make.bincount_rows(x, weight_kind and da.from_array(w, 500), 10)
+        assert made.chunks[:2] == x.chunks[:2]
+        np.testing.assert_array_equal(made.compute(), want, strict=True)
+    assert make.bincount_rows(x[0, :, :0], None, 2).compute().tolist() == [[0, 0]] * 4
+    assert make.bincount_rows(x, None, 0).compute().shape == (3, 4, 0)
+    for arguments in (x / 2, None, 3), (x, x + 1j, 3), (x, x[0], 3), (x, None, -1):
+        with pytest.raises((TypeError, ValueError), match="bincount_rows"):
+            make.bincount_rows(*arguments)

@@ -277,6 +277,48 @@ TSI_BUILD(bincount, tess_array *x, tess_array *weights, int64_t length)
                                                    : tally(x, weights, length, space.name);
 }
 
+// Each chunk of a row gets its own bins, on a further axis that is then summed.
+static tess_array *
+count_rows(tess_array *x, tess_array *weights, int64_t length)
+{
+    const int last = x->grid.ndim - 1;
+    struct tsi_grid grid = x->grid;
+    struct tsi_axis *row = &grid.axis[last];
+    if (row->count > 1 && (grid.ndim == TESS_NDIM_MAX || tsi_axis_chunk_size_max(row) < length)) {
+        *row = tsi_axis_regular(row->size, grid.ndim == TESS_NDIM_MAX ? TESS_WHOLE_AXIS : length);
+    }
+    struct tsi_grid sums = grid;
+    if (row->count > 1) {
+        sums.axis[sums.ndim++ - 1] = tsi_axis_regular(row->count, 1);
+    }
+    sums.axis[sums.ndim - 1] = tsi_axis_regular(length, TESS_WHOLE_AXIS);
+    const struct tsi_call_input inputs[] = {
+        tsi_call_chunks(tsi_array_rechunk(x, &grid)),
+        tsi_call_chunks(tsi_array_rechunk(weights != NULL ? weights : x, &grid))};
+    const struct tsi_step step = {TSI_RUN(tally_rows, 0), .grid = &sums, .loop = &grid,
+                                  .dtype = weights != NULL ? TESS_F64 : TESS_I64};
+    tess_array *made = tsi_step_make(step, inputs, weights != NULL ? 2 : 1);
+    return row->count > 1 ? tess_sum(made, TESS_AXIS(last)) : made;
+}
+
+TSI_BUILD(bincount_rows, tess_array *x, tess_array *weights, int64_t length)
+{
+    if (tsi_dtype_kind(tsi_dtype_part(x->dtype)) == TSI_KIND_FLOAT) {
+        return tsi_builder_fail(builder, x, TESS_EDTYPE, "the elements must be integers");
+    }
+    if (x->grid.ndim == 0 || length < 0) {
+        return length < 0 ? tsi_builder_fail(builder, x, TESS_EINVAL, "the length is negative")
+                          : tsi_builder_fail(builder, x, TESS_ESHAPE, "an axis is required");
+    }
+    if (weights == NULL) {
+        return count_rows(x, NULL, length);
+    }
+    tess_array *bad = tsi_array_bad_complex(weights, builder->name);
+    bad = bad != NULL ? bad : tsi_array_bad_shape(weights, &x->grid, builder->name, "the weights");
+    return bad != NULL ? bad
+                       : count_rows(x, tess_cast(weights, tsi_dtype_wide(weights->dtype)), length);
+}
+
 static tess_array *
 find_bins(const struct space *space, tess_shape *shape, int64_t *bins)
 {

@@ -254,3 +254,43 @@ tsi_function_tally(tess_task *task)
     }
     return add_all(task, edges, weights, continues ? last->data : NULL);
 }
+
+// Row `row` of a box whose rows have `length` elements.
+static tess_box
+row_of(const tess_box *box, int64_t row, int64_t length)
+{
+    char *data = (char *)box->data + row * length * (int64_t)tess_dtype_bytes(box->dtype);
+    return (tess_box){data, box->dtype, 1, length, .size = {length}, .shape = {length}};
+}
+
+// Inputs: the labels, and the weights if there are any. Each row has its own bins.
+tess_status
+tsi_function_tally_rows(tess_task *task)
+{
+    const tess_box *x = &task->inputs[0];
+    const tess_box *weights = task->input_count > 1 ? &task->inputs[1] : NULL;
+    const tess_box *out = &task->results[0];
+    if (x->ndim < 1 || out->ndim < 1 || out->count == 0 || !tsi_dtype_is_real((int)x->dtype) ||
+        out->dtype != (weights != NULL ? TESS_F64 : TESS_I64) ||
+        (weights != NULL &&
+         (!tsi_dtype_is_real((int)weights->dtype) || weights->count != x->count))) {
+        return out->count == 0 ? TESS_OK : tsi_function_refuse(task);
+    }
+    const int64_t length = x->size[x->ndim - 1];
+    const int64_t bins = out->size[out->ndim - 1];
+    if (tsi_saturate_multiply_i64(out->count / bins, length) != x->count) {
+        return tsi_function_refuse(task);
+    }
+    memset(out->data, 0, (size_t)out->count * sizeof(uint64_t));
+    for (int64_t row = 0; row < out->count / bins && length > 0; row++) {
+        const tess_box labels = row_of(x, row, length);
+        const tess_box addends = row_of(weights != NULL ? weights : x, row, length);
+        const tess_box sums = row_of(out, row, bins);
+        for (int64_t at = 0; at < length; at += TSI_ORDINAL_TILE) {
+            int64_t room[TSI_ORDINAL_TILE];
+            add_tile(view_tile(&labels, at, TESS_I64, room), tsi_ordinal_tile(length - at),
+                     weights != NULL ? &addends : NULL, at, &sums, NULL);
+        }
+    }
+    return TESS_OK;
+}
