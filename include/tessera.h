@@ -65,6 +65,7 @@
 #include "tessera/solve.h"
 #include "tessera/fft.h"
 #include "tessera/filter.h"
+#include "tessera/ndimage.h"
 #include "tessera/function.h"
 #include "tessera/apply.h"
 #include "tessera/buffer.h"

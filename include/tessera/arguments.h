@@ -98,6 +98,8 @@ tess_rounded_given(void)
 #define TESS_EACH_6(A, B, C, D, E, F, a, b, c, d, e, f) A(a), B(b), C(c), D(d), E(e), F(f)
 #define TESS_EACH_7(A, B, C, D, E, F, G, a, b, c, d, e, f, g)                                      \
     A(a), B(b), C(c), D(d), E(e), F(f), G(g)
+#define TESS_EACH_8(A, B, C, D, E, F, G, H, a, b, c, d, e, f, g, h)                                \
+    A(a), B(b), C(c), D(d), E(e), F(f), G(g), H(h)
 // NOLINTEND(bugprone-macro-parentheses)
 
 #define TESS_ARGS_1(a, ...) TESS_ARGS(1, (TESS_GIVEN_##a), __VA_ARGS__)
@@ -115,6 +117,9 @@ tess_rounded_given(void)
 #define TESS_ARGS_7(a, b, c, d, e, f, g, ...)                                                      \
     TESS_ARGS(7, (TESS_GIVEN_##a, TESS_GIVEN_##b, TESS_GIVEN_##c, TESS_GIVEN_##d, TESS_GIVEN_##e,  \
                   TESS_GIVEN_##f, TESS_GIVEN_##g), __VA_ARGS__)
+#define TESS_ARGS_8(a, b, c, d, e, f, g, h, ...)                                                   \
+    TESS_ARGS(8, (TESS_GIVEN_##a, TESS_GIVEN_##b, TESS_GIVEN_##c, TESS_GIVEN_##d, TESS_GIVEN_##e,  \
+                  TESS_GIVEN_##f, TESS_GIVEN_##g, TESS_GIVEN_##h), __VA_ARGS__)
 // clang-format on
 
 #endif

@@ -4,52 +4,17 @@
 // offset in memory, so any number of axes is one loop along the rows of the result.
 
 #include "engine/base/saturate.h"
-#include "engine/function/function.h"
 #include "engine/kernel/chosen.h"
 #include "engine/kernel/stencil.h"
-
-// Elements between two looks at whether the task is still wanted.
-enum { RUN_MAX = 4096 };
+#include "engine/ops/signal/sliding_kernel.h"
 
 static bool
 fits(const tess_box *x, const tess_box *weights, const tess_box *result)
 {
     const tess_dtype dtype = x->dtype;
-    bool is_fit = (dtype == TESS_F32 || dtype == TESS_F64 || dtype == TESS_I64) &&
-                  weights->dtype == dtype && result->dtype == dtype && weights->ndim == x->ndim &&
-                  result->ndim == x->ndim && weights->count > 0 && result->count > 0;
-    for (int a = 0; is_fit && a < x->ndim; a++) {
-        is_fit = x->size[a] == result->size[a] + weights->size[a] - 1;
-    }
-    return is_fit;
-}
-
-// Where the element number `index` of `part` is in `x`, if both begin together.
-static int64_t
-offset_in(const tess_box *x, const tess_box *part, int64_t index)
-{
-    int64_t offset = 0;
-    int64_t step = 1;
-    for (int a = x->ndim - 1; a >= 0; a--) {
-        offset += index % part->size[a] * step;
-        index /= part->size[a];
-        step *= x->size[a];
-    }
-    return offset;
-}
-
-// A row goes on through the last axes along which there is one weight.
-static int64_t
-row_length(const tess_box *weights, const tess_box *result)
-{
-    int64_t length = 1;
-    for (int a = result->ndim - 1; a >= 0; a--) {
-        length *= result->size[a];
-        if (weights->size[a] > 1) {
-            break;
-        }
-    }
-    return length;
+    return (dtype == TESS_F32 || dtype == TESS_F64 || dtype == TESS_I64) &&
+           weights->dtype == dtype && result->dtype == dtype &&
+           tsi_sliding_fits(x, weights, result);
 }
 
 struct tsi_resources
@@ -76,18 +41,18 @@ tsi_function_correlate(tess_task *task)
         return TESS_ENOMEM;
     }
     for (int64_t k = 0; k < weights->count; k++) {
-        offsets[k] = offset_in(x, weights, k);
+        offsets[k] = tsi_sliding_offset(x, weights, k);
     }
     const struct tsi_stencil stencil = {x->dtype, weights->count, weights->data, offsets};
     tsi_stencil_loop *loop = TSI_CHOSEN(tsi_isa_stencil);
     const int64_t bytes = (int64_t)tess_dtype_bytes(x->dtype);
-    const int64_t row = row_length(weights, result);
+    const int64_t row = tsi_sliding_row(weights, result);
     for (int64_t at = 0, run; at < result->count; at += run) {
         if (task->is_cancelled(task)) {
             return TESS_ECANCELLED;
         }
-        run = row - at % row < RUN_MAX ? row - at % row : RUN_MAX;
-        loop(&stencil, run, (char *)x->data + offset_in(x, result, at) * bytes,
+        run = tsi_number_smaller(row - at % row, TSI_SLIDING_RUN);
+        loop(&stencil, run, (char *)x->data + tsi_sliding_offset(x, result, at) * bytes,
              (char *)result->data + at * bytes);
     }
     return TESS_OK;
