@@ -153,15 +153,28 @@ name_place(const struct tsi_run *run)
                      tsi_text_shape(at, array->ndim, coords));
 }
 
-// Whether each axis of the source is the loop's axis of the same place, index by index.
+// Whether the loop reads a box of the source once, in its order. Axes of one element may be added,
+// dropped or moved.
 static bool
-is_identity(const struct tsi_index_map *map, int loop_ndim)
+keeps_order(const struct tsi_index_map *map, const struct tsi_grid *loop)
 {
-    bool is_same = map->ndim == loop_ndim;
-    for (int i = 0; i < map->ndim && is_same; i++) {
-        is_same = map->axis[i].axis == i && map->axis[i].stride == 1 && map->axis[i].extent == 1;
+    int next = 0; // the first axis of the source that may follow
+    for (int a = 0; a < loop->ndim; a++) {
+        if (loop->axis[a].size == 1) {
+            continue;
+        }
+        while (next < map->ndim && map->axis[next].axis != a) {
+            next++;
+        }
+        if (next == map->ndim || map->axis[next].stride != 1) {
+            return false;
+        }
     }
-    return is_same;
+    bool is_single = true;
+    for (int i = 0; i < map->ndim; i++) {
+        is_single = is_single && map->axis[i].extent == 1;
+    }
+    return is_single;
 }
 
 bool
@@ -204,7 +217,7 @@ tsi_exec_find_made(const struct tsi_exec_task *task)
     if (task->chunk_count != 1 || task->chunks[0].own == NULL || task->chunks[0].strides != NULL) {
         return NULL;
     }
-    if (tsi_run_is_only_load(op) ? !is_identity(&op->inputs[0].map, op->loop.ndim)
+    if (tsi_run_is_only_load(op) ? !keeps_order(&op->inputs[0].map, &op->loop)
                                  : !leaves_lone_chunk(op)) {
         return NULL;
     }

@@ -86,6 +86,23 @@ Test(exec_made, a_chunk_that_is_passed_on_is_not_made_again)
     exec_case_fini(&c);
 }
 
+Test(exec_made, a_chunk_that_only_gains_an_axis_is_not_made_again)
+{
+    struct exec_case c;
+    int from;
+    const struct tsi_grid grid = {.ndim = 2,
+                                  .axis = {tsi_axis_regular(7, 3), tsi_axis_regular(9, 4)}};
+    const struct tsi_grid loop = {.ndim = 3,
+                                  .axis = {grid.axis[0], tsi_axis_regular(1, 1), grid.axis[1]}};
+    exec_case_init(&c, 1);
+    struct tsi_index_map map = tsi_index_map_identity(&grid);
+    map.axis[1].axis = 2;
+    const int op = make_load(&c, &loop, &map, &grid, &from);
+    exec_case_run(&c);
+    cr_assert(count_made(&c, op, from) == 9);
+    exec_case_fini(&c);
+}
+
 Test(exec_made, a_part_of_a_chunk_is_made)
 {
     struct exec_case c;
