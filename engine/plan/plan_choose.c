@@ -195,6 +195,23 @@ is_cheaper_kept(const struct tsi_plan_builder *builder, const struct tsi_plan_no
            own * (is_in_one ? FLOPS_AGAIN_IN_ONE_MAX : FLOPS_AGAIN_MAX);
 }
 
+// Each call gets its own copy of a view, which it can free early. That saves no memory if the
+// copies are all that read a computed array, since this then stays until the last of them is made.
+static bool
+is_shared_by_calls(const struct tsi_plan_builder *builder, int32_t place,
+                   const struct instances *set)
+{
+    const struct tsi_plan_node *node = &builder->nodes.items[place];
+    if (node->array->kind != TSI_NODE_VIEW || set->count != 1 || set->items[0].root != place ||
+        tsi_order_sole_user(&builder->order, node->array) != NULL) {
+        return false;
+    }
+    const struct tsi_plan_node *base = &builder->nodes.items[node->operand[0]];
+    return base->chosen && !base->is_target && !tsi_node_is_leaf(base->array) &&
+           tsi_node_count(node->array) <= tsi_node_count(base->array) &&
+           tsi_order_sole_user(&builder->order, base->array) == node->array;
+}
+
 tess_status
 tsi_plan_choose(struct tsi_plan_builder *builder)
 {
@@ -212,7 +229,8 @@ tsi_plan_choose(struct tsi_plan_builder *builder)
         if (node->is_written) {
             add_instance(builder, &sets[i], (struct instance){(int32_t)i, -1});
         }
-        if (!node->chosen && is_cheaper_kept(builder, node, &sets[i])) {
+        if (!node->chosen && (is_cheaper_kept(builder, node, &sets[i]) ||
+                              is_shared_by_calls(builder, (int32_t)i, &sets[i]))) {
             node->chosen = true;
         }
         hand_down(builder, node, (int32_t)i, sets);

@@ -237,3 +237,11 @@ def test_a_note_names_the_call_and_repeats_nothing(x, on_cluster):
             assert shown.count(f": {message}") == 1
             assert re.search(r"map_blocks\(\w+\) at .*test_map_blocks.py:\d+, chunk \d", shown)
             assert os.path.dirname(da.__path__[0]) + os.sep not in shown
+
+
+def test_functions_that_read_all_of_a_computed_array_share_one_copy_of_it():
+    a = np.arange(12.0).reshape(6, 2)
+    whole = da.from_array(a, chunks=(2, 1)).map_blocks(np.negative, dtype=float).rechunk(-1)
+    found = whole.map_blocks(np.cumsum, 0, dtype=float) + whole.map_blocks(np.flipud, dtype=float)
+    assert found.explain(optimize_graph=False).count("(rechunk)") == 1
+    np.testing.assert_array_equal(found.compute(), -a.cumsum(0) - a[::-1])
