@@ -73,6 +73,30 @@ Test(pages, more_is_kept_during_a_compute_but_raises_no_peak)
     tsi_pages_trim();
 }
 
+Test(pages, blocks_make_way_in_a_compute_until_their_size_recurs)
+{
+    void *blocks[4];
+    tsi_pages_trim();
+    tsi_pages_hold(1);
+    for (int i = 0; i < 4; i++) {
+        blocks[i] = tsi_pages_take(31 * MIB);
+        cr_assert(blocks[i] != NULL);
+    }
+    for (int i = 0; i < 4; i++) {
+        tsi_pages_give(blocks[i], 31 * MIB);
+    }
+
+    tsi_pages_give(tsi_pages_take(29 * MIB), 29 * MIB);
+    cr_assert_eq(tsi_pages_kept_bytes(), (3 * 31 + 29) * MIB);
+
+    tsi_pages_trim();
+    tsi_pages_give(tsi_pages_take(99 * MIB), 99 * MIB);
+    tsi_pages_give(tsi_pages_take(31 * MIB), 31 * MIB);
+    cr_assert_eq(tsi_pages_kept_bytes(), (99 + 31) * MIB);
+    tsi_pages_hold(-1);
+    tsi_pages_trim();
+}
+
 // No page is touched, so the blocks cost only addresses.
 Test(pages, a_large_process_gives_up_free_blocks_for_fresh_ones)
 {
