@@ -238,3 +238,22 @@ def test_an_array_shares_memory_only_with_itself():
     assert not np.shares_memory(x, x[1:])
     assert da.may_share_memory(data[::2], data[1::2])
     assert not da.shares_memory(data[::2], data[1::2])
+
+
+@pytest.mark.parametrize(
+    "combine",
+    [
+        lambda a, x: a - x,
+        lambda a, x: a > x,
+        lambda a, x: np.add(a, x, dtype="f4"),
+        lambda a, x: np.where(a > 9, x, 0),
+        lambda a, x: np.where(a > 9, a, x),
+        lambda a, x: np.isclose(a, x),
+    ],
+)
+def test_a_numpy_operand_takes_the_chunks_of_a_lazy_one(combine):
+    a = np.arange(35.0).reshape(5, 7)
+    x = da.from_array(a[::-1].copy(), chunks=((1, 4), (3, 3, 1)))
+    found = combine(a, x)
+    assert found.chunks == x.chunks
+    np.testing.assert_array_equal(found.compute(), combine(a, a[::-1]), strict=True)

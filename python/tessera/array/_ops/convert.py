@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -333,9 +333,21 @@ def operand(x: Any) -> Any:
     return x if isinstance(x, _core.Array) or type(x) in WEAK else asarray(x)
 
 
+def chunked_alike(values: Sequence[Any]) -> list[Any]:
+    """Give NumPy operands the chunks of a lazy operand of their shape, so the result keeps those."""
+    lazy = [x for x in values if isinstance(x, _core.Array) and not has_grid(x) and x._is_counted]
+
+    def converted(x: Any) -> Any:
+        same = (one for one in lazy if isinstance(x, np.ndarray) and one.shape == x.shape)
+        like = next(same, None)
+        return x if like is None else asarray(x, chunks=like.chunks)
+
+    return list(map(converted, values))
+
+
 def operands(*values: Any) -> list[Any]:
     """Operands of which one at least is an array, so that there is a session."""
-    found = [operand(x) for x in values]
+    found = [operand(x) for x in chunked_alike(values)]
     if not any(isinstance(x, _core.Array) for x in found):
         found[0] = asarray(found[0])
     return found

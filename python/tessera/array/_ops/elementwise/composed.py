@@ -10,7 +10,7 @@ import numpy as np
 
 from tessera import _core
 from tessera.array._base.calls import make
-from tessera.array._ops.convert import asarray, operand
+from tessera.array._ops.convert import asarray, chunked_alike, operand
 from tessera.array._ops.elementwise.large_integers import INT64, with_integers_fitted
 from tessera.array._ops.elementwise.table import FUNCTIONS, Function, assigned_to_out, ufunc
 
@@ -62,7 +62,7 @@ def _weak(x: Any) -> Array:
 
 def _meeting(name: str, *values: Any) -> list[Array]:
     """The operands of the operation `name` as arrays, of which numbers of Python are weak."""
-    return list(map(_weak, with_integers_fitted(name, list(map(operand, values)))))
+    return list(map(_weak, with_integers_fitted(name, list(map(operand, chunked_alike(values))))))
 
 
 def _of_routine(name: str) -> Function:

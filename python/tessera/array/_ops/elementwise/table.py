@@ -14,7 +14,7 @@ from tessera._util import policy
 from tessera.array._base.adapt import become
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
-from tessera.array._ops.convert import WEAK, asarray
+from tessera.array._ops.convert import WEAK, asarray, chunked_alike
 from tessera.array._ops.elementwise.large_integers import fitted
 
 if TYPE_CHECKING:
@@ -90,7 +90,7 @@ def assigned_to_out(name: str, made: Array, out: Any, mask: Any = True) -> Array
 
 def _cast_for(name: str, operands: tuple[Any, ...], dtype: DTypeLike) -> list[Any]:
     """Cast operands to the dtypes of the loop that NumPy chooses for a result of `dtype`."""
-    given = [x if type(x) in WEAK else asarray(x) for x in operands]
+    given = [x if type(x) in WEAK else asarray(x) for x in chunked_alike(operands)]
     names = [name, *(alias for alias, own in ALIASES.items() if own == name)]
     found = [getattr(np, one) for one in names if isinstance(getattr(np, one, None), np.ufunc)]
     kinds = [dtype_of(dtype)] * len(given)
@@ -231,4 +231,5 @@ def where(condition: Any, x: Any = None, y: Any = None) -> Array | tuple[Array, 
         return asarray(condition).nonzero()
     if x is None or y is None:
         raise ValueError("where: either both or neither of x and y should be given")
+    condition, x, y = chunked_alike((condition, x, y))
     return FUNCTIONS["where"](asarray(condition), x, y)

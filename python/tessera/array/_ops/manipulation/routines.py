@@ -17,6 +17,7 @@ from tessera.array._base.chunk_types import is_foreign
 from tessera.array._ops.convert import asarray as converted
 from tessera.array._ops.convert import (
     check_device,
+    chunked_alike,
     is_container,
     is_sliced_lazily,
     with_chunks_like,
@@ -66,6 +67,7 @@ def clip(x: Any, /, min: Any = None, max: Any = None, out: Any = None, **names: 
     high = names.pop("a_max", max)
     if names:
         raise TypeError(f"clip: unexpected keyword argument {next(iter(names))!r}")
+    x, low, high = chunked_alike((x, low, high))
     x, low, high = limited(converted(x), low, high)
     if low is None:
         made = x[...] if high is None else FUNCTIONS["minimum"](x, high)
