@@ -55,6 +55,37 @@ def test_other_interpolations_are_those_of_scipy(options):
     xr.testing.assert_allclose(lazy(maps()).interp(**options).compute(), maps().interp(**options))
 
 
+def test_where_keeps_the_chunks_if_the_condition_is_in_memory():
+    found = lazy(maps()).where(maps() > 20, -maps())
+    assert found.chunks == lazy(maps()).chunks
+    xr.testing.assert_identical(found.compute(), maps().where(maps() > 20, -maps()))
+
+
+def with_gaps(dtype):
+    """Complete columns, and others that lack one value, all but one or two, or all."""
+    x = maps(dtype).fillna(1)
+    x[3, 0, :4] = x[1:, 1, 1] = x[2:, 1, 2] = x[:, 5:, 7] = np.nan
+    return x
+
+
+@pytest.mark.filterwarnings("ignore:Polyfit may be poorly conditioned")
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+@pytest.mark.parametrize(("dim", "degree"), [("time", 1), ("x", 3), ("y", 6)])
+@pytest.mark.parametrize("chunks", [{"time": 4, "y": 3, "x": 5}, {"time": -1, "y": 2, "x": -1}])
+def test_polyfit_skips_the_gaps_of_each_column(dtype, dim, degree, chunks):
+    x = with_gaps(dtype)
+    found = x.chunk(chunks, chunked_array_type="tessera").polyfit(dim, degree, full=True)
+    xr.testing.assert_allclose(found.compute(), x.polyfit(dim, degree, full=True), atol=1e-9)
+
+
+def test_polyfit_gives_numpy_only_the_columns_with_gaps(monkeypatch):
+    x = with_gaps("f8")[:, 2:]
+    expected = x.polyfit("time", 2), x[:, 0, 0].polyfit("time", 2)
+    monkeypatch.delattr(np.linalg, "lstsq")
+    xr.testing.assert_allclose(lazy(x).polyfit("time", 2).compute(), expected[0])
+    xr.testing.assert_allclose(lazy(x)[:, 0, 0].polyfit("time", 2).compute(), expected[1])
+
+
 @pytest.mark.parametrize("dtype", ["f4", "f8"])
 @pytest.mark.parametrize("width", [15, 16, 17, 35])
 @pytest.mark.parametrize("limit", [None, 7, 8, 9])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""xarray's `polyfit` and its linear `interp`, as expressions that run no Python."""
+"""xarray's `polyfit` and its linear `interp`, as expressions of the engine."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import numpy as np
 
 import tessera.array as da
 from tessera._compat.releases import internal
+from tessera._graph.collections import is_expression
 
 
 def _of_block(lhs: Any, rcond: float | None, block: Any) -> Any:
@@ -22,19 +23,50 @@ def _of_block(lhs: Any, rcond: float | None, block: Any) -> Any:
     return np.vstack([coefficients, residuals]).reshape(-1, *block.shape[1:])
 
 
-def least_squares(lhs: Any, rhs: Any, rcond: float | None, skipna: bool) -> tuple[Any, Any]:
-    """Return the coefficients and residuals of a fit along the first axis of `rhs`."""
-    if skipna:  # each column may lack other rows, so a task needs whole columns
-        columns = rhs.rechunk({0: -1} | dict.fromkeys(range(1, rhs.ndim), "auto"))
-        chunks = ((lhs.shape[1] + 1,), *columns.chunks[1:])
-        both = columns.map_blocks(
-            functools.partial(_of_block, lhs, rcond), dtype=float, chunks=chunks
-        )
-        return both[:-1], both[-1]
-    inverse = np.linalg.pinv(lhs, np.finfo(float).eps * len(lhs) if rcond is None else rcond)
+def _of_incomplete(lhs: Any, rcond: float | None, block: Any, is_complete: Any) -> Any:
+    """Like `_of_block`, but with NaN for the columns that are complete or have no values."""
+    columns = block.reshape(len(block), -1)
+    both = np.full((lhs.shape[1] + 1, columns.shape[1]), np.nan)
+    chosen = np.flatnonzero(~is_complete)
+    if (chosen := chosen[~np.isnan(columns[:, chosen]).all(0)]).size:
+        both[:, chosen] = _of_block(lhs, rcond, columns[:, chosen])
+    return both.reshape(len(both), *block.shape[1:])
+
+
+def _by_products(lhs: Any, rhs: Any, cutoff: float) -> tuple[Any, Any]:
+    inverse = np.linalg.pinv(lhs, cutoff)
     coefficients = da.tensordot(da.asarray(inverse).rechunk((-1, rhs.chunks[0])), rhs, 1)
     fitted = da.tensordot(da.asarray(lhs).rechunk((rhs.chunks[0], -1)), coefficients, 1)
     return coefficients, (abs(fitted - rhs) ** 2).sum(0)
+
+
+def _is_overdetermined(lhs: Any, cutoff: float) -> bool:
+    values = np.linalg.svd(lhs, compute_uv=False)
+    return len(lhs) > lhs.shape[1] and bool(values[-1] > cutoff * values[0])
+
+
+def least_squares(lhs: Any, rhs: Any, rcond: float | None, skipna: bool) -> tuple[Any, Any]:
+    """Return the coefficients and residuals of a fit along the first axis of `rhs`.
+
+    With `skipna`, each column that lacks values is a problem of its own, which NumPy solves.
+    """
+    cutoff = np.finfo(float).eps * len(lhs) if rcond is None else rcond
+    if not skipna:
+        return _by_products(lhs, rhs, cutoff)
+    others = dict.fromkeys(range(1, rhs.ndim), "auto")
+    columns = rhs if rhs.numblocks[0] == 1 else rhs.rechunk({0: -1} | others)
+    options = {"dtype": float, "chunks": ((lhs.shape[1] + 1,), *columns.chunks[1:])}
+    if not is_expression(rhs) or rhs.dtype.kind == "c" or not _is_overdetermined(lhs, cutoff):
+        both = columns.map_blocks(functools.partial(_of_block, lhs, rcond), **options)
+        return both[:-1], both[-1]
+    is_complete = da.isfinite(columns).all(0, keepdims=True)
+    fit = functools.partial(_of_incomplete, lhs, rcond)
+    both = da.map_blocks(fit, columns, is_complete, **options)
+    coefficients, residuals = _by_products(lhs, columns, cutoff)
+    return (
+        da.where(is_complete, coefficients, both[:-1]),
+        da.where(is_complete[0], residuals, both[-1]),
+    )
 
 
 # Since 2026.12, xarray casts SciPy's result to the dtype of the input.

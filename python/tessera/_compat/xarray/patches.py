@@ -34,6 +34,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._util import policy
 from tessera.array._base.chunk_types import is_foreign
+from tessera.array._ops.convert import chunked_alike
 
 where_method = internal("xarray.core.duck_array_ops:where_method")
 outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer")
@@ -172,6 +173,12 @@ def _full_like(
     return usual(other, fill_value, dtype, *args, **more)
 
 
+@wraps("xarray.core.duck_array_ops:where", everywhere=True)
+def _choose(usual: Function, /, condition: Any, x: Any, y: Any) -> Any:
+    """xarray would give a NumPy operand automatic chunks, and the result would then have those."""
+    return usual(*chunked_alike((condition, x, y)))
+
+
 @wraps("xarray.core.duck_array_ops:push", everywhere=True)
 def _fill_forward(
     usual: Function, /, array: Any, n: Any, axis: int, *args: Any, **more: Any
@@ -190,6 +197,16 @@ def _fit(usual: Function, /, lhs: Any, rhs: Any, rcond: Any = None, skipna: bool
     from tessera._compat.xarray.fitting import least_squares
 
     return least_squares(np.asarray(lhs), rhs, rcond, skipna)
+
+
+@wraps("xarray:Dataset.interp", when=policy.passes_for_dask)
+def _keep_labels_loaded(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
+    """xarray chunks the labels for a variable that passes for Dask's, which hides their values."""
+    if lazy_variables(ds):
+        usual = with_globals(
+            usual, is_duck_dask_array=lambda x: not is_expression(x) and is_duck_dask_array(x)
+        )
+    return usual(ds, *args, **keywords)
 
 
 @wraps("xarray.core.missing:interp")
