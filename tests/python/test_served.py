@@ -204,3 +204,23 @@ def test_the_extension_of_ipython_comes_before_dask():
 def test_importing_tessera_serves_nothing():
     code = "import tessera.array, tessera.base, dask; print(dask.compute.__module__)"
     assert output("-c", code) == "dask.base\n"
+
+
+def test_linear_interpolation_runs_no_python():
+    code = """
+    import numpy as np, xarray as xr
+    x = xr.DataArray(np.arange(60.0).reshape(6, 10) ** 2, {"y": np.arange(10.0)}, ("time", "y"))
+    for labels in ([0.5, 2.25], xr.DataArray(np.linspace(1, 8, 6), dims="time")):
+        found = x.chunk(time=2).interp(y=labels)
+        xr.testing.assert_allclose(found.compute(), x.interp(y=labels))
+        print("map_blocks(" in found.data.explain())
+    """
+    assert served(code).split() == ["False", "True"]
+
+
+def test_idle_threads_of_openblas_spin_briefly_unless_the_user_decides(monkeypatch):
+    code = "import os; print(os.environ['OPENBLAS_THREAD_TIMEOUT'])"
+    monkeypatch.delenv("OPENBLAS_THREAD_TIMEOUT", raising=False)
+    assert served(code) == "20\n"
+    monkeypatch.setenv("OPENBLAS_THREAD_TIMEOUT", "26")
+    assert served(code) == "26\n"

@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import importlib.util
+import os
 import sys
 from functools import partial
 from importlib.machinery import ModuleSpec
@@ -206,6 +207,9 @@ def install() -> None:
             "run %load_ext tessera before any import"
         )
     mode.is_dask = True
+    # After each call, the threads of NumPy's OpenBLAS spin for tens of milliseconds on processors
+    # that tasks need. This shortens that to 2**20 cycles, unless NumPy is already loaded.
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
     vars(policy).update(policy.IN_DASK_MODE)
     SOURCES.update({} if installed.is_installed() else WITHOUT_DASK)
     sys.meta_path.insert(0, _Finder())
