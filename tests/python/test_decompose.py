@@ -130,6 +130,29 @@ def test_randomised_svd_finds_a_low_rank():
         assert (vh.real.sum(axis=1) >= 0).all()
 
 
+@pytest.mark.parametrize("dtype", ["f4", "c16", "i4"])
+def test_randomised_svd_of_a_large_matrix_can_compute_it_for_each_pass(dtype, monkeypatch):
+    rng, runs = np.random.default_rng(0), []
+    a = (rng.integers(-9, 9, (60, 4)) @ rng.integers(-9, 9, (4, 45))).astype(dtype)
+    a = a * (1 + 2j) if a.dtype.kind == "c" else a
+    x = da.from_array(a, chunks=(25, 20)).map_blocks(lambda b: runs.append(1) or b, dtype=dtype)
+    options = {"n_power_iter": 1, "seed": 1, "compute": True}
+    runs.clear()
+    held = da.compute(*linalg.svd_compressed(x, 4, **options))
+    assert len(runs) == x.npartitions
+
+    monkeypatch.setattr("tessera.array._ops.linalg.spectral.HELD_BYTES_MAX", a.nbytes - 1)
+    u, s, vh = da.compute(*linalg.svd_compressed(x, 4, **options))
+    assert len(runs) == (1 + 4) * x.npartitions
+    assert [(y.shape, y.dtype) for y in (u, s, vh)] == [(y.shape, y.dtype) for y in held]
+    orthonormal(u)
+    close(u * s @ vh, a.astype(u.dtype))
+    basis = linalg.compression_matrix(x, 4, **options).compute()
+    close(adjoint(basis) @ basis @ a.astype(u.dtype), a.astype(u.dtype))
+    with pytest.raises(ValueError, match="negative"):
+        linalg.svd_compressed(x, -1, compute=True)
+
+
 def test_eigenvalues():
     for a, x in each(SQUARE, KINDS[:1]):
         whole = a + adjoint(a)

@@ -11,10 +11,12 @@ from tessera.array import random
 from tessera.array._base.calls import make, number_of
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import FUNCTIONS
-from tessera.array._ops.linalg.decompose import SVDResult, _with_signs
+from tessera.array._ops.linalg.decompose import SVDResult, _with_signs, qr, svd
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
+
+HELD_BYTES_MAX = 2**28  # of a matrix that is held between passes in spite of `compute=True`
 
 
 class EigResult(NamedTuple):
@@ -62,6 +64,34 @@ def _probes(x: Array, k: int, iterator: str, n_oversamples: int, seed: Any) -> A
     )
 
 
+def _runs_in_passes(x: Array, k: int, n_power_iter: int, compute: bool) -> bool:
+    """Invalid arguments are left to the engine, which reports them."""
+    return compute and x.ndim >= 2 and x.nbytes > HELD_BYTES_MAX and min(k, n_power_iter) >= 0
+
+
+def _span(x: Array, vectors: Array) -> Array:
+    """Compute orthonormal columns that span `x @ vectors`, in one pass over `x`."""
+    made: Array = qr(x @ vectors)[0].persist()
+    return made
+
+
+def _in_passes(x: Array, k: int, probes: Array, n_power_iter: int) -> tuple[Array, Array, Array]:
+    """The steps of the engine's `svd_compressed`, with a compute for each pass over `x`."""
+    conj = FUNCTIONS["conj"]
+    x = x.astype(qr(x[..., :1, :1])[0].dtype)
+    q = _span(x, probes.astype(x.real.dtype))
+    for _ in range(n_power_iter):
+        q = _span(x, _span(conj(x).mT, q))
+    u, s, vh = svd((conj(q).mT @ x).persist(), coerce_signs=False, full_matrices=False)
+    return q @ u[..., :k], s[..., :k], vh[..., :k, :]
+
+
+def _decomposed(x: Array, k: int, probes: Array, n_power_iter: int, compute: bool) -> Any:
+    if _runs_in_passes(x, k, n_power_iter, compute):
+        return _in_passes(x, k, probes, n_power_iter)
+    return _core.routines.svd_compressed(x, k, probes, n_power_iter)
+
+
 def compression_matrix(
     data: Any,
     q: int,
@@ -89,7 +119,8 @@ def compression_matrix(
     seed : int or Generator, optional
         The seed of the random vectors. By default they differ in each call.
     compute : bool, default False
-        Accepted for compatibility with Dask. It has no effect: the result is always lazy.
+        Whether to save memory if the matrix has more than 256 MiB. Each pass over it then runs at
+        once and computes it anew. Otherwise the matrix is held from the first pass to the last.
 
     Returns
     -------
@@ -102,7 +133,7 @@ def compression_matrix(
     """
     x = asarray(data)
     probes = _probes(x, q, iterator, n_oversamples, seed)
-    u = _core.routines.svd_compressed(x, probes.shape[1], probes, n_power_iter)[0]
+    u = _decomposed(x, probes.shape[1], probes, n_power_iter, compute)[0]
     return FUNCTIONS["conj"](u).mT
 
 
@@ -134,7 +165,8 @@ def svd_compressed(
     seed : int or Generator, optional
         The seed of the random vectors. By default they differ in each call.
     compute : bool, default False
-        Accepted for compatibility with Dask. It has no effect: the result is always lazy.
+        Whether to save memory if the matrix has more than 256 MiB. Each pass over it then runs at
+        once and computes it anew. Otherwise the matrix is held from the first pass to the last.
     coerce_signs : bool, default True
         Whether to flip singular vectors so that no row of Vh has a negative sum.
 
@@ -156,7 +188,7 @@ def svd_compressed(
     """
     x = asarray(a)
     probes = _probes(x, k, iterator, n_oversamples, seed)
-    made = _core.routines.svd_compressed(x, k, probes, n_power_iter)
+    made = _decomposed(x, k, probes, n_power_iter, compute)
     return _with_signs(*made) if coerce_signs else SVDResult(*made)
 
 
