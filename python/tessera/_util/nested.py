@@ -58,6 +58,8 @@ def mapped(change: Callable[[Any], Any], value: Any, _outer: set[int] | None = N
     old = parts_of(value)
     if old is None:
         return change(value)
+    if not old:
+        return value
     outer = set() if _outer is None else _outer
     if id(value) in outer:  # the container holds itself
         return value
@@ -67,14 +69,24 @@ def mapped(change: Callable[[Any], Any], value: Any, _outer: set[int] | None = N
     return value if all(map(operator.is_, old, new)) else rebuilt(value, new)
 
 
+def _add_leaves(parts: list[Any], kind: Any, found: list[Any], outer: set[int]) -> None:
+    for part in parts:
+        if type(part) in SCALARS:
+            continue
+        if (inner := parts_of(part)) is None:
+            if isinstance(part, kind):
+                found.append(part)
+        elif inner and id(part) not in outer:
+            outer.add(id(part))
+            _add_leaves(inner, kind, found, outer)
+            outer.remove(id(part))
+
+
 def leaves(value: Any, kind: type | tuple[type, ...]) -> list[Any]:
     """Return the leaves of `value` that are instances of `kind`, in order."""
     found: list[Any] = []
-
-    def note(leaf: Any) -> Any:
-        if isinstance(leaf, kind):
-            found.append(leaf)
-        return leaf
-
-    mapped(note, value)
+    if (parts := parts_of(value)) is not None:
+        _add_leaves(parts, kind, found, {id(value)})
+    elif isinstance(value, kind):
+        found.append(value)
     return found

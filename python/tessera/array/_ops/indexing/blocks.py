@@ -17,6 +17,8 @@ from tessera.array._functions.recorded import postponed
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
+SUMMED_CHUNKS_MAX = 2**16  # along an axis; the general path checks the limit on chunk objects
+
 
 def _take(x: Array, axis: int, part: Any) -> Array:
     """The chunks of one axis that `part` names."""
@@ -50,6 +52,17 @@ def _chunks_at(x: Array, axis: int, chosen: Any) -> Array:
     return make.concatenate([x[(*(slice(None),) * axis, span)] for span in spans], axis)
 
 
+def _region_of_chunk(x: Array, parts: list[Any]) -> tuple[slice, ...] | None:
+    """Return the elements of the one chunk that `parts` names, if a slice can select that."""
+    if not is_expression(x) or not x._is_counted or tasks_of(x) or x.size == 0:
+        return None
+    pairs = zip(parts, x.numblocks, strict=True)
+    if not all(type(i) is int and 0 <= i < count <= SUMMED_CHUNKS_MAX for i, count in pairs):
+        return None
+    axes = zip(parts, x.chunks, strict=True)
+    return tuple(slice(sum(sizes[:i]), sum(sizes[: i + 1])) for i, sizes in axes)
+
+
 class Blocks:
     """The chunks of an array, as `Array.blocks` returns them.
 
@@ -80,6 +93,8 @@ class Blocks:
             raise IndexError(
                 f"x.blocks[…]: got {len(parts)} indices for an array with {x.ndim} axes"
             )
+        if len(parts) == x.ndim > 0 and (region := _region_of_chunk(x, parts)) is not None:
+            return x[region]
         for axis, part in enumerate(parts):
             x = _take(x, axis, part)
         return x
