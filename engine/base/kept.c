@@ -88,6 +88,16 @@ tsi_kept_take(struct tsi_kept *kept, size_t bytes)
     return block != NULL ? remove_block(kept, block) : NULL;
 }
 
+bool
+tsi_kept_was_evicted(const struct tsi_kept *kept, size_t bytes)
+{
+    bool was = false;
+    for (int i = 0; i < TSI_KEPT_EVICTED_MAX; i++) {
+        was = was || kept->evicted[i] == bytes;
+    }
+    return was;
+}
+
 void *
 tsi_kept_take_oldest(struct tsi_kept *kept, size_t *bytes)
 {
@@ -96,5 +106,8 @@ tsi_kept_take_oldest(struct tsi_kept *kept, size_t *bytes)
         return NULL;
     }
     *bytes = block->bytes;
+    if (!tsi_kept_was_evicted(kept, block->bytes)) {
+        kept->evicted[kept->evicted_count++ % TSI_KEPT_EVICTED_MAX] = block->bytes;
+    }
     return remove_block(kept, block);
 }

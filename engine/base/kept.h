@@ -14,11 +14,15 @@
 
 struct tsi_kept_block;
 
+#define TSI_KEPT_EVICTED_MAX 32
+
 struct tsi_kept {
     struct tsi_map by_bytes; // → the block of that size that came last
     struct tsi_kept_block *oldest;
     struct tsi_kept_block *newest;
-    uint64_t bytes; // of all blocks
+    uint64_t bytes;                       // of all blocks
+    size_t evicted[TSI_KEPT_EVICTED_MAX]; // the last distinct sizes that left as the oldest
+    size_t evicted_count;
 };
 
 // Keeps a block; false when memory is out.
@@ -32,5 +36,8 @@ void *tsi_kept_take(struct tsi_kept *kept, size_t bytes);
 
 // The block that came first, with its size; NULL if there is none.
 void *tsi_kept_take_oldest(struct tsi_kept *kept, size_t *bytes);
+
+// Whether tsi_kept_take_oldest() has recently returned a block of exactly `bytes`.
+bool tsi_kept_was_evicted(const struct tsi_kept *kept, size_t bytes);
 
 #endif

@@ -70,11 +70,6 @@ static bool has_taken;         // a block, since tsi_pages_look()
 static uint64_t busy_until_ns; // 0: the process is not busy
 static int holders;            // tsi_pages_hold()
 
-// The last sizes of kept blocks that were dropped for fresh ones.
-enum { MADE_WAY_MAX = 32 };
-static size_t made_way[MADE_WAY_MAX];
-static size_t made_way_count;
-
 static bool has_tried; // to have a file
 
 static pthread_cond_t returned; // exists while a thread is waiting
@@ -248,43 +243,17 @@ kept_bytes_allowed(void)
     return holders > 0 ? HELD_BYTES_MAX : kept_bytes_usual();
 }
 
-// Whether a block of this size has recently made way for another. The mutex is held.
-static bool
-has_made_way(size_t bytes)
-{
-    bool has = false;
-    for (int i = 0; i < MADE_WAY_MAX; i++) {
-        has = has || made_way[i] == bytes;
-    }
-    return has;
-}
-
-// The bytes that stay kept when a fresh block is needed. Free blocks of other sizes add to the
-// peak, so few stay if the process has taken much more than it keeps, or in a compute. But a size
-// that is needed again after it has made way shows that the sizes recur. The mutex is held.
-static uint64_t
-staying_bytes(size_t fresh_bytes)
-{
-    const uint64_t usual = kept_bytes_usual();
-    if (taken_bytes / 2 > usual) {
-        return usual / 8;
-    }
-    return holders > 0 && !has_made_way(fresh_bytes) ? usual / 4 : usual;
-}
-
-// As many kept bytes as `fresh_bytes` make way for those. The mutex is held, but not all the time.
+// What is kept beyond the usual makes way for `fresh_bytes`. Free blocks of other sizes add to the
+// peak, so most do if the process has taken much more than it keeps, or in a compute unless the
+// size recurs. The mutex is held, but not all the time.
 static void
 drop_held(size_t fresh_bytes)
 {
     const uint64_t before = kept.bytes;
-    const uint64_t staying = staying_bytes(fresh_bytes);
-    while (kept.bytes > staying && kept.bytes + fresh_bytes > before) {
-        struct block block = {NULL, 0};
-        block.pages = tsi_kept_take_oldest(&kept, &block.bytes);
-        if (!has_made_way(block.bytes)) {
-            made_way[made_way_count++ % MADE_WAY_MAX] = block.bytes;
-        }
-        let_leave(block);
+    const uint64_t usual = kept_bytes_usual();
+    const bool is_new = holders > 0 && !tsi_kept_was_evicted(&kept, fresh_bytes);
+    const uint64_t staying = taken_bytes / 2 > usual ? usual / 8 : is_new ? usual / 4 : usual;
+    while (kept.bytes > staying && kept.bytes + fresh_bytes > before && drop_oldest()) {
     }
 }
 
