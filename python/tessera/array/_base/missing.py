@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import functools
 import sys
 from collections.abc import Iterable
 from typing import Any
@@ -19,7 +20,9 @@ NEAREST = {
 }
 
 
-def _closest(name: str, names: Iterable[str]) -> list[str]:
+@functools.lru_cache(256)
+def _closest(name: str, names: tuple[str, ...]) -> list[str]:
+    """This takes milliseconds, and libraries probe the same names with `hasattr` in each call."""
     import difflib  # which takes longer to load than the whole package
 
     return difflib.get_close_matches(name, names, 1)
@@ -36,7 +39,7 @@ def attribute_error(what: str, name: str, names: Iterable[str]) -> AttributeErro
         if callable(found) and (not part or hasattr(getattr(np, part[1:]), name)):
             # With `name`, Python adds no suggestion of its own.
             return AttributeError(f"{what} has no {name}; use da{part}.{name}()", name=name)
-    close = [] if name.startswith("_") else _closest(name, names)
+    close = [] if name.startswith("_") else _closest(name, tuple(names))
     hint = f"; did you mean {close[0]}?" if close else ""
     return AttributeError(f"{what} has no {name}{hint}")
 
