@@ -25,6 +25,7 @@ struct tsi_buf {
     size_t bytes;
     atomic_uint refs;
     atomic_bool was_lent; // to another process, which reads it where it is
+    bool is_adopted;      // the memory is wrapped, but nobody else uses it
     // Called with `owner` when the last reference goes; NULL if the memory is the buffer's own.
     void (*on_free)(void *owner);
     void *owner;
@@ -39,6 +40,13 @@ struct tsi_buf *tsi_buf_new(size_t bytes);
 // A buffer over memory that belongs to somebody else. NULL when memory is out; then `on_free` is
 // not called.
 struct tsi_buf *tsi_buf_wrap(void *data, size_t bytes, void (*on_free)(void *owner), void *owner);
+
+// Whether the memory is this process's, and lasts as long as the buffer. Accepts NULL.
+static inline bool
+tsi_buf_is_own(const struct tsi_buf *buf)
+{
+    return buf != NULL && (buf->on_free == NULL || buf->is_adopted);
+}
 
 struct tsi_buf *tsi_buf_ref(struct tsi_buf *buf);
 void tsi_buf_unref(struct tsi_buf *buf); // accepts NULL

@@ -66,6 +66,9 @@ static uint64_t leaving_bytes;     // of those that are just given back to the s
 static _Atomic(int64_t) elsewhere; // may be changed without the mutex
 static uint64_t expected;          // 0: no bound
 
+static uint64_t adopted_bytes;
+static uint64_t adopted_peak; // since a compute last began
+
 static bool has_taken;         // a block, since tsi_pages_look()
 static uint64_t busy_until_ns; // 0: the process is not busy
 static int holders;            // tsi_pages_hold()
@@ -420,6 +423,20 @@ tsi_pages_count(int64_t bytes)
     }
 }
 
+void
+tsi_pages_adopt(int64_t bytes)
+{
+    tsi_pages_count(bytes);
+    pthread_mutex_lock(&mutex);
+    adopted_bytes += (uint64_t)bytes;
+    const uint64_t growth = adopted_bytes > adopted_peak ? adopted_bytes - adopted_peak : 0;
+    adopted_peak += growth;
+    const uint64_t before = kept.bytes;
+    while (kept.bytes + growth > before && drop_oldest()) {
+    }
+    pthread_mutex_unlock(&mutex);
+}
+
 bool
 tsi_pages_keep_mapped(void *pages, size_t bytes)
 {
@@ -476,6 +493,7 @@ tsi_pages_hold(int change)
 {
     pthread_mutex_lock(&mutex);
     holders += change;
+    adopted_peak = change > 0 ? adopted_bytes : adopted_peak;
     drop_surplus();
     pthread_mutex_unlock(&mutex);
 }

@@ -51,6 +51,10 @@ uint64_t tsi_pages_expected(void);
 // Counts `bytes` that were taken elsewhere, or less than 0 that were given back there.
 void tsi_pages_count(int64_t bytes);
 
+// The same for memory that holds a chunk in place of a block. As the sum of it reaches a new
+// height in a compute, kept blocks make way, so that they do not add to the peak.
+void tsi_pages_adopt(int64_t bytes);
+
 // Pages of another process's file that are mapped here stay so while nobody reads them, if there is
 // room within what is expected, and count. False if they do not: then the caller unmaps them. They
 // are forgotten, and so cost page faults the next time, as soon as the room is needed.

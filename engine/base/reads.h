@@ -13,6 +13,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 struct tsi_map_axis {
     int axis; // of the loop, or −1
@@ -53,6 +54,13 @@ tsi_map_axis_clip(const struct tsi_map_axis *rule, int64_t start, int64_t count,
 // The Python functions that workers find by name, and those that only their own process has.
 #define TSI_FUNCTION_PYTHON "python"
 #define TSI_FUNCTION_PYTHON_LOCAL "python.local"
+
+static inline bool
+tsi_function_is_python(const char *name)
+{
+    return strcmp(name, TSI_FUNCTION_PYTHON) == 0 || strcmp(name, TSI_FUNCTION_PYTHON_LOCAL) == 0 ||
+           strcmp(name, TSI_FUNCTION_PICKLED) == 0;
+}
 
 // In a declaration, either name may be followed by a line break and the name that people know the
 // function by.

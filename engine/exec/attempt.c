@@ -49,6 +49,7 @@ tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_c
     slot->mark = NULL;
     slot->is_apart = false;
     slot->is_made = false;
+    slot->hands_over = false;
     atomic_store_explicit(&slot->cancelled, false, memory_order_relaxed);
     return slot;
 }
@@ -118,6 +119,10 @@ prepare_task(struct tsi_attempt_slot *slot, struct tsi_files *files, struct tsi_
         tsi_buf_unref(slot->place);
         slot->place = NULL;
         return false;
+    }
+    if (slot->hands_over) {
+        task->made = &slot->output;
+        return true;
     }
     slot->output = slot->place != NULL ? slot->place : tsi_buf_new(slot->output_bytes);
     slot->place = NULL;

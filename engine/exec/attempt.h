@@ -47,6 +47,7 @@ struct tsi_attempt_slot {
     bool is_long;     // likewise: it is expected to take long
     bool is_apart;    // the place is a part of a larger array, with the strides below
     bool is_made;     // the place holds the output already
+    bool hands_over;  // the task allocates its output (tsi_exec_hands_over())
     atomic_bool cancelled;
     struct tsi_error error; // its text is set if its status is not TESS_OK
     int64_t place_strides[TESS_NDIM_MAX];

@@ -16,8 +16,8 @@ struct part {
     int64_t offset; // in the box, in bytes
 };
 
-static size_t
-bytes_of(const tess_box *box)
+size_t
+tsi_call_box_bytes(const tess_box *box)
 {
     return (size_t)box->count * tess_dtype_bytes(box->dtype);
 }
@@ -126,7 +126,8 @@ see_in_place(struct tsi_run *run, struct tsi_chunk_set set, const struct tsi_gri
 
 // Gives a box its elements: in `out`, or anywhere if that is NULL.
 static tess_status
-fill(struct tsi_run *run, int input, void *out, tess_box *box, int64_t *strides)
+fill(struct tsi_run *run, int input, void *out, size_t deferred_bytes, tess_box *box,
+     int64_t *strides)
 {
     const struct tsi_input *const from = &run->op->inputs[input];
     const struct tsi_grid *const grid = &run->task->program->ops[from->op].array;
@@ -144,6 +145,13 @@ fill(struct tsi_run *run, int input, void *out, tess_box *box, int64_t *strides)
     if (out == NULL && see_in_place(run, set, grid, stride, box, strides)) {
         return TESS_OK;
     }
+    if (tsi_call_box_bytes(box) >= deferred_bytes) {
+        run->next_chunk += (size_t)tsi_chunk_set_count(&set);
+        box->data = NULL;
+        return run->next_chunk <= run->task->chunk_count
+                   ? TESS_OK
+                   : tsi_run_internal(run, "a chunk that it reads is missing");
+    }
     for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk);) {
         struct part part;
         if (run->next_chunk == run->task->chunk_count) {
@@ -151,7 +159,7 @@ fill(struct tsi_run *run, int input, void *out, tess_box *box, int64_t *strides)
         }
         find_part(box, stride, grid, chunk, &run->task->chunks[run->next_chunk++], &part);
         const tess_status status =
-            out == NULL ? tsi_run_take(run, bytes_of(box), &out) : tsi_run_check(run);
+            out == NULL ? tsi_run_take(run, tsi_call_box_bytes(box), &out) : tsi_run_check(run);
         if (status != TESS_OK) {
             return status;
         }
@@ -179,11 +187,12 @@ name_halves(tess_box *box, uint32_t half)
 }
 
 tess_status
-tsi_call_box_input(struct tsi_run *run, int input, tess_box *box, int64_t *strides)
+tsi_call_box_input(struct tsi_run *run, int input, size_t deferred_bytes, tess_box *box,
+                   int64_t *strides)
 {
     const struct tsi_call_source *const source = &run->op->call.sources[input];
     place_input(run, input, box);
-    const tess_status status = fill(run, input, NULL, box, strides);
+    const tess_status status = fill(run, input, NULL, deferred_bytes, box, strides);
     for (int a = 0; a < box->ndim; a++) {
         box->start[a] -= source->origin[a];
     }
@@ -194,6 +203,14 @@ tsi_call_box_input(struct tsi_run *run, int input, tess_box *box, int64_t *strid
     return status;
 }
 
+tess_status
+tsi_call_box_copy(struct tsi_run *run, int input, void *out)
+{
+    tess_box box;
+    place_input(run, input, &box);
+    return fill(run, input, out, SIZE_MAX, &box, NULL);
+}
+
 void
 tsi_call_box_result(const struct tsi_run *run, int result, void *out, tess_box *box)
 {
@@ -202,7 +219,9 @@ tsi_call_box_result(const struct tsi_run *run, int result, void *out, tess_box *
         op->result_count > 0 ? &op->results[result].grid : &op->array;
     describe(op->result_count > 0 ? op->results[result].dtype : op->dtype, grid, box);
     box->count = tsi_grid_box(grid, run->task->chunk, box->start, box->size);
-    box->data = (unsigned char *)out + tsi_chunk_op_result_offset(op, result, run->task->chunk);
+    box->data = out == NULL ? NULL
+                            : (unsigned char *)out +
+                                  tsi_chunk_op_result_offset(op, result, run->task->chunk);
     name_halves(box, op->call.half_results >> 2 * result & 3);
     if ((op->call.complex_results >> result & 1) != 0) {
         join_pairs(box);
@@ -218,14 +237,15 @@ tsi_call_box_pass(struct tsi_run *run)
     for (int i = 0; i < run->op->input_count && fits; i++) {
         tess_box box;
         place_input(run, i, &box);
-        fits = bytes_of(&box) <= left && (uintptr_t)out % tess_dtype_bytes(box.dtype) == 0;
+        fits =
+            tsi_call_box_bytes(&box) <= left && (uintptr_t)out % tess_dtype_bytes(box.dtype) == 0;
         if (fits) {
-            const tess_status status = fill(run, i, out, &box, NULL);
+            const tess_status status = fill(run, i, out, SIZE_MAX, &box, NULL);
             if (status != TESS_OK) {
                 return status;
             }
-            out += bytes_of(&box);
-            left -= bytes_of(&box);
+            out += tsi_call_box_bytes(&box);
+            left -= tsi_call_box_bytes(&box);
         }
     }
     return fits && left == 0 ? TESS_OK

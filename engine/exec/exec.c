@@ -12,6 +12,7 @@
 #include "engine/base/reads.h"
 #include "engine/base/text.h"
 #include "engine/codegen/codegen.h"
+#include "engine/exec/bundle.h"
 #include "engine/exec/files.h"
 #include "engine/exec/operand.h"
 #include "engine/exec/run.h"
@@ -216,6 +217,10 @@ tsi_exec_find_made(const struct tsi_exec_task *task)
     const struct tsi_chunk_op *const op = &task->program->ops[task->op];
     if (task->chunk_count != 1 || task->chunks[0].own == NULL || task->chunks[0].strides != NULL) {
         return NULL;
+    }
+    struct tsi_buf *const *const parts = tsi_bundle_parts(task->chunks[0].own);
+    if (parts != NULL) {
+        return parts[op->call.arguments.integers[0]];
     }
     if (tsi_run_is_only_load(op) ? !keeps_order(&op->inputs[0].map, &op->loop)
                                  : !leaves_lone_chunk(op)) {

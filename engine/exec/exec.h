@@ -21,6 +21,9 @@ struct tsi_exec_chunk {
     const int64_t *strides;
     const struct tsi_buf *lent; // if another process lends it: to be found sound afterwards
     struct tsi_buf *own;        // if the memory is this process's, and nobody writes to it any more
+    // No other task reads it, and this one does not run again with it. A Python function may take
+    // it.
+    bool is_spare;
 };
 
 struct tsi_files; // mapped input files of one process, shared by its threads
@@ -39,6 +42,8 @@ struct tsi_exec_task {
     // In bytes for each axis of the array, if the chunk is not to be in C order: it lies in a
     // larger array. Only for operations that tsi_exec_takes_strides(). NULL else.
     const int64_t *out_strides;
+    // In place of `out`, if tsi_exec_hands_over(): where the task stores the buffer that it made.
+    struct tsi_buf **made;
     const atomic_bool *cancelled; // looked at between tiles; may be NULL
     struct tsi_files *files;
 };
@@ -63,6 +68,10 @@ bool tsi_exec_makes_in_place(const struct tsi_chunk_op *op);
 // of elements one by one, those that only move them, if it is not from a file, and calls of
 // functions that take strides.
 bool tsi_exec_takes_strides(const struct tsi_program *program, int op);
+
+// Whether a task of `op` with an output of `bytes` can allocate that itself. The buffer may then be
+// memory that other processes cannot map, or a bundle (bundle.h).
+bool tsi_exec_hands_over(const struct tsi_chunk_op *op, size_t bytes);
 
 // The buffer that already is what `task` is to make, since the operation only passes chunks on;
 // NULL if there is none and the task must run.

@@ -8,16 +8,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/exec/bundle.h"
 #include "engine/exec/call_box.h"
 #include "engine/exec/files.h"
+#include "engine/exec/handover.h"
 #include "engine/function/function.h"
 #include "engine/program/call.h"
 
 struct calling {
     struct tsi_function_task function; // first, so that its task leads here
     struct tsi_run *run;
-    uint64_t left_bytes; // of the workspace
-    bool is_short;       // it asked for more than it got, which is its error
+    struct tsi_handover *handover; // of a Python function
+    uint64_t left_bytes;           // of the workspace
+    bool is_short;                 // it asked for more than it got, which is its error
     struct tsi_error error;
 };
 
@@ -62,6 +65,33 @@ is_cancelled(const tess_task *task)
     return cancelled != NULL && atomic_load_explicit(cancelled, memory_order_relaxed);
 }
 
+static bool
+take_input(tess_task *task, int input, struct tsi_handover_memory *memory)
+{
+    return tsi_handover_take(((struct calling *)task)->handover, input, memory);
+}
+
+static bool
+read_input(tess_task *task, int input, void *out)
+{
+    return tsi_handover_read(((struct calling *)task)->handover, input, out);
+}
+
+static bool
+place_result(tess_task *task, int result, struct tsi_handover_memory *memory)
+{
+    return tsi_handover_place(((struct calling *)task)->handover, result, memory);
+}
+
+static bool
+give_result(tess_task *task, int result, struct tsi_handover_memory memory)
+{
+    return tsi_handover_give(((struct calling *)task)->handover, result, memory);
+}
+
+static const struct tsi_handover_calls handover_calls = {take_input, read_input, place_result,
+                                                         give_result};
+
 static int
 count_results(const struct tsi_chunk_op *op)
 {
@@ -75,7 +105,7 @@ place_results(const struct tsi_run *run, void *out, tess_box *results)
     for (int i = 0; i < count_results(run->op); i++) {
         tsi_call_box_result(run, i, out, &results[i]);
         const size_t bytes = (size_t)results[i].count * tess_dtype_bytes(results[i].dtype);
-        if (run->op->result_count > 0) {
+        if (run->op->result_count > 0 && out != NULL) {
             memset((unsigned char *)results[i].data + bytes, 0, -bytes % 64);
         }
     }
@@ -83,7 +113,8 @@ place_results(const struct tsi_run *run, void *out, tess_box *results)
 
 // `boxes` has those of the inputs, and room for those of the results behind them.
 static tess_status
-call_into(struct tsi_run *run, tess_box *boxes, const int64_t *strides, void *out)
+call_into(struct tsi_run *run, tess_box *boxes, const int64_t *strides,
+          struct tsi_handover *handover, void *out)
 {
     const struct tsi_chunk_op *const op = run->op;
     struct calling calling = {
@@ -99,8 +130,10 @@ call_into(struct tsi_run *run, tess_box *boxes, const int64_t *strides, void *ou
                               .is_cancelled = is_cancelled},
                      .error = &calling.error,
                      .input_strides = strides,
-                     .result_strides = run->task->out_strides},
+                     .result_strides = run->task->out_strides,
+                     .handover = &handover_calls},
         .run = run,
+        .handover = handover,
         .left_bytes = op->call.workspace_bytes + TSI_CALL_ROUNDING_BYTES,
     };
     memcpy(calling.function.task.place, run->coords, (size_t)op->loop.ndim * sizeof *run->coords);
@@ -143,7 +176,7 @@ call_again(struct tsi_run *run, tess_box *boxes, const int64_t *strides, size_t 
     for (size_t i = 0; i < bytes; i++) {
         ((unsigned char *)second)[i] = (unsigned char)~first[i];
     }
-    status = call_into(run, boxes, strides, second);
+    status = call_into(run, boxes, strides, NULL, second);
     if (status == TESS_OK && memcmp(first, second, bytes) != 0) {
         return tsi_error_set(run->error, TESS_EINVAL,
                              "%s gave other results when it ran again (TESSERA_CHECK_CALLS)",
@@ -161,8 +194,11 @@ pick(struct tsi_run *run)
     if (task->chunk_count != 1) {
         return tsi_run_internal(run, "a chunk that it reads is missing");
     }
+    struct tsi_buf *const *const parts = tsi_bundle_parts(task->chunks[0].own);
     const unsigned char *const all = task->chunks[0].data;
-    memcpy(task->out, all + tsi_chunk_op_result_offset(source, result, task->chunk),
+    memcpy(task->out,
+           parts != NULL ? parts[result]->data
+                         : all + tsi_chunk_op_result_offset(source, result, task->chunk),
            tsi_chunk_op_bytes(run->op, task->chunk));
     return TESS_OK;
 }
@@ -182,6 +218,22 @@ tsi_run_call_takes_strides(const struct tsi_chunk_op *op)
     return !checks_calls && takes_strides(op);
 }
 
+bool
+tsi_exec_hands_over(const struct tsi_chunk_op *op, size_t bytes)
+{
+    return bytes >= TSI_HANDOVER_BYTES_MIN && !checks_calls && tsi_handover_is_used(op);
+}
+
+static tess_status
+call_with_handover(struct tsi_run *run, tess_box *boxes, int64_t *strides)
+{
+    struct tsi_handover handover;
+    tess_status status = tsi_handover_begin(&handover, run, boxes, strides);
+    status = status == TESS_OK ? tsi_run_check(run) : status;
+    status = status == TESS_OK ? call_into(run, boxes, strides, &handover, run->task->out) : status;
+    return tsi_handover_end(&handover, status);
+}
+
 static tess_status
 call_on_boxes(struct tsi_run *run)
 {
@@ -193,11 +245,14 @@ call_on_boxes(struct tsi_run *run)
     tess_box *const boxes = memory;
     int64_t first_strides[TESS_NDIM_MAX];
     int64_t *const strides = takes_strides(op) ? first_strides : NULL;
+    if (status == TESS_OK && !checks_calls && tsi_handover_is_used(op)) {
+        return call_with_handover(run, boxes, strides);
+    }
     for (int i = 0; i < op->input_count && status == TESS_OK; i++) {
-        status = tsi_call_box_input(run, i, &boxes[i], i == 0 ? strides : NULL);
+        status = tsi_call_box_input(run, i, SIZE_MAX, &boxes[i], i == 0 ? strides : NULL);
     }
     status = status == TESS_OK ? tsi_run_check(run) : status;
-    status = status == TESS_OK ? call_into(run, boxes, strides, run->task->out) : status;
+    status = status == TESS_OK ? call_into(run, boxes, strides, NULL, run->task->out) : status;
     return status == TESS_OK && checks_calls ? call_again(run, boxes, strides, bytes) : status;
 }
 

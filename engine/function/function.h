@@ -23,6 +23,7 @@ struct tsi_function_task {
     // size of an element.
     const int64_t *input_strides;
     const int64_t *result_strides;
+    const struct tsi_handover_calls *handover; // for Python functions (handover.h)
 };
 
 // The parameters of a task of the primitive `name` or of one of its siblings.

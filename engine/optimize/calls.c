@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Fuses consecutive Python functions on chunks into one call (engine/base/reads.h). Between two
-// calls a chunk is copied out of NumPy's memory and back into it; within one call it stays there.
+// calls a chunk may be copied out of NumPy's memory and back; within one call it stays there.
 // Functions in C work on the chunks themselves, so they gain nothing.
 
 #include <stdio.h>

@@ -198,10 +198,7 @@ tsi_rewrite_map(struct tsi_rewrite *rewrite, const struct tess_array *origin, en
 bool
 tsi_rewrite_is_python(const struct tess_array *x)
 {
-    const char *function = x->kind == TSI_NODE_CALL ? tsi_call_words_function(x) : "";
-    return strcmp(function, TSI_FUNCTION_PYTHON) == 0 ||
-           strcmp(function, TSI_FUNCTION_PYTHON_LOCAL) == 0 ||
-           strcmp(function, TSI_FUNCTION_PICKLED) == 0;
+    return x->kind == TSI_NODE_CALL && tsi_function_is_python(tsi_call_words_function(x));
 }
 
 struct tsi_call_words *

@@ -118,6 +118,11 @@ void tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot,
 void tsi_local_settle_unpinned(struct tsi_local *local);
 struct tsi_buf *tsi_local_span_of(struct tsi_buf *chunk);
 
+// Lets the task of a Python function take those of its inputs that nothing else needs, and allocate
+// its output. `keys` are those of the inputs.
+void tsi_local_hand_over(struct tsi_local_job *job, struct tsi_attempt_slot *slot,
+                         const tsi_key *keys);
+
 // local_tally.c: counts finished tasks, and after a round of the pump what threads waited for.
 void tsi_local_tally_done(struct tsi_local *local, const struct tsi_completion *items,
                           size_t count);

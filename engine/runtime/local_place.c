@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/exec/bundle.h"
 #include "engine/runtime/scatter.h"
 
 // Smaller chunks are copied sooner than their places are found.
@@ -168,6 +169,9 @@ tsi_local_place(struct tsi_local_job *job, struct tsi_attempt_slot *slot,
 struct tsi_buf *
 tsi_local_span_of(struct tsi_buf *chunk)
 {
+    if (tsi_bundle_parts(chunk) != NULL) {
+        return tsi_bundle_join(chunk);
+    }
     if (chunk->on_free != unpin_apart) {
         return tsi_buf_ref(chunk);
     }

@@ -291,9 +291,8 @@ fill_inputs(const struct tsi_local_job *job, const struct tsi_worker_action *act
     for (size_t i = 0; i < action->execute.input_count; i++) {
         struct tsi_buf *buf = action->execute.inputs[i];
         const tsi_key key = action->execute.input_keys[i];
-        const bool is_own = buf != NULL && buf->on_free == NULL;
         inputs[i] = (struct tsi_exec_chunk){.data = buf != NULL ? buf->data : NULL,
-                                            .own = is_own ? buf : NULL};
+                                            .own = tsi_buf_is_own(buf) ? buf : NULL};
         if (job->plan.foreign_count > 0 && tsi_key_job(key) == job->number) {
             const struct tsi_chunk_op *op =
                 &program->ops[tsi_program_op_of(program, tsi_key_task(key))];
@@ -343,6 +342,7 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
     // A job also outlasts its requests to servers, so that none arrives after the caller cleans up.
     slot->reader = fill_inputs(job, action, slot->inputs) || action->execute.waits ? job : NULL;
     job->pins += slot->reader != NULL ? 1 : 0;
+    tsi_local_hand_over(job, slot, action->execute.input_keys);
     if (action->execute.waits && tsi_waiters_start(local->waiters, run)) {
         return;
     }

@@ -8,7 +8,7 @@
 // what can be described without code, and only the process that made the array knows the second.
 
 #include "engine/base/reads.h"
-#include "engine/function/function.h"
+#include "python/core/py_box.h"
 #include "python/core/py_interrupt.h"
 
 static _Thread_local int calls_back; // that are under way
@@ -54,33 +54,6 @@ tsi_py_call_back(const char *module_name, const char *name, PyObject *args)
     Py_XDECREF(module);
     Py_XDECREF(args);
     return result;
-}
-
-// Each box as its memory, its dtype, and its start, size and strides as bytes of int64. Only the
-// first may have strides, and its memory then reaches from its first element to its last.
-static PyObject *
-describe_boxes(const tess_box *boxes, int count, const int64_t *first_strides, int access)
-{
-    static char nothing;
-    PyObject *tuple = PyTuple_New(count);
-    for (int i = 0; i < count && tuple != NULL; i++) {
-        const tess_box *box = &boxes[i];
-        const int64_t *strides = i == 0 && box->count > 0 ? first_strides : NULL;
-        const Py_ssize_t axes_bytes = box->ndim * (Py_ssize_t)sizeof(int64_t);
-        Py_ssize_t bytes =
-            (strides != NULL ? 1 : box->count) * (Py_ssize_t)tess_dtype_bytes(box->dtype);
-        for (int a = 0; a < box->ndim && strides != NULL; a++) {
-            bytes += (box->size[a] - 1) * strides[a];
-        }
-        PyObject *item = Py_BuildValue(
-            "Nsy#y#y#", PyMemoryView_FromMemory(bytes > 0 ? box->data : &nothing, bytes, access),
-            tess_dtype_name(box->dtype), box->start, axes_bytes, box->size, axes_bytes,
-            strides != NULL ? strides : box->size, strides != NULL ? axes_bytes : 0);
-        if (item == NULL || PyTuple_SetItem(tuple, i, item) < 0) {
-            Py_CLEAR(tuple);
-        }
-    }
-    return tuple;
 }
 
 // Gives a thread of the library a state that outlives its task. Thread-local and context variables
@@ -178,10 +151,7 @@ run_task(tess_task *task)
     PyObject *failure = tsi_py_call_back(
         "tessera.array._functions.execution", "run_stages",
         Py_BuildValue("sNLNNN", task->user, describe_stages(&task->arguments),
-                      (long long)task->chunk,
-                      describe_boxes(task->inputs, task->input_count,
-                                     ((struct tsi_function_task *)task)->input_strides, PyBUF_READ),
-                      describe_boxes(task->results, task->result_count, NULL, PyBUF_WRITE),
+                      (long long)task->chunk, tsi_py_box_inputs(task), tsi_py_box_results(task),
                       describe_selection(&task->arguments)));
     calls_back--;
     own_task = outer_task;
@@ -253,7 +223,7 @@ tsi_py_function_init(PyObject *module)
         return -1;
     }
     tsi_py_interrupt_init();
-    if (PyModule_AddFunctions(module, methods) < 0) {
+    if (PyModule_AddFunctions(module, methods) < 0 || tsi_py_box_init(module) < 0) {
         return -1;
     }
     PyObject *capsule = PyCapsule_New(&of_worker, "tessera._core.worker_function", NULL);

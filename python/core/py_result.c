@@ -5,11 +5,15 @@
 // was freed are kept briefly for the next one. They are handed out through NumPy's allocator
 // interface, so the arrays are ordinary ones that own their data. The system may reclaim large
 // blocks at any time, and a thread unmaps all when they expire.
+//
+// A block counts its references, so that the engine can take over the memory of an array, and free
+// it without the interpreter.
 
 #include "engine/base/thread.h"
-#include "python/core/py.h"
+#include "python/core/py_box.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -31,8 +35,9 @@ enum { LAZY_BYTES_MIN = 32 << 20 };
 
 // Precedes the elements of every array, and keeps the alignment of malloc().
 struct header {
-    size_t block_bytes; // 0: the array is on the heap
+    _Alignas(max_align_t) size_t block_bytes; // 0: the array is on the heap
     size_t size;
+    atomic_int references; // to a block
 };
 
 // At most this many blocks are kept, within this fraction of the memory that the process may use.
@@ -175,7 +180,7 @@ allocate_block(size_t size, bool is_zero)
     if (pages == NULL) {
         return NULL;
     }
-    *header_of(pages + HEADER_BYTES) = (struct header){bytes, size};
+    *header_of(pages + HEADER_BYTES) = (struct header){bytes, size, 1};
     return pages + HEADER_BYTES;
 }
 
@@ -186,7 +191,7 @@ on_heap(struct header *header, size_t size)
     if (header == NULL) {
         return NULL;
     }
-    *header = (struct header){0, size};
+    *header = (struct header){0, size, 1};
     return header + 1;
 }
 
@@ -235,6 +240,28 @@ release_block(struct block block)
 }
 
 static void
+drop_reference(void *data)
+{
+    struct header *const header = header_of(data);
+    if (atomic_fetch_sub_explicit(&header->references, 1, memory_order_acq_rel) == 1) {
+        release_block(
+            (struct block){.pages = (char *)data - HEADER_BYTES, .bytes = header->block_bytes});
+    }
+}
+
+bool
+tsi_py_result_share(void *data, size_t bytes, struct tsi_handover_memory *memory)
+{
+    struct header *const header = header_of(data);
+    if (header->block_bytes == 0 || header->size != bytes) {
+        return false;
+    }
+    atomic_fetch_add_explicit(&header->references, 1, memory_order_relaxed);
+    *memory = (struct tsi_handover_memory){data, drop_reference, data};
+    return true;
+}
+
+static void
 release(void *context, void *data, size_t size)
 {
     (void)context;
@@ -245,8 +272,7 @@ release(void *context, void *data, size_t size)
     if (header_of(data)->block_bytes == 0) {
         free(header_of(data));
     } else {
-        release_block((struct block){.pages = (char *)data - HEADER_BYTES,
-                                     .bytes = header_of(data)->block_bytes});
+        drop_reference(data);
     }
 }
 
@@ -264,9 +290,9 @@ reallocate(void *context, void *data, size_t size)
     }
     void *moved = on_heap(malloc(sizeof(struct header) + size), size);
     if (moved != NULL) {
-        const struct header old = *header_of(data);
-        memcpy(moved, data, size < old.size ? size : old.size);
-        munmap((char *)data - HEADER_BYTES, old.block_bytes);
+        const struct header *const old = header_of(data);
+        memcpy(moved, data, size < old->size ? size : old->size);
+        munmap((char *)data - HEADER_BYTES, old->block_bytes);
     }
     (void)context;
     return moved;

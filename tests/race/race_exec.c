@@ -35,8 +35,12 @@ run_one(const struct shared *shared, int op)
     double out[ROWS * COLUMNS];
     struct tsi_error error;
     const struct tsi_exec_chunk chunk = {.data = shared->array};
-    const struct tsi_exec_task task = {shared->c->program, op, 0, &chunk, 1, out, NULL, NULL,
-                                       shared->files};
+    const struct tsi_exec_task task = {.program = shared->c->program,
+                                       .op = op,
+                                       .chunks = &chunk,
+                                       .chunk_count = 1,
+                                       .out = out,
+                                       .files = shared->files};
     const tess_status status = tsi_exec_run(&task, &error);
     if (status != TESS_OK) {
         (void)fprintf(stderr, "%s\n", error.text);

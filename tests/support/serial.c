@@ -195,9 +195,14 @@ make_ready(struct serial *serial, uint32_t task, const atomic_bool *cancelled, s
         has_memory = add_input(serial, op, i, chunk, list);
     }
     if (has_memory) {
-        ready->run = (struct tsi_exec_task){
-            serial->program,  index, chunk,     list->chunks.items, list->chunks.count,
-            ready->buf->data, NULL,  cancelled, serial->files};
+        ready->run = (struct tsi_exec_task){.program = serial->program,
+                                            .op = index,
+                                            .chunk = chunk,
+                                            .chunks = list->chunks.items,
+                                            .chunk_count = list->chunks.count,
+                                            .out = ready->buf->data,
+                                            .cancelled = cancelled,
+                                            .files = serial->files};
     }
     return has_memory;
 }

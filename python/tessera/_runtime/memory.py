@@ -32,6 +32,13 @@ def reusing(function: Callable[..., T], *args: Any) -> T:
     return result
 
 
+def is_own(array: Any) -> bool:
+    """Whether an array that owns its memory has pages from the allocator of `reusing`."""
+    make: Any = sys.modules["numpy"].empty
+    is_large = array.nbytes >= REUSED_BYTES_MIN
+    return bool(is_large and make.__self__.get_handler_name(array) == "tessera")
+
+
 def empty(shape: tuple[int, ...], dtype: Any) -> Any:
     """Like `numpy.empty`, for a result."""
     import numpy as np

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """How a task of the library runs a function of Python's, here or in a worker.
 
-A kernel takes a Task and returns a chunk for each result. It gets copies of its inputs, so it may
-change and keep them: the library's memory is gone when the task ends. Only a ufunc works on that
-memory directly.
+A kernel takes a Task and returns a chunk for each result. It may change and keep its inputs
+(boxes.py). Only a ufunc works on memory that the library still uses.
 """
 
 from __future__ import annotations
@@ -32,12 +31,12 @@ from tessera._util.nested import leaves
 from tessera._util.warnings import warn
 from tessera.array._base.chunk_types import evaluated, is_foreign_type, is_masked
 from tessera.array._base.dtypes import fitted
-from tessera.array._functions import describe
+from tessera.array._functions import boxes, describe
 from tessera.array._functions.apply import Kernel, Task, apply, bound_arguments
+from tessera.array._functions.boxes import Box, Relay, numbers
 from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
 from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
 
-Box = tuple[memoryview, str, bytes, bytes, bytes]  # elements, dtype, and start, size, strides
 Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
 
 _handles: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
@@ -93,39 +92,6 @@ def key_of_function(error: errors.UndeclaredError) -> Any:
     """Return the key of the function that an error complains of, or None."""
     handle = _handles.get(error.function) if type(error.function) is int else None
     return error.function if handle is None else serial_of(without_watch(innermost(handle.kernel)))
-
-
-def _numbers(packed: bytes) -> tuple[int, ...]:
-    return tuple(memoryview(packed).cast("q"))
-
-
-class _Relay:
-    """Stands for the box between two stages of a task, and holds the array that the first made."""
-
-    def __init__(self, dtype: str, like: Box) -> None:
-        self._fields = memoryview(b""), dtype, *like[2:]
-        self.value: Any = np.empty(0)
-        self._sole_count = sys.getrefcount(self.value)
-
-    def __getitem__(self, index: Any) -> Any:
-        return self._fields[index]
-
-    def take(self) -> Any:
-        """Give the array away. It is copied if the stage that made it can still reach it."""
-        is_sole = sys.getrefcount(self.value) == self._sole_count
-        value, self.value = self.value, None
-        if not value.flags.owndata:  # a view, which must be the only way to an array's memory
-            is_sole &= sys.getrefcount(value.base) == self._sole_count
-            is_sole &= type(value.base) is np.ndarray and value.base.flags.owndata
-        return value if is_sole and value.flags.carray else value.copy()
-
-
-def _view(box: Box) -> Any:
-    return np.ndarray(_numbers(box[3]), box[1], box[0], strides=_numbers(box[4]) or None)
-
-
-def _own_copy(box: Box | _Relay) -> Any:
-    return box.take() if isinstance(box, _Relay) else _view(box).copy()
 
 
 def _undeclared_type(value: Any) -> Exception:
@@ -205,14 +171,6 @@ def checked(value: Any, shape: tuple[int, ...], dtype: Any) -> Any:
     return chunk if chunk.shape == shape else chunk.reshape(shape)
 
 
-def _write(box: Box | _Relay, value: Any) -> None:
-    chunk = checked(value, _numbers(box[3]), box[1])
-    if isinstance(box, _Relay):
-        box.value = chunk
-    else:
-        _view(box)[...] = chunk
-
-
 def _direct_call(kernel: Any, inputs: Sequence[Box], results: Sequence[Box]) -> Call | None:
     """Return the call of a ufunc, if its result has exactly the declared shape and dtype."""
     if getattr(kernel, "func", None) is not run_ufunc or not is_ufunc_call(kernel.args[0]):
@@ -225,24 +183,24 @@ def _direct_call(kernel: Any, inputs: Sequence[Box], results: Sequence[Box]) -> 
     )
 
 
-def _run_directly(call: Call, inputs: Sequence[Box | _Relay], result: Box | _Relay) -> None:
+def _run_directly(call: Call, inputs: Sequence[Box | Relay], result: Box | Relay) -> None:
     """Chunks with gaps are still copied, because a ufunc's bits may depend on its loops' lengths."""
     blocks, spare = [], None
     for box in inputs:
-        if not isinstance(box, _Relay) and (view := _view(box)).flags.c_contiguous:
+        if (view := boxes.borrowed(box)) is not None and view.flags.c_contiguous:
             blocks.append(view)
         else:
-            blocks.append(_own_copy(box))
+            blocks.append(boxes.owned(box))
             spare = blocks[-1] if box[1] == result[1] else spare
-    if isinstance(result, _Relay):
-        result.value = call_ufunc(call, blocks, spare)
+    if isinstance(result, Relay):
+        boxes.write(result, [call_ufunc(call, blocks, spare)])
     else:
-        call_ufunc(call, blocks, _view(result))
+        call_ufunc(call, blocks, boxes.place(result))
 
 
 def _region(box: Box, selection: Selection) -> tuple[slice, ...]:
     """Return the indices that the kernel has to make for a box."""
-    starts, sizes = map(_numbers, box[2:4])
+    starts, sizes = map(numbers, box[2:4])
     region = [slice(start, start + size) for start, size in zip(starts, sizes, strict=True)]
     for axis, (first, step) in enumerate(selection):
         region[axis] = slice(first + step * starts[axis], first + step * region[axis].stop, step)
@@ -258,12 +216,12 @@ def _run(
         except BaseException as error:
             traceback.clear_frames(error.__traceback__)  # they have views of the library's memory
             raise
-    made = kernel(Task(number, _region(results[0], selection), list(map(_own_copy, inputs))))
+    made = list(kernel(Task(number, _region(results[0], selection), [*map(boxes.owned, inputs)])))
     if len(made) != len(results):
         raise ValueError(f"a function made {len(made)} results where {len(results)} were declared")
-    for part, (box, value) in enumerate(zip(results, made, strict=True)):
-        try:
-            _write(box, value)
+    for part, box in enumerate(results):
+        try:  # a variable that referred to the chunk would cause a copy
+            boxes.write(box, [checked(made.pop(0), numbers(box[3]), box[1])])
         except errors.UndeclaredError as error:
             error.part = part
             raise
@@ -330,7 +288,9 @@ def run_pickled(
     from tessera.array._functions.shipping import part_count, unpack
 
     count = len(inputs) - part_count(argument)
-    parts = [box[0] for box in inputs[count:]]
+    parts = [
+        box[0] if type(box[0]) is memoryview else boxes.owned(box).data for box in inputs[count:]
+    ]
     report = functools.partial(errors.report, with_module=True)
     return _attempt(token, lambda: unpack(argument, parts), report, number, inputs[:count], *rest)
 
@@ -351,7 +311,7 @@ def run_stages(
     read: Sequence[Any] = inputs
     try:
         for token, argument, dtype in stages[:-1]:
-            made = [_Relay(dtype, results[0])]
+            made = [Relay(dtype, results[0])]
             if (failure := run(token, argument, number, read, made, selection)) is not None:
                 return failure
             read, selection = made, ()

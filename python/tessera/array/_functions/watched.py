@@ -8,7 +8,6 @@ returned, which stays valid if the declaration is corrected.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from typing import Any, TypeVar
@@ -21,6 +20,7 @@ from tessera._serialize.registry import registered
 from tessera.array._base.chunk_types import evaluated, is_masked
 from tessera.array._base.dtypes import cast_exactly, check_precision
 from tessera.array._functions.apply import Kernel, Task
+from tessera.array._functions.boxes import bytes_of, sole_owner
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
@@ -105,20 +105,16 @@ def _as_declared(block: Any, dtype: Any) -> Any:
     return block if cast is None else cast
 
 
-def _references(values: Sequence[Any], number: int) -> int:
-    return sys.getrefcount(values[number])
+def _is_private(made: list[Any], number: int) -> bool:
+    """Whether the function cannot change a result any more, as it can a buffer that it reuses."""
+    if not isinstance(made[number], np.ndarray):
+        return True
+    owner = sole_owner(made, number)
+    return owner is not None and bytes_of(owner) == made[number].nbytes
 
 
-_SOLE = _references([object()], 0)
-
-
-def _kept(made: Sequence[Any]) -> list[Any]:
-    """Copy the arrays that the function could still change, such as a buffer that it reuses."""
-    are_shared = [_references(made, number) > _SOLE for number in range(len(made))]
-    return [
-        x.copy() if isinstance(x, np.ndarray) and (is_shared or not x.flags.owndata) else x
-        for x, is_shared in zip(made, are_shared, strict=True)
-    ]
+def _kept(made: list[Any]) -> list[Any]:
+    return [made[i] if _is_private(made, i) else made[i].copy() for i in range(len(made))]
 
 
 def _check_floats(made: Sequence[Any], watch: Watch) -> None:
