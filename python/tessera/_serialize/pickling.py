@@ -15,6 +15,7 @@ import functools
 import io
 import json
 import marshal
+import operator
 import os
 import struct
 import sys
@@ -138,6 +139,14 @@ def _wrapper_of(ufunc: Any) -> Any:
     return next((one for one in named if getattr(one, "ufunc", None) is ufunc), None)
 
 
+def _reduced_code(code: types.CodeType) -> tuple[Any, ...]:
+    """Later formats of marshal depend on reference counts, but format 2 lacks constant slices."""
+    if sys.version_info >= (3, 14) and code.co_consts:
+        with_constants = operator.methodcaller("replace", co_consts=code.co_consts)
+        return operator.call, (with_constants, code.replace(co_consts=()))
+    return marshal.loads, (marshal.dumps(code, 2),)
+
+
 @functools.cache
 def pickler_class() -> Any:
     """Return the base of our picklers. cloudpickle is imported when it is first needed."""
@@ -146,7 +155,7 @@ def pickler_class() -> Any:
     class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         def reducer_override(self, value: Any) -> Any:
             if type(value) is types.CodeType:  # cloudpickle would drop the name of its file
-                return marshal.loads, (marshal.dumps(value, 2),)
+                return _reduced_code(value)
             if type(value).__name__ == "ufunc" and (wrapper := _wrapper_of(value)) is not None:
                 return getattr, (wrapper, "ufunc")
             return super().reducer_override(value)

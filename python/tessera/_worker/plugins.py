@@ -104,11 +104,21 @@ def _described(error: BaseException) -> list[Any]:
     return failures.describe(RuntimeError(threads.report_of(error).decode(errors="replace")))
 
 
+def _unnamed_file() -> int:
+    """Return its descriptor. Builds of Python for an old C library, as conda's are, lack memfd."""
+    if hasattr(os, "memfd_create"):
+        return os.memfd_create("tessera-plugins")
+    import tempfile
+
+    with tempfile.TemporaryFile() as file:
+        return os.dup(file.fileno())
+
+
 class Leader:
     """The worker's own process. It must be created before the worker starts its runners."""
 
     def __init__(self) -> None:
-        low = os.memfd_create("tessera-plugins")
+        low = _unnamed_file()
         self._fd = fcntl.fcntl(low, fcntl.F_DUPFD, FD_MIN)
         os.close(low)
         os.ftruncate(self._fd, COUNTER.size)
