@@ -161,7 +161,7 @@ def test_only_settings_that_ask_for_something_else_cause_a_warning(home):
         write(home, file.read_text(), f"root/{file.name}")
     write(
         home,
-        "gateway: {address: x}\narray: {backend: cupy}\narray.chunk-size: 1\nscheduler: processes",
+        "gateway: {address: x}\narray: {backend: cupy}\narray.chunk-size: 1\nscheduler: ray",
     )
 
     (message,) = warnings_of(

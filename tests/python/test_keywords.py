@@ -159,7 +159,9 @@ def test_an_unknown_keyword_is_named_at_the_callers_line(call):
     assert [warning.filename for warning in caught] == [__file__]
 
 
-@pytest.mark.parametrize("option", [{"scheduler": "processes"}, {"pool": object()}])
+@pytest.mark.parametrize(
+    "option", [{"scheduler": "ray"}, {"pool": object()}, {"initializer": print}]
+)
 def test_an_option_of_compute_without_effect_is_named(option):
     with pytest.warns(UserWarning, match=next(iter(option))):
         assert da.ones(2).sum().compute(**option) == 2

@@ -19,6 +19,7 @@ from tessera._graph.executor import TURN_SECONDS, Executor
 from tessera._graph.expressions import handles_of
 from tessera._graph.nodes import DONE, DROPPED, NEW, Kind, Node, Request, function_of
 from tessera._graph.placement import only_assembles
+from tessera._graph.processes.tasks import ProcessTasks
 from tessera._graph.program import Program
 from tessera._graph.results import Results
 from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
@@ -69,8 +70,13 @@ class Run:
         self._programs = [stage.program for stage in work.stages if stage.program is not None]
         self._working = list(filter(_is_working, work.tasks))
         self._names = _names(self._working) if self._how.observer else {}
-        is_plain = not self._names and self._memo.log is None
-        self._executor = Executor(Node.call if is_plain else self._call, self._tick)
+        self._run_node: Callable[[Node], Any] = Node.call
+        self._chained: set[Node] = set()  # they have no results of their own
+        if (processes := self._how.processes) is not None:
+            sent = ProcessTasks(work.tasks, work.graph.requests, self._how)
+            self._run_node, self._chained = sent.call, sent.chained
+        call = self._run_node if not self._names and self._memo.log is None else self._call
+        self._executor = Executor(call, self._tick, processes and processes.abort)
         self._results = Results(work.graph.nodes.keys(), self._memo.log)
         for program in self._programs:
             for handle in program.handles.values():
@@ -83,8 +89,9 @@ class Run:
 
     def _call(self, node: Node) -> Any:
         observer, log = self._how.observer, self._memo.log
-        value = observer.run(self._names.get(node), node.call) if self._names else node.call()
-        if log is not None and log.is_open and _is_working(node):
+        run = partial(self._run_node, node)
+        value = observer.run(self._names.get(node), run) if self._names else run()
+        if log is not None and log.is_open and _is_working(node) and node not in self._chained:
             log.add_task(node.origin._key, value)
         return value
 
@@ -135,8 +142,11 @@ class Run:
     def _keep_results(self) -> None:
         """Put the results that still exist into the memo, for the next attempt."""
         memo, done = self._memo, [x for x in self._working if x.state in (DONE, DROPPED)]
-        memo.finished.update(node.origin._key for node in done if not node.is_remote)
-        for node in (x for x in self._work.tasks if x.origin is not None and x.state == DONE):
+        memo.finished.update(
+            x.origin._key for x in done if not x.is_remote and x not in self._chained
+        )
+        own = (x for x in self._work.tasks if x.origin is not None and x not in self._chained)
+        for node in (x for x in own if x.state == DONE):
             if not self._queue or not self._queue.is_run(node.value):
                 memo.known[node.origin._key] = holding(node.value)
         if self._queue:

@@ -40,10 +40,18 @@ def _unstarted_inputs(node: Node) -> list[Node]:
 
 
 class Executor:
-    """The tasks of one compute. `call` runs a task, and `tick` reports the progress."""
+    """The tasks of one compute.
 
-    def __init__(self, call: Callable[[Node], Any], tick: Callable[[], None]) -> None:
-        self._call, self._tick = call, tick
+    `call` runs a task, `tick` reports the progress, and `abort` ends the running tasks if it can.
+    """
+
+    def __init__(
+        self,
+        call: Callable[[Node], Any],
+        tick: Callable[[], None],
+        abort: Callable[[], None] | None = None,
+    ) -> None:
+        self._call, self._tick, self._abort = call, tick, abort
         self._context = contextvars.copy_context()
         self._check = progress.checker()
         self._lock = threading.Lock()
@@ -123,6 +131,8 @@ class Executor:
                     self._tick()
         except BaseException as error:
             self._stop(error)
+            if self._abort is not None:
+                self._abort()
             for thread in filter(threading.Thread.is_alive, threads):
                 thread.join()
             raise

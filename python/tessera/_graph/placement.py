@@ -9,7 +9,7 @@ from tessera._graph.annotations import NOT_RETRIED
 from tessera._graph.cluster import Queue
 from tessera._graph.delayed import Delayed, _itself, has_retries, needs_the_queue
 from tessera._graph.nodes import Kind, Node, Request, function_of, postorder
-from tessera._graph.task_graph import Awaited
+from tessera._graph.task_graph import Awaited, is_tied
 from tessera._graph.tasks import Task, _as_array
 from tessera._util.warnings import warn
 
@@ -19,8 +19,7 @@ def needs_this_process(node: Node) -> bool:
     if isinstance(node, Request):
         return node.kind is Kind.WRITE
     key = None if node.origin is None else node.origin._key
-    is_marked = getattr(function_of(node), "_needs_this_process", False) is True
-    return is_marked or (type(key) is tuple and key[0] == "dask")
+    return is_tied(function_of(node)) or (type(key) is tuple and key[0] == "dask")
 
 
 def only_assembles(node: Node) -> bool:
@@ -44,7 +43,8 @@ def may_run_in_engine(node: Node) -> bool:
     )
 
 
-def _direct_inputs(node: Node) -> Sequence[Node]:
+def direct_inputs(node: Node) -> Sequence[Node]:
+    """Return the inputs of a node, without the tasks that make chunks of its arrays."""
     return node.args if isinstance(node, Request) else node.inputs
 
 
@@ -59,7 +59,7 @@ def place(order: Sequence[Node], roots: Sequence[Node], queue: Queue, keeps_resu
     marked = list(filter(needs_this_process, order))
     local: set[Node] = set()
     if not working or marked or not queue.takes_calls():
-        local.update(postorder([*roots, *marked], _direct_inputs))
+        local.update(postorder([*roots, *marked], direct_inputs))
         local.intersection_update(tasks)
         tied = set(marked)
         for node in tasks if marked else ():

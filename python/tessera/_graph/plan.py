@@ -27,6 +27,7 @@ from tessera._graph.scheduling import (
     without_passes,
 )
 from tessera._graph.sources import Sources, reader_lines
+from tessera._graph.task_graph import sending_to
 from tessera._graph.writes import Write
 from tessera._runtime import memory, sessions
 from tessera._runtime import progress as _progress
@@ -37,7 +38,11 @@ from tessera._util.warnings import warn
 def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the Python functions that the arrays call, if the compute has to know them."""
     has_log = how.memo is not None and how.memo.log is not None
-    return handles_of(arrays, how) if how.limit or has_log or with_delayed_calls else []
+    return (
+        handles_of(arrays, how)
+        if how.limit or how.processes or has_log or with_delayed_calls
+        else []
+    )
 
 
 def _needs_staging(arrays: Sequence[Any], how: Scheduling, results: Results | None) -> bool:
@@ -113,7 +118,10 @@ def _run(
     if how.is_synchronous:
         with _attached(handles, how, thread := CallingThread(), results):
             return thread.serve(start)
-    with _attached(handles, how, limited(how.limit) if how.limit else None, results):
+    gate = limited(how.limit) if how.limit else None
+    if how.processes is not None:
+        gate = functools.partial(sending_to, how.processes)
+    with how.with_processes(), _attached(handles, how, gate, results):
         return start(_progress.current())
 
 

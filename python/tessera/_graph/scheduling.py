@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import os
 import sys
 import threading
@@ -17,11 +18,11 @@ from tessera._runtime import progress as _progress
 from tessera._runtime import sessions
 from tessera._runtime.dry_run import check_may_compute
 from tessera._runtime.machine import processors
-from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
+from tessera._runtime.settings_known import DISTRIBUTED, PROCESSES, SYNCHRONOUS, THREADED
 from tessera._util import hooks, policy, scoped
 from tessera._util.warnings import warn, warn_unknown
 
-OPTIONS = ("num_workers", "optimize_graph", "pool", "scheduler", "sync")
+OPTIONS = ("initializer", "num_workers", "optimize_graph", "pool", "scheduler", "sync")
 NOT_QUEUED = "compute: retries, priority and resources apply only to delayed calls on the workers"
 
 Job = Callable[[], Any]
@@ -40,11 +41,35 @@ class Scheduling(NamedTuple):
     disabled: tuple[str, ...] = ()  # passes of the optimizer; "*" stands for all
     observer: Any = None  # which tells Dask's callbacks of each task
     memo: Any = None  # of the compute that this request is a part of
+    processes: Any = None  # the children that run Python functions, if threads do not
 
     @property
     def threads(self) -> int:
         """The number of threads for delayed calls."""
         return 1 if _core.is_called_back() else self.limit or processors()
+
+    def with_processes(self) -> contextlib.AbstractContextManager[None]:
+        """Let the children start within a with-statement, and end them after the outermost one."""
+        return self.processes or contextlib.nullcontext()
+
+
+def _name_of(scheduler: Any) -> Any:
+    """Return the name of a scheduler in lower case, or the scheduler itself if it has none."""
+    if isinstance(scheduler, str):
+        return scheduler.lower()
+    if type(scheduler) is functools.partial and scheduler.keywords.keys() == {"scheduler"}:
+        return "processes" if _name_of(scheduler.keywords["scheduler"]) in PROCESSES else scheduler
+    is_get = str(getattr(scheduler, "__module__", "")).endswith("dask.multiprocessing")
+    return "processes" if is_get else scheduler
+
+
+def _processes_for(scheduler: Any, count: int, initializer: Any) -> Any:
+    if scheduler not in PROCESSES:
+        warn_unknown("compute", [] if initializer is None else ["initializer"])
+        return None
+    from tessera._graph.processes.pool import Processes
+
+    return Processes(count, initializer or config.get("multiprocessing.initializer", None))
 
 
 def _session_of(scheduler: Any) -> _core.Session:
@@ -52,7 +77,7 @@ def _session_of(scheduler: Any) -> _core.Session:
     if isinstance(getattr(scheduler, "session", None), _core.Session):
         session: _core.Session = scheduler.session
         return session
-    if scheduler in SYNCHRONOUS or scheduler in THREADED:
+    if scheduler in SYNCHRONOUS + THREADED + PROCESSES:
         return sessions.local()
     if scheduler in DISTRIBUTED and sessions.is_embedded():
         raise RuntimeError(f"compute: the scheduler is {scheduler!r}, but no Client is open")
@@ -112,8 +137,7 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
         if name not in OPTIONS + QUEUE_OPTIONS:
             raise TypeError(f"compute: unknown argument {name!r}")
     warn_unknown("compute", [] if options.get("pool") is None else ["pool"])
-    scheduler = options.get("scheduler") or config.scheduler()
-    scheduler = scheduler.lower() if isinstance(scheduler, str) else scheduler
+    scheduler = _name_of(options.get("scheduler") or config.scheduler())
     limit = options.get("num_workers") or config.get("num_workers")
     if limit is not None and limit < 1:
         raise ValueError(f"compute: num_workers must be positive, not {limit}")
@@ -132,7 +156,10 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
         warn(NOT_QUEUED)
     limit = 1 if is_synchronous else limit
     disabled = disabled_passes(options.get("optimize_graph", True))
-    return Scheduling(session, limit, is_synchronous, is_chosen, through, queued, disabled)
+    how = Scheduling(session, limit, is_synchronous, is_chosen, through, queued, disabled)
+    return how._replace(
+        processes=_processes_for(scheduler, how.threads, options.get("initializer"))
+    )
 
 
 def run_through(how: Scheduling, job: Job) -> Any:

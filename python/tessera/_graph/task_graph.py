@@ -7,6 +7,7 @@ Before a call runs, its references are resolved to chunks and to the results of 
 from __future__ import annotations
 
 import contextlib
+import threading
 import weakref
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any
@@ -15,6 +16,7 @@ from tessera import _core
 from tessera._graph.snapshots import Captured
 from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import serial_of, unique_key
+from tessera._util import scoped
 from tessera._util.nested import SCALARS, leaves, mapped, parts_of, rebuilt
 
 GRAPH_PREFIX = "graph:"  # of the keys of calls that come from a graph in Dask's format
@@ -257,6 +259,34 @@ def run(call: Call, blocks: Any, results: Any, /, **more: Any) -> Any:
         return function(*args, **keywords | more)
 
 
+def is_tied(function: Any) -> bool:
+    """Whether a function is marked as one that no other process can run."""
+    return getattr(function, "_needs_this_process", False) is True
+
+
+class _Thread(threading.local):
+    processes: Any = None
+
+
+_thread = _Thread()
+
+
+def sending_to(processes: Any, job: Callable[[], Any]) -> Any:
+    """Run the task of a function on chunks, and let child processes make its calls."""
+    with scoped.attribute(_thread, "processes", processes):
+        return job()
+
+
+def run_placed(call: Call, blocks: Any, results: Any, /, **more: Any) -> Any:
+    """Like `run`, but in a child process if this thread is within `sending_to`."""
+    processes = _thread.processes
+    if processes is None or type(call[0]) is Awaited or is_tied(call[0]):
+        return run(call, blocks, results, **more)
+    with contextlib.ExitStack() as loans:
+        function, args, keywords = filled(call, blocks, results, loans)
+        return processes.call(function, *args, **keywords | more)
+
+
 def run_all(calls: Sequence[Call], blocks: Sequence[Any], /, **more: Any) -> Any:
     """The result of the last call, which gets `more` keywords."""
     shared = getattr(calls, "shared", None)
@@ -264,5 +294,5 @@ def run_all(calls: Sequence[Call], blocks: Sequence[Any], /, **more: Any) -> Any
     if results is None:
         results = []
         for call in calls[:-1]:
-            results.append(run(call, blocks, results))
-    return run(calls[-1], blocks, results, **more)
+            results.append(run_placed(call, blocks, results))
+    return run_placed(calls[-1], blocks, results, **more)

@@ -113,7 +113,8 @@ def _is_below(name: str, prefixes: Iterable[str]) -> bool:
 
 
 def is_scheduler(value: Any) -> bool:
-    return str(value).lower() in (*known.SYNCHRONOUS, *known.THREADED, *known.DISTRIBUTED)
+    names = (*known.SYNCHRONOUS, *known.THREADED, *known.PROCESSES, *known.DISTRIBUTED)
+    return str(value).lower() in names
 
 
 def _is_unused(name: str, value: Any) -> bool:

@@ -31,12 +31,14 @@ HONOURED = {
     "distributed.scheduler.idle-timeout",
     "distributed.scheduler.worker-ttl",
     "distributed.worker.memory.max-spill",
+    "multiprocessing.initializer",
     "optimization.disable",
     "tokenize.ensure-deterministic",
 }
 
 SYNCHRONOUS = ("sync", "synchronous", "single-threaded")
 THREADED = ("threads", "threading")
+PROCESSES = ("processes", "multiprocessing")
 DISTRIBUTED = ("distributed", "dask.distributed")
 
 # These only shape Dask's task graph. Libraries set them around their own calls, which a user could

@@ -136,6 +136,9 @@ class Report:
     def _node(self, call: Function, node: Any) -> Any:
         return call() if node.origin is None else self._task(call, node.origin)
 
+    def _sent_node(self, call: Function, tasks: Any, node: Any, *args: Any) -> Any:
+        return self._node(call, node)
+
     def _size(self, call: Function, *args: Any) -> Any:
         if (thread := threading.get_ident()) in self._sizing or thread in self._replayed:
             return call()
@@ -175,6 +178,7 @@ class Report:
         probes: list[tuple[str, str, Function]] = [
             *(("_core", name, self._engine) for name in ("compute", "persist", *routines)),
             ("_graph.nodes", "Node.call", self._node),
+            ("_graph.processes.tasks", "ProcessTasks._send", self._sent_node),
             ("_graph.task_graph", "Deferred.__init__", self._new_call),
             ("_graph.tasks", "Task.__init__", self._new_task),
             ("array._functions.execution", "FunctionHandle.__init__", self._new_function),

@@ -39,7 +39,7 @@ CAUSES = {
     "It expects a plain subclass of `numpy.ndarray` to be kept": [
         r"^xarray test_ufunc_duck_dask Assert"
     ],
-    'It expects a pickling error from `scheduler="processes"`, for which Tessera uses threads': [
+    'It expects a pickling error from `scheduler="processes"`, but Tessera writes in its own process': [
         r"^icechunk test_store_dask .*only accepts ForkSession"
     ],
     "`OneHotEncoder` declares dense chunks and makes sparse ones, and reading a block raises an error": [

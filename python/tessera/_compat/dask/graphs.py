@@ -17,7 +17,7 @@ from tessera._graph.collections import ARRAYS, lazy_variables
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import sessions
-from tessera._runtime.settings_known import DISTRIBUTED, SYNCHRONOUS, THREADED
+from tessera._runtime.settings_known import DISTRIBUTED, PROCESSES, SYNCHRONOUS, THREADED
 from tessera._util.warnings import warn_unknown
 from tessera.base import annotate, compute, optimize, persist
 
@@ -158,6 +158,6 @@ def get_scheduler(
     if name in DISTRIBUTED and sessions.is_embedded():
         raise RuntimeError(f"get_scheduler: the scheduler is {name!r}, but no Client is open")
     is_object = callable(name) or hasattr(name, "submit")  # a client, its method or an executor
-    if not is_object and name not in (*DISTRIBUTED, "multiprocessing", "processes"):
+    if not is_object and name not in DISTRIBUTED + PROCESSES:
         raise ValueError(f"get_scheduler: unknown scheduler {scheduler!r}")
     return functools.partial(explicit.get, scheduler=scheduler)

@@ -11,5 +11,5 @@ __all__ = ["get"]
 
 
 def get(dsk: Any, keys: Any, num_workers: int | None = None, **options: Any) -> Any:
-    """Run a task graph on the threads of this process. Open a `Client` to use several processes."""
-    return graphs.get(dsk, keys, num_workers=num_workers, **options)
+    """Run a task graph in child processes, and return the values of `keys`."""
+    return graphs.get(dsk, keys, num_workers=num_workers, **options | {"scheduler": "processes"})

@@ -75,7 +75,7 @@ def attempted(
     if how.memo is not None:
         with _wanting(how.memo, values):
             return attempt(how)
-    with contextlib.closing(memo := Memo(is_lasting=is_lasting)):
+    with contextlib.closing(memo := Memo(is_lasting=is_lasting)), how.with_processes():
         how = how._replace(memo=memo)
         memo.wanted.append(values)
         while True:

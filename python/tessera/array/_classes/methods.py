@@ -276,8 +276,9 @@ def compute(self: Array, **options: Any) -> Any:
 
     Notes
     -----
-    Compiled operations always use all threads, whatever `scheduler` and `num_workers` say. Dask's
-    scheduler "processes" is not supported: it causes a warning, and the default is used.
+    Compiled operations always use all threads, whatever `scheduler` and `num_workers` say. With
+    `scheduler="processes"`, they still run in this process, but Python functions are pickled and
+    run in up to `num_workers` child processes. Each child first calls the option `initializer`.
 
     Examples
     --------
