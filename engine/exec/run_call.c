@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/busy.h"
 #include "engine/exec/bundle.h"
 #include "engine/exec/call_box.h"
 #include "engine/exec/files.h"
@@ -230,7 +231,9 @@ call_with_handover(struct tsi_run *run, tess_box *boxes, int64_t *strides)
     struct tsi_handover handover;
     tess_status status = tsi_handover_begin(&handover, run, boxes, strides);
     status = status == TESS_OK ? tsi_run_check(run) : status;
+    const bool was_busy = tsi_busy_set(false);
     status = status == TESS_OK ? call_into(run, boxes, strides, &handover, run->task->out) : status;
+    (void)tsi_busy_set(was_busy);
     return tsi_handover_end(&handover, status);
 }
 

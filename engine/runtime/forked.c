@@ -10,6 +10,7 @@
 #include <pthread.h>
 
 #include "engine/base/blocks.h"
+#include "engine/base/busy.h"
 #include "engine/base/pages.h"
 #include "engine/base/segments.h"
 #include "engine/base/vec.h"
@@ -96,6 +97,7 @@ in_child(void)
         }
     }
     sessions.count = 0;
+    tsi_busy_forget_others();
     end_fork(TSI_FORK_CHILD);
 }
 

@@ -17,6 +17,7 @@
 #include <fenv.h>
 #include <time.h>
 
+#include "engine/base/busy.h"
 #include "engine/base/clock.h"
 #include "engine/runtime/local.h"
 
@@ -223,13 +224,16 @@ tsi_local_thread(void *argument)
     (void)fesetenv(FE_DFL_ENV);
     pthread_mutex_lock(&local->lock);
     while (!local->closing) {
+        (void)tsi_busy_set(true);
         if (do_some(local)) {
             tsi_local_move(local);
             tsi_local_wake(local, true);
         } else {
+            (void)tsi_busy_set(false);
             wait_for_work(local);
         }
     }
+    (void)tsi_busy_set(false);
     pthread_mutex_unlock(&local->lock);
     return NULL;
 }

@@ -3,6 +3,7 @@
 // The embedded runtime hands its tally over with the end of a compute. A scheduler keeps its own,
 // and is asked by a connection of its own, so that computes pay nothing for what few ask.
 
+#include "engine/base/busy.h"
 #include "engine/base/memory.h"
 #include "engine/net/guest.h"
 #include "engine/runtime/compute.h"
@@ -100,4 +101,10 @@ tess_session_cluster(tess_session *session, const char **json)
     session->cluster_json = (char *)answer.bytes;
     *json = status == TESS_OK ? session->cluster_json : "";
     return status;
+}
+
+uint64_t
+tess_busy_ns(void)
+{
+    return tsi_busy_ns();
 }

@@ -43,6 +43,11 @@ TESS_BEGIN
 TESS_NODISCARD TESS_API tess_status tess_session_profile(tess_session *session,
                                                          tess_profile *profile);
 
+// Returns how long the threads of all embedded sessions in this process have worked so far, summed
+// over the threads. Waiting for work and running Python functions do not count. Any thread may call
+// this, also during a computation.
+TESS_API uint64_t tess_busy_ns(void);
+
 // Sets `*json` to the status of the session's cluster, as printed by `tessera status --json`. The
 // text is valid until the next call of this function. Fails with TESS_EINVAL in an embedded
 // session, and with TESS_ECONNECT if no scheduler responds.

@@ -70,7 +70,16 @@ cluster(PyObject *module, PyObject *session)
     return ask(session, write_cluster);
 }
 
+static PyObject *
+busy_seconds(PyObject *module, PyObject *unused)
+{
+    (void)module;
+    (void)unused;
+    return PyFloat_FromDouble((double)tess_busy_ns() / 1e9);
+}
+
 PyMethodDef tsi_py_profile_methods[] = {
+    {"busy_seconds", busy_seconds, METH_NOARGS, "tess_busy_ns(), in seconds."},
     {"profile", profile, METH_O, "The profile of a session's last compute."},
     {"cluster", cluster, METH_O, "The status of a session's cluster, as JSON."},
     {NULL, NULL, 0, NULL},

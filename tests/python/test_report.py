@@ -4,9 +4,13 @@
 import re
 import subprocess
 import sys
+import time
 
+import numpy as np
 import pytest
+import tessera.array as da
 from daemons import PATIENCE
+from tessera import _core
 from tessera._timing import text
 from tessera._timing.ledger import Account, Kind, Ledger, Site
 from tessera._timing.stacks import account_of
@@ -90,7 +94,7 @@ def test_nothing_is_loaded_without_the_option(tmp_path):
 
 
 def test_each_moment_is_counted_once():
-    ledger = Ledger(iter([0, 1, 3, 7, 15, 31, 63, 127]).__next__)
+    ledger = Ledger(iter([0, 1, 3, 7, 15, 31, 63, 127]).__next__, lambda: 0)
     engine, program = Account(Kind.ENGINE), Account(Kind.PROGRAM)
     one, other = (Account(Kind.TASKS, Site("job.py", line)) for line in (1, 2))
     for thread, account in enumerate([engine, one, other]):
@@ -100,6 +104,29 @@ def test_each_moment_is_counted_once():
     ledger.sample(program)
     assert ledger.seconds == {program: 1 + 64, engine: 2 + 32, one: 4 + 4, other: 4 + 16}
     check_sums("\n".join(text.lines(ledger, [])))
+
+
+def test_busy_threads_of_the_engine_share_the_time_of_python_tasks():
+    ledger = Ledger(iter([0, 0, 1, 9, 15, 16]).__next__, iter([0, 0, 4, 28, 31, 31]).__next__)
+    engine, task = Account(Kind.ENGINE), Account(Kind.TASKS)
+    ledger.enter(0, engine)
+    ledger.enter(1, task)
+    ledger.sample(Account(Kind.PROGRAM))  # three threads were busy beside the task
+    ledger.leave(1)  # one was, for half of the time
+    ledger.leave(0)
+    assert (ledger.seconds[engine], ledger.seconds[task]) == (1 + 6 + 2 + 1, 2 + 4)
+
+
+def test_the_engine_is_busy_with_its_own_tasks_but_not_with_python_functions():
+    def wait_for_rest(block):
+        end = time.monotonic() + PATIENCE
+        while (before := _core.busy_seconds(), time.sleep(0.01))[0] != _core.busy_seconds():
+            assert time.monotonic() < end
+        return np.full(block.shape, before)
+
+    start = _core.busy_seconds()
+    x = da.random.random(10**6, chunks=10**5).sum(keepdims=True)
+    assert x.map_blocks(wait_for_rest, dtype=float).compute() > start
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,8 @@
 
 Threads open *spans* while they run a Python task or an engine program. The innermost span of a
 thread says what it does. A moment belongs to the spans of the first kind in `Kind` that any thread
-is in, in equal parts. Moments without a span are assigned by sampling.
+is in, in equal parts. Beside Python tasks, each busy thread of the engine gets such a part too.
+Moments without a span are assigned by sampling.
 """
 
 from __future__ import annotations
@@ -14,6 +15,8 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from typing import NamedTuple
+
+from tessera import _core
 
 
 class Kind(enum.IntEnum):
@@ -46,9 +49,16 @@ class Account(NamedTuple):
 
 
 class Ledger:
-    """The seconds and the number of spans of each account."""
+    """The seconds and the number of spans of each account.
 
-    def __init__(self, clock: Callable[[], float] = time.perf_counter) -> None:
+    `busy` returns how long the threads of the engine have worked so far, without Python functions.
+    """
+
+    def __init__(
+        self,
+        clock: Callable[[], float] = time.perf_counter,
+        busy: Callable[[], float] = _core.busy_seconds,
+    ) -> None:
         self.seconds: defaultdict[Account, float] = defaultdict(float)
         self.counts: Counter[Account] = Counter()
         # The durations of computes for a size. The accounts contain this time too.
@@ -56,16 +66,22 @@ class Ledger:
         self.lock = threading.RLock()
         self._spans: dict[int, list[Account]] = {}
         self._clock, self._last, self._unassigned = clock, clock(), 0.0
+        self._busy, self._last_busy = busy, busy()
 
     def _advance(self) -> None:
-        now = self._clock()
+        now, busy = self._clock(), max(self._busy(), self._last_busy)
         passed, self._last = now - self._last, now
+        worked, self._last_busy = busy - self._last_busy, busy
         if not self._spans:
             self._unassigned += passed
             return
         active = [spans[-1] for spans in self._spans.values()]
         first = min(active).kind
         sharing = [account for account in active if account.kind == first]
+        if first is Kind.TASKS and worked > 0:
+            share = passed * worked / (worked + passed * len(sharing))
+            self.seconds[Account(Kind.ENGINE)] += share
+            passed -= share
         for account in sharing:
             self.seconds[account] += passed / len(sharing)
 
