@@ -3,14 +3,29 @@
 # tessera._core, the extension of the Python package. It is linked with libtessera.so, which lies
 # beside it both in the build tree and in the installed package.
 
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter Development.Module)
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+
+# A free-threaded interpreter has no stable ABI, and older releases of CMake miss its headers.
+execute_process(
+    COMMAND ${Python3_EXECUTABLE} -c "from sysconfig import get_config_vars as get
+print(*get('Py_GIL_DISABLED', 'EXT_SUFFIX', 'INCLUDEPY'), sep=';', end='')"
+    OUTPUT_VARIABLE interpreter COMMAND_ERROR_IS_FATAL ANY)
+list(POP_FRONT interpreter is_free_threaded)
+if(is_free_threaded STREQUAL "1")
+    list(POP_FRONT interpreter extension_suffix Python3_INCLUDE_DIRS)
+    set(extension_api "")
+else()
+    find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter Development.Module)
+    set(extension_suffix .abi3.so)
+    set(extension_api Py_LIMITED_API=0x030B0000)
+endif()
 
 tess_sources(python/core core_sources)
 add_library(python_core MODULE ${core_sources})
 set_target_properties(python_core PROPERTIES
-    PREFIX "" OUTPUT_NAME _core SUFFIX .abi3.so
+    PREFIX "" OUTPUT_NAME _core SUFFIX ${extension_suffix}
     BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN")
-target_compile_definitions(python_core PRIVATE Py_LIMITED_API=0x030B0000)
+target_compile_definitions(python_core PRIVATE ${extension_api})
 target_include_directories(python_core SYSTEM PRIVATE ${Python3_INCLUDE_DIRS})
 target_link_libraries(python_core PRIVATE tess_settings tess_warnings tessera)
 # For engine/base/process.c and the parser of NetCDF-3 headers, which the library does not export.
@@ -24,9 +39,11 @@ set_source_files_properties(${core_sources} PROPERTIES COMPILE_OPTIONS -Wno-peda
 # whose symbols must not be taken for those of libtessera.so in the same process.
 tess_sources(worker/daemon daemon_sources)
 list(FILTER daemon_sources EXCLUDE REGEX "worker_main\\.c$")
-add_library(python_daemon MODULE daemon/py_daemon.c daemon/py_operate.c ${daemon_sources})
-set_target_properties(python_daemon PROPERTIES PREFIX "" OUTPUT_NAME _daemon SUFFIX .abi3.so)
-target_compile_definitions(python_daemon PRIVATE Py_LIMITED_API=0x030B0000)
+add_library(python_daemon MODULE daemon/py_daemon.c daemon/py_operate.c core/py_section.c
+                                 ${daemon_sources})
+set_target_properties(python_daemon PROPERTIES
+    PREFIX "" OUTPUT_NAME _daemon SUFFIX ${extension_suffix})
+target_compile_definitions(python_daemon PRIVATE ${extension_api})
 target_include_directories(python_daemon SYSTEM PRIVATE ${Python3_INCLUDE_DIRS})
 target_link_libraries(python_daemon PRIVATE tess_settings tess_warnings tess_worker_loop tess_task
                                             tess_daemon)
@@ -35,9 +52,10 @@ add_dependencies(python_core python_daemon)
 
 # tessera._ranks moves the messages of tessera.mpi. It has its own copy of the lower layers, too.
 tess_sources(python/ranks ranks_sources)
-add_library(python_ranks MODULE ${ranks_sources})
-set_target_properties(python_ranks PROPERTIES PREFIX "" OUTPUT_NAME _ranks SUFFIX .abi3.so)
-target_compile_definitions(python_ranks PRIVATE Py_LIMITED_API=0x030B0000)
+add_library(python_ranks MODULE ${ranks_sources} core/py_section.c)
+set_target_properties(python_ranks PROPERTIES
+    PREFIX "" OUTPUT_NAME _ranks SUFFIX ${extension_suffix})
+target_compile_definitions(python_ranks PRIVATE ${extension_api})
 target_include_directories(python_ranks SYSTEM PRIVATE ${Python3_INCLUDE_DIRS})
 target_link_libraries(python_ranks PRIVATE tess_settings tess_warnings tess_ranks)
 target_link_options(python_ranks PRIVATE -Wl,--exclude-libs,ALL)

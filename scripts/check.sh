@@ -15,6 +15,8 @@
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
 #   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
 #            libraries (scripts/python-releases.sh); it needs micromamba
+#   nogil    the extensions leave the GIL of conda-forge's free-threaded Python off, and the tests
+#            of threads, functions and workers pass there; it needs micromamba
 #   clang    clang builds everything, warnings are errors
 #   asan     all tests pass under AddressSanitizer and UndefinedBehaviorSanitizer
 #   sanitize only when named: the Python tests of that gate and a few of the others
@@ -32,7 +34,7 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python gcc thorough newest clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python gcc thorough newest nogil clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
@@ -97,6 +99,17 @@ gate_newest()
     cmake --build --preset test -j "$jobs" --target python_package
     sh tests/python/run.sh --newest build/test test_releases.py test_misfits.py
     sh tests/python/run.sh --newest --served build/test test_releases.py -k "not test_process"
+}
+
+gate_nogil()
+{
+    sh scripts/python-releases.sh free-threaded
+    cmake --preset test -B build/nogil -DTESSERA_TESTS=OFF \
+        -DPython3_EXECUTABLE="$PWD/build/python-free-threaded/bin/python"
+    cmake --build build/nogil -j "$jobs" --target python_package
+    sh tests/python/run.sh --free-threaded build/nogil free_threaded.py test_many_threads.py \
+        test_handover.py test_processes.py test_ufunc_chunks.py test_outer_arrays.py \
+        test_run_once.py test_shortcuts.py test_calls.py test_mpi.py -k 'not same_as_with_dask'
 }
 
 gate_clang()

@@ -5,8 +5,9 @@
 #
 #   sh scripts/python-releases.sh oldest    build/python-oldest, unless it is up to date
 #   sh scripts/python-releases.sh newest    build/python-newest, anew each time; needs micromamba
+#   sh scripts/python-releases.sh free-threaded    likewise, for a Python without the GIL
 #
-# tests/python/run.sh --oldest and --newest run tests in them.
+# tests/python/run.sh runs tests in them, given the option of the same name.
 
 set -eu
 
@@ -43,14 +44,19 @@ make_oldest()
     echo "$wanted" >"$env/installed.txt"
 }
 
-make_newest()
+make_from_conda()
 {
     if ! command -v micromamba >/dev/null; then
-        echo "python-releases.sh: the newest Python comes from conda-forge, which needs micromamba" >&2
+        echo "python-releases.sh: this Python comes from conda-forge, which needs micromamba" >&2
         exit 1
     fi
     rm -rf "$env"
-    micromamba create -q -y -p "$PWD/$env" --override-channels -c conda-forge python pip
+    micromamba create -q -y -p "$PWD/$env" --override-channels -c conda-forge "$1" pip
+}
+
+make_newest()
+{
+    make_from_conda python
     # The direct dependencies among the pins, without their versions.
     # shellcheck disable=SC2046
     install --only-binary :all: $(sed -n '/^# Indirect/q; s/==.*//p' "$pins")
@@ -59,13 +65,23 @@ make_newest()
     "$env/bin/python" -m pip freeze
 }
 
+# Few libraries have wheels for it.
+make_free_threaded()
+{
+    make_from_conda python-freethreading
+    install --only-binary :all: numpy cloudpickle pyyaml pytest scipy xarray dask
+    "$env/bin/python" -VV
+    "$env/bin/python" -m pip freeze
+}
+
 env=build/python-${1:-}
 mkdir -p build
 case ${1:-} in
 oldest) make_oldest ;;
 newest) make_newest ;;
+free-threaded) make_free_threaded ;;
 *)
-    echo "usage: python-releases.sh oldest|newest" >&2
+    echo "usage: python-releases.sh oldest|newest|free-threaded" >&2
     exit 2
     ;;
 esac

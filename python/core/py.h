@@ -4,14 +4,15 @@
 // in Python; this extension holds sessions and arrays, and calls the C library.
 //
 // It sees tessera.h and the tables of operations, and is built on the stable ABI of Python 3.11, so
-// that one file serves every later version. It knows nothing of NumPy: memory comes and goes by the
-// buffer protocol, and dtypes go by their names.
+// that one file serves every later version. A free-threaded interpreter needs a build of its own
+// (py_section.h). The extension knows nothing of NumPy: memory comes and goes by the buffer
+// protocol, and dtypes go by their names.
 
 #ifndef TSI_PY_H
 #define TSI_PY_H
 
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
+#include "python/core/py_section.h"
+
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -80,7 +81,6 @@ extern PyMethodDef tsi_py_serve_methods[];
 extern PyMethodDef tsi_py_worker_methods[];
 extern PyMethodDef tsi_py_profile_methods[];
 extern PyMethodDef tsi_py_compute_methods[];
-extern PyMethodDef tsi_py_result_methods[];
 extern PyMethodDef tsi_py_optimize_methods[];
 extern PyMethodDef tsi_py_store_methods[];
 extern PyMethodDef tsi_py_netcdf3_methods[];
@@ -88,6 +88,7 @@ extern PyMethodDef tsi_py_apply_methods[];
 extern PyMethodDef tsi_py_transport_methods[];
 extern PyMethodDef tsi_py_stage_methods[];
 extern PyMethodDef tsi_py_nested_methods[];
+int tsi_py_result_init(PyObject *module);
 int tsi_py_function_init(PyObject *module);
 int tsi_py_operation_init(PyObject *module);
 int tsi_py_routine_init(PyObject *module);

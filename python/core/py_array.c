@@ -4,7 +4,7 @@
 
 #include "python/core/py.h"
 
-#include <structmember.h>
+#include <stddef.h>
 
 PyTypeObject *tsi_py_array_type;
 
@@ -23,6 +23,7 @@ tsi_py_wrap(struct tsi_py_session *home, tess_array *array)
     PyTypeObject *type = tsi_py_result_type != NULL ? tsi_py_result_type : tsi_py_array_type;
     struct tsi_py_array *handle = (struct tsi_py_array *)PyType_GenericAlloc(type, 0);
     if (handle != NULL) {
+        tsi_py_allow_revival((PyObject *)handle);
         tsi_py_attach(handle, home, array);
         handle->key = key;
     } else {
@@ -94,7 +95,10 @@ static void
 array_dealloc(PyObject *self)
 {
     PyTypeObject *type = Py_TYPE(self);
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
     clear((struct tsi_py_array *)self);
+    tsi_py_section_end(&section);
     freefunc release = (freefunc)PyType_GetSlot(type, Py_tp_free);
     release(self);
     Py_DECREF((PyObject *)type);
@@ -140,7 +144,9 @@ tsi_py_settle(PyObject *self)
     if (is_counted(self)) {
         return true;
     }
-    PyObject *same = PyObject_CallMethod(self, "compute_chunk_sizes", NULL);
+    PyObject *method = PyObject_GetAttrString(self, "compute_chunk_sizes");
+    PyObject *same = method != NULL ? tsi_py_call_outside(method, NULL) : NULL;
+    Py_XDECREF(method);
     Py_XDECREF(same);
     return same != NULL;
 }
@@ -299,6 +305,51 @@ array_set_fortran(PyObject *self, PyObject *value, void *unused)
     return 0;
 }
 
+static PyObject *
+array_is_pending(PyObject *self, void *unused)
+{
+    (void)unused;
+    return PyBool_FromLong(((struct tsi_py_array *)self)->is_pending);
+}
+
+// All properties are read in the section, by get(). `detail` is for `read`.
+struct property {
+    PyObject *(*read)(PyObject *self, void *detail);
+    void *detail;
+};
+
+static PyObject *
+get(PyObject *self, void *closure)
+{
+    const struct property *property = closure;
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
+    PyObject *value = property->read(self, property->detail);
+    tsi_py_section_end(&section);
+    return value;
+}
+
+static PyObject *
+member(PyObject *self, void *offset)
+{
+    PyObject *value = *(PyObject **)(void *)((char *)self + *(size_t *)offset);
+    return Py_NewRef(value != NULL ? value : Py_None);
+}
+
+static int
+array_set_alternative(PyObject *self, PyObject *value, void *unused)
+{
+    struct tsi_py_array *handle = (struct tsi_py_array *)self;
+    (void)unused;
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
+    PyObject *before = handle->alternative;
+    handle->alternative = Py_XNewRef(value);
+    tsi_py_section_end(&section);
+    Py_XDECREF(before);
+    return 0;
+}
+
 // A property that the backing of a handle answers, if there is one.
 struct question {
     const char *name;
@@ -347,44 +398,41 @@ array_set_shape(PyObject *self, PyObject *shape, void *unused)
     return done != NULL ? 0 : -1;
 }
 
-#define QUESTION(name, get, doc) name, answer, NULL, doc, (&(struct question){name, get})
-#define SIZE_QUESTION(name, get, doc) name, answer_size, NULL, doc, (&(struct question){name, get})
-
-static PyMemberDef members[] = {
-    {"_alternative", T_OBJECT, offsetof(struct tsi_py_array, alternative), 0,
-     "Another way to get its chunks, or None."},
-    {"_backing", T_OBJECT, offsetof(struct tsi_py_array, backing), READONLY,
-     "What it has in place of an expression, or None."},
-    {"_encoded", T_OBJECT, offsetof(struct tsi_py_array, encoded), READONLY,
-     "The dtype that its integers stand for, or None."},
-    {"_home", T_OBJECT, offsetof(struct tsi_py_array, home), READONLY,
-     "The session that has its expression, or None."},
-    {"_origin", T_OBJECT, offsetof(struct tsi_py_array, origin), READONLY,
-     "How it was made, or None."},
-    {"_is_pending", T_BOOL, offsetof(struct tsi_py_array, is_pending), READONLY,
-     "Whether it is a placeholder."},
-    {NULL, 0, 0, 0, NULL},
-};
+#define PROPERTY(name, read, detail, set, doc)                                                     \
+    name, get, set, doc, (&(struct property){read, detail})
+#define QUESTION(name, by, read, set, doc)                                                         \
+    PROPERTY(name, by, (&(struct question){name, read}), set, doc)
+#define MEMBER(name, field, set, doc)                                                              \
+    PROPERTY(name, member, &(size_t){offsetof(struct tsi_py_array, field)}, set, doc)
 
 static PyGetSetDef properties[] = {
-    {"_is_fortran", array_is_fortran, array_set_fortran, "Whether its order is F.", NULL},
-    {QUESTION("_node", array_node, "A key of the expression, never reused in this process.")},
-    {QUESTION("_is_counted", array_is_counted, "False for a selection of unknown size.")},
-    {QUESTION("ndim", array_ndim, "The number of axes.")},
-    {"shape", answer_size, array_set_shape, "The sizes of the axes.",
-     &(struct question){"shape", array_shape}},
-    {SIZE_QUESTION("chunks", array_chunks, "The sizes of the chunks on each axis.")},
-    {SIZE_QUESTION("numblocks", array_numblocks, "The number of chunks on each axis.")},
-    {QUESTION("dtype_name", array_dtype_name,
+    {MEMBER("_alternative", alternative, array_set_alternative,
+            "Another way to get its chunks, or None.")},
+    {MEMBER("_backing", backing, NULL, "What it has in place of an expression, or None.")},
+    {MEMBER("_encoded", encoded, NULL, "The dtype that its integers stand for, or None.")},
+    {MEMBER("_home", home, NULL, "The session that has its expression, or None.")},
+    {MEMBER("_origin", origin, NULL, "How it was made, or None.")},
+    {PROPERTY("_is_pending", array_is_pending, NULL, NULL, "Whether it is a placeholder.")},
+    {PROPERTY("_is_fortran", array_is_fortran, NULL, array_set_fortran, "Whether its order is F.")},
+    {QUESTION("_node", answer, array_node, NULL,
+              "A key of the expression, never reused in this process.")},
+    {QUESTION("_is_counted", answer, array_is_counted, NULL,
+              "False for a selection of unknown size.")},
+    {QUESTION("ndim", answer, array_ndim, NULL, "The number of axes.")},
+    {QUESTION("shape", answer_size, array_shape, array_set_shape, "The sizes of the axes.")},
+    {QUESTION("chunks", answer_size, array_chunks, NULL, "The sizes of the chunks on each axis.")},
+    {QUESTION("numblocks", answer_size, array_numblocks, NULL,
+              "The number of chunks on each axis.")},
+    {QUESTION("dtype_name", answer, array_dtype_name, NULL,
               "NumPy's name of the element type, or the dtype itself if it is encoded.")},
-    {"session", array_session, NULL, "The session in which this thread uses the array.", NULL},
+    {PROPERTY("session", array_session, NULL, NULL,
+              "The session in which this thread uses the array.")},
     {NULL, NULL, NULL, NULL, NULL},
 };
 
 static PyType_Slot slots[] = {
     {Py_tp_dealloc, array_dealloc},
     {Py_tp_getset, properties},
-    {Py_tp_members, members},
     {Py_tp_doc, "An expression of the C library."},
     {0, NULL},
 };
@@ -405,9 +453,12 @@ tsi_py_replace(PyObject *x, PyObject *y)
     // Freeing may run Python code, so it waits until `x` is complete again.
     struct tsi_py_array before = {0};
     if (x != y) {
+        struct tsi_py_section section;
+        tsi_py_section_begin(&section);
         move(&before, (struct tsi_py_array *)x);
         move((struct tsi_py_array *)x, (struct tsi_py_array *)y);
         clear(&before);
+        tsi_py_section_end(&section);
     }
     return true;
 }
@@ -441,6 +492,7 @@ backed(PyObject *module, PyObject *args)
     }
     struct tsi_py_array *made = (struct tsi_py_array *)PyType_GenericAlloc(kind, 0);
     if (made != NULL) {
+        tsi_py_allow_revival((PyObject *)made);
         made->backing = Py_NewRef(backing);
     }
     return (PyObject *)made;

@@ -162,12 +162,13 @@ ticket_wait(PyObject *module, PyObject *args)
 
 // None stands for a ticket that has ended.
 static PyObject *
-tickets_ended(PyObject *module, PyObject *capsules)
+tickets_ended(PyObject *module, PyObject *given)
 {
     (void)module;
-    PyObject *places = PyList_Size(capsules) >= 0 ? PyList_New(0) : NULL;
-    for (Py_ssize_t i = 0; places != NULL && i < PyList_Size(capsules); i++) {
-        PyObject *capsule = PyList_GetItem(capsules, i);
+    PyObject *capsules = PySequence_Tuple(given);
+    PyObject *places = capsules != NULL ? PyList_New(0) : NULL;
+    for (Py_ssize_t i = 0; places != NULL && i < PyTuple_Size(capsules); i++) {
+        PyObject *capsule = PyTuple_GetItem(capsules, i);
         if (capsule != Py_None && tess_ticket_poll(ticket_of(capsule)) == TESS_RUNNING) {
             continue;
         }
@@ -177,6 +178,7 @@ tickets_ended(PyObject *module, PyObject *capsules)
         }
         Py_XDECREF(place);
     }
+    Py_XDECREF(capsules);
     return places;
 }
 

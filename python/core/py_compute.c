@@ -81,11 +81,14 @@ init_job(struct job *job, PyObject *arrays, PyObject *outs)
 static bool
 tell_progress(PyObject *progress, tess_progress now)
 {
-    PyObject *result = progress == Py_None
-                           ? Py_NewRef(Py_None)
-                           : PyObject_CallFunction(
-                                 progress, "KKd", (unsigned long long)now.tasks_done,
-                                 (unsigned long long)now.tasks_total, (double)now.elapsed_ns / 1e9);
+    if (progress == Py_None) {
+        return true;
+    }
+    PyObject *args =
+        Py_BuildValue("KKd", (unsigned long long)now.tasks_done,
+                      (unsigned long long)now.tasks_total, (double)now.elapsed_ns / 1e9);
+    PyObject *result = args != NULL ? tsi_py_call_outside(progress, args) : NULL;
+    Py_XDECREF(args);
     Py_XDECREF(result);
     return result != NULL;
 }

@@ -56,16 +56,15 @@ static bool
 holds_for_any(bool (*test)(PyObject *), PyObject *const *args, Py_ssize_t count)
 {
     for (Py_ssize_t i = 0; i < count; i++) {
-        const bool is_list = PyList_CheckExact(args[i]);
-        const Py_ssize_t items = is_list                       ? PyList_Size(args[i])
-                                 : PyTuple_CheckExact(args[i]) ? PyTuple_Size(args[i])
-                                                               : 0;
-        for (Py_ssize_t k = 0; k < items; k++) {
-            if (test((is_list ? PyList_GetItem : PyTuple_GetItem)(args[i], k))) {
-                return true;
-            }
+        // Another thread may change a list meanwhile.
+        const bool has_items = PyList_CheckExact(args[i]) || PyTuple_CheckExact(args[i]);
+        PyObject *items = has_items ? PySequence_Tuple(args[i]) : NULL;
+        bool holds = false;
+        for (Py_ssize_t k = 0; items != NULL && k < PyTuple_Size(items) && !holds; k++) {
+            holds = test(PyTuple_GetItem(items, k));
         }
-        if (test(args[i])) {
+        Py_XDECREF(items);
+        if (holds || test(args[i])) {
             return true;
         }
     }

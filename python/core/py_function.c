@@ -49,7 +49,7 @@ tsi_py_call_back(const char *module_name, const char *name, PyObject *args)
 {
     PyObject *module = args != NULL ? PyImport_ImportModule(module_name) : NULL;
     PyObject *function = module != NULL ? PyObject_GetAttrString(module, name) : NULL;
-    PyObject *result = function != NULL ? PyObject_CallObject(function, args) : NULL;
+    PyObject *result = function != NULL ? tsi_py_call_outside(function, args) : NULL;
     Py_XDECREF(function);
     Py_XDECREF(module);
     Py_XDECREF(args);
@@ -203,6 +203,7 @@ is_cancelled(PyObject *module, PyObject *unused)
     return PyBool_FromLong(own_task != NULL && own_task->is_cancelled(own_task));
 }
 
+// These touch only the state of their thread, so they run outside the section.
 static PyMethodDef methods[] = {
     {"is_cancelled", is_cancelled, METH_NOARGS,
      "is_cancelled()\n--\n\nWhether this thread runs a task whose compute has ended."},

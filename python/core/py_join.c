@@ -202,8 +202,14 @@ list_arrays(const struct tsi_py_session *home)
     PyObject *list = PyList_New(0);
     for (struct tsi_py_array *handle = home->arrays; handle != NULL && list != NULL;
          handle = handle->next) {
-        if (PyList_Append(list, (PyObject *)handle) < 0) {
-            Py_CLEAR(list);
+        if (!tsi_py_try_reference((PyObject *)handle)) {
+            continue;
+        }
+        const int status = PyList_Append(list, (PyObject *)handle);
+        Py_DECREF((PyObject *)handle);
+        if (status < 0) {
+            Py_DECREF(list);
+            return NULL;
         }
     }
     return list;

@@ -67,26 +67,25 @@ static int
 add_all(PyObject *module)
 {
     PyMethodDef *const methods[] = {
-        setup_methods,          tsi_py_session_methods,
-        tsi_py_lend_methods,    tsi_py_array_methods,
-        tsi_py_create_methods,  tsi_py_operation_methods,
-        tsi_py_compute_methods, tsi_py_optimize_methods,
-        tsi_py_apply_methods,   tsi_py_transport_methods,
-        tsi_py_stage_methods,   tsi_py_store_methods,
-        tsi_py_value_methods,   tsi_py_call_methods,
-        tsi_py_serve_methods,   tsi_py_worker_methods,
-        tsi_py_profile_methods, tsi_py_result_methods,
-        tsi_py_netcdf3_methods, tsi_py_shortcut_methods,
-        tsi_py_nested_methods,
+        setup_methods,           tsi_py_session_methods,
+        tsi_py_lend_methods,     tsi_py_array_methods,
+        tsi_py_create_methods,   tsi_py_operation_methods,
+        tsi_py_compute_methods,  tsi_py_optimize_methods,
+        tsi_py_apply_methods,    tsi_py_transport_methods,
+        tsi_py_stage_methods,    tsi_py_store_methods,
+        tsi_py_value_methods,    tsi_py_call_methods,
+        tsi_py_serve_methods,    tsi_py_worker_methods,
+        tsi_py_profile_methods,  tsi_py_netcdf3_methods,
+        tsi_py_shortcut_methods, tsi_py_nested_methods,
     };
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
-        if (PyModule_AddFunctions(module, methods[i]) < 0) {
+        if (tsi_py_section_add(module, methods[i]) < 0) {
             return -1;
         }
     }
     if (tsi_py_session_init(module) < 0 || tsi_py_array_init(module) < 0 ||
         tsi_py_routine_init(module) < 0 || tsi_py_function_init(module) < 0 ||
-        tsi_py_operator_init(module) < 0) {
+        tsi_py_operator_init(module) < 0 || tsi_py_result_init(module) < 0) {
         return -1;
     }
     return tsi_py_operation_init(module) < 0 || tsi_py_argument_init(module) < 0
@@ -107,7 +106,7 @@ PyMODINIT_FUNC
 PyInit__core(void)
 {
     PyObject *module = PyModule_Create(&definition);
-    if (module != NULL && add_all(module) < 0) {
+    if (module != NULL && (tsi_py_section_init(module) < 0 || add_all(module) < 0)) {
         Py_CLEAR(module);
     }
     return module;

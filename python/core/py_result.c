@@ -331,6 +331,8 @@ static struct {
     void (*release)(void *context, void *data, size_t size);
 } handler = {"tessera", 1, NULL, allocate, allocate_zeros, reallocate, release};
 
+static PyObject *handler_capsule;
+
 static PyObject *
 set_handler(void **numpy_api, PyObject *capsule)
 {
@@ -352,7 +354,6 @@ restore_handler(void **numpy_api, PyObject *capsule)
 static PyObject *
 call_reusing_memory(PyObject *module, PyObject *args)
 {
-    static PyObject *capsule;
     PyObject *table = NULL;
     PyObject *function = NULL;
     PyObject *arguments = NULL;
@@ -365,14 +366,7 @@ call_reusing_memory(PyObject *module, PyObject *args)
     if (numpy_api == NULL) {
         return NULL;
     }
-    if (capsule == NULL) {
-        capsule = PyCapsule_New(&handler, "mem_handler", NULL);
-        if (capsule == NULL) {
-            return NULL;
-        }
-        (void)pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
-    }
-    PyObject *before = set_handler(numpy_api, capsule);
+    PyObject *before = set_handler(numpy_api, handler_capsule);
     if (before == NULL) {
         return NULL;
     }
@@ -385,9 +379,18 @@ call_reusing_memory(PyObject *module, PyObject *args)
     return result;
 }
 
-PyMethodDef tsi_py_result_methods[] = {
+static PyMethodDef methods[] = {
     {"call_reusing_memory", call_reusing_memory, METH_VARARGS,
      "call_reusing_memory(numpy_api, function, arguments, /)\n--\n\n"
      "Calls `function`, with this allocator in the place of NumPy's default one."},
     {NULL, NULL, 0, NULL},
 };
+
+// All state here has a mutex of its own, so the function runs outside the section.
+int
+tsi_py_result_init(PyObject *module)
+{
+    (void)pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
+    handler_capsule = PyCapsule_New(&handler, "mem_handler", NULL);
+    return handler_capsule != NULL ? PyModule_AddFunctions(module, methods) : -1;
+}

@@ -251,7 +251,7 @@ tsi_py_routine_init(PyObject *module)
     }
     for (size_t i = 0; tsi_py_routines[i].name != NULL && status == 0; i++) {
         PyObject *number = PyLong_FromSize_t(i);
-        PyObject *function = number != NULL ? PyCFunction_New(&method, number) : NULL;
+        PyObject *function = number != NULL ? tsi_py_section_function(&method, number) : NULL;
         status = PyModule_AddObjectRef(routines, tsi_py_routines[i].name, function);
         status = status == 0
                      ? set_text(parameters, tsi_py_routines[i].name, tsi_py_routines[i].parameters)

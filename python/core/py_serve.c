@@ -39,10 +39,11 @@ run(tess_request *request)
     const PyGILState_STATE state = PyGILState_Ensure();
     const tess_value list = tess_value_list(request->arguments, request->argument_count);
     tess_value value;
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
     current = request;
-    PyObject *arguments = tsi_py_object_of(&list, request->user);
-    PyObject *result =
-        arguments != NULL ? PyObject_CallFunctionObjArgs(request->user, arguments, NULL) : NULL;
+    PyObject *arguments = Py_BuildValue("(N)", tsi_py_object_of(&list, request->user));
+    PyObject *result = arguments != NULL ? tsi_py_call_outside(request->user, arguments) : NULL;
     PyObject *keep = result != NULL ? PyList_New(0) : NULL;
     if (result != NULL && tsi_py_value_of(result, Py_None, keep, &value)) {
         request->give(request, value);
@@ -53,6 +54,7 @@ run(tess_request *request)
     Py_XDECREF(keep);
     Py_XDECREF(result);
     Py_XDECREF(arguments);
+    tsi_py_section_end(&section);
     PyGILState_Release(state);
     return TESS_OK;
 }

@@ -157,10 +157,13 @@ session_close(PyObject *self, PyObject *unused)
 {
     struct tsi_py_session *home = (struct tsi_py_session *)self;
     (void)unused;
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
     tsi_py_evacuate(home);
     tsi_py_lock(home);
     close_session(home);
     PyThread_release_lock(home->lock);
+    tsi_py_section_end(&section);
     tsi_py_give_back();
     Py_RETURN_NONE;
 }
@@ -187,7 +190,11 @@ static PyObject *
 session_closed(PyObject *self, void *unused)
 {
     (void)unused;
-    return PyBool_FromLong(((struct tsi_py_session *)self)->session == NULL);
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
+    const bool is_closed = ((struct tsi_py_session *)self)->session == NULL;
+    tsi_py_section_end(&section);
+    return PyBool_FromLong(is_closed);
 }
 
 static PyObject *
@@ -195,7 +202,11 @@ session_has_thread(PyObject *self, PyObject *unused)
 {
     const struct tsi_py_session *home = (struct tsi_py_session *)self;
     (void)unused;
-    return PyBool_FromLong(tsi_py_is_usable(home) && tess_session_has_thread(home->session) != 0);
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
+    const bool has = tsi_py_is_usable(home) && tess_session_has_thread(home->session) != 0;
+    tsi_py_section_end(&section);
+    return PyBool_FromLong(has);
 }
 
 static PyMethodDef methods[] = {

@@ -50,9 +50,9 @@ begin(struct tsi_py_session *home)
     }
     packing->arrays = PyDict_New();
     tsi_py_pause(home, true);
-    packing->packer =
-        tsi_py_call_back("tessera.array._functions.shipping", "Packer",
-                         Py_BuildValue("ON", home, PyCFunction_New(&asking, (PyObject *)home)));
+    packing->packer = tsi_py_call_back(
+        "tessera.array._functions.shipping", "Packer",
+        Py_BuildValue("ON", home, tsi_py_section_function(&asking, (PyObject *)home)));
     end_pause(home);
     return packing->arrays != NULL && packing->packer != NULL;
 }
@@ -134,6 +134,8 @@ tsi_py_pack(void *user, void *lender, int parts_max, tess_shipment *shipment)
 {
     struct tsi_py_session *home = user;
     const PyGILState_STATE gil = PyGILState_Ensure();
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
     bool is_good = true;
     tsi_py_count_call_back(1);
     if (lender == NULL) {
@@ -142,6 +144,7 @@ tsi_py_pack(void *user, void *lender, int parts_max, tess_shipment *shipment)
         is_good = (home->packing != NULL || begin(home)) && fill(home, lender, parts_max, shipment);
     }
     tsi_py_count_call_back(-1);
+    tsi_py_section_end(&section);
     PyGILState_Release(gil);
     return is_good ? TESS_OK : TESS_EINVAL;
 }

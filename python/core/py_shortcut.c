@@ -281,7 +281,7 @@ shortcut(PyObject *module, PyObject *args)
                                                            : -1;
         if (row >= 0) {
             PyObject *self = Py_BuildValue("iiO", i, row, scalars);
-            PyObject *function = self != NULL ? PyCFunction_New(&method, self) : NULL;
+            PyObject *function = self != NULL ? tsi_py_section_function(&method, self) : NULL;
             Py_XDECREF(self);
             return function;
         }

@@ -16,7 +16,7 @@ static tess_worker_wish
 ask(void *function)
 {
     const PyGILState_STATE state = PyGILState_Ensure();
-    PyObject *answer = PyObject_CallNoArgs(function);
+    PyObject *answer = tsi_py_call_outside(function, NULL);
     const long wish = answer != NULL ? PyLong_AsLong(answer) : TESS_WORKER_STOP;
     Py_XDECREF(answer);
     PyGILState_Release(state);

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 #include "engine/base/reads.h"
+#include "python/core/py_section.h"
 #include "tessera/function.h"
 #include "worker/daemon/start.h"
 
@@ -145,7 +146,9 @@ PyMODINIT_FUNC
 PyInit__daemon(void)
 {
     PyObject *module = PyModule_Create(&definition);
-    if (module != NULL && PyModule_AddFunctions(module, tsi_py_operate_methods) < 0) {
+    // The mailbox has a lock of its own, and all else is set once, so nothing needs the section.
+    if (module != NULL && (tsi_py_section_init(module) < 0 ||
+                           PyModule_AddFunctions(module, tsi_py_operate_methods) < 0)) {
         Py_CLEAR(module);
     }
     return module;

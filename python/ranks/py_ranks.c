@@ -195,7 +195,6 @@ static struct PyModuleDef definition = {
     .m_name = "tessera._ranks",
     .m_doc = "Messages between the ranks of a launch.",
     .m_size = -1,
-    .m_methods = methods,
 };
 
 PyMODINIT_FUNC PyInit__ranks(void);
@@ -208,6 +207,10 @@ PyInit__ranks(void)
         return PyErr_NoMemory();
     }
     PyObject *module = PyModule_Create(&definition);
+    if (module != NULL &&
+        (tsi_py_section_init(module) < 0 || tsi_py_section_add(module, methods) < 0)) {
+        Py_CLEAR(module);
+    }
     for (size_t i = 0; module != NULL && i < sizeof constants / sizeof *constants; i++) {
         if (PyModule_AddIntConstant(module, constants[i].name, constants[i].value) < 0) {
             Py_CLEAR(module);

@@ -5,8 +5,7 @@
 #ifndef TSI_PY_RANKS_H
 #define TSI_PY_RANKS_H
 
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
+#include "python/core/py_section.h"
 
 #include "engine/base/clock.h"
 #include "engine/ranks/world.h"

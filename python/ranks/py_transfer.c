@@ -71,7 +71,10 @@ static void
 transfer_dealloc(PyObject *self)
 {
     PyTypeObject *type = Py_TYPE(self);
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
     retire(((struct transfer *)self)->held);
+    tsi_py_section_end(&section);
     PyObject_Free(self);
     Py_DECREF(type);
 }
@@ -263,5 +266,5 @@ tsi_py_transfer_init(PyObject *module)
     transfer_type = (PyTypeObject *)PyType_FromSpec(&transfer_spec);
     return transfer_type == NULL || PyModule_AddType(module, transfer_type) < 0
                ? -1
-               : PyModule_AddFunctions(module, methods);
+               : tsi_py_section_add(module, methods);
 }

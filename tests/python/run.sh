@@ -4,10 +4,10 @@
 # Runs the Python tests on the package of a build tree. Further arguments go to pytest, which runs
 # in this folder:
 #
-#   run.sh [--bare] [--oldest | --newest] [--served] BUILD-DIRECTORY [-k NAME] [FILE]...
+#   run.sh [--bare] [--oldest | --newest | --free-threaded] [--served] BUILD-DIRECTORY [ARGUMENT]...
 #
-# With --bare, the environment lacks Dask, flox and bottleneck. --oldest and --newest select the
-# environments of scripts/python-releases.sh, and --served runs pytest under python -m tessera. If
+# With --bare, the environment lacks Dask, flox and bottleneck. The next three options select an
+# environment of scripts/python-releases.sh, and --served runs pytest under python -m tessera. If
 # the tree was built with a sanitizer, its runtime is loaded into Python.
 
 set -eu
@@ -18,7 +18,7 @@ served=
 while :; do
     case $1 in
     --bare) bare=yes ;;
-    --oldest | --newest) env=python-${1#--} ;;
+    --oldest | --newest | --free-threaded) env=python-${1#--} ;;
     --served) served="-m tessera" ;;
     *) break ;;
     esac
@@ -50,7 +50,7 @@ export OPENBLAS_NUM_THREADS=1 NUMBA_OPT=0
 
 # The runtime has to be the first library of the process, and has to find that of C++ for packages
 # that throw. Python leaks by design, and its own allocator would hide errors.
-runtime=$(ldd "$build/lib/_core.abi3.so" | awk '/libasan/ { print $3 }')
+runtime=$(ldd "$build"/lib/_core.*so | awk '/libasan/ { print $3 }')
 if [ -n "$runtime" ]; then
     export LD_PRELOAD="$runtime libstdc++.so.6" PYTHONMALLOC=malloc TESSERA_SANITIZED=address
     export ASAN_OPTIONS=handle_sigbus=0:detect_leaks=0:allocator_may_return_null=1

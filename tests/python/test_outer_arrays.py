@@ -164,7 +164,8 @@ def test_an_array_frees_its_memory_after_functions_have_used_it():
     watched, x = weakref.ref(source), da.from_array(source, 3)
     flipped(x + x.persist()).compute()
     del source, x
-    gc.collect()
+    for _ in range(4):  # without the GIL, what another thread made waits for the next collection
+        gc.collect()
     assert watched() is None
 
 

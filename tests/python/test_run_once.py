@@ -461,7 +461,8 @@ def test_a_compute_leaves_no_array_to_the_garbage_collector(run):
     def count():
         return sum(isinstance(x, da.Array) for x in gc.get_objects())
 
-    gc.collect()
+    for _ in range(4):  # without the GIL, what another thread made waits for the next collection
+        gc.collect()
     gc.disable()
     try:
         before = count()
