@@ -64,10 +64,8 @@ static uint64_t kept_bytes_max = PRIVATE_KEPT_BYTES_MAX;
 static uint64_t taken_bytes;       // of blocks, as they are counted
 static uint64_t leaving_bytes;     // of those that are just given back to the system
 static _Atomic(int64_t) elsewhere; // may be changed without the mutex
+static int64_t adopted_gap;        // from the adopted bytes to their peak in this compute
 static uint64_t expected;          // 0: no bound
-
-static uint64_t adopted_bytes;
-static uint64_t adopted_peak; // since a compute last began
 
 static bool has_taken;         // a block, since tsi_pages_look()
 static uint64_t busy_until_ns; // 0: the process is not busy
@@ -428,9 +426,8 @@ tsi_pages_adopt(int64_t bytes)
 {
     tsi_pages_count(bytes);
     pthread_mutex_lock(&mutex);
-    adopted_bytes += (uint64_t)bytes;
-    const uint64_t growth = adopted_bytes > adopted_peak ? adopted_bytes - adopted_peak : 0;
-    adopted_peak += growth;
+    const uint64_t growth = bytes > adopted_gap ? (uint64_t)(bytes - adopted_gap) : 0;
+    adopted_gap = growth > 0 ? 0 : adopted_gap - bytes;
     const uint64_t before = kept.bytes;
     while (kept.bytes + growth > before && drop_oldest()) {
     }
@@ -493,7 +490,7 @@ tsi_pages_hold(int change)
 {
     pthread_mutex_lock(&mutex);
     holders += change;
-    adopted_peak = change > 0 ? adopted_bytes : adopted_peak;
+    adopted_gap = change > 0 ? 0 : adopted_gap;
     drop_surplus();
     pthread_mutex_unlock(&mutex);
 }

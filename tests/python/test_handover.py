@@ -5,7 +5,6 @@ import gc
 import os
 import subprocess
 import sys
-import tracemalloc
 
 import numpy as np
 import pytest
@@ -74,16 +73,6 @@ def test_each_of_several_results_reaches_its_reader_at_the_same_address():
         np.testing.assert_array_equal(got, expected)
 
 
-def test_a_function_that_works_in_place_allocates_nothing():
-    x = mapped(overwrite, numbers()).sum()
-    tracemalloc.start()
-    try:
-        assert x.compute() == -DATA.sum()
-        assert tracemalloc.get_traced_memory()[1] < 8 * SIZE
-    finally:
-        tracemalloc.stop()
-
-
 SHARED = {
     "another function": lambda x: [(mapped(overwrite, x) + mapped(overwrite, x, x), -2 * DATA)],
     "the same function": lambda x: [(mapped(lambda a, b: overwrite(a) + b, x, x), 0 * DATA)],
@@ -114,6 +103,7 @@ def test_writing_to_an_argument_leaves_persisted_and_foreign_chunks_alone(anywhe
         check(x, DATA, exact=True)
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("dtype", ["int8", "float16", "complex64", "datetime64[s]", "U3"])
 def test_a_box_is_assembled_in_the_memory_of_the_function(anywhere, dtype):
     data = (np.arange(600 * 400).reshape(600, 400) % 101).astype(dtype)
@@ -186,10 +176,19 @@ def test_chunks_that_were_handed_over_can_be_spilled(tmp_path):
     session.close()
 
 
-def test_results_are_copied_without_the_allocator():
-    code = (
-        "import tessera.array as da\n"
-        f"print(da.ones({2 * SIZE}, chunks={SIZE}).map_blocks(lambda b: b + 1).sum().compute())"
-    )
-    environment = os.environ | {"TESSERA_REUSE_RESULTS": "0"}
-    assert float(subprocess.check_output([sys.executable, "-c", code], env=environment)) == 4 * SIZE
+@pytest.mark.parametrize("reuses", [pytest.param("0", marks=pytest.mark.thorough), "1"])
+def test_a_function_that_works_in_place_allocates_nothing(reuses):
+    """A new process is needed, because one that has had a client keeps its chunks in a file."""
+    code = f"""if True:
+        import tracemalloc, numpy as np, tessera.array as da
+        from tessera._graph.reuse.result_log import ResultLog
+        ResultLog.add = lambda self, *unused: self.drop()
+        x = da.arange({4 * SIZE}, chunks={SIZE}, dtype=float)
+        y = x.map_blocks(lambda b: np.add(b, 1, out=b), dtype=float).sum()
+        tracemalloc.start()
+        assert y.compute() == {(DATA + 1).sum()}
+        assert tracemalloc.get_traced_memory()[1] < {8 * SIZE}
+        assert x.map_blocks(lambda b: b + 1, dtype=float).sum().compute() == {(DATA + 1).sum()}
+    """
+    environment = os.environ | {"TESSERA_REUSE_RESULTS": reuses}
+    subprocess.run([sys.executable, "-c", code], env=environment, check=True)

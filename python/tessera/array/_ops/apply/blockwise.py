@@ -332,7 +332,7 @@ def blockwise(
 
     Notes
     -----
-    `func` receives copies of the chunks, so it may change them. If it returns values that the
+    `func` owns the chunks that it gets, so it may change them. If it returns values that the
     declared dtype cannot hold exactly, the compute raises TypeError; only floats may be rounded.
     Under `python -m tessera`, the compute widens the dtype instead.
 
