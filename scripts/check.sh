@@ -109,7 +109,8 @@ gate_nogil()
     cmake --build build/nogil -j "$jobs" --target python_package
     sh tests/python/run.sh --free-threaded build/nogil free_threaded.py test_many_threads.py \
         test_handover.py test_processes.py test_ufunc_chunks.py test_outer_arrays.py \
-        test_run_once.py test_shortcuts.py -k 'not same_as_with_dask'
+        test_run_once.py test_shortcuts.py test_mpi.py::test_sums_have_the_bits_of_rank_order \
+        -k 'not same_as_with_dask'
 }
 
 gate_clang()
