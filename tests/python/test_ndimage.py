@@ -126,13 +126,13 @@ def test_window_rank_has_scipys_bits():
 
 
 @pytest.mark.parametrize("size", [*range(3, 20), 127, 128, 129, 2048, 2049])
-def test_every_size_of_network_selects(size):
-    a = np.random.default_rng(size).permutation(size + 200).astype("i2")
-    ordered = np.sort(np.lib.stride_tricks.sliding_window_view(a, size))
-    for rank in 1, size // 2:
-        same_bits(
-            make.window_rank(da.asarray(a), da.ones(size, dtype=bool), rank), ordered[:, rank]
-        )
+def test_every_size_of_window_selects_its_rank(size):
+    a = np.random.default_rng(size).integers(0, size, (size + 200, 2), "i4")
+    ordered = np.sort(np.lib.stride_tricks.sliding_window_view(a, size, 0))
+    footprint = da.ones((size, 1), dtype=bool)
+    for rank, columns in itertools.product((1, size // 2), (1, 2)):
+        made = make.window_rank(da.asarray(a[:, :columns]), footprint, rank)
+        same_bits(made, ordered[:, :columns, rank])
 
 
 def check(name, a, x, *arguments, rounds=False, **options):
@@ -173,7 +173,7 @@ def test_filters_of_windows_are_scipys():
     for rng, a, x in cases(20):
         options, size = some_edges(rng), some_window(rng, a)
         options["cval"] = abs(options["cval"])
-        axis, length, _ = some_line(rng, a)
+        axis, length, _ = some_line(rng, a, 150)
         origin = [int(rng.integers(-(m // 2), (m + 1) // 2)) for m in size]
         check("uniform_filter", a, x, size, a.dtype, "wrap", origin=origin, rounds=True)
         check("uniform_filter1d", a, x, length, axis, mode="constant", cval=0.5, rounds=True)

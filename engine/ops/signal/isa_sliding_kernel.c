@@ -61,6 +61,10 @@ sum(const struct tsi_sliding_terms *terms, int64_t count, const double *in, doub
     } else {
         sum_run(terms, -1, count, in, out);
     }
+    const double divisor = terms->divisor;
+    for (int64_t i = 0; i < count && divisor != 1; i += TSI_VECTOR_F64) {
+        tsi_isa_store_f64(out + i, tsi_isa_load_f64(out + i) / divisor);
+    }
 }
 
 static void
@@ -143,6 +147,17 @@ NARROW(f64, double, x)
 
 // Runs the network on as many windows at a time as a slot has elements.
 #define NETWORK(name, T)                                                                           \
+    INLINE void name##_exchange(T low[restrict], T high[restrict])                                 \
+    {                                                                                              \
+        TSI_INDEPENDENT _Pragma("GCC unroll 4") for (size_t l = 0;                                 \
+                                                     l < TSI_SLIDING_SLOT_BYTES / sizeof(T); l++)  \
+        {                                                                                          \
+            const T x = low[l];                                                                    \
+            const T y = high[l];                                                                   \
+            low[l] = x < y ? x : y;                                                                \
+            high[l] = x > y ? x : y;                                                               \
+        }                                                                                          \
+    }                                                                                              \
     static void name(const struct tsi_sliding_selection *selection, int64_t count, const T *in,    \
                      T out[])                                                                      \
     {                                                                                              \
@@ -156,15 +171,7 @@ NARROW(f64, double, x)
                 copy_slot(slots[k], in + i + s.offsets[k], bytes);                                 \
             }                                                                                      \
             for (int64_t p = 0; p < s.pair_count; p++) {                                           \
-                T *low = slots[s.pairs[p][0]];                                                     \
-                T *high = slots[s.pairs[p][1]];                                                    \
-                TSI_INDEPENDENT                                                                    \
-                for (int l = 0; l < LANES; l++) {                                                  \
-                    const T x = low[l];                                                            \
-                    const T y = high[l];                                                           \
-                    low[l] = x < y ? x : y;                                                        \
-                    high[l] = x > y ? x : y;                                                       \
-                }                                                                                  \
+                name##_exchange(slots[s.pairs[p][0]], slots[s.pairs[p][1]]);                       \
             }                                                                                      \
             copy_slot(out + i, slots[s.rank], bytes);                                              \
         }                                                                                          \
@@ -210,12 +217,42 @@ copy_slot(void *to, const void *from, size_t bytes)
         return values[selection->rank];                                                            \
     }
 
+// Long windows of adjacent elements are kept sorted while they slide.
+#define SORTED(name, T)                                                                            \
+    INLINE int64_t name##_place(const T *sorted, int64_t count, T value)                           \
+    {                                                                                              \
+        int64_t first = 0;                                                                         \
+        for (; count > 1; count -= count / 2) {                                                    \
+            first += -(int64_t)(sorted[first + count / 2 - 1] < value) & (count / 2);              \
+        }                                                                                          \
+        return first + (count > 0 && sorted[first] < value);                                       \
+    }                                                                                              \
+    static void name(const struct tsi_sliding_selection *selection, int64_t count, const T *in,    \
+                     T out[])                                                                      \
+    {                                                                                              \
+        const int64_t size = selection->count;                                                     \
+        T *sorted = selection->work;                                                               \
+        for (int64_t i = 0; i < count + size - 1; i++) {                                           \
+            const int64_t gap = i < size ? i : name##_place(sorted, size, in[i - size]);           \
+            const int64_t above = name##_place(sorted, tsi_number_smaller(i, size), in[i]);        \
+            const int64_t rises = above > gap;                                                     \
+            const int64_t first = tsi_number_smaller(above, gap);                                  \
+            const int64_t moved = tsi_number_larger(above, gap) - first - rises;                   \
+            memmove(sorted + first + 1 - rises, sorted + first + rises,                            \
+                    (size_t)moved * sizeof(T));                                                    \
+            sorted[above - rises] = in[i];                                                         \
+            out[tsi_number_larger(i - size + 1, 0)] =                                              \
+                sorted[tsi_number_smaller(selection->rank, i)];                                    \
+        }                                                                                          \
+    }
+
 #define SELECT(NAME, suffix, T, U)                                                                 \
     FOLD(keep_least_##suffix, T, x < kept)                                                         \
     FOLD(keep_most_##suffix, T, x > kept)                                                          \
     FOLD(keep_nan_##suffix, T, __builtin_isnan((double)x))                                         \
     NETWORK(network_##suffix, T)                                                                   \
     QUICKSELECT(quickselect_##suffix, T)                                                           \
+    SORTED(slide_##suffix, T)                                                                      \
     static void select_##suffix(const struct tsi_sliding_selection *selection, int64_t count,      \
                                 const void *from, void *to)                                        \
     {                                                                                              \
@@ -227,6 +264,10 @@ copy_slot(void *to, const void *from, size_t bytes)
             memcpy(out, in + selection->offsets[0], (size_t)count * sizeof(T));                    \
             (selection->rank == 0 ? keep_least_##suffix : keep_most_##suffix)(&rest, count, in,    \
                                                                               out);                \
+            return;                                                                                \
+        }                                                                                          \
+        if (selection->stays_sorted) {                                                             \
+            slide_##suffix(selection, count, in + selection->offsets[0], out);                     \
             return;                                                                                \
         }                                                                                          \
         const bool has_network = selection->pairs != NULL;                                         \

@@ -177,27 +177,41 @@ TSI_BUILD(gaussian_filter, tess_array *x, tess_axes axes, double sigma, int orde
     return x;
 }
 
-// The dtype in which the kernel of moving windows returns means. It would clip integers.
-static tess_dtype
-mean_dtype(tess_dtype from, tess_dtype to)
+// Short windows are summed directly, and others in blocks whose cost does not grow with the window.
+static tess_array *
+average_padded(tess_array *padded, int axis, tess_dtype dtype, const struct tsi_grid *grid)
 {
-    const bool is_float = tsi_dtype_kind(to) == TSI_KIND_FLOAT;
-    return is_float ? tsi_dtype_wide(to) : from == to && to != TESS_BOOL ? to : TESS_F64;
+    enum { DIRECT_MAX = 64 };
+    const int64_t size = tsi_array_size(padded, axis) - grid->axis[axis].size + 1;
+    if (size > DIRECT_MAX) {
+        const struct tsi_step step = {TSI_RUN(moving, axis, TSI_RUNNING_MEAN), .grid = grid,
+                                      .dtype = dtype == TESS_F32 ? dtype : TESS_F64};
+        return convert(tsi_sliding_step(step, padded, NULL), dtype);
+    }
+    tess_array *ones = tess_ones(padded->session, TESS_SHAPE(size), TESS_CHUNKS_NONE, TESS_F64);
+    const struct tsi_step step = {TSI_RUN(window_sum, true, (double)size), .dtype = dtype,
+                                  .grid = grid};
+    return tsi_sliding_step(step, padded,
+                            tsi_sliding_along(padded->session->builder, padded, ones, axis));
 }
 
 static tess_array *
 move_padded(tess_array *padded, enum tsi_running_op op, int axis, tess_dtype dtype,
             const struct tsi_grid *grid)
 {
-    if (padded->status == TESS_OK && tsi_complex_is(padded)) {
+    if (padded->status != TESS_OK) {
+        return padded;
+    }
+    if (tsi_complex_is(padded)) {
         const tess_dtype part = tsi_dtype_part(dtype);
         return tess_complex(move_padded(tess_real(padded), op, axis, part, grid),
                             move_padded(tess_imag(padded), op, axis, part, grid));
     }
-    padded = padded->status == TESS_OK ? tess_cast(padded, tsi_dtype_wide(padded->dtype)) : padded;
-    const tess_dtype made =
-        op == TSI_RUNNING_MEAN ? mean_dtype(padded->dtype, tsi_dtype_part(dtype)) : padded->dtype;
-    const struct tsi_step step = {TSI_RUN(moving, axis, (int)op), .dtype = made, .grid = grid};
+    padded = tess_cast(padded, tsi_dtype_wide(padded->dtype));
+    if (op == TSI_RUNNING_MEAN) {
+        return tess_cast(average_padded(padded, axis, tsi_dtype_part(dtype), grid), dtype);
+    }
+    const struct tsi_step step = {TSI_RUN(moving, axis, (int)op), .grid = grid};
     return convert(tsi_sliding_step(step, padded, NULL), dtype);
 }
 

@@ -14,6 +14,9 @@
 // comparators for each wire.
 enum { WIRES_MAX = 2048, PAIRS_A_WIRE = 32 };
 
+// A longer window of adjacent elements is faster to keep sorted.
+enum { LINE_BYTES_MAX = 400 };
+
 struct tsi_resources
 tsi_resources_window_select(const tess_task *task)
 {
@@ -100,8 +103,16 @@ prepare(tess_task *task, struct tsi_sliding_selection *selection)
                           "the rank is out of range for a footprint of %" PRId64 " elements",
                           selection->count);
     }
-    if (selection->count <= WIRES_MAX && selection->rank > 0 &&
-        selection->rank < selection->count - 1) {
+    if (selection->rank == 0 || selection->rank == selection->count - 1) {
+        return TESS_OK;
+    }
+    const int64_t last = selection->count - 1;
+    selection->irregular =
+        TSI_CHOSEN(&tsi_isa_sliding)->find_irregular(x->dtype, x->count, x->data);
+    selection->stays_sorted = selection->irregular == 0 &&
+                              selection->offsets[last] - selection->offsets[0] == last &&
+                              last * (int64_t)tess_dtype_bytes(x->dtype) > LINE_BYTES_MAX;
+    if (!selection->stays_sorted && selection->count <= WIRES_MAX) {
         build_network(selection, (void *)(selection->offsets + footprint->count));
     }
     return TESS_OK;
@@ -123,9 +134,6 @@ tsi_function_window_select(tess_task *task)
         return status;
     }
     const struct tsi_sliding_loops *loops = TSI_CHOSEN(&tsi_isa_sliding);
-    if (selection.pairs != NULL) {
-        selection.irregular = loops->find_irregular(x->dtype, x->count, x->data);
-    }
     const int64_t bytes = (int64_t)tess_dtype_bytes(x->dtype);
     const int64_t row = tsi_sliding_row(footprint, result);
     for (int64_t at = 0, run; at < result->count; at += run) {

@@ -75,7 +75,7 @@ tsi_sliding_sum(tess_array *x, tess_array *weights, bool is_line, tess_dtype dty
     if (x->status != TESS_OK || weights->status != TESS_OK) {
         return x->status != TESS_OK ? x : weights;
     }
-    const struct tsi_step step = {TSI_RUN(window_sum, is_line), .dtype = tsi_dtype_part(dtype),
+    const struct tsi_step step = {TSI_RUN(window_sum, is_line, 1), .dtype = tsi_dtype_part(dtype),
                                   .grid = grid};
     return tess_cast(tsi_array_by_parts(sum_reals, x, weights, &step), dtype);
 }

@@ -61,6 +61,7 @@ tsi_sliding_row(const tess_box *window, const tess_box *result)
 // term but the first also takes the element on the opposite side of the first, with that sign.
 struct tsi_sliding_terms {
     double start;
+    double divisor; // of the finished sum
     int mirror;
     int64_t count;
     double *weights;
@@ -75,6 +76,7 @@ struct tsi_sliding_selection {
     // The comparators of a network that brings that element to wire `rank`, or NULL.
     uint16_t (*pairs)[2];
     int64_t pair_count;
+    bool stays_sorted;  // the elements are adjacent, and are kept sorted instead
     unsigned irregular; // of the whole input, by the flags below
     void *work;         // a slot for each wire of the network; without one, `count` elements
 };

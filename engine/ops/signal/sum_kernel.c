@@ -285,6 +285,7 @@ tsi_function_window_sum(tess_task *task)
     // The lanes beyond the end of a row are computed too, and must not be slow subnormal numbers.
     const int64_t used = choose_tiles(&work.tiling, work.x, work.weights, work.result);
     memset(work.tile, 0, (size_t)(used + TSI_SLIDING_LANES) * sizeof(double));
+    work.terms.divisor = TSI_PARAMETERS(window_sum, task)->divisor;
     list_terms(&work, TSI_PARAMETERS(window_sum, task)->is_line);
     if (work.terms.count == 0) {
         memset(work.result->data, 0,
