@@ -41,6 +41,7 @@
 #include "tessera/laws.h"
 #include "tessera/elementwise.h"
 #include "tessera/floats.h"
+#include "tessera/special.h"
 #include "tessera/choose.h"
 #include "tessera/reduce.h"
 #include "tessera/statistics.h"

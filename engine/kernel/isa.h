@@ -40,6 +40,8 @@ void TSI_ISA_NAME(tsi_isa_fill_bits)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_quotient)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_float)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_series)(struct tsi_kernel_table *table);
+void TSI_ISA_NAME(tsi_isa_fill_error)(struct tsi_kernel_table *table);
+void TSI_ISA_NAME(tsi_isa_fill_gamma)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_cast)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_source)(struct tsi_kernel_table *table);
 void TSI_ISA_NAME(tsi_isa_fill_random)(struct tsi_kernel_table *table);

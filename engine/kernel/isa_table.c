@@ -84,6 +84,8 @@ TSI_ISA_NAME(tsi_isa_fill)(struct tsi_kernel_table *table)
     TSI_ISA_NAME(tsi_isa_fill_quotient)(table);
     TSI_ISA_NAME(tsi_isa_fill_float)(table);
     TSI_ISA_NAME(tsi_isa_fill_series)(table);
+    TSI_ISA_NAME(tsi_isa_fill_error)(table);
+    TSI_ISA_NAME(tsi_isa_fill_gamma)(table);
     TSI_ISA_NAME(tsi_isa_fill_cast)(table);
     TSI_ISA_NAME(tsi_isa_fill_source)(table);
     TSI_ISA_NAME(tsi_isa_fill_random)(table);

@@ -42,11 +42,11 @@ def test_initial_is_used_once(axis, keepdims):
 
 def test_outer_pairs_all_elements(anywhere):
     x = da.from_array(DATA, CHUNKS)
-    same(special.xlogy.outer(x[0], x[1, 0]), special.xlogy.outer(DATA[0], DATA[1, 0]))
-    same(special.xlogy.outer([1, 2], x), special.xlogy.outer([1, 2], DATA))
+    same(special.agm.outer(x[0], x[1, 0]), special.agm.outer(DATA[0], DATA[1, 0]))
+    same(special.agm.outer([1, 2], x), special.agm.outer([1, 2], DATA))
 
 
-@pytest.mark.parametrize("function", [special.erf, special.exp2, special.sici])
+@pytest.mark.parametrize("function", [special.dawsn, special.exp2, special.sici])
 def test_out_and_where(anywhere, function):
     x = da.from_array(DATA, CHUNKS)
     got = tuple(x * i for i in range(function.nout))
@@ -66,10 +66,10 @@ def test_methods_write_to_out():
 
 def test_out_gets_a_mask_only_if_elements_are_masked():
     out = da.zeros(DATA.shape)
-    special.erf(da.from_array(np.ma.masked_less(DATA, 0), CHUNKS), out=out)
-    same(out, special.erf(DATA))
-    special.erf(da.from_array(np.ma.masked_less(DATA, 5), CHUNKS), out=out)
-    assert out.compute().tolist() == special.erf(np.ma.masked_less(DATA, 5)).tolist()
+    special.dawsn(da.from_array(np.ma.masked_less(DATA, 0), CHUNKS), out=out)
+    same(out, special.dawsn(DATA))
+    special.dawsn(da.from_array(np.ma.masked_less(DATA, 5), CHUNKS), out=out)
+    assert out.compute().tolist() == special.dawsn(np.ma.masked_less(DATA, 5)).tolist()
 
 
 def test_what_cannot_be_done_is_refused():
@@ -83,8 +83,8 @@ def test_what_cannot_be_done_is_refused():
         special.agm.reduce(x, where=x > 5, initial=1)
     with pytest.raises(TypeError, match=r"agm\.reduceat is not implemented"):
         special.agm.reduceat(x, [0, 2])
-    with pytest.raises(TypeError, match="erf: out= must be a Tessera array"):
-        special.erf(x, out=np.empty(DATA.shape))
+    with pytest.raises(TypeError, match="dawsn: out= must be a Tessera array"):
+        special.dawsn(x, out=np.empty(DATA.shape))
     with pytest.raises(NotImplementedError, match=r"agm\.reduce: .* masked"):
         special.agm.reduce(da.ma.masked_less(x, 5))
 

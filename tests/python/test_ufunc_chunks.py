@@ -32,9 +32,9 @@ def test_a_chain_has_numpys_values_and_leaves_its_input_alone(anywhere, shape, c
 @pytest.mark.parametrize("chunks", CHUNKINGS)
 def test_ufuncs_and_other_functions_alternate(anywhere, chunks):
     x = da.from_array(DATA, chunks).persist()
-    chain = scipy.special.erf(x).map_blocks(lambda block: np.add(block, 1, out=block))
-    chain = scipy.special.xlogy(2.0, chain.map_blocks(np.sqrt))
-    check(chain, scipy.special.xlogy(2.0, np.sqrt(scipy.special.erf(DATA) + 1)), exact=True)
+    chain = scipy.special.dawsn(x).map_blocks(lambda block: np.add(block, 1, out=block))
+    chain = scipy.special.agm(2.0, chain.map_blocks(np.sqrt))
+    check(chain, scipy.special.agm(2.0, np.sqrt(scipy.special.dawsn(DATA) + 1)), exact=True)
     check(x, DATA, exact=True)
 
 
@@ -50,7 +50,7 @@ def test_a_chunk_that_a_function_keeps_is_not_overwritten(chunks):
 def test_operands_are_broadcast_and_keywords_are_passed(anywhere, chunks):
     x = da.from_array(DATA, chunks)
     check(da.map_blocks(np.subtract, x[:1], x), DATA[:1] - DATA)
-    check(scipy.special.xlogy(x[0], x), scipy.special.xlogy(DATA[0], DATA))
+    check(scipy.special.agm(x[0], x), scipy.special.agm(DATA[0], DATA))
     check(x.map_blocks(np.add, np.float32(2)), DATA + 2)
     with pytest.raises(TypeError, match="casting rule 'no'"):
         x.map_blocks(np.add, x.astype("int8"), casting="no", dtype=float).compute()
@@ -83,10 +83,10 @@ def test_an_exception_keeps_no_view_of_a_chunk():
 
 def test_numpy_allocates_no_chunk():
     x = da.ones(2**21, chunks=2**20).persist()
-    total = scipy.special.expit(x).sum()
+    total = scipy.special.exprel(x).sum()
     tracemalloc.start()
     try:
-        assert total.compute() == pytest.approx(2**21 / (1 + np.exp(-1)))
+        assert total.compute() == pytest.approx(2**21 * (np.e - 1))
         assert tracemalloc.get_traced_memory()[1] < 2**20
     finally:
         tracemalloc.stop()
@@ -119,11 +119,11 @@ def test_python_numbers_adapt_to_the_arrays(anywhere):
 def test_scipys_ufuncs_keep_masks(anywhere):
     data = np.ma.masked_less(DATA, 0.5)
     for function in (
-        scipy.special.erf,
+        scipy.special.dawsn,
         scipy.special.round,
         lambda x: scipy.special.sici(x)[1],
-        lambda x: scipy.special.xlogy(x[0], x),
-        lambda x: scipy.special.xlogy(x.data, x),
+        lambda x: scipy.special.agm(x[0], x),
+        lambda x: scipy.special.agm(x.data, x),
     ):
         assert function(da.from_array(data, 4)).compute().tolist() == function(data).tolist()
 

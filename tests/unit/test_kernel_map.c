@@ -107,13 +107,15 @@ Test(kernel_map, every_operation_is_there_for_the_types_it_computes_in)
     }
 }
 
+// The special functions are compared with SciPy in tests/python/test_special.py.
 Test(kernel_map, computes_what_the_oracle_computes)
 {
     const struct tsi_kernel_table *table;
     for (int t = 0; (table = tsi_kernel_of(t)) != NULL; t++) {
         for (int op = 0; op < TSI_OP_COUNT; op++) {
+            const bool is_special = op >= TSI_OP_ERF && op <= TSI_OP_LOGIT;
             for (int dtype = TESS_BOOL; dtype < TESS_DTYPE_COUNT; dtype++) {
-                if (table->map[op][dtype] != NULL) {
+                if (table->map[op][dtype] != NULL && !is_special) {
                     check_map(table, (enum tsi_op)op, (tess_dtype)dtype, KERNEL_VALUES_ANY);
                     check_map(table, (enum tsi_op)op, (tess_dtype)dtype, KERNEL_VALUES_SMALL);
                 }

@@ -196,7 +196,7 @@ def correlate1d(
     output: Any = None,
     mode: Any = "reflect",
     cval: Any = 0,
-    origin: Any = 0,
+    **options: Any,
 ) -> Array:
     """Correlate an array with a kernel along one axis.
 
@@ -206,8 +206,10 @@ def correlate1d(
         The kernel, with one axis.
     axis : int, default -1
         The axis to filter along.
-    input, output, mode, cval, origin
+    input, output, mode, cval
         See `correlate`.
+    **options
+        `origin`, as for `correlate`.
 
     Returns
     -------
@@ -215,7 +217,7 @@ def correlate1d(
         The filtered array. By default, it has the common dtype of `input` and `weights`.
     """
     x = asarray(input)
-    w, origins = _arguments.spread(x, weights, _arguments.chosen_axes(x, axis), origin)
+    w, origins = _arguments.spread(x, weights, _arguments.chosen_axes(x, axis), **options)
     return _correlate(x, w, output, mode, cval, origins, axis)
 
 
@@ -226,7 +228,7 @@ def convolve1d(
     output: Any = None,
     mode: Any = "reflect",
     cval: Any = 0,
-    origin: Any = 0,
+    **options: Any,
 ) -> Array:
     """Convolve an array with a kernel along one axis.
 
@@ -236,8 +238,10 @@ def convolve1d(
         The kernel, with one axis.
     axis : int, default -1
         The axis to filter along.
-    input, output, mode, cval, origin
+    input, output, mode, cval
         See `correlate`.
+    **options
+        `origin`, as for `correlate`.
 
     Returns
     -------
@@ -245,7 +249,7 @@ def convolve1d(
         The filtered array. By default, it has the common dtype of `input` and `weights`.
     """
     x = asarray(input)
-    w, origins = _arguments.spread(x, weights, _arguments.chosen_axes(x, axis), origin)
+    w, origins = _arguments.spread(x, weights, _arguments.chosen_axes(x, axis), **options)
     return _convolve(x, w, output, mode, cval, origins, axis)
 
 
@@ -256,8 +260,7 @@ def uniform_filter(
     mode: Any = "reflect",
     cval: Any = 0,
     origin: Any = 0,
-    *,
-    axes: Any = None,
+    **options: Any,
 ) -> Array:
     """Replace each element with the mean of a window around it.
 
@@ -265,8 +268,10 @@ def uniform_filter(
     ----------
     size : int or sequence of int, default 3
         The length of the window, for all axes or for each.
-    input, output, mode, cval, origin, axes
+    input, output, mode, cval, origin
         See `correlate`.
+    **options
+        `axes`, as for `correlate`.
 
     Returns
     -------
@@ -285,6 +290,7 @@ def uniform_filter(
     array([0., 1., 1., 1., 0.])
     """
     x = asarray(input)
+    axes = _arguments.chosen_axes(x, **options)
     return _arguments.by_axis(
         "uniform_filter", x, size, _inexact(x, output), mode, cval, origin, axes
     )
@@ -300,7 +306,7 @@ def gaussian_filter(
     truncate: float = 4.0,
     *,
     radius: Any = None,
-    axes: Any = None,
+    **options: Any,
 ) -> Array:
     """Smooth an array with a Gaussian kernel, or with one of its derivatives.
 
@@ -314,8 +320,10 @@ def gaussian_filter(
         The radius of the kernel in standard deviations.
     radius : int or sequence of int, optional
         The radius of the kernel in elements. It replaces `truncate`.
-    input, output, mode, cval, axes
+    input, output, mode, cval
         See `correlate`.
+    **options
+        `axes`, as for `correlate`.
 
     Returns
     -------
@@ -323,7 +331,7 @@ def gaussian_filter(
         The filtered array. By default, integer input gives float64.
     """
     x = asarray(input)
-    axes = _arguments.chosen_axes(x, axes)
+    axes = _arguments.chosen_axes(x, **options)
     dtype = _arguments.output_name(_inexact(x, output), x.dtype)
     given = {"sigma": sigma, "order": order, "radius": radius, "mode": mode}
     columns = [_arguments.for_each(axes, *item) for item in given.items()]

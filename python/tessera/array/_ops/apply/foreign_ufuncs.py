@@ -10,9 +10,11 @@ from typing import Any
 import numpy as np
 
 from tessera._serialize.registry import registered
+from tessera.array._base.adapt import MASKS, need_of
 from tessera.array._base.chunks import axes_in
 from tessera.array._ops.apply.gufunc import apply_gufunc
 from tessera.array._ops.convert import WEAK, asarray
+from tessera.array._ops.elementwise.special import ROUTINES, apply_special
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
 
 NUMPY_UFUNCS = "numpy.core.umath" if np.__version__.startswith("1.") else "numpy._core.umath"
@@ -33,6 +35,16 @@ def _call_namesake(ufunc: np.ufunc, x: Any, **options: Any) -> Any:
     x = asarray(x)
     dtype, _ = ufunc.resolve_dtypes((x.dtype, None))
     return getattr(x.__array_namespace__(), ufunc.__name__)(asarray(x, dtype), **options)
+
+
+def _call_special(ufunc: np.ufunc, *inputs: Any, **options: Any) -> Any:
+    """The engine has SciPy's loops of float32 and float64. The others run on chunks."""
+    if not options and need_of(inputs) < MASKS:
+        kinds = [type(x) if type(x) in (int, float, complex) else asarray(x).dtype for x in inputs]
+        *_, dtype = ufunc.resolve_dtypes((*kinds, None))
+        if dtype.char in "fd":
+            return apply_special(ufunc.__name__, *inputs, dtype=dtype)
+    return _call_on_chunks(ufunc, *inputs, **options)
 
 
 @registered
@@ -56,8 +68,13 @@ def _call_on_chunks(ufunc: np.ufunc, *inputs: Any, **options: Any) -> Any:
 def _call(ufunc: np.ufunc, *inputs: Any, out: Any = None, where: Any = True, **options: Any) -> Any:
     """Numba passes an object of its own, which has only some attributes of a ufunc."""
     name = ufunc.__name__
-    is_namesake = name in FUNCTIONS and _is_from("scipy.special", ufunc) and ufunc.nin == 1
-    made = (_call_namesake if is_namesake else _call_on_chunks)(ufunc, *inputs, **options)
+    is_scipys = _is_from("scipy.special", ufunc)
+    if is_scipys and name in FUNCTIONS and ufunc.nin == 1:
+        made = _call_namesake(ufunc, *inputs, **options)
+    elif is_scipys and name in ROUTINES:
+        made = _call_special(ufunc, *inputs, **options)
+    else:
+        made = _call_on_chunks(ufunc, *inputs, **options)
     if ufunc.nout == 1:
         return assigned_to_out(name, made, out, where)
     indices = out or [None] * ufunc.nout

@@ -56,7 +56,7 @@ def output_name(output: Any, default: np.dtype[Any] | None = None) -> str | None
     return None if chosen is None else chosen.name
 
 
-def chosen_axes(x: Array, axes: Any) -> tuple[int, ...]:
+def chosen_axes(x: Array, axes: Any = None) -> tuple[int, ...]:
     return tuple(range(x.ndim)) if axes is None else axes_in(axes, x.ndim, "filter")
 
 
@@ -68,7 +68,9 @@ def for_each(axes: tuple[int, ...], name: str, given: Any) -> list[Any]:
     return values * len(axes) if len(values) == 1 else values
 
 
-def spread(x: Array, window: Any, axes: tuple[int, ...], origin: Any) -> tuple[Array, list[int]]:
+def spread(
+    x: Array, window: Any, axes: tuple[int, ...], origin: Any = 0
+) -> tuple[Array, list[int]]:
     """A window and its origins on all axes of `x`. The window's axes are in increasing order."""
     found = asarray(window)
     if found.ndim != len(axes):
