@@ -55,7 +55,7 @@ def least_squares(lhs: Any, rhs: Any, rcond: float | None, skipna: bool) -> tupl
         return _by_products(lhs, rhs, cutoff)
     others = dict.fromkeys(range(1, rhs.ndim), "auto")
     columns = rhs if rhs.numblocks[0] == 1 else rhs.rechunk({0: -1} | others)
-    options = {"dtype": float, "chunks": ((lhs.shape[1] + 1,), *columns.chunks[1:])}
+    options: dict[str, Any] = {"dtype": float, "chunks": ((lhs.shape[1] + 1,), *columns.chunks[1:])}
     if not is_expression(rhs) or rhs.dtype.kind == "c" or not _is_overdetermined(lhs, cutoff):
         both = columns.map_blocks(functools.partial(_of_block, lhs, rcond), **options)
         return both[:-1], both[-1]
