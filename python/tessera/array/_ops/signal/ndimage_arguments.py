@@ -48,7 +48,7 @@ def edges(x: Array, mode: Any, cval: Any) -> tuple[int, Array | None]:
     return number, asarray(narrow if narrow == value or narrow != narrow else value)
 
 
-def output_name(output: Any, default: np.dtype[Any] | None = None) -> str | None:
+def output_name(output: Any, default: np.dtype[Any] | None = None) -> Any:
     """The name of the dtype that `output` asks for."""
     if isinstance(output, (np.ndarray, _core.Array)):
         raise TypeError("filter: output must be a dtype; a lazy filter cannot write into an array")
