@@ -9,8 +9,14 @@
 enum { FLOPS_MAX = 12 };
 
 // The axes from `first` to `from_end` of the input become those from `first` to `to_end`.
+//
+// Or else, the reshape moves the index of the chunk along some axes to axes of its own. Then axis a
+// of the result advances by `step[a]` along axis `axis[a]` of the input.
 struct reshape {
     const struct tess_array *x;
+    bool splits_chunks;
+    int axis[TESS_NDIM_MAX];
+    int64_t step[TESS_NDIM_MAX];
     int first;
     int from_end;
     int to_end;
@@ -47,8 +53,42 @@ find_axes(const struct tsi_grid *from, const struct tsi_grid *to, struct reshape
         from_end--;
         to_end--;
     }
-    *reshape = (struct reshape){reshape->x, first, from_end, to_end, 0};
+    *reshape =
+        (struct reshape){.x = reshape->x, .first = first, .from_end = from_end, .to_end = to_end};
     return has_spans(from, first, from_end) && has_spans(to, first, to_end);
+}
+
+static bool
+has_equal_chunks(const struct tsi_axis *axis)
+{
+    return axis->count * tsi_axis_chunk_size_max(axis) == axis->size;
+}
+
+// False unless `to` has leading axes for the first axes of `from` that have several chunks, with
+// one index for each chunk, and then the axes of `from`, of which those have a single chunk.
+static bool
+find_split(const struct tsi_grid *from, const struct tsi_grid *to, struct reshape *reshape)
+{
+    const int added = to->ndim - from->ndim;
+    int count = 0;
+    bool fits = added > 0;
+    for (int a = 0; a < from->ndim && fits; a++) {
+        const struct tsi_axis *own = &from->axis[a];
+        const struct tsi_axis *inner = &to->axis[added + a];
+        reshape->axis[added + a] = a;
+        reshape->step[added + a] = 1;
+        if (count == added || own->count == 1) {
+            fits = tsi_axis_equal(own, inner);
+            continue;
+        }
+        fits = has_equal_chunks(own) && inner->count == 1 &&
+               inner->size * own->count == own->size && to->axis[count].count == own->count &&
+               to->axis[count].size == own->count;
+        reshape->axis[count] = a;
+        reshape->step[count++] = inner->size;
+    }
+    reshape->splits_chunks = fits && count == added;
+    return reshape->splits_chunks;
 }
 
 // The elements of `x` as memory, if it is memory or a view of it that repeats nothing.
@@ -78,6 +118,12 @@ restride(const struct reshape *reshape, const struct tsi_grid *from, const int64
          int64_t *stride)
 {
     const struct tsi_grid *to = &reshape->x->grid;
+    if (reshape->splits_chunks) {
+        for (int a = 0; a < to->ndim; a++) {
+            stride[a] = old[reshape->axis[a]] * reshape->step[a];
+        }
+        return true;
+    }
     int64_t step = 0;
     int64_t merged = 1;
     for (int a = reshape->from_end - 1; a >= reshape->first; a--) {
@@ -161,7 +207,9 @@ reshape_memory(struct tsi_rewrite *rewrite, struct tess_array *x)
     }
     struct tess_array *input = tsi_rewrite_result(rewrite, x->operand[0]);
     struct reshape reshape = {.x = x};
-    return tsi_node_count(input) == tsi_node_count(x) && find_axes(&input->grid, &x->grid, &reshape)
+    return tsi_node_count(input) == tsi_node_count(x) &&
+                   (find_axes(&input->grid, &x->grid, &reshape) ||
+                    find_split(&input->grid, &x->grid, &reshape))
                ? reshaped(rewrite, &reshape, input)
                : NULL;
 }

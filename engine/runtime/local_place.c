@@ -12,7 +12,7 @@
 //
 // A chunk that only a join reads is made at the place of the join's chunk. The join's task then
 // hands it on without reading it. A reshape counts as a join of one array; its chunk must be a
-// span.
+// span, unless it only adds or removes axes of one element.
 
 #include "engine/runtime/local.h"
 
@@ -62,6 +62,33 @@ is_join(const struct tsi_chunk_op *op)
     return op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_PASS;
 }
 
+// The strides in the whole of `to` for the axes of the chunk of `from` that becomes its chunk.
+// False unless the two chunks differ only in axes of one element, which do not come last.
+static bool
+find_strides(const struct tsi_grid *from, int64_t from_chunk, const struct tsi_grid *to,
+             int64_t to_chunk, size_t item_bytes, int64_t *strides)
+{
+    int64_t start[TESS_NDIM_MAX];
+    int64_t size[2][TESS_NDIM_MAX];
+    int64_t own[TESS_NDIM_MAX];
+    bool fits = tsi_grid_box(from, from_chunk, start, size[0]) ==
+                tsi_grid_box(to, to_chunk, start, size[1]);
+    tsi_scatter_strides(to, item_bytes, own);
+    for (int a = from->ndim - 1, b = to->ndim - 1; a >= 0 && fits; a--) {
+        const bool is_last = a == from->ndim - 1;
+        while (b >= 0 && !is_last && size[1][b] == 1 && size[0][a] != 1) {
+            b--;
+        }
+        if (b >= 0 && size[0][a] == size[1][b]) {
+            strides[a] = own[b--];
+        } else {
+            fits = !is_last && size[0][a] == 1;
+            strides[a] = fits ? strides[a + 1] * size[0][a + 1] : 0;
+        }
+    }
+    return fits;
+}
+
 // Whether a chunk of an input of `join` is all of one chunk of the join, and a part of no other.
 static bool
 find_joined(const struct tsi_chunk_op *join, const struct tsi_index_map *map,
@@ -73,15 +100,14 @@ find_joined(const struct tsi_chunk_op *join, const struct tsi_index_map *map,
         return false;
     }
     int64_t start[TESS_NDIM_MAX];
-    int64_t size[2][TESS_NDIM_MAX];
-    const int64_t count = tsi_grid_box(&source->array, chunk, start, size[0]);
-    const int64_t joined_count = tsi_grid_box(&join->array, *joined, start, size[1]);
-    const bool has_same_shape =
-        source->array.ndim == join->array.ndim &&
-        memcmp(size[0], size[1], (size_t)join->array.ndim * sizeof(int64_t)) == 0;
+    int64_t size[TESS_NDIM_MAX];
+    int64_t strides[TESS_NDIM_MAX];
+    const int64_t count = tsi_grid_box(&source->array, chunk, start, size);
+    const int64_t joined_count = tsi_grid_box(&join->array, *joined, start, size);
     const struct tsi_chunk_set deps = tsi_index_map_deps(map, &join->loop, &source->array, *joined);
     return tsi_chunk_set_count(&deps) == 1 && count == joined_count &&
-           (has_same_shape || tsi_chunk_is_span(&join->array, *joined));
+           (tsi_chunk_is_span(&join->array, *joined) ||
+            find_strides(&source->array, chunk, &join->array, *joined, 1, strides));
 }
 
 // The chunk of a result that the task of `slot` makes, itself or for a join; else its own chunk.
@@ -121,7 +147,9 @@ wrap_apart(struct tsi_local_job *job, struct tsi_attempt_slot *slot, struct dest
         tsi_free(apart);
         return NULL;
     }
-    tsi_scatter_strides(&made->array, item_bytes, slot->place_strides);
+    // If this fails, the place is a span, which needs no strides.
+    (void)find_strides(&job->plan.program->ops[slot->op].array, slot->chunk, &made->array, to.chunk,
+                       item_bytes, slot->place_strides);
     slot->is_apart = true;
     return buf;
 }
