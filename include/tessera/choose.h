@@ -37,10 +37,15 @@ TESS_API tess_array *tess_piecewise(tess_array *x, tess_array *const *conditions
 TESS_API tess_array *tess_choose(tess_array *index, tess_array *const *choices, int count,
                                  tess_choose_mode mode);
 
+// Returns `x`, with a check: computing a chunk fails with TESS_EINVAL and the first 200 bytes of
+// `message` unless `condition` is true for all its elements. `condition` is broadcast to `x`.
+TESS_API tess_array *tess_require(tess_array *x, tess_array *condition, const char *message);
+
 TESS_END
 
 #define tess_select(...) TESS_SITED_ARRAY((tess_select)(__VA_ARGS__))
 #define tess_piecewise(...) TESS_SITED_ARRAY((tess_piecewise)(__VA_ARGS__))
 #define tess_choose(...) TESS_SITED_ARRAY((tess_choose)(__VA_ARGS__))
+#define tess_require(...) TESS_SITED_ARRAY((tess_require)(__VA_ARGS__))
 
 #endif
