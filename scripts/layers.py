@@ -28,7 +28,7 @@ LAYERS = [
     array._ops.elementwise array._ops.creation array._ops.manipulation array._ops.apply
     array._ops.indexing array._ops.scan array._ops.reduction array._ops.sort array._ops.statistics
     array._ops.signal array.overlap array._ops.random array.random array._ops.linalg array._ops.fft
-    array._ops.io array._encodings array._classes array array_api
+    array._ops.io array._encodings array._classes array array_api array._translate
     array._classes.masked array.ma array._encodings.dispatch array._grid.ufuncs array._grid.gather
     array._grid.reductions array._grid.products array._grid.composed array._grid.primitives
     array._grid.rules array._grid.released _serialize.values

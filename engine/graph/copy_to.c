@@ -15,6 +15,7 @@
 #include "engine/graph/node.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
+#include "engine/graph/view.h"
 #include "tessera/expression.h"
 
 #define VALUES_BYTES_MAX ((size_t)256 << 20)
@@ -126,7 +127,8 @@ copy_node(const struct copying *copying, const struct tess_array *node)
         return tsi_node_fail(session, TESS_ENOMEM, "copy_to", "out of memory");
     }
     tess_site_enter(node->site);
-    struct tess_array *copy = tsi_node_make(session, &draft);
+    struct tess_array *copy = copying->only_reads ? tsi_view_folded(&draft) : NULL;
+    copy = copy != NULL ? copy : tsi_node_make(session, &draft);
     tess_site_leave(NULL);
     if (copy->status != TESS_OK && node->kind == TSI_NODE_MEMORY && draft.memory.lease != NULL) {
         draft.memory.lease->release(draft.memory.lease->user);

@@ -273,10 +273,12 @@ inherit(struct tess_array *node)
     node->burden = (struct tsi_node_burden){0};
     node->may_change =
         node->kind == TSI_NODE_MEMORY || node->kind == TSI_NODE_FILE || node->kind == TSI_NODE_CALL;
+    node->has_functions = tsi_node_is_tied(node);
     for (int i = 0; i < node->operand_count; i++) {
         const struct tess_array *operand = node->operand[i];
         node->steps = operand->steps > node->steps ? operand->steps : node->steps;
         node->may_change = node->may_change || operand->may_change;
+        node->has_functions = node->has_functions || operand->has_functions;
         if (operand->burden.bytes > node->burden.bytes) {
             node->burden.bytes = operand->burden.bytes;
             node->burden.steps = operand->burden.steps;
@@ -407,6 +409,7 @@ tsi_node_become(struct tess_array *node, struct tess_array *same)
     node->winds = true;
     node->steps = same->steps;
     node->may_change = same->may_change;
+    node->has_functions = same->has_functions;
     memcpy(node->grid.axis, same->grid.axis, sizeof node->grid.axis);
     (void)keep_bounds(node); // which are shared, so it takes no memory
     __atomic_store_n(&node->kind, TSI_NODE_VIEW, __ATOMIC_RELEASE);

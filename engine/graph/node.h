@@ -194,6 +194,7 @@ struct tess_array {
     bool winds;
     // It is made of memory, a file or a function, which may give other elements the next time.
     bool may_change;
+    bool has_functions;   // it is made of a call that has inputs and a tied array, or is one
     bool kept;            // a backend keeps its chunks
     uint32_t order_index; // in the order that listed it last (order.h)
     int operand_count;
@@ -223,6 +224,14 @@ tsi_node_input_count(const struct tess_array *x)
         return 0;
     }
     return x->kind == TSI_NODE_CALL ? x->call.input_count : x->operand_count;
+}
+
+// Whether `x` is a call that has inputs and a tied array.
+static inline bool
+tsi_node_is_tied(const struct tess_array *x)
+{
+    return x->kind == TSI_NODE_CALL && x->call.input_count > 0 &&
+           x->operand_count > x->call.input_count;
 }
 
 // Where a node that was made has its operands.

@@ -16,6 +16,7 @@
 #include "engine/graph/texts.h"
 #include "tessera/apply.h"
 #include "tessera/compute.h"
+#include "tessera/expression.h"
 #include "tessera/session.h"
 
 // Chunks between those of two cuts are as large as this if there is room: their own cost shows no
@@ -54,6 +55,8 @@ struct tess_session {
     void *pause_user;
     tess_pack *pack; // of tess_session_ship()
     void *pack_user;
+    tess_expand *expand; // of tess_session_expand()
+    void *expand_user;
     tess_status status;   // not TESS_OK: failed or closed
     const char *error;    // the last message, "" if none
     bool is_unsupported;  // as in struct tsi_error, of that failure

@@ -199,6 +199,19 @@ tsi_view_merged(const struct tess_array *origin, struct tess_array *x,
 }
 
 struct tess_array *
+tsi_view_folded(const struct tess_array *draft)
+{
+    struct tess_array *x = draft->operand_count == 1 ? draft->operand[0] : NULL;
+    if (x == NULL || (x->kind != TSI_NODE_CONST && x->kind != TSI_NODE_SOURCE)) {
+        return NULL;
+    }
+    if (draft->kind == TSI_NODE_VIEW && draft->dtype == x->dtype) {
+        return tsi_view_of(x, &draft->view, &draft->grid, draft->name);
+    }
+    return draft->kind == TSI_NODE_CAST ? tsi_cast_to(x, draft->dtype) : NULL;
+}
+
+struct tess_array *
 tsi_view_repeat(struct tess_array *x, const struct tsi_grid *grid, const char *name)
 {
     if (tsi_grid_equal(&x->grid, grid)) {

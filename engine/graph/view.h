@@ -24,6 +24,10 @@ struct tess_array *tsi_view_of(struct tess_array *x, const struct tsi_node_view 
 struct tess_array *tsi_view_merged(const struct tess_array *origin, struct tess_array *x,
                                    const struct tsi_node_view *view, const struct tsi_grid *grid);
 
+// `*draft` is a node whose operands were exchanged. Returns the node that must stand for it if it
+// is a view or a cast of a constant or a source (node.h), and NULL otherwise.
+struct tess_array *tsi_view_folded(const struct tess_array *draft);
+
 // `x` repeated to the shape of `grid`, which it must fit, and cut by it.
 struct tess_array *tsi_view_repeat(struct tess_array *x, const struct tsi_grid *grid,
                                    const char *name);

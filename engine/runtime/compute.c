@@ -21,8 +21,8 @@
 #include "engine/base/text.h"
 #include "engine/graph/half.h"
 #include "engine/graph/owner.h"
-#include "engine/graph/ship.h"
 #include "engine/runtime/compute.h"
+#include "engine/runtime/expanded.h"
 #include "engine/storage/npy/npy_pairs.h"
 #include "tessera/selection.h"
 
@@ -138,32 +138,18 @@ static tess_status
 plan_and_hold(const struct tsi_plan_target *targets, int count, struct tess_future *future,
               struct tsi_error *error)
 {
-    tess_status status = tsi_plan_make_fresh(targets, count, &future->plan, error);
-    if (status == TESS_OK && !tsi_future_hold(future)) {
-        status = tsi_error_set(error, TESS_ENOMEM, "out of memory");
+    struct tess_session *session = future->session;
+    struct tsi_expanded expanded = {0};
+    const bool ships = session->pack != NULL && !session->is_local;
+    tess_status status = tsi_expanded_init(&expanded, targets, count, ships, error);
+    if (status == TESS_OK) {
+        status = tsi_plan_make_fresh(expanded.targets, count, &future->plan, error);
+        if (status == TESS_OK && !tsi_future_hold(future)) {
+            status = tsi_error_set(error, TESS_ENOMEM, "out of memory");
+        }
+        tsi_owner_sweep(session);
     }
-    tsi_owner_sweep(future->session);
-    return status;
-}
-
-// The same, with the calls that the session replaces for a cluster.
-static tess_status
-plan_shipped(const struct tsi_plan_target *targets, int count, struct tess_future *future,
-             struct tsi_error *error)
-{
-    struct tsi_shipping shipping = {0};
-    struct tsi_plan_target *shipped = tsi_calloc((size_t)count, sizeof *shipped);
-    if (shipped == NULL) {
-        return tsi_error_set(error, TESS_ENOMEM, "out of memory");
-    }
-    tess_status status = TESS_OK;
-    for (int i = 0; i < count && status == TESS_OK; i++) {
-        shipped[i] = targets[i];
-        status = tsi_ship(&shipping, &shipped[i].array, error);
-    }
-    status = status == TESS_OK ? plan_and_hold(shipped, count, future, error) : status;
-    tsi_ship_fini(&shipping);
-    tsi_free(shipped);
+    tsi_expanded_fini(&expanded);
     return status;
 }
 
@@ -198,9 +184,7 @@ tsi_compute_plan(const char *call, const struct tsi_plan_target *targets, int co
         return tsi_compute_fail(session, TESS_ENOMEM, call, "out of memory");
     }
     tsi_compute_note_room(session);
-    const bool ships = session->pack != NULL && !session->is_local;
-    const tess_status status =
-        (ships ? plan_shipped : plan_and_hold)(targets, count, fresh, &error);
+    const tess_status status = plan_and_hold(targets, count, fresh, &error);
     if (status != TESS_OK) {
         tsi_future_drop(fresh);
         return tsi_compute_fail(session, status, call, error.text);

@@ -8,6 +8,7 @@
 #include "engine/program/needed.h"
 #include "engine/program/user.h"
 #include "engine/runtime/compute.h"
+#include "engine/runtime/expanded.h"
 #include "tessera/expression.h"
 
 struct walk {
@@ -121,7 +122,10 @@ plan_arrays(const char *name, tess_array *const *arrays, int count, struct tsi_p
     }
     struct tsi_error error = {.status = TESS_OK};
     tsi_compute_note_room(arrays[0]->session);
-    status = tsi_plan_make(targets, count, plan, &error);
+    struct tsi_expanded expanded = {0};
+    status = tsi_expanded_init(&expanded, targets, count, false, &error);
+    status = status == TESS_OK ? tsi_plan_make(expanded.targets, count, plan, &error) : status;
+    tsi_expanded_fini(&expanded);
     tsi_free(targets);
     return status;
 }

@@ -8,10 +8,12 @@
 #ifndef TESSERA_EXPRESSION_H
 #define TESSERA_EXPRESSION_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "tessera/array.h"
+#include "tessera/function.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -62,6 +64,39 @@ TESS_NODISCARD TESS_API tess_status tess_find_inputs(tess_array *x, tess_array *
 TESS_NODISCARD TESS_API tess_status tess_substitute(tess_array *const *arrays, int count,
                                                     tess_array *const *pairs, int pair_count,
                                                     tess_array **results);
+
+// The call that makes an array, as tess_array_call_parts() reports it.
+typedef struct tess_call_parts {
+    void *lender; // as `user` in tess_visit_results(); NULL if the call only extends chunks
+    int result;   // the number of the array among the results of the call
+    int input_count;
+    tess_array *inputs[TESS_INPUTS_MAX]; // the caller owns them
+    bool has_stored_forms;               // an input or a result is complex, or of 16-bit floats
+    // If `lender` is NULL: the halos of each axis, and whether the input already includes those at
+    // its two ends. If it does not, the chunks at the ends lack them.
+    int64_t before[TESS_NDIM_MAX];
+    int64_t after[TESS_NDIM_MAX];
+    bool is_padded[TESS_NDIM_MAX];
+} tess_call_parts;
+
+// Fills `parts` and returns true if `x` is a result of a function that has inputs and is tied to
+// memory from tess_from_memory_with(), or if it consists of the chunks of another array with halos.
+// Returns false for any other array, including a persisted one.
+TESS_API bool tess_array_call_parts(tess_array *x, tess_call_parts *parts);
+
+// A callback that may set `*expression` to an array with the elements, dtype and chunks of
+// `result`. It owns `result`, and the library owns `*expression`.
+typedef tess_status tess_expand(void *user, tess_array *result, tess_array **expression);
+
+// Sets the callback that replaces functions by expressions. This is for bindings of languages whose
+// functions can be analysed.
+//
+// Before each plan, `expand` is called once for each result of a function that has inputs and is
+// tied to memory from tess_from_memory_with(), including those in the expressions that it returns.
+// It runs on the thread that plans. It may create arrays, but must not compute. If it fails, the
+// plan fails. The arrays themselves do not change. If `expand` is NULL, or the optimizer pass
+// "functions" is off, no function is replaced.
+TESS_API void tess_session_expand(tess_session *session, tess_expand *expand, void *user);
 
 // A task of a plan, as tess_visit_tasks() reports it.
 typedef struct tess_planned_task {

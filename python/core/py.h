@@ -175,6 +175,9 @@ PyObject *tsi_py_lender(void *user);
 // For tess_session_ship(), whose `user` is the session of the extension.
 tess_pack tsi_py_pack;
 
+// The same for tess_session_expand().
+tess_expand tsi_py_expand;
+
 // Ends a call that made `array`: a new reference to its handle, or NULL and the exception that its
 // failure is.
 PyObject *tsi_py_made(struct tsi_py_session *home, tess_array *array);

@@ -19,6 +19,16 @@ def rounds(request):
     return lambda count: count if request.param == "all" else count // 6
 
 
+@pytest.fixture
+def untranslated(monkeypatch):
+    """For tests of how Python functions are called, which the translation of those would bypass."""
+    import tessera
+
+    monkeypatch.setenv("DASK_OPTIMIZATION__TRANSLATE", "False")
+    with tessera.config.set({"optimization.translate": False}):
+        yield
+
+
 def pytest_addoption(parser):
     parser.addoption("--seconds", type=float, help="start no further test after this time")
 

@@ -38,6 +38,7 @@ def test_a_list_is_one_compute_on_the_client_s_own_cluster(cluster):
         np.testing.assert_array_equal(client.compute(kept).result(), np.full(100_000, 2.0))
 
 
+@pytest.mark.usefixtures("untranslated")
 def test_a_failure_reaches_every_future_of_a_compute(cluster):
     with Client(cluster, timeout=PATIENCE, allow_pickle=False) as client:
         futures = client.compute([da.ones(2).map_blocks(lambda block: block), da.ones(2)])

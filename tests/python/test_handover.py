@@ -14,6 +14,8 @@ from tessera import _core
 from tessera._graph.reuse import result_log
 from tessera._runtime import sessions
 
+pytestmark = pytest.mark.usefixtures("untranslated")
+
 SIZE = 2**19  # of a chunk of float64 that has pages of its own
 DATA = np.arange(4.0 * SIZE)
 META = np.empty(0)

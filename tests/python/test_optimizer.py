@@ -270,6 +270,7 @@ def test_a_chunk_is_not_copied_between_fused_functions():
     assert addresses == addresses[:1] * 3
 
 
+@pytest.mark.usefixtures("untranslated")
 def test_a_fused_function_cannot_change_what_the_one_before_keeps():
     table, seen = np.zeros(2), []
     x = da.ones(8, chunks=2)
@@ -344,7 +345,7 @@ def test_passes_are_switched_off_by_name_or_all_at_once():
     assert (passes(x, optimize_graph=False), read(optimize_graph=False)) == ([], 160)
     with tessera.config.set({"optimization.disable": ["slices"]}):
         assert (passes(x), read()) == (["constants"], 160)
-    refused = pytest.raises(ValueError, match=r'no pass "slice"; the passes are segments, views, ')
+    refused = pytest.raises(ValueError, match=r'no pass "slice"; the passes are functions, ')
     with tessera.config.set({"optimization.disable": "slice"}), refused:
         x.compute()
     assert (passes(x), read()) == (["constants", "slices"], 8)

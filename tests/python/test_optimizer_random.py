@@ -14,7 +14,7 @@ from tessera.distributed import Client
 
 PASSES = {"views", "constants", "assignments", "appends", "takes", "slices", "windows"}
 PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes", "products"}
-PASSES |= {"pairs", "chains", "bands", "segments"}
+PASSES |= {"pairs", "chains", "bands", "segments", "functions"}
 SEEDS = int(os.environ.get("TESSERA_TEST_SEEDS", "300"))
 
 

@@ -73,6 +73,7 @@ def test_a_slice_of_a_huge_chunk_needs_memory_only_for_itself():
     assert da.from_array(source, -1)[5, :: 2**18].compute().tolist() == list(range(0, 2**20, 2**18))
 
 
+@pytest.mark.usefixtures("untranslated")
 def test_a_slice_is_fused_with_a_function_here_and_on_a_cluster():
     x = da.from_array(Source(A), (25, 30))[50:3:-1][::5].map_blocks(lambda block: block + 1)
     y = da.from_array(Source(A), (25, 30))[3::5, 1::2].map_blocks(lambda block: block + 1)

@@ -20,6 +20,8 @@ from tessera.array._functions import shipping
 from tessera.array._functions.execution import FunctionHandle
 from tessera.distributed import Client, LocalCluster
 
+pytestmark = pytest.mark.usefixtures("untranslated")
+
 DATA = np.arange(24.0).reshape(6, 4)
 REFUSAL = r"--allow-pickle.*--python-module"
 

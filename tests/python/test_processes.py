@@ -18,6 +18,8 @@ from calling import Refused, refuse
 from tessera import config, delayed
 from tessera.distributed import Client
 
+pytestmark = pytest.mark.usefixtures("untranslated")
+
 PROGRAM = pathlib.Path(__file__).with_name("processes_program.py")
 
 

@@ -15,6 +15,8 @@ from tessera._runtime.programs import path_of
 from tessera.array._functions.describe import describe, read
 from tessera.distributed import Client, LocalCluster
 
+pytestmark = pytest.mark.usefixtures("untranslated")
+
 DATA = np.arange(24.0).reshape(6, 4)
 ENVIRONMENT = {**os.environ, "TESSERA_PYTHON": sys.executable}
 

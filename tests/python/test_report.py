@@ -15,6 +15,8 @@ from tessera._timing import text
 from tessera._timing.ledger import Account, Kind, Ledger, Site
 from tessera._timing.stacks import account_of
 
+pytestmark = pytest.mark.usefixtures("untranslated")
+
 PROGRAM = """import dask, dask.array as da, numpy as np
 x = da.arange(12, chunks=3)
 mapped = x.map_blocks(lambda block: block + 1)

@@ -105,6 +105,7 @@ def test_arrays_of_every_dtype_and_chunking_are_carried(dtype):
     check(shuffle, a, b, cut(rng, a), cut(rng, b))
 
 
+@pytest.mark.usefixtures("untranslated")
 def test_a_segment_does_not_end_between_a_call_and_its_results():
     def split(a):
         return np.minimum(a, 0.5), np.maximum(a, 0.5)

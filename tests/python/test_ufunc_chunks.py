@@ -13,6 +13,8 @@ import tessera.array as da
 from grids import DTYPES, GRIDS, check, values
 from tessera.distributed import Client
 
+pytestmark = pytest.mark.usefixtures("untranslated")
+
 DATA = np.random.default_rng(1).random((6, 8))
 CHUNKINGS = [(2, 8), (4, (1, 4, 3))]  # without and with gaps in the caller's memory
 

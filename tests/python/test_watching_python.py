@@ -19,6 +19,8 @@ from tessera._distributed.calls import threads
 from tessera.distributed import Client
 from tessera.tasks import send_task
 
+pytestmark = pytest.mark.usefixtures("untranslated")
+
 MODULE = """
 import os, time
 

@@ -27,6 +27,9 @@ Box = tuple[range, ...]  # of chunk indices
 class Handle(bytearray):
     """Stands for a Python function in expressions (array/_functions/execution.py)."""
 
+    results: Sequence[Any] = ()  # the dtype and the chunks of each
+    remark = ""  # whether the last plan has translated the function, or why not
+
     def stand_in(self, result: Any) -> Any:
         """Return a function without inputs that is declared like a result, and is only planned."""
         raise NotImplementedError

@@ -130,7 +130,9 @@ def explained(x: Any, optimize_graph: bool) -> str:
     disabled = disabled_passes(optimize_graph)
     text = str(without_passes(disabled, sessions.current(), _core.routines.explain, x))
     *operations, summary = text.splitlines(keepends=True)
-    return "".join([*operations, *reader_lines(x), summary])
+    handles = [] if disabled == ("*",) else handles_of([x], Scheduling(x.session))
+    remarks = dict.fromkeys(f"function {one.remark}\n" for one in handles if one.remark)
+    return "".join([*operations, *reader_lines(x), *remarks, summary])
 
 
 def run_routine(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:

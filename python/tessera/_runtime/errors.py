@@ -91,6 +91,7 @@ NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
     ("TESS_EIO", "the file is gone", FileNotFoundError),
     ("TESS_EIO", "answered 404 NoSuchBucket", FileNotFoundError),
     ("TESS_EINVAL", ": no zarr.json, .zarray or .zgroup", MissingStoreError),
+    ("TESS_EINVAL", "that does not fit the declared", TypeError),
     ("TESS_ECONNECT", "has written this connection file", MissingConnectionFileError),
     ("TESS_EFORMAT", " not supported", UnsupportedError),
 )

@@ -33,6 +33,7 @@ HONOURED = {
     "distributed.worker.memory.max-spill",
     "multiprocessing.initializer",
     "optimization.disable",
+    "optimization.translate",
     "tokenize.ensure-deterministic",
 }
 

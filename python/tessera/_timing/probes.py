@@ -70,6 +70,7 @@ class Report:
         self._ledger, self._pid = Ledger(), os.getpid()
         self._created: dict[Account, Account] = {}
         self._notes = Remembered(lambda _: _Note())  # for kernels, delayed calls and recorded calls
+        self._obstacles: dict[tuple[Site, str], None] = {}
         self._grids: dict[str, Account] = {}
         self._replayed: dict[int, Site] = {}  # the site of the call that a thread replays
         self._sizing: set[int] = set()  # the threads that are computing a size
@@ -112,6 +113,14 @@ class Report:
         what = "Python source" if handle.is_source else "function on chunks"
         note = self._notes(_own_kernel(handle.kernel))
         note.account = note.account or self._new_account(what)
+
+    def _decision(self, call: Function, handle: Any, obstacle: str) -> None:
+        call()
+        account = self._notes(_own_kernel(handle.kernel)).account
+        if obstacle and handle.remark:
+            self._obstacles[account.site if account else _site(), handle.remark] = None
+        elif not obstacle:
+            self._created.pop(account, None)
 
     def _new_call(self, call: Function, deferred: Any, *args: Any) -> None:
         call()
@@ -164,7 +173,7 @@ class Report:
         self._ended.set()
         with self._ledger.lock:
             self._ledger.sample(Account(Kind.PROGRAM))
-            lines = list(text.lines(self._ledger, list(self._created)))
+            lines = list(text.lines(self._ledger, list(self._created), list(self._obstacles)))
         if sys.__stderr__ is not None:
             with contextlib.suppress(OSError, ValueError):  # the program has closed the stream
                 print("", *lines, sep="\n", file=sys.__stderr__)
@@ -188,6 +197,7 @@ class Report:
             ("array._functions.recorded", "Call.replay", self._replay),
             ("array._functions.origins", "Function.__init__", self._record),
             ("array._functions.origins", "Function.grids", self._replay),
+            ("array._translate.expansion", "_note", self._decision),
             ("array._grid.grid", "Grid.__init__", self._new_grid),
             ("array._grid.grid", "Grid.counted.func", self._size_of_grid),
             ("array._ops.indexing.select", "_count", self._size),

@@ -54,16 +54,16 @@ def _place(site: Site) -> str:
     return f"{place} through {site.library}" if site.library else place
 
 
-def _table(title: str, unsorted: Iterable[Row]) -> Iterator[str]:
+def _table(title: str, unsorted: Iterable[Row], rows_max: int = ROWS_MAX) -> Iterator[str]:
     rows = sorted(unsorted, key=lambda row: -(row[0] or 0))
     if rows:
         yield f"\n{title}"
-    for seconds, site, what in rows[:ROWS_MAX]:
+    for seconds, site, what in rows[:rows_max]:
         spent = "" if seconds is None else f"{seconds:.2f} s"
         yield f"{spent:>11}  {_place(site)}: {what}"
         if source := linecache.getline(site.path, site.line).strip():
             yield f"{'':15}{source[:SOURCE_LENGTH_MAX]}"
-    if rest := rows[ROWS_MAX:]:
+    if rest := rows[rows_max:]:
         spent = "" if rest[0][0] is None else f"{sum(row[0] or 0 for row in rest):.2f} s"
         yield f"{spent:>11}  {len(rest)} more"
 
@@ -72,7 +72,9 @@ def _times(what: str, count: int) -> str:
     return f"{what} ({count:,} run{'s' * (count > 1)})" if count else what
 
 
-def lines(ledger: Ledger, created: Iterable[Account]) -> Iterator[str]:
+def lines(
+    ledger: Ledger, created: Iterable[Account], obstacles: Iterable[tuple[Site, str]] = ()
+) -> Iterator[str]:
     """Yield the lines of the report. `created` has the accounts of all Python tasks."""
     has_cluster = any(account.kind in REMOTE for account in ledger.seconds)
     yield from _summary(ledger, has_cluster)
@@ -82,6 +84,8 @@ def lines(ledger: Ledger, created: Iterable[Account]) -> Iterator[str]:
         if one.kind in SLOW
     ]
     yield from _table("Time outside the engine, by the line that caused it:", slow)
+    reasons = [(None, site, remark) for site, remark in obstacles]
+    yield from _table("Functions on chunks that were not translated:", reasons, len(reasons))
     forced = [(sum(v), site, _times("compute", len(v))) for site, v in ledger.forced.items()]
     yield from _table("Computes to find an unknown size (included in the times above):", forced)
     if has_cluster:

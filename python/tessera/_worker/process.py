@@ -21,6 +21,7 @@ WITH_FUNCTIONS = (
     "tessera.array._encodings.dispatch",
     "tessera.array._functions.execution",
     "tessera.array._functions.released",
+    "tessera.array._translate.checking",
 )
 
 

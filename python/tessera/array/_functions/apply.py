@@ -63,6 +63,7 @@ def apply(
     from tessera.array._functions.execution import FunctionHandle
 
     handle = FunctionHandle(kernel, math.prod(map(len, results[0][1])), is_source=not inputs)
+    handle.results = [(np.dtype(dtype), tuple(map(tuple, chunks))) for dtype, chunks in results]
     description = describe(kernel)
     label = label_of_call(*handle.calls[-1][:2]) if handle.calls else label_of(kernel)
     # NumPy has a copy of each chunk that is read or made.

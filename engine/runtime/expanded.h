@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The targets of a plan after the session's callbacks have replaced functions in them.
+
+#ifndef TSI_RUNTIME_EXPANDED_H
+#define TSI_RUNTIME_EXPANDED_H
+
+#include "engine/graph/expand.h"
+#include "engine/graph/ship.h"
+#include "engine/plan/plan.h"
+
+// Start with all zero.
+struct tsi_expanded {
+    const struct tsi_plan_target *targets; // to plan
+    uint32_t passes;                       // "functions", if a function has become an expression
+    struct tsi_plan_target *copies;
+    struct tsi_expansion expansion;
+    struct tsi_shipping shipping;
+};
+
+// Applies tess_session_expand() and then, if the plan is for a cluster's workers,
+// tess_session_ship().
+tess_status tsi_expanded_init(struct tsi_expanded *expanded, const struct tsi_plan_target *targets,
+                              int count, bool ships, struct tsi_error *error);
+
+// A plan that was made of the targets must hold their memory by now, or have ended.
+void tsi_expanded_fini(struct tsi_expanded *expanded);
+
+#endif

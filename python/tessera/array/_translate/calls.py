@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the call of the user's function inside a kernel."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator
+from functools import partial
+from typing import Any, NamedTuple
+
+from tessera._graph.snapshots import Captured
+from tessera._graph.task_graph import ArrayReference
+from tessera.array._functions.ufunc_calls import run_ufunc
+from tessera.array._functions.watched import _run_watched
+from tessera.array._ops.apply.blockwise import _run_blockwise, _with_own_axes
+from tessera.array._ops.apply.gufunc import _run_gufunc
+from tessera.array._ops.apply.map_blocks import _run_blocks, _run_checking_ndim
+from tessera.array._translate.declined import require
+
+CALLERS = (_run_blocks, _run_blockwise, _run_gufunc, run_ufunc)
+BLOCK = object()  # the first item of a pair that stands for the chunk with the pair's number
+
+
+class UserCall(NamedTuple):
+    """What a kernel calls, and what it does to the chunks before and to the result afterwards."""
+
+    function: Any
+    args: tuple[Any, ...]
+    keywords: dict[str, Any]
+    told: tuple[str, ...]  # the keywords that describe the chunk
+    axes: Any  # for each input, the axes of the loop that are its own; or None
+    borders: Any  # for each input, where it is divided into lists of chunks
+    ndim: int | None  # that the result must have
+
+
+def calls_user(kernel: Any) -> bool:
+    """Whether a kernel calls a function that was passed to `map_blocks` or the like."""
+    while type(kernel) is partial and kernel.func not in CALLERS and kernel.args:
+        kernel = kernel.args[0]
+    return type(kernel) is partial and kernel.func in CALLERS
+
+
+def _plain(value: Any, loans: contextlib.ExitStack) -> Any:
+    """Return an argument as the function would receive it now."""
+    kind = type(value)
+    if kind is Captured:
+        return loans.enter_context(value.lent())
+    if kind is ArrayReference:
+        return BLOCK, value.number
+    if kind is dict:
+        return {key: _plain(item, loans) for key, item in value.items()}
+    return kind(_plain(item, loans) for item in value) if kind in (list, tuple) else value
+
+
+@contextlib.contextmanager
+def user_call(kernel: Any) -> Iterator[UserCall]:
+    """Provide the call inside a kernel for which `calls_user` is true, or decline."""
+    axes = ndim = None
+    while kernel.func not in CALLERS:
+        wrapper, (kernel, detail, *_) = kernel.func, kernel.args
+        if wrapper is _run_watched:
+            kinds = {"f" if one is None else one.kind for one in (detail.inputs if detail else ())}
+            require(kinds <= set("fc"), "receives chunks whose declared dtype was corrected")
+        else:
+            is_plain = wrapper in (_with_own_axes, _run_checking_ndim)
+            require(is_plain, "receives or returns masked arrays, times or strings")
+            axes, ndim = (detail, ndim) if wrapper is _with_own_axes else (axes, detail)
+    calls, *details = kernel.args
+    require(len(calls) == 1, "has a delayed argument")
+    told = tuple(details[0]) if kernel.func is _run_blocks else ()
+    borders = details[0] if kernel.func is _run_blockwise else {}
+    with contextlib.ExitStack() as loans:
+        function, args, keywords = _plain(calls[0], loans)
+        yield UserCall(function, args, keywords, told, axes, borders, ndim)

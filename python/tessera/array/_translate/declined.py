@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The exception that ends an attempt to translate a function."""
+
+from __future__ import annotations
+
+
+class Declined(BaseException):
+    """The function stays in Python. `reason` continues a sentence whose subject is a line of it.
+
+    This is no `Exception`, so that the handlers in NumPy's code and in ours let it pass.
+    """
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(reason)
+        self.reason, self.path, self.line = reason, "", 0
+
+    def __str__(self) -> str:
+        return f"{self.path}:{self.line} {self.reason}" if self.path else f"it {self.reason}"
+
+
+def require(condition: object, reason: str) -> None:
+    """Decline unless `condition` is true."""
+    if not condition:
+        raise Declined(reason)

@@ -1,0 +1,239 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decides about each function on chunks when a compute is planned (python/core/py_expand.c).
+
+A translation is a *template*: an expression of placeholders in an inner session, which the
+extension copies for the real inputs. Templates and refusals are kept with the guards of what the
+function has read.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import warnings
+from collections.abc import Callable, Hashable, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import numpy as np
+
+from tessera import _core, config
+from tessera._graph.expressions import packed, zeros
+from tessera._graph.labels import label_of_call
+from tessera._runtime import sessions
+from tessera._util import policy
+from tessera.array._functions.watched import without_watch
+from tessera.array._translate.calls import UserCall, calls_user, user_call
+from tessera.array._translate.declined import Declined, require
+from tessera.array.overlap import _run_trim
+
+if TYPE_CHECKING:
+    from tessera.array._translate.outside import Guards
+    from tessera.array._translate.tiling import Input
+
+SETTING = "optimization.translate"
+DECISIONS_MAX = 256
+CHUNKS_MAX = 20_000  # along one axis, since a translation looks at each
+
+
+class Parts(NamedTuple):
+    """The call that makes an array. `halos` has (before, after, is_padded) for each axis."""
+
+    handle: Any
+    number: int
+    inputs: tuple[Any, ...]
+    halos: tuple[tuple[int, int, bool], ...]
+    has_stored_forms: bool
+
+
+Inspect = Callable[[Any], Any]
+
+
+class Template(NamedTuple):
+    """The results for placeholders. If it `reads_halos`, those stand for arrays without halos."""
+
+    placeholders: list[Any]
+    results: list[Any]
+    reads_halos: bool
+
+
+_decisions: dict[Hashable, tuple[Guards, Template | str]] = {}
+os.register_at_fork(after_in_child=_decisions.clear)
+
+
+def _setting() -> Any:
+    if (value := config.get(SETTING, True)) not in (True, False, "check"):
+        raise ValueError(f'the setting {SETTING} must be True, False or "check", not {value!r}')
+    return value
+
+
+def _check_warnings() -> None:
+    """The engine does not warn of invalid values, so it cannot serve a caller who relies on that."""
+    modes = set(np.geterr().values())
+    require(modes <= {"ignore", "warn"}, "runs under numpy.errstate")
+    for action, text, category, module, _ in warnings.filters if "warn" in modes else ():
+        if issubclass(RuntimeWarning, category):
+            is_general = text is None and module is None
+            is_wanted = action == "error" or (is_general and action in ("always", "all"))
+            require(not is_wanted, f'runs under the filter "{action}" for warnings')
+            if is_general:
+                return
+
+
+def _placeholder(number: int, x: Any) -> Any:
+    form = x.dtype.name, tuple(map(sum, x.chunks)), packed(x.chunks)
+    return _core.apply("placeholder", number + 1, b"", zeros((), x.dtype), (), (form,), 0, ())[0]
+
+
+class _Site:
+    """A call of a user's function in an expression, with the trim of `map_overlap` after it."""
+
+    def __init__(self, x: Any, parts: Parts, margins: Any, inspect: Inspect) -> None:
+        self.parts, self._margins = parts, margins
+        self._is_remote = not sessions.is_local(x._home)
+        self._result = x
+        found = [Parts(*one) if (one := inspect(y)) else None for y in parts.inputs]
+        self._halos = [one if one and one.handle is None else None for one in found]
+
+    @property
+    def _results(self) -> Sequence[Any]:
+        x = self._result
+        return [(x.dtype, x.chunks)] if self._margins else self.parts.handle.results
+
+    def arrays(self, reads_halos: bool) -> list[Any]:
+        """Return the arrays that a template reads."""
+        pairs = zip(self.parts.inputs, self._halos, strict=True)
+        return [one.inputs[0] if one and reads_halos else x for x, one in pairs]
+
+    def _inputs(self, reads_halos: bool) -> list[Input]:
+        from tessera.array._translate.tiling import Input, spans_with_halos
+
+        triples = zip(self.parts.inputs, self.arrays(reads_halos), self._halos, strict=True)
+        return [
+            Input(
+                x.dtype,
+                y.chunks,
+                spans_with_halos(x.chunks, y.chunks, one.halos if one and reads_halos else ()),
+            )
+            for x, y, one in triples
+        ]
+
+    def _template(self, call: UserCall, guards: Guards) -> Template:
+        from tessera.array._translate.outside import Outside
+        from tessera.array._translate.tiling import Overlapping, Tiling
+        from tessera.array._translate.tracing import traced
+
+        dtypes, chunks = zip(*self._results, strict=True)
+        given = [x.dtype for x in self.parts.inputs]
+        trace = functools.cache(
+            functools.partial(traced, call, given, dtypes, Outside(guards, self._is_remote))
+        )
+
+        def template(reads_halos: bool) -> Template:
+            inputs = self._inputs(reads_halos)
+            tiling = Tiling(inputs, chunks, self._margins, trace)
+            tiling.try_first_chunk()
+            placeholders = list(map(_placeholder, range(len(inputs)), inputs))
+            return Template(placeholders, tiling.results(placeholders), reads_halos)
+
+        try:
+            return template(True)
+        except Overlapping:
+            return template(False)
+
+    def _decided(self, call: UserCall, guards: Guards) -> Template | str:
+        try:
+            with np.errstate(all="ignore"):
+                return self._template(call, guards)
+        except Declined as declined:
+            return str(declined)
+        except Exception as error:  # such as a limit of the engine
+            return str(Declined(f"cannot be made into an expression ({error})"))
+
+    def _key(self, call: UserCall) -> Hashable:
+        from tessera.array._translate.outside import Unique, fingerprint
+
+        forms = tuple((x.dtype, x.chunks) for x in (*self.parts.inputs, *self.arrays(True)))
+        halos = tuple(one and one.halos for one in self._halos)
+        where = sessions.current(), self._is_remote, policy.widens_dtypes
+        try:
+            return (
+                fingerprint(tuple(call)),
+                forms,
+                halos,
+                tuple(self._results),
+                self._margins,
+                where,
+            )
+        except Unique:
+            return None
+
+    def decision(self) -> Template | str:
+        """Return the template, or the reason why there is none."""
+        from tessera.array._translate.outside import Guards
+
+        require(not self.parts.has_stored_forms, "receives or returns complex numbers or float16")
+        counts = (n for x in (self._result, *self.parts.inputs) for n in x.numblocks)
+        require(
+            max(counts, default=0) <= CHUNKS_MAX, f"has more than {CHUNKS_MAX} chunks on an axis"
+        )
+        with user_call(self.parts.handle.kernel) as call:
+            kept = _decisions.pop(key := self._key(call), None)
+            if kept is None or not kept[0].hold():
+                kept = (guards := Guards()), self._decided(call, guards)
+        if key is not None and kept[0].are_complete:
+            _decisions[key] = kept
+            for old in list(_decisions)[:-DECISIONS_MAX]:
+                _decisions.pop(old, None)
+        return kept[1]
+
+
+def _trimmed(parts: Parts, inspect: Inspect) -> tuple[Parts | None, Any]:
+    """Return the call before the trim of `map_overlap`, and the margins. Else return the call."""
+    kernel = without_watch(parts.handle.kernel)
+    if getattr(kernel, "func", None) is not _run_trim:
+        return parts, ()
+    inner = inspect(parts.inputs[0])
+    return inner and Parts(*inner), tuple(tuple(map(tuple, axis)) for axis in kernel.args[0])
+
+
+def _site_of(x: Any, inspect: Inspect) -> _Site | None:
+    """Return the call that makes `x`, if it calls a function that a user may have passed."""
+    found = inspect(x)
+    if found is None or not hasattr(found[0], "kernel"):
+        return None
+    parts, margins = _trimmed(Parts(*found), inspect)
+    if parts is None or not calls_user(getattr(parts.handle, "kernel", None)):
+        return None
+    return _Site(x, parts, margins, inspect)
+
+
+def _note(handle: Any, obstacle: str) -> None:
+    """Leave the decision for `explain` and for the report."""
+    label = label_of_call(*handle.calls[-1][:2])
+    outcome = f"runs in Python, because {obstacle}" if obstacle else "is translated"
+    handle.remark = label and f"{label} {outcome}"
+
+
+def expanded(x: Any, inspect: Inspect) -> Sequence[Any] | None:
+    """Return the expression for the result of a function, and then placeholders with their arrays."""
+    if (site := _site_of(x, inspect)) is None:
+        return None
+    setting, handle = _setting(), site.parts.handle
+    try:
+        require(setting, f"runs while the setting {SETTING} is off")
+        require(not np.__version__.startswith("1."), "runs with NumPy 1, whose dtypes differ")
+        _check_warnings()
+        decision = site.decision()
+    except Declined as declined:
+        decision = str(declined)
+    _note(handle, decision if isinstance(decision, str) else "")
+    if isinstance(decision, str):
+        return None
+    made = decision.results[site.parts.number]
+    pairs = list(zip(decision.placeholders, site.arrays(decision.reads_halos), strict=True))
+    if setting == "check":
+        from tessera.array._translate.checking import compared
+
+        pairs.append((_placeholder(len(pairs), x), x))
+        made = compared(pairs[-1][0], made, label_of_call(*handle.calls[-1][:2]))
+    return made, *(one for pair in pairs for one in pair)

@@ -1,0 +1,339 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the values of the interpreter do in calls, operators and attributes.
+
+Real functions run only if they are known to be pure, and only on plain data. A branch on the
+elements of a chunk is followed both ways, each time from the start of the function, and the results
+are joined by `where`.
+"""
+
+from __future__ import annotations
+
+import functools
+import operator
+import types
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
+
+import numpy as np
+
+from tessera.array._translate import nodes, rows, table
+from tessera.array._translate.arithmetic import BOOL, cast, where
+from tessera.array._translate.callables import Bound, Closure, Raised, closure_of
+from tessera.array._translate.declined import Declined, require
+from tessera.array._translate.nodes import Node
+from tessera.array._translate.outside import DISPATCHER, MISSING, Outside, is_trusted
+from tessera.array._translate.syntax import Syntax
+from tessera.array._translate.table import Native, Row
+from tessera.array._translate.values import (
+    CONTAINERS,
+    SCALARS,
+    Chunk,
+    Flags,
+    Form,
+    Opaque,
+    Sealed,
+    is_known,
+    known,
+    node_of,
+)
+
+PATHS_MAX = 32
+NO_VALUE = np._NoValue
+_NAMES = """Add add Sub sub Mult mul Div truediv FloorDiv floordiv Mod mod Pow pow MatMult matmul
+    LShift lshift RShift rshift BitAnd and_ BitOr or_ BitXor xor""".split()  # noqa: SIM905
+_OTHERS = """USub neg UAdd pos Invert invert Eq eq NotEq ne Lt lt LtE le Gt gt GtE ge abs abs
+    getitem getitem setitem setitem delitem delitem""".split()  # noqa: SIM905
+OPERATORS = {
+    **dict(zip((*_NAMES, *_OTHERS)[::2], (*_NAMES, *_OTHERS)[1::2], strict=True)),
+    **{f"i{a}": f"i{b.strip('_')}" for a, b in zip(_NAMES[::2], _NAMES[1::2], strict=True)},
+}
+READERS = {"copy", "count", "get", "index", "items", "keys", "values", "union", "intersection"}
+READERS |= {"difference", "isdisjoint", "issubset", "issuperset", "__getitem__", "__contains__"}
+WRITERS = {"add", "append", "clear", "discard", "extend", "insert", "pop", "remove", "reverse"}
+WRITERS |= {"setdefault", "sort", "update"}
+
+
+def _name(function: Any) -> str:
+    """Return the name of a function or else of its type, without running its code."""
+    is_named = isinstance(function, (types.FunctionType, types.BuiltinFunctionType, type))
+    is_named = is_named or type(function).__name__ == "cython_function_or_method"
+    named = function if is_named or is_trusted(function) else type(function)
+    module = getattr(named, "__module__", None) or "builtins"
+    name = getattr(named, "__qualname__", named.__name__)
+    return name if module in ("builtins", "__main__") else f"{module}.{name}"
+
+
+def chunks_in(value: Any) -> Iterator[Chunk]:
+    """Yield the arrays inside nested containers."""
+    if type(value) is Chunk:
+        yield value
+    elif type(value) in CONTAINERS or type(value) is dict:
+        for part in value.values() if type(value) is dict else value:
+            yield from chunks_in(part)
+
+
+class _Path:
+    """The branches that one run takes. It follows `given`, and then assumes that tests are true."""
+
+    def __init__(self, given: Sequence[bool]) -> None:
+        self._given, self.taken = given, dict[Node, bool]()
+
+    def choose(self, condition: Node) -> bool:
+        count = len(self.taken)
+        return self.taken.setdefault(condition, count >= len(self._given) or self._given[count])
+
+
+class Interpreter(Syntax):
+    """Follows calls of one function on chunks of one shape."""
+
+    def __init__(self, outside: Outside) -> None:
+        super().__init__(outside)
+        self._path, self._paths = _Path(()), 0
+
+    def explored(self, run: Callable[[], list[Node]], given: Sequence[bool] = ()) -> list[Node]:
+        """Return the nodes that `run` makes, for every way that its branches may go."""
+        outer, self._path, count = self._path, (path := _Path(given)), len(self.checks)
+        token = nodes.checks.set(self.checks)
+        try:
+            made = run()
+        except Raised as raised:
+            declined = Declined(f"may raise {type(raised.error).__name__}")
+            declined.path, declined.line = raised.path, raised.line
+            raise declined from None
+        finally:
+            self._path = outer
+            nodes.checks.reset(token)
+        is_conditional = path.taken and len(self.checks) > count
+        require(not is_conditional, "branches on the elements, and may also raise an exception")
+        conditions, taken = list(path.taken), list(path.taken.values())
+        for at in reversed(range(len(given), len(taken))):
+            others = self.explored(run, [*taken[:at], False])
+            forms = [[(x.shape, x.dtype) for x in one] for one in (made, others)]
+            require(forms[0] == forms[1], "returns a dtype that depends on the elements")
+            pairs = zip(made, others, strict=True)
+            made = [x if x is y else where(conditions[at], x, y) for x, y in pairs]
+        return made
+
+    def truth(self, value: Any) -> bool:
+        if type(value) is Chunk:
+            node = node_of(value)
+            require(node.size == 1, "takes the truth of a whole array")
+            if node.value is not None:
+                return bool(node.value)
+            count = len(self._path.taken)
+            answer = self._path.choose(cast(nodes.reshaped(node, ()), BOOL))
+            self._paths += answer and len(self._path.taken) > count
+            require(
+                self._paths < PATHS_MAX**2 and count < PATHS_MAX,
+                "branches on the elements too often",
+            )
+            return answer
+        if type(value) is Opaque:
+            special = (
+                self.outside.attribute(type(value.target), x) for x in ("__bool__", "__len__")
+            )
+            return all(found is MISSING for found in special) or bool(value)
+        return isinstance(value, (Closure, Bound, Native)) or bool(value)
+
+    def items(self, value: Any) -> Iterator[Any]:
+        if type(value) is Chunk:
+            return (self.operate("getitem", value, i) for i in self.items(range(value.shape[0])))
+        if (found := self._really(iter, [value], {})) is value:
+            self.outside.check_own(value)
+        return (self.count_step() or item for item in found)  # type: ignore[func-returns-value]
+
+    def _adopted(self, value: Any, sources: Any) -> Any:
+        """Return a value for the result of a real function."""
+        kind = type(value)
+        if kind is np.ndarray:
+            node = nodes.constant(value)
+            owners = (x for x in chunks_in(sources) if np.may_share_memory(value, x.elements.value))
+            return (
+                owner.relative(node) if (owner := next(owners, None)) is not None else Chunk(node)
+            )
+        if kind in (tuple, list):
+            return kind(self._adopted(part, sources) for part in value)
+        return value if kind is set else self.outside.value(value)
+
+    def _really(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
+        """Call a pure function. Its exceptions are the real ones if all arguments are known."""
+        try:
+            return function(*args, **keywords)
+        except Exception as error:
+            flat = [*args, *keywords.values()]
+            is_lookup = isinstance(error, LookupError) and not list(chunks_in(flat))
+            if (is_lookup or all(map(_is_real, flat))) and "read-only" not in str(error):
+                raise Raised(error.with_traceback(None)) from None
+            raise
+
+    def folded(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
+        """Return the result of a pure function of known values."""
+        given = list(args), dict(keywords)
+        return self._adopted(self._really(function, *known(given)), given)
+
+    def _native(self, function: Native, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
+        row = function.row
+        keywords = {k: v for k, v in keywords.items() if getattr(v, "target", None) is not NO_VALUE}
+        size_max = np.inf if row.function is None else nodes.FOLDED_SIZE_MAX
+        has_out = keywords.get("out") is not None or len(args) > getattr(function.real, "nin", 99)
+        if row.folds and not has_out and is_known((tuple(args), keywords), size_max):
+            return self.folded(function.real, args, keywords)
+        if row.function is None:
+            return self._interpreted(function.real, args, keywords)
+        try:
+            return row.function(*[self] * row.interprets, *args, **keywords)
+        except (TypeError, ValueError, IndexError, OverflowError):
+            raise Declined(
+                f"calls {function.name} with arguments that are not translated"
+            ) from None
+
+    def _interpreted(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
+        own = vars(function)["__wrapped__"] if type(function) is DISPATCHER else function
+        refusal = Declined(f"calls {_name(function)}, which is not translated")
+        if type(own) is not types.FunctionType:
+            raise refusal
+        try:
+            return self.run(closure_of(own, self.outside), args, keywords)
+        except Declined as declined:
+            if declined.path or not is_trusted(own):
+                raise
+            raise refusal from declined
+
+    def call(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
+        if type(function) is Closure:
+            return self.run(function, args, keywords)
+        if type(function) is Bound:
+            return self.call(
+                function.function, [*function.args, *args], {**function.keywords, **keywords}
+            )
+        if type(function) is Native:
+            return self._native(function, args, keywords)
+        target = function.target if type(function) is Opaque else function
+        found = rows.of_instance(target) if type(target) is np.vectorize else table.native(target)
+        if found is not None:
+            return self._native(found, args, keywords)
+        if type(target) is functools.partial:
+            inner, first, named = self.outside.value((target.func, target.args, target.keywords))
+            return self.call(inner, [*first, *args], {**named, **keywords})
+        if type(target) is types.MethodType:
+            inner, owner = self.outside.value((target.__func__, target.__self__))
+            return self.call(inner, [owner, *args], keywords)
+        if type(target) is not DISPATCHER and not isinstance(target, Sealed):
+            method = self.outside.attribute(type(target), "__call__")
+            if type(method) is types.FunctionType:
+                return self._interpreted(method, [function, *args], keywords)
+        return self._interpreted(target, args, keywords)
+
+    def _method_of_container(self, name: str, owner: Any, /, *args: Any, **keywords: Any) -> Any:
+        if name in WRITERS:
+            self.outside.check_own(owner)
+        if name in ("extend", "update") and args and type(args[0]) is not dict:
+            args = (list(self.items(args[0])),)
+        return self._really(getattr(owner, name), args, keywords)
+
+    def _attribute_of_chunk(self, owner: Chunk, name: str) -> Any:
+        kind = rows.class_of(owner)
+        if not hasattr(kind, name):
+            raise Raised(AttributeError(name))
+        if name in table.ATTRIBUTES and owner.form is not Form.NUMBER:
+            return table.ATTRIBUTES[name](owner)
+        row = table.METHODS.get(name) if owner.form is not Form.NUMBER else None
+        if row is None and name in rows.PURE_METHODS and is_known(owner):
+            row = Row(None)
+        if row is None:
+            raise Declined(f"uses the attribute {name} of an array")
+        return Bound(Native(f"the method {name}", row, getattr(kind, name)), owner)
+
+    def _attribute_of_object(self, owner: Opaque, name: str) -> Any:
+        target, read = owner.target, self.outside.attribute
+        kind, found = type(target), read(target, name)
+        if kind is np.ufunc and name in rows.UFUNC_METHODS:
+            return Bound(Native(f"{target.__name__}.{name}", rows.UFUNC_METHODS[name]), target)
+        if kind in (np.ufunc, np.finfo, np.iinfo, types.FunctionType) and not callable(found):
+            return self.outside.value(self._really(getattr, [target, name], {}))
+        is_plain = type(read(kind, "__getattribute__")) is types.WrapperDescriptorType
+        if found is MISSING and is_plain and read(kind, "__getattr__") is MISSING:
+            raise Raised(AttributeError(name))
+        require(
+            is_plain and found is not MISSING,
+            f"reads the attribute {name} of {owner.description()}",
+        )
+        is_class = issubclass(kind, type)
+        if kind is types.ModuleType or found is not read(target if is_class else kind, name):
+            return self.outside.value(found)
+        if type(found) in (staticmethod, classmethod):
+            first = [self.outside.value(target if is_class else kind)] * (
+                type(found) is classmethod
+            )
+            return Bound(self.outside.value(found.__func__), *first)
+        if type(found) is types.FunctionType:
+            return Bound(self.outside.value(found), *[owner] * (not is_class))
+        if type(found) is property and not is_class:
+            return self.call(self.outside.value(found.fget), [owner], {})
+        is_data = read(type(found), "__get__") is MISSING
+        require(is_data, f"reads the attribute {name} of {owner.description()}")
+        return self.outside.value(found)
+
+    def attribute(self, owner: Any, name: str) -> Any:
+        kind = type(owner)
+        if kind is Chunk:
+            return self._attribute_of_chunk(owner, name)
+        if kind is Flags:
+            return owner.flag(name)
+        if kind is Opaque:
+            return self._attribute_of_object(owner, name)
+        if (kind in CONTAINERS or kind is dict) and hasattr(kind, name):
+            require(
+                name in READERS or name in WRITERS, f"uses the method {name} of a {kind.__name__}"
+            )
+            row = Row(functools.partial(self._method_of_container, name), folds=False)
+            return Bound(Native(f"{kind.__name__}.{name}", row), owner)
+        if kind in CONTAINERS or kind is dict:
+            raise Raised(AttributeError(name))
+        found = self._really(getattr, [known(owner), name], {})
+        if isinstance(found, type) or not callable(found):
+            return self._adopted(found, ())
+        is_pure = kind in (str, slice, int, float, complex) or name in rows.PURE_METHODS
+        require(is_pure, f"uses the method {name} of a {kind.__name__}")
+        return Native(f"{kind.__name__}.{name}", Row(None), found)
+
+    def operate(self, name: str, *operands: Any) -> Any:
+        first, last = operands[0], operands[-1]
+        if name in ("Is", "IsNot"):
+            left, right = (x.target if type(x) is Opaque else x for x in operands)
+            require(
+                rows.has_identity(left, right), "compares the identity of a value that is not known"
+            )
+            return (left is right) == (name == "Is")
+        if name in ("In", "NotIn"):
+            if type(last) is Chunk:
+                return self.folded(operator.contains, [last, first], {}) == (name == "In")
+            return (first in last) == (name == "In")
+        own = OPERATORS[name]
+        if own.endswith("item") and type(first) is Opaque:
+            return self.call(self.attribute(first, f"__{own}__"), operands[1:], {})
+        is_in_place = name[0] == "i" or own in ("setitem", "delitem")
+        if type(first) is Chunk or (type(last) is Chunk and not own.endswith("item")):
+            is_pure = own != "getitem" and not (
+                is_in_place and getattr(first, "form", None) is Form.ARRAY
+            )
+            if (
+                is_pure
+                and type(first) not in CONTAINERS
+                and is_known(operands, nodes.FOLDED_SIZE_MAX)
+            ):
+                return self.folded(getattr(operator, own), operands, {})
+            return rows.operated(self, own, *operands)
+        if is_in_place:
+            self.outside.check_own(first) if type(first) not in (tuple, frozenset) else None
+        made = self._really(getattr(operator, own), operands, {})
+        return self._adopted(made, ()) if type(made) is np.ndarray else made
+
+
+def _is_real(value: Any) -> bool:
+    """Whether a value is the very object that the real function would have."""
+    if type(value) in CONTAINERS or type(value) is dict:
+        return all(map(_is_real, value.items() if type(value) is dict else value))
+    return type(value) in SCALARS or (
+        not isinstance(value, Sealed) and not isinstance(value, Iterator)
+    )

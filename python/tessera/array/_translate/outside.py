@@ -1,0 +1,244 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a function reads from outside itself: its arguments, globals, closures and attributes.
+
+Each such read leaves a *guard*. A translation is reused only while all its guards hold, so a
+function still sees the values of its globals at each compute. Neither a guard nor a fingerprint
+keeps an object of the user alive.
+"""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import itertools
+import sys
+import types
+import weakref
+from collections.abc import Callable, Hashable
+from typing import Any
+
+import numpy as np
+
+from tessera.array._translate import nodes, source
+from tessera.array._translate.declined import Declined, require
+from tessera.array._translate.values import CONTAINERS, NUMPY_SCALARS, SCALARS, Chunk, Opaque
+
+ITEMS_MAX = 4096  # in the containers and closures of one value
+TRUSTED = ("builtins", "numpy", "scipy", "math", "operator", "_operator", "functools", "numbers")
+MISSING = object()
+CODE = (types.ModuleType, types.FunctionType, types.BuiltinFunctionType, type, np.ufunc)
+DISPATCHER = type(np.concatenate)  # of NumPy's functions that other array types can override
+
+
+class Unique(Exception):
+    """A value has no fingerprint, so a translation that reads it is not kept."""
+
+
+class Identity:
+    """Equals another instance that was made of the same object, while that object lives."""
+
+    __slots__ = ("_address", "target")
+
+    def __init__(self, value: Any, is_kept: bool) -> None:
+        self._address = id(value)
+        try:
+            self.target: Callable[[], Any] = (lambda: value) if is_kept else weakref.ref(value)
+        except TypeError:
+            raise Unique from None
+
+    def __hash__(self) -> int:
+        return self._address
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Identity) and self.target() is other.target() is not None
+
+
+def _identity(value: Any) -> Identity:
+    is_kept = type(value) in (dict, object, np.ufunc, DISPATCHER) or is_trusted(value)
+    return Identity(value, is_kept)
+
+
+def is_trusted(value: Any) -> bool:
+    """Whether a module, class or function belongs to Python, NumPy or SciPy."""
+    kind = type(value)
+    if not issubclass(kind, CODE):
+        return kind is DISPATCHER
+    if kind is types.FunctionType or kind is types.ModuleType:  # a decorator may copy `__module__`
+        name = (vars(value) if kind is types.ModuleType else value.__globals__).get("__name__")
+    else:
+        name = "numpy" if kind is np.ufunc else value.__module__
+    return type(name) is str and name.partition(".")[0] in TRUSTED
+
+
+def contents(cell: types.CellType) -> Any:
+    """Return the value of a variable of a closure, or MISSING."""
+    try:
+        return cell.cell_contents
+    except ValueError:
+        return MISSING
+
+
+def _parts(value: Any) -> Any:
+    """Return what the interpreter reads of an object without a guard, or None."""
+    kind = type(value)
+    if kind in CONTAINERS:
+        return value
+    if kind is dict:
+        return itertools.chain.from_iterable(value.items())
+    if kind is slice:
+        return value.start, value.stop, value.step
+    if kind is functools.partial:
+        return value.func, value.args, value.keywords
+    if kind is types.MethodType:
+        return value.__func__, value.__self__
+    if kind is types.FunctionType and not is_trusted(value):
+        return *map(contents, value.__closure__ or ()), value.__defaults__, value.__kwdefaults__
+    return None
+
+
+def fingerprint(value: Any, seen: dict[int, Any] | None = None) -> Hashable:
+    """Return a key that is equal for values that the interpreter treats alike, or raise Unique."""
+    kind, seen = type(value), {} if seen is None else seen
+    if kind in SCALARS:
+        return kind, value.tobytes() if kind in NUMPY_SCALARS else repr(value)
+    if kind is np.ndarray:
+        if value.nbytes > nodes.COMPARED_BYTES_MAX or value.dtype.hasobject:
+            raise Unique
+        return value.dtype.str, value.shape, value.tobytes()
+    if issubclass(kind, np.dtype):
+        return repr(value)
+    if (parts := _parts(value)) is None:
+        return _identity(value)
+    if id(value) in seen:
+        return int(seen[id(value)][0])
+    seen[id(value)] = len(seen), value
+    parts = list(itertools.islice(parts, ITEMS_MAX + 1))
+    if len(seen) + len(parts) > ITEMS_MAX:
+        raise Unique
+    own = (value.__code__, _identity(value.__globals__)) if kind is types.FunctionType else kind
+    return own, *(fingerprint(part, seen) for part in parts)
+
+
+def _global(namespace: dict[str, Any], name: str) -> Any:
+    if name in namespace:
+        return namespace[name]
+    builtins = namespace.get("__builtins__", sys.modules["builtins"])
+    return (builtins if type(builtins) is dict else vars(builtins)).get(name, MISSING)
+
+
+def _attribute(owner: Any, name: str) -> Any:
+    """Return an attribute without running any code of the user. Descriptors are not applied."""
+    if type(owner) is types.ModuleType:
+        found = vars(owner).get(name, MISSING)
+        return getattr(owner, name, MISSING) if found is MISSING and is_trusted(owner) else found
+    found = inspect.getattr_static(owner, name, MISSING)
+    is_field = type(found) is types.MemberDescriptorType or type(found).__name__ == "_tuplegetter"
+    return getattr(owner, name, MISSING) if is_field and not isinstance(owner, type) else found
+
+
+class Guards:
+    """The reads of one translation."""
+
+    def __init__(self) -> None:
+        self.are_complete = True
+        self._guards: dict[Hashable, tuple[Any, Identity, str, Hashable]] = {}
+
+    def read(self, reader: Callable[[Any, str], Any], owner: Any, name: str) -> Any:
+        value = reader(owner, name)
+        try:
+            if (key := (id(owner), name)) not in self._guards:
+                self._guards[key] = reader, _identity(owner), name, fingerprint(value)
+        except Unique:
+            self.are_complete = False
+        return value
+
+    def hold(self) -> bool:
+        """Whether all reads would give the same values again."""
+        try:
+            return all(
+                (owner := identity.target()) is not None and fingerprint(reader(owner, name)) == key
+                for reader, identity, name, key in self._guards.values()
+            )
+        except Unique:
+            return False
+
+
+def _is_importable(namespace: dict[str, Any]) -> bool:
+    """Whether workers import a module by themselves, instead of receiving its values."""
+    name = namespace.get("__name__")
+    is_loaded = type(name) is str and getattr(sys.modules.get(name), "__dict__", None) is namespace
+    return is_loaded and name != "__main__" and str(name).partition(".")[0] not in TRUSTED
+
+
+class Outside:
+    """Converts objects to values of the interpreter, which may not change them.
+
+    If the function `is_remote`, the modules that it reads may have other values on the workers.
+    """
+
+    def __init__(self, guards: Guards, is_remote: bool) -> None:
+        self.guards, self._is_remote = guards, is_remote
+        self._values: dict[int, tuple[Any, Any]] = {}
+        self.frozen: dict[int, Any] = {}  # containers and iterators, by their identity
+
+    def value(self, given: Any) -> Any:
+        """Return the value for an object."""
+        kind = type(given)
+        if kind in SCALARS or issubclass(kind, np.dtype):
+            return given
+        if issubclass(kind, type) and is_trusted(given):
+            return given
+        if id(given) not in self._values:
+            require(len(self._values) < ITEMS_MAX, "reads a container that is too large")
+            self._values[id(given)] = given, Opaque(given)  # for a container that holds itself
+            self._values[id(given)] = given, self._converted(given)
+        return self._values[id(given)][1]
+
+    def _converted(self, given: Any) -> Any:
+        kind = type(given)
+        if kind is np.ndarray and given.dtype.char in nodes.DTYPES and given.dtype.isnative:
+            is_small = given.nbytes <= nodes.COMPARED_BYTES_MAX
+            chunk = Chunk(nodes.constant(given.copy() if is_small else given.view()))
+            chunk.storage.is_own = False
+            return chunk
+        if kind is slice:
+            return slice(*map(self.value, _parts(given)))
+        if kind not in CONTAINERS and kind is not dict:
+            return Opaque(given)
+        require(len(given) < ITEMS_MAX, "reads a container that is too large")
+        if kind is dict:
+            made: Any = {self.value(key): self.value(item) for key, item in given.items()}
+        else:
+            made = kind(map(self.value, given))
+        self.frozen[id(made)] = made
+        return made
+
+    def _check_shared(self, namespace: dict[str, Any], name: str, value: Any) -> None:
+        is_code = issubclass(type(value), CODE) or is_trusted(value)
+        if self._is_remote and not is_code and _is_importable(namespace):
+            is_constant = (
+                source.is_literal_constant(namespace.get("__file__") or "", name, value)
+                if type(value) in (*SCALARS, tuple)
+                else False
+            )
+            require(is_constant, f"reads {name}, which may have another value on the workers")
+
+    def global_value(self, namespace: dict[str, Any], name: str) -> Any:
+        """Return the value of a global or built-in name."""
+        if (found := self.guards.read(_global, namespace, name)) is MISSING:
+            raise Declined(f"reads {name}, which is not defined")
+        if name in namespace:
+            self._check_shared(namespace, name, found)
+        return self.value(found)
+
+    def attribute(self, owner: Any, name: str) -> Any:
+        """Return an attribute itself, which may be a descriptor or MISSING."""
+        found = self.guards.read(_attribute, owner, name)
+        if type(owner) is types.ModuleType and found is not MISSING:
+            self._check_shared(vars(owner), name, found)
+        return found
+
+    def check_own(self, container: Any) -> None:
+        """Decline unless the function may change a container or advance an iterator."""
+        is_own = id(container) not in self.frozen
+        require(is_own, f"changes a {type(container).__name__} that it did not create")

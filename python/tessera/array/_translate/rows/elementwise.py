@@ -1,0 +1,305 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Element-wise functions. NumPy itself chooses the dtypes, and the operands are cast to those."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera.array._ops.elementwise.table import ALIASES
+from tessera.array._translate import arithmetic, nodes
+from tessera.array._translate.arithmetic import BOOL, cast, checked, combined, mapped
+from tessera.array._translate.declined import Declined, require
+from tessera.array._translate.nodes import Node
+from tessera.array._translate.table import ATTRIBUTES, Row, add, family, row
+from tessera.array._translate.values import Chunk, Form, Positions, is_known, known, node_of, result
+
+WEAK = (int, float, complex)
+ROUTINES = {"deg2rad", "rad2deg", "fabs", "rint", "float_power", "spacing"}
+SYNONYMS = {**ALIASES, "radians": "deg2rad", "degrees": "rad2deg"}
+# The engine has NumPy's results for these operations on complex numbers, even for infinite parts.
+COMPLEX = {"add", "subtract", "multiply", "negative", "positive", "conj", "abs", "square", "equal"}
+COMPLEX |= {"not_equal", "isnan", "isinf", "isfinite", "divide", "exp", "sqrt", "log"}
+UFUNC_METHODS: dict[str, Row] = {}
+
+
+def mask_of(values: Sequence[Any]) -> Node | None:
+    """Return the mask that has selected some of the operands. The others must be single numbers."""
+    masks = {x.mask for x in values if type(x) is Chunk and x.mask is not None}
+    if not masks:
+        return None
+    others = (x for x in values if type(x) is not Chunk or x.mask is None)
+    fits = len(masks) == 1 and all(node_of(x).ndim == 0 for x in others)
+    require(fits, "combines an array that a mask has selected with another array")
+    return masks.pop()
+
+
+def kind_of(value: Any) -> Any:
+    """Return the dtype of an operand, or the type of a number that takes the dtype of others."""
+    if type(value) is not Chunk:
+        return type(value) if type(value) in WEAK else node_of(value).dtype
+    is_weak = value.form is Form.NUMBER and value.dtype != BOOL
+    return (
+        {"i": int, "u": int, "f": float, "c": complex}[value.dtype.kind] if is_weak else value.dtype
+    )
+
+
+def operand(value: Any, dtype: np.dtype[Any]) -> Node:
+    """Return a value in the dtype of a loop. Like NumPy, it refuses an integer that does not fit."""
+    if type(value) in WEAK:
+        return nodes.constant(np.array(value, dtype))
+    node = value.elements if type(value) is Chunk else node_of(value)
+    if kind_of(value) is int and dtype.kind in "iu":
+        require(nodes.is_within(node.bounds, nodes.bounds_of(dtype)), "may overflow an integer")
+    return cast(node, dtype)
+
+
+def common_dtype(*values: Any) -> np.dtype[Any]:
+    """Return the dtype in which values meet."""
+    kinds = map(kind_of, values)
+    return np.result_type(*(kind(1) if isinstance(kind, type) else kind for kind in kinds))
+
+
+def returned(node: Node, mask: Node | None) -> Chunk:
+    """Return the result of an element-wise function of operands with this mask."""
+    return result(node) if mask is None else Chunk(nodes.broadcast(node, mask.shape), mask=mask)
+
+
+def written(made: Chunk, out: Any, where: Any = True, casting: Any = "same_kind") -> Chunk:
+    """Return `made`, or write it to `out` as a ufunc does."""
+    (out,) = out if type(out) is tuple else (out,)
+    if out is None:
+        require(where is True, "leaves elements undefined with where=")
+        return made
+    is_same = type(out) is Chunk and out.mask is made.mask
+    require(
+        is_same and np.can_cast(made.dtype, out.dtype, casting), "writes a result that does not fit"
+    )
+    old = out.elements
+    new = nodes.broadcast(cast(made.elements, out.dtype), old.shape)
+    if where is not True:
+        require(out.mask is None and node_of(where).dtype == BOOL, "has where= that is not boolean")
+        new = arithmetic.where(nodes.broadcast(node_of(where), old.shape), new, old)
+    out.write(new)
+    return out  # type: ignore[no-any-return]
+
+
+def _power(operands: Sequence[Node], dtype: np.dtype[Any], is_partial: bool) -> Node:
+    base, exponent = operands
+    if dtype.kind in "iu" and exponent.bounds[0] < 0:
+        require(not is_partial, "may raise integers to a negative power")
+        holds = combined("greater_equal", exponent, 0, BOOL)
+        exponent = checked(exponent, holds, "Integers to negative integer powers are not allowed.")
+    if exponent.value is not None and exponent.size == 1 and exponent.value == 0.5:
+        # NumPy takes the square root in some such cases, which differs at minus infinity.
+        samples = np.full((2,) * base.ndim, -np.inf, dtype), exponent.value
+        if np.isnan(np.power(*samples)).all() and exponent.ndim <= base.ndim:
+            return mapped("sqrt", [base])
+    return mapped("power", [base, exponent], dtype)
+
+
+def applied(
+    ufunc: np.ufunc,
+    make: Callable[[Sequence[Node], np.dtype[Any], bool], Node],
+    /,
+    *args: Any,
+    out: Any = None,
+    where: Any = True,
+    dtype: Any = None,
+    casting: Any = "same_kind",
+    subok: bool = True,
+    order: str = "K",
+) -> Chunk:
+    """Call a ufunc. `make` takes the operands, the dtype, and whether only some elements count."""
+    args, (out,) = args[: ufunc.nin], args[ufunc.nin :] or (out,)
+    kinds = list(map(kind_of, args))
+    if all(isinstance(kind, type) for kind in kinds):
+        kinds = list(map(np.dtype, kinds))
+    options: Any = {} if dtype is None else {"signature": (*[None] * ufunc.nin, np.dtype(dtype))}
+    *loop, made = ufunc.resolve_dtypes((*kinds, None), casting=casting, **options)
+    require(len(set(loop)) == 1, f"calls {ufunc.__name__} with operands of mixed dtypes")
+    mask = mask_of(args)
+    operands = list(map(operand, args, loop))
+    node = make(operands, made, mask is not None or where is not True)
+    return written(returned(node, mask), out, where, casting)
+
+
+def operation(name: str, operands: Sequence[Node], dtype: np.dtype[Any], is_partial: bool) -> Node:
+    """Apply the engine's operation of this name."""
+    require(operands[0].dtype.kind != "c" or name in COMPLEX, f"applies {name} to complex numbers")
+    if name == "reciprocal":
+        require(dtype.kind == "f", "takes the reciprocal of integers")
+    return _power(operands, dtype, is_partial) if name == "power" else mapped(name, operands, dtype)
+
+
+def call(ufunc: np.ufunc, /, *args: Any, **options: Any) -> Chunk:
+    """Call a ufunc of NumPy."""
+    name = SYNONYMS.get(ufunc.__name__, ufunc.__name__)
+    if getattr(np, ufunc.__name__, None) is not ufunc or (
+        name not in _core.ELEMENTWISE and name not in ROUTINES
+    ):
+        raise Declined(f"calls the ufunc {ufunc.__name__}, which is not translated")
+    if name.startswith("logical_") and len(args) >= ufunc.nin:
+        truths = [returned(operand(x, BOOL), getattr(x, "mask", None)) for x in args[: ufunc.nin]]
+        args = (*truths, *args[ufunc.nin :])
+    return applied(ufunc, functools.partial(operation, name), *args, **options)
+
+
+for _name, _ufunc in vars(np).items():
+    if type(_ufunc) is np.ufunc and _ufunc.signature is None:
+        add("numpy", _name, Row(functools.partial(call, _ufunc)))
+add("ndarray", "conj conjugate", Row(functools.partial(call, np.conjugate)))
+
+
+def _outer(ufunc: np.ufunc, left: Any, right: Any, /) -> Chunk:
+    x, y = node_of(left), node_of(right)
+    return call(ufunc, Chunk(nodes.reshaped(x, (*x.shape, *(1,) * y.ndim))), Chunk(y))
+
+
+UFUNC_METHODS["outer"] = Row(_outer, folds=False)
+
+
+@row("numpy")
+def _divmod(x1: Any, x2: Any, /) -> tuple[Chunk, Chunk]:
+    return call(np.floor_divide, x1, x2), call(np.remainder, x1, x2)
+
+
+@row("numpy ndarray")
+def nonzero(a: Any, /) -> Positions:
+    """Return the positions of the nonzero elements."""
+    return Positions(Chunk(cast(node_of(a), BOOL)))
+
+
+@row("numpy")
+def _where(condition: Any, /, *choices: Any) -> Any:
+    if not choices:
+        return nonzero(condition)
+    dtype, mask = common_dtype(*choices), mask_of([condition, *choices])
+    x, y = (operand(choice, dtype) for choice in choices)
+    node = arithmetic.where(operand(condition, BOOL), x, y)
+    return Chunk(node) if mask is None else returned(node, mask)
+
+
+@row("numpy ndarray")
+def _clip(a: Any, /, a_min: Any = None, a_max: Any = None, out: Any = None, **named: Any) -> Chunk:
+    require(named.keys() <= {"min", "max"}, "calls clip with options that are not translated")
+    limits = {"maximum": named.get("min", a_min), "minimum": named.get("max", a_max)}
+    given = [a if type(a) is Chunk else Chunk(node_of(a))]
+    given += [limit for limit in limits.values() if limit is not None]
+    dtype = common_dtype(*given)
+    require(dtype.kind != "c", "clips complex numbers")
+    node = operand(given[0], dtype)
+    for name, limit in limits.items():
+        node = node if limit is None else combined(name, node, operand(limit, dtype))
+    return written(returned(node, mask_of(given)), out)
+
+
+def like(a: Any, node: Node) -> Chunk:
+    """Return an array or a scalar like `a`, with other elements."""
+    return (
+        Chunk(node, a.form, a.mask)
+        if type(a) is Chunk and a.form is not Form.NUMBER
+        else Chunk(node)
+    )
+
+
+def elements_of(a: Any) -> Node:
+    """Return the elements of an operand that may have a mask."""
+    return a.elements if type(a) is Chunk else node_of(a)
+
+
+@row("numpy ndarray", folds=False)
+def _astype(
+    a: Chunk,
+    /,
+    dtype: Any,
+    order: str = "K",
+    casting: Any = "unsafe",
+    subok: bool = True,
+    copy: bool = True,
+) -> Chunk:
+    require(np.can_cast(a.dtype, dtype, casting), "makes a cast that its rule forbids")
+    if not copy and a.dtype == dtype:
+        return a if order == "K" else a.relative(node_of(a))
+    return like(a, cast(a.elements, dtype))
+
+
+@row("numpy ndarray", "round around")
+def _round(a: Any, /, decimals: int = 0, out: Any = None) -> Chunk:
+    node, digits = elements_of(a), known(decimals)
+    require(node.dtype.kind == "f" and abs(digits) < 23, "rounds numbers that are not floats")
+    if digits == 0:
+        node = mapped("round", [node])
+    else:
+        there, back = ("multiply", "divide") if digits > 0 else ("divide", "multiply")
+        factor = 10.0 ** abs(digits)
+        node = combined(back, mapped("round", [combined(there, node, factor)]), factor)
+    return written(returned(node, mask_of([a])), out)
+
+
+@row("numpy")
+def _nan_to_num(
+    x: Any, copy: bool = True, nan: Any = 0.0, posinf: Any = None, neginf: Any = None
+) -> Any:
+    node = made = elements_of(x)
+    require(node.dtype.kind != "c", "calls nan_to_num for complex numbers")
+    if node.dtype.kind == "f":
+        top = np.finfo(node.dtype).max
+        tests = [combined("equal", node, end, BOOL) for end in (np.inf, -np.inf)]
+        values = [top if posinf is None else posinf, -top if neginf is None else neginf, nan]
+        for test, value in zip([*tests, mapped("isnan", [node], BOOL)], values, strict=True):
+            made = arithmetic.where(
+                test, nodes.broadcast(operand(value, node.dtype), node.shape), made
+            )
+    made_value = returned(made, mask_of([x]))
+    return made_value if copy or node.ndim == 0 else written(made_value, x)
+
+
+@family("numpy", "real imag")
+def _part(name: str, val: Any, /) -> Chunk:
+    x = val if type(val) is Chunk else Chunk(node_of(val))
+    if x.dtype.kind == "c":
+        part = mapped(name, [node_of(x)], np.finfo(x.dtype).dtype)
+        made = x.relative(part) if x.form is Form.ARRAY else result(part)
+    elif name == "real":
+        return x
+    else:
+        made = like(x, nodes.full(x.shape, 0, x.dtype))
+    made.is_writable = False
+    return made
+
+
+ATTRIBUTES.update({name: functools.partial(_part, name) for name in ("real", "imag")})
+
+
+@row("numpy", folds=False)
+def _copyto(dst: Chunk, src: Any, casting: Any = "same_kind", where: Any = True) -> None:
+    is_weak = isinstance(kind_of(src), type) and np.can_cast(common_dtype(dst, src), dst.dtype)
+    written(Chunk(operand(src, dst.dtype) if is_weak else node_of(src)), dst, where, casting)
+
+
+@row("numpy", folds=False)
+def _putmask(a: Chunk, /, mask: Any, values: Any) -> None:
+    fits = node_of(mask).shape == a.shape and node_of(values).shape in ((), a.shape)
+    require(fits, "calls putmask with values that are repeated")
+    _copyto(a, values, "safe", Chunk(cast(node_of(mask), BOOL)))
+
+
+def _scalar(kind: type, value: Any, /) -> Chunk:
+    node = cast(elements_of(value), kind)
+    is_checked = not is_known(value) and node.ndim == 0 and node.dtype.kind in "iu"
+    require(
+        not is_checked or np.can_cast(elements_of(value).dtype, kind),
+        "converts an element to an integer",
+    )
+    made = returned(node, mask_of([value]))
+    return value.relative(node) if node.ndim and node is getattr(value, "elements", None) else made
+
+
+for _char in f"{nodes.DTYPES}e":
+    _kind = np.dtype(_char).type
+    add("numpy", _kind.__name__, Row(functools.partial(_scalar, _kind)))

@@ -1,0 +1,229 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Indexing and assignment: by slices, by one mask, or by one array of integers."""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+from numpy.lib.array_utils import normalize_axis_index
+
+from tessera.array._base.calls import make
+from tessera.array._translate import arithmetic, nodes
+from tessera.array._translate.arithmetic import BOOL, INT64, cast
+from tessera.array._translate.declined import require
+from tessera.array._translate.lowering import ALL
+from tessera.array._translate.nodes import Node, Operation, Rule
+from tessera.array._translate.rows.elementwise import written
+from tessera.array._translate.table import row
+from tessera.array._translate.values import Chunk, Form, Positions, is_known, known, node_of, result
+
+
+def _entry(given: Any) -> Any:
+    """Return an entry of a key as None, an ellipsis, a slice, an integer or a node."""
+    if given is None or given is ... or type(given) is int:
+        return given
+    if type(given) is slice:
+        return known(given)
+    node = node_of(given.mask if type(given) is Positions else given)
+    require(node.dtype.kind in "iu" or (node.dtype == BOOL and node.ndim), "has an invalid index")
+    return node if node.ndim or node.value is None or type(given) is Chunk else int(node.value)
+
+
+def _width(entry: Any) -> int:
+    """Return the number of axes that an entry indexes."""
+    if isinstance(entry, Node):
+        return entry.ndim if entry.dtype == BOOL else 1
+    return int(entry is not None and entry is not ...)
+
+
+class _Key:
+    """A key, as a view and at most one array that indexes the view from `axis` on."""
+
+    def __init__(self, x: Chunk, key: Any) -> None:
+        entries = list(map(_entry, key if type(key) is tuple else (key,)))
+        ellipses = [i for i, entry in enumerate(entries) if entry is ...]
+        missing = len(x.shape) - sum(map(_width, entries))
+        require(missing >= 0 and len(ellipses) < 2, "has too many indices")
+        self.is_element = not ellipses and not missing and all(type(one) is int for one in entries)
+        advanced = [i for i, entry in enumerate(entries) if isinstance(entry, (int, Node))]
+        self.comes_first = bool(advanced) and advanced[-1] - advanced[0] >= len(advanced)
+        at = ellipses[0] if ellipses else len(entries)
+        entries[at : at + 1] = [ALL] * missing
+        self.array: Node | None = None
+        self.axis, self._rules, self._shape = 0, list[Rule](), list[int]()
+        for entry in entries:
+            self._add(entry, x)
+        self.view = x.view(self._rules, tuple(self._shape))
+
+    def _add(self, entry: Any, x: Chunk) -> None:
+        if entry is None:
+            self._shape.append(1)
+        elif type(entry) is int:
+            self._rules.append((None, range(x.shape[len(self._rules)])[entry], 1))
+        elif type(entry) is slice:
+            span = range(x.shape[len(self._rules)])[entry]
+            self._rules.append((len(self._shape), span.start if span else 0, span.step))
+            self._shape.append(len(span))
+        else:
+            require(self.array is None, "indexes with several arrays")
+            self.array, self.axis = entry, len(self._shape)
+            for _ in range(_width(entry)):
+                self._add(ALL, x)
+            fits = entry.dtype != BOOL or entry.shape == tuple(self._shape[self.axis :])
+            require(fits, "indexes with a mask of the wrong shape")
+
+
+def _take(arrays: Sequence[Any], axes: tuple[int, ...]) -> Any:
+    return make.take(arrays[0], arrays[1], axes[0])
+
+
+def _look_up(arrays: Sequence[Any], _: Any) -> Any:
+    return make.take(arrays[1], arrays[0], 0)
+
+
+def _take_along(arrays: Sequence[Any], axes: tuple[int, ...]) -> Any:
+    return make.take_along_axis(arrays[0].rechunk({axes[0]: -1}), arrays[1], axes[0])
+
+
+def _may_fail(indices: Node, length: int) -> bool:
+    return not nodes.is_within(indices.bounds, (-length, length - 1))
+
+
+def _taken_along(x: Node, indices: Node, axis: int) -> Node:
+    others = np.broadcast_shapes(*(nodes.with_length(y.shape, [axis], 1) for y in (x, indices)))
+    operands = [
+        nodes.broadcast(y, nodes.with_length(others, [axis], y.shape[axis])) for y in (x, indices)
+    ]
+    operation = Operation(_take_along, along=(axis,), is_check=_may_fail(indices, x.shape[axis]))
+    return nodes.operated(operation, operands, operands[1].shape, x.dtype, x.bounds)
+
+
+def _taken_by_known(x: Node, indices: Any, axis: int) -> Node:
+    flat = np.arange(x.shape[axis])[indices.ravel()]
+    steps = set(np.diff(flat).tolist())
+    if len(flat) > 0 and len(steps) < 2 and steps != {0}:
+        return nodes.part(x, axis, int(flat[0]), len(flat), steps.pop() if steps else 1)
+    operation = Operation(_take, along=(axis,), tables=1)
+    shape = nodes.with_length(x.shape, [axis], len(flat))
+    return nodes.operated(operation, [x, nodes.constant(flat)], shape, x.dtype, x.bounds)
+
+
+def taken(x: Node, indices: Node, axis: int) -> Node:
+    """Return what `numpy.take` does."""
+    require(np.can_cast(indices.dtype, INT64), "indexes with an array that is not of integers")
+    shape, indices = (*x.shape[:axis], *indices.shape, *x.shape[axis + 1 :]), cast(indices, INT64)
+    if indices.value is not None:
+        if x.value is not None:
+            return nodes.constant(np.take(x.value, indices.value, axis))
+        return nodes.reshaped(_taken_by_known(x, indices.value, axis), shape)
+    if x.ndim == 1 and (x.value is not None or indices.ndim > 1):
+        operation = Operation(_look_up, tables=1, is_check=_may_fail(indices, x.size))
+        return nodes.operated(operation, [indices, x], shape, x.dtype, x.bounds)
+    line = nodes.reshaped(indices, nodes.with_length((1,) * x.ndim, [axis], indices.size))
+    return nodes.reshaped(_taken_along(x, line, axis), shape)
+
+
+def getitem(x: Chunk, key: Any) -> Any:
+    """Return `x[key]`."""
+    require(x.form is not Form.NUMBER, "indexes a number")
+    found = _Key(x, key)
+    view, indices = found.view, found.array
+    if indices is None:
+        made = result(view.elements) if found.is_element else view
+    elif indices.dtype == BOOL and indices.value is None:
+        require(indices.ndim == view.ndim, "selects whole rows or columns by a mask")
+        return Chunk(view.elements, mask=indices)
+    else:
+        node = view.elements
+        if indices.dtype == BOOL:
+            after = view.shape[found.axis + indices.ndim :]
+            node = nodes.reshaped(node, (*view.shape[: found.axis], indices.size, *after))
+            indices = nodes.constant(np.flatnonzero(indices.value))
+        node = taken(node, indices, found.axis)
+        own = range(found.axis, found.axis + indices.ndim) if found.comes_first else ()
+        made = result(
+            nodes.transposed(node, [*own, *(a for a in range(node.ndim) if a not in own)])
+        )
+    return known(made) if made.form is Form.SCALAR and is_known(made) else made
+
+
+def assigned(value: Any, dtype: np.dtype[Any], ndim: int) -> Node:
+    """Return what an assignment makes of a value, for a place with this number of axes."""
+    if type(value) is not Chunk and is_known(value):
+        holder = np.empty(np.shape(known(value)), dtype)
+        holder[()] = known(value)
+        node = nodes.constant(holder)
+    else:
+        node = node_of(value)
+        is_element = getattr(value, "form", None) is not Form.ARRAY or ndim == 0
+        fits = node.dtype.kind in "biu" and nodes.is_within(node.bounds, nodes.bounds_of(dtype))
+        require(
+            not is_element or dtype.kind not in "iu" or fits, "converts an element to an integer"
+        )
+    surplus = range(max(node.ndim - ndim, 0))
+    require(all(node.shape[axis] == 1 for axis in surplus), "assigns an array that does not fit")
+    return nodes.squeezed(cast(node, dtype), surplus)
+
+
+def _assign_by_mask(view: Chunk, mask: Node, axis: int, value: Any) -> None:
+    after = view.ndim - axis - mask.ndim
+    if type(value) is Chunk and value.mask is not None:
+        require(
+            value.mask is mask and mask.ndim == view.ndim, "assigns what another mask has selected"
+        )
+        new = cast(value.elements, view.dtype)
+    else:
+        new = assigned(value, view.dtype, after)
+    condition = nodes.broadcast(nodes.reshaped(mask, (*mask.shape, *(1,) * after)), view.shape)
+    view.write(arithmetic.where(condition, nodes.broadcast(new, view.shape), view.elements))
+
+
+def setitem(x: Chunk, key: Any, value: Any) -> None:
+    """Do `x[key] = value`."""
+    require(x.is_writable, "writes to a read-only array")
+    found = _Key(x, key)
+    view, indices = found.view, found.array
+    if indices is None:
+        require(not found.is_element or node_of(value).ndim == 0, "assigns an array to an element")
+        view.write(nodes.broadcast(assigned(value, x.dtype, view.ndim), view.shape))
+        return
+    require(not found.comes_first, "assigns through an array that is separated from an integer")
+    if indices.dtype != BOOL:
+        require(indices.value is not None, "assigns to positions that depend on the elements")
+        chosen = np.zeros(view.shape[found.axis], bool)
+        chosen[indices.value] = True
+        indices = nodes.constant(chosen)
+    _assign_by_mask(view, indices, found.axis, value)
+
+
+@row("ndarray", folds=False)
+def _fill(a: Chunk, value: Any, /) -> None:
+    require(node_of(value).ndim == 0, "fills an array with another")
+    setitem(a, ..., value)
+
+
+@row("numpy ndarray", "take")
+def _take_row(
+    a: Any, /, indices: Any, axis: Any = None, out: Any = None, mode: str = "raise"
+) -> Chunk:
+    x, places = node_of(a), node_of(indices)
+    x = nodes.reshaped(x, (x.size,)) if axis is None else x
+    axis = normalize_axis_index(operator.index(axis or 0), x.ndim)
+    require(places.dtype.kind in "iu" and mode in ("raise", "wrap", "clip"), "has an invalid index")
+    if mode == "wrap":
+        places = arithmetic.combined("remainder", cast(places, INT64), x.shape[axis])
+    elif mode == "clip":
+        places = arithmetic.combined("maximum", cast(places, INT64), 0)
+        places = arithmetic.combined("minimum", places, x.shape[axis] - 1)
+    return written(result(taken(x, places, axis)), out, casting="no")
+
+
+@row("numpy")
+def _take_along_axis(arr: Chunk, indices: Chunk, axis: Any = -1) -> Chunk:
+    x, places = node_of(arr), node_of(indices)
+    fits = x.ndim == places.ndim and places.dtype != BOOL and np.can_cast(places.dtype, INT64)
+    require(fits, "has an invalid index")
+    return Chunk(_taken_along(x, cast(places, INT64), normalize_axis_index(axis, x.ndim)))

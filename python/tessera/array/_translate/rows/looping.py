@@ -1,0 +1,186 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Functions that call another one for each element or line.
+
+The inner function is followed once, on placeholders. Its expression then gets the axes of the loop.
+It must not change anything that outlives one of its calls.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+from numpy.lib.array_utils import normalize_axis_index
+
+from tessera.array._translate import nodes
+from tessera.array._translate.arithmetic import cast
+from tessera.array._translate.callables import Bound, Closure, Scope
+from tessera.array._translate.declined import require
+from tessera.array._translate.nodes import Node
+from tessera.array._translate.rows.indexing import assigned
+from tessera.array._translate.rows.shapes import moveaxis
+from tessera.array._translate.table import Native, Row, row
+from tessera.array._translate.values import CONTAINERS, Chunk, Form, known, node_of
+
+if TYPE_CHECKING:
+    from tessera.array._translate.interpreter import Interpreter
+
+
+def _reachable(roots: Any) -> list[Any]:
+    """Return the values that a function can reach from its arguments and its closure."""
+    found: dict[int, Any] = {}
+    stack = [roots]
+    while stack:
+        if id(value := stack.pop()) in found:
+            continue
+        found[id(value)], kind = value, type(value)
+        if kind in CONTAINERS or kind is dict:
+            stack += value.values() if kind is dict else value
+        elif kind is Bound:
+            stack += [value.function, value.args, value.keywords]
+        elif kind is Closure:
+            stack += [value.scope, value.defaults, value.keyword_defaults]
+        elif kind is Scope:
+            stack += [*value.names.values(), value.parent]
+    return list(found.values())
+
+
+@contextlib.contextmanager
+def _frozen(python: Interpreter, roots: Any) -> Iterator[None]:
+    values, frozen = _reachable(roots), python.outside.frozen
+    storages = [x.storage for x in values if type(x) is Chunk and x.storage.is_own]
+    others = {
+        id(x): x
+        for x in values
+        if isinstance(x, (list, dict, set, Iterator)) and id(x) not in frozen
+    }
+    frozen.update(others)
+    for storage in storages:
+        storage.is_own = False
+    yield
+    for storage in storages:
+        storage.is_own = True
+    for key in others:
+        del frozen[key]
+
+
+def _looped(
+    python: Interpreter,
+    function: Bound,
+    arrays: Sequence[Node],
+    core_ndims: Sequence[int],
+    form: Form,
+    finish: Callable[[Any], list[Node]],
+) -> list[Node]:
+    """Apply a function over the leading axes. `finish` makes nodes of what one call returns."""
+    cores = [x.shape[x.ndim - count :] for x, count in zip(arrays, core_ndims, strict=True)]
+    loop = np.broadcast_shapes(
+        *(x.shape[: x.ndim - len(core)] for x, core in zip(arrays, cores, strict=True))
+    )
+    inputs, inner = dict[Node, Node](), []
+    for x, core in zip(arrays, cores, strict=True):
+        inner.append(x if x.shape == core else nodes.placeholder(object(), core, x.dtype))
+        inputs |= {} if x.shape == core else {inner[-1]: nodes.broadcast(x, (*loop, *core))}
+
+    def run() -> list[Node]:
+        args = [Chunk(x, Form.ARRAY if x.ndim else form) for x in inner]
+        for x in args:
+            x.storage.is_own = False
+        return finish(python.call(function.function, [*args, *function.args], function.keywords))
+
+    count = len(python.checks)
+    with _frozen(python, function):
+        made = python.explored(run)
+    used = set(nodes.in_order(made))
+    require(
+        used.issuperset(python.checks[count:]), "may raise an exception in a value that it drops"
+    )
+    del python.checks[count:]
+    return nodes.vectorized(made, inputs, loop)
+
+
+def _dimensions(text: str) -> list[list[str]]:
+    return [re.findall(r"\w+", group) for group in re.findall(r"\((.*?)\)", text)]
+
+
+def vectorized(
+    python: Interpreter, function: Any, signature: Any, dtypes: Any, /, *args: Any, **keywords: Any
+) -> Any:
+    """Call `numpy.vectorize` of a function. Without a signature, it receives Python's numbers."""
+    ins, outs = map(_dimensions, (signature or f"{'()' * len(args)}->()").split("->"))
+    arrays, sizes = list(map(node_of, args)), dict[str, int]()
+    if not signature:
+        require(all(x.dtype.kind in "bif" for x in arrays), "vectorizes over such numbers")
+        arrays = [cast(x, type(np.zeros((), x.dtype).item())) for x in arrays]
+
+    def check(names: Sequence[str], shape: Sequence[int]) -> None:
+        pairs = zip(names, shape, strict=True)
+        require(
+            all(sizes.setdefault(name, n) == n for name, n in pairs),
+            "has dimensions that do not match",
+        )
+
+    def finish(made: Any) -> list[Node]:
+        parts = made if type(made) is tuple else (made,)
+        kinds = [node_of(x).dtype for x in parts] if dtypes is None else list(map(np.dtype, dtypes))
+        for part, names in zip(parts, outs, strict=True):
+            check(names, node_of(part).shape)
+        return [
+            assigned(x, kind, len(names)) for x, kind, names in zip(parts, kinds, outs, strict=True)
+        ]
+
+    for x, names in zip(arrays, ins, strict=True):
+        check(names, x.shape[x.ndim - len(names) :])
+    form = Form.SCALAR if signature else Form.NUMBER
+    made = _looped(python, Bound(function, **keywords), arrays, list(map(len, ins)), form, finish)
+    return Chunk(made[0]) if len(made) == 1 else tuple(map(Chunk, made))
+
+
+VECTORIZED = Native("numpy.vectorize", Row(vectorized, folds=False, interprets=True))
+
+
+def _call_vectorized(python: Interpreter, function: Any, /, *args: Any) -> Any:
+    inner, signature, dtypes, excluded = (
+        python.attribute(function, name) for name in ("pyfunc", "signature", "otypes", "excluded")
+    )
+    require(not excluded, "vectorizes with excluded arguments")
+    return vectorized(python, inner, signature, dtypes, *args)
+
+
+def of_instance(target: np.vectorize) -> Native:
+    """Return the row for a call of a vectorized function."""
+
+    def call(python: Interpreter, /, *args: Any) -> Any:
+        return _call_vectorized(python, python.outside.value(target), *args)
+
+    return Native("numpy.vectorize", Row(call, folds=False, interprets=True))
+
+
+@row("numpy", folds=False)
+def _vectorize(pyfunc: Any, otypes: Any = None, *, signature: Any = None) -> Bound:
+    def call(python: Interpreter, function: Any, /, *args: Any) -> Any:
+        return vectorized(python, function, signature, known(otypes), *args)
+
+    return Bound(Native("numpy.vectorize", Row(call, folds=False, interprets=True)), pyfunc)
+
+
+@row("numpy", folds=False, interprets=True)
+def apply_along_axis(
+    python: Interpreter,
+    /,
+    func1d: Any,
+    axis: int,
+    arr: Any,
+    *args: Any,
+    **keywords: Mapping[str, Any],
+) -> Chunk:
+    """Call a function for each line along an axis."""
+    at = normalize_axis_index(axis, node_of(arr).ndim)
+    lines = moveaxis(arr, at, -1).elements
+    function = Bound(func1d, *args, **keywords)
+    (made,) = _looped(python, function, [lines], [1], Form.SCALAR, lambda one: [node_of(one)])
+    own = range(lines.ndim - 1, made.ndim)
+    return Chunk(nodes.transposed(made, [*range(at), *own, *range(at, lines.ndim - 1)]))

@@ -1,0 +1,314 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reductions, scans and sorts along axes. NumPy tells their dtypes, by a call on one element."""
+
+from __future__ import annotations
+
+import functools
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+from numpy.lib.array_utils import normalize_axis_index, normalize_axis_tuple
+
+from tessera.array._base.calls import make, routine
+from tessera.array._ops.statistics import quantile as quantiles
+from tessera.array._translate import arithmetic, nodes
+from tessera.array._translate.arithmetic import (
+    BOOL,
+    INT64,
+    cast,
+    checked,
+    combined,
+    mapped,
+    reduced,
+)
+from tessera.array._translate.declined import require
+from tessera.array._translate.nodes import Node, Operation
+from tessera.array._translate.rows.elementwise import UFUNC_METHODS, call, elements_of, written
+from tessera.array._translate.table import Row, family, row
+from tessera.array._translate.values import Chunk, known, node_of, result
+
+FOLDS = {"add": "sum", "multiply": "prod", "minimum": "min", "maximum": "max"}
+FOLDS |= {"logical_and": "all", "logical_or": "any", "fmin": "nanmin", "fmax": "nanmax"}
+SCANS = {"add": "cumsum", "multiply": "cumprod", "minimum": "cummin", "maximum": "cummax"}
+NEUTRAL = {"sum": 0, "prod": 1, "any": False, "all": True}
+
+
+def count_of(mask: Node) -> Node:
+    """Return the number of true elements."""
+    axes = range(mask.ndim)
+    return nodes.squeezed(reduced("sum", mask, axes, INT64), axes)
+
+
+def _axes(axis: Any, ndim: int) -> Sequence[int]:
+    require(type(axis) is not list, "has a list of axes")
+    return range(ndim) if axis is None else normalize_axis_tuple(known(axis), ndim)
+
+
+@functools.lru_cache(256)
+def _dtype(name: str, dtype: np.dtype[Any], wanted: Any = None) -> np.dtype[Any]:
+    options = {} if wanted is None else {"dtype": wanted}
+    return np.asarray(getattr(np, name)(np.ones(1, dtype), **options)).dtype
+
+
+def _finished(node: Node, axes: Sequence[int], keepdims: Any, out: Any) -> Chunk:
+    require(out is None, "reduces into another array")
+    return result(node if keepdims else nodes.squeezed(node, axes))
+
+
+def _of_selected(
+    name: str, x: Node, mask: Node, axes: Sequence[int], dtype: Any, ddof: Any
+) -> Node:
+    """Reduce the elements where a mask is true."""
+    if name.startswith("nan"):
+        require(name[3:] not in ("min", "max"), f"applies {name} to a selection")
+        mask, name = combined("logical_and", mask, combined("equal", x, x, BOOL)), name[3:]
+    if name in NEUTRAL:
+        return reduced(name, arithmetic.where(mask, x, NEUTRAL[name]), axes, dtype)
+    if name in ("min", "max"):
+        ends = (np.inf, -np.inf) if x.dtype.kind == "f" else nodes.bounds_of(x.dtype)[::-1]
+        made = reduced(name, arithmetic.where(mask, x, ends[name == "max"]), axes, dtype)
+        message = f"zero-size array to reduction operation {name}imum which has no identity"
+        return checked(made, reduced("any", mask, axes, BOOL), message)
+    require(
+        name in ("mean", "var", "std") and x.dtype.kind != "c", f"applies {name} to a selection"
+    )
+    wide, count = cast(x, float), cast(reduced("sum", mask, axes, INT64), float)
+    made = combined("divide", _of_selected("sum", wide, mask, axes, float, 0), count)
+    if name != "mean":
+        squares = _of_selected(
+            "sum", mapped("square", [combined("subtract", wide, made)]), mask, axes, float, 0
+        )
+        made = combined(
+            "divide", squares, combined("maximum", combined("subtract", count, ddof), 0)
+        )
+    return cast(mapped("sqrt", [made]) if name == "std" else made, dtype)
+
+
+def _reduction(
+    name: str, a: Any, axis: Any, dtype: Any, out: Any, keepdims: Any, where: Any, ddof: Any = 0
+) -> Chunk:
+    x, mask, ddof = elements_of(a), getattr(a, "mask", None), known(ddof)
+    if mask is not None:
+        is_whole = axis in (None, 0, -1) and not keepdims and where is True
+        require(is_whole, "reduces a selection along an axis")
+    axes = _axes(None if mask is not None else axis, x.ndim)
+    made = _dtype(name, x.dtype, None if dtype is None else np.dtype(dtype))
+    if dtype is not None:
+        fits = made.kind in "fc" or name.endswith(("sum", "prod"))
+        require(
+            fits and np.can_cast(x.dtype, made, "same_kind") and made != BOOL,
+            "reduces in a narrower dtype",
+        )
+        x = cast(x, made)
+    x = cast(x, BOOL) if name in ("any", "all") else x
+    name = name.removeprefix("nan") if x.dtype.kind in "biu" else name
+    require(x.dtype.kind != "c" or name in ("sum", "mean"), f"applies {name} to complex numbers")
+    if where is not True:
+        require(
+            node_of(where).dtype == BOOL and not name.endswith(("min", "max")),
+            "reduces with where=",
+        )
+        mask = nodes.broadcast(node_of(where), x.shape)
+    if mask is not None:
+        return _finished(_of_selected(name, x, mask, axes, made, ddof), axes, keepdims, out)
+    require(axes and ddof < math.prod(x.shape[i] for i in axes), "reduces too few elements")
+    return _finished(reduced(name, x, axes, made, ddof), axes, keepdims, out)
+
+
+@family("numpy ndarray", "sum prod mean")
+@family("numpy", "nansum nanprod nanmean")
+def _sum(
+    name: str,
+    a: Any,
+    /,
+    axis: Any = None,
+    dtype: Any = None,
+    out: Any = None,
+    keepdims: Any = False,
+    *,
+    where: Any = True,
+) -> Chunk:
+    return _reduction(name, a, axis, dtype, out, keepdims, where)
+
+
+@family("numpy ndarray", "var std")
+@family("numpy", "nanvar nanstd")
+def _spread(
+    name: str,
+    a: Any,
+    /,
+    axis: Any = None,
+    dtype: Any = None,
+    out: Any = None,
+    ddof: Any = 0,
+    keepdims: Any = False,
+    *,
+    where: Any = True,
+) -> Chunk:
+    return _reduction(name, a, axis, dtype, out, keepdims, where, ddof)
+
+
+@family("numpy ndarray", "min max any all")
+@family("numpy", "amin amax nanmin nanmax")
+def _extreme(
+    name: str,
+    a: Any,
+    /,
+    axis: Any = None,
+    out: Any = None,
+    keepdims: Any = False,
+    *,
+    where: Any = True,
+) -> Chunk:
+    return _reduction(name.replace("am", "m"), a, axis, None, out, keepdims, where)
+
+
+@row("numpy")
+def _ptp(a: Any, axis: Any = None, *, keepdims: Any = False) -> Chunk:
+    return call(np.subtract, *(_extreme(name, a, axis, None, keepdims) for name in ("max", "min")))
+
+
+@row("numpy")
+def _count_nonzero(a: Any, axis: Any = None, *, keepdims: bool = False) -> Chunk:
+    truths = Chunk(cast(elements_of(a), BOOL), mask=getattr(a, "mask", None))
+    return _reduction("sum", truths, axis, None, None, keepdims, True)
+
+
+def _along(a: Any, axis: Any) -> tuple[Node, int]:
+    """Return an array and an axis, for a function that flattens the array if there is no axis."""
+    x = node_of(a)
+    x = nodes.reshaped(x, (x.size,)) if axis is None else x
+    return x, normalize_axis_index(known(axis) or 0, x.ndim)
+
+
+@family("numpy ndarray", "argmin argmax")
+def _position(
+    name: str, a: Any, /, axis: Any = None, out: Any = None, *, keepdims: Any = False
+) -> Chunk:
+    x, at = _along(a, axis)
+    require(x.dtype.kind != "c", f"applies {name} to complex numbers")
+    node = reduced(name, x, [at], INT64)
+    if axis is None and keepdims:
+        node = nodes.reshaped(node, (1,) * node_of(a).ndim)
+    return _finished(node, [at], keepdims, out)
+
+
+def _scan(arrays: Sequence[Any], axes: tuple[int, ...], name: str) -> Any:
+    return routine(name)(arrays[0], axes[0])
+
+
+def _scanned(name: str, x: Node, axis: int) -> Node:
+    require(x.dtype.kind != "c" or name == "cumsum", f"applies {name} to complex numbers")
+    return nodes.operated(Operation(_scan, (name,), (axis,)), [x], x.shape, x.dtype)
+
+
+@family("numpy ndarray", "cumsum cumprod")
+@family("numpy", "nancumsum nancumprod")
+def _cumulative(
+    name: str, a: Any, /, axis: Any = None, dtype: Any = None, out: Any = None
+) -> Chunk:
+    x, at = _along(a, axis)
+    made = _dtype(name, x.dtype, None if dtype is None else np.dtype(dtype))
+    require(made != BOOL, "accumulates truths")
+    if name.startswith("nan"):
+        x = arithmetic.where(combined("equal", x, x, BOOL), x, NEUTRAL[name[6:]])
+    return written(Chunk(_scanned(name.removeprefix("nan"), cast(x, made), at)), out, casting="no")
+
+
+def _reduce(
+    ufunc: np.ufunc,
+    array: Any,
+    /,
+    axis: Any = 0,
+    dtype: Any = None,
+    out: Any = None,
+    keepdims: Any = False,
+) -> Chunk:
+    require(
+        ufunc.__name__ in FOLDS and getattr(np, ufunc.__name__) is ufunc,
+        f"reduces with {ufunc.__name__}",
+    )
+    return _reduction(FOLDS[ufunc.__name__], array, axis, dtype, out, keepdims, True)
+
+
+def _accumulate(
+    ufunc: np.ufunc, array: Any, /, axis: Any = 0, dtype: Any = None, out: Any = None
+) -> Chunk:
+    name = SCANS.get(ufunc.__name__) if getattr(np, ufunc.__name__, None) is ufunc else None
+    require(name and axis is not None, f"accumulates with {ufunc.__name__}")
+    if name in ("cumsum", "cumprod"):
+        return _cumulative(name, array, axis, dtype, out)
+    x, at = _along(array, axis)
+    return written(Chunk(_scanned(str(name), cast(x, dtype or x.dtype), at)), out, casting="no")
+
+
+UFUNC_METHODS.update(reduce=Row(_reduce, folds=False), accumulate=Row(_accumulate, folds=False))
+
+
+def _order(arrays: Sequence[Any], axes: tuple[int, ...], name: str) -> Any:
+    return routine(name)(arrays[0], axes[0], False)
+
+
+@row("numpy")
+def _sort(a: Any, axis: Any = -1, kind: Any = None, *, stable: Any = None) -> Chunk:
+    np.sort([], kind=kind, stable=stable)
+    x, at = _along(a, axis)
+    require(x.dtype.kind != "c", "sorts complex numbers")
+    return Chunk(
+        nodes.operated(Operation(_order, ("sort",), (at,)), [x], x.shape, x.dtype, x.bounds)
+    )
+
+
+@row("ndarray", "sort", folds=False)
+def _sort_in_place(a: Chunk, /, axis: int = -1, kind: Any = None, *, stable: Any = None) -> None:
+    a.write(_sort(a, int(axis), kind, stable=stable).elements)
+
+
+@row("numpy ndarray")
+def _argsort(a: Any, /, axis: Any = -1, kind: Any = None, *, stable: Any = None) -> Chunk:
+    x, at = _along(a, axis)
+    is_stable = (kind in ("stable", "mergesort")) != bool(stable) and x.dtype.kind != "c"
+    require(
+        is_stable, 'calls argsort without kind="stable", so the order of equal elements is open'
+    )
+    operation = Operation(_order, ("argsort",), (at,))
+    return Chunk(nodes.operated(operation, [x], x.shape, INT64, (0, x.shape[at] - 1)))
+
+
+def _ranks(arrays: Sequence[Any], axes: tuple[int, ...], name: str, q: Any, method: str) -> Any:
+    """The first axis has length 1, and receives the quantiles."""
+    function = getattr(quantiles, name)
+    if q is None:
+        return function(arrays[0], axis=axes, keepdims=True)
+    made = function(arrays[0], list(q), axis=axes, keepdims=True, method=method)
+    return make.slice(make.swapaxes(made, 0, axes[0] + 1), (0,))
+
+
+def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str) -> Chunk:
+    x = node_of(a)
+    axes, options = _axes(axis, x.ndim), {} if q is None else {"q": q, "method": method}
+    sample = np.asarray(getattr(np, name)(np.ones(1, x.dtype), **options))
+    require(
+        x.dtype.kind in "iuf" and sample.ndim < 2 and axes, f"applies {name} to other than numbers"
+    )
+    along = (0, *(at + 1 for at in sorted(axes)))
+    operation = Operation(
+        _ranks, (name, None if q is None else tuple(np.ravel(q).tolist()), method), along
+    )
+    shape = (sample.size, *nodes.with_length(x.shape, axes, 1))
+    node = nodes.operated(operation, [nodes.broadcast(x, (1, *x.shape))], shape, sample.dtype)
+    return result(nodes.squeezed(node, along[sample.ndim : 1 if keepdims else None]))
+
+
+@family("numpy", "median nanmedian")
+def _median(name: str, a: Any, axis: Any = None, *, keepdims: Any = False) -> Chunk:
+    return _quantiles(name, a, None, axis, keepdims, "")
+
+
+@family("numpy", "quantile nanquantile percentile nanpercentile")
+def _quantile(
+    name: str, a: Any, q: Any, axis: Any = None, *, method: str = "linear", keepdims: Any = False
+) -> Chunk:
+    return _quantiles(name, a, known(q), axis, keepdims, method)

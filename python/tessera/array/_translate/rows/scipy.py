@@ -1,0 +1,226 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The special functions and the filters of SciPy.
+
+SciPy's filters are Python functions that prepare weights and call a few compiled ones. Only those
+have rows. A row pads its input and then takes the windows that lie inside, so that the padding
+disappears where `map_overlap` trims it.
+"""
+
+from __future__ import annotations
+
+import functools
+import sys
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+from numpy.lib.array_utils import normalize_axis_tuple
+
+from tessera.array._base.calls import make, routine
+from tessera.array._translate import nodes
+from tessera.array._translate.arithmetic import BOOL, cast, mapped
+from tessera.array._translate.declined import require
+from tessera.array._translate.nodes import Node, Operation
+from tessera.array._translate.rows.elementwise import applied
+from tessera.array._translate.rows.shapes import padded
+from tessera.array._translate.table import family, row
+from tessera.array._translate.values import Chunk, known, node_of, result
+
+SPECIAL = """erf erfc erfcx erfinv erfcinv ndtr ndtri log_ndtr gamma gammaln rgamma digamma beta
+    betaln expit logit log_expit xlogy xlog1py"""
+COMPILED = "scipy.ndimage._nd_image"
+MODES = {"nearest": "edge", "wrap": "wrap", "reflect": "symmetric", "mirror": "reflect"}
+MODES |= {"constant": "constant"}
+
+compiled = functools.partial(row, COMPILED, folds=False)
+
+
+def _special_node(name: str, operands: Sequence[Node], dtype: np.dtype[Any], _: bool) -> Node:
+    require(dtype.kind == "f", f"applies {name} to complex numbers")
+    return mapped(name, operands, dtype)
+
+
+@family("scipy.special", SPECIAL)
+def _special(name: str, /, *args: Any, **options: Any) -> Chunk:
+    special = sys.modules["scipy.special"]
+    modes = {mode for kind, mode in special.geterr().items() if kind != "memory"}
+    require(modes == {"ignore"}, "runs under scipy.special.errstate")
+    return applied(getattr(special, name), functools.partial(_special_node, name), *args, **options)
+
+
+def _normalize(arrays: Sequence[Any], axes: tuple[int, ...], name: str) -> Any:
+    from tessera.array import special
+
+    options = {"keepdims": True} if name == "logsumexp" else {}
+    return getattr(special, name)(arrays[0], axes, **options)
+
+
+@family("scipy.special", "softmax log_softmax logsumexp")
+def _normalized(name: str, x: Any, /, axis: Any = None, *, keepdims: Any = None) -> Chunk:
+    node, is_reduced = node_of(x), name == "logsumexp"
+    axes = range(node.ndim) if axis is None else normalize_axis_tuple(known(axis), node.ndim)
+    fits = node.dtype.kind == "f" and axes and (is_reduced or keepdims is None)
+    require(fits, f"applies {name} to numbers that are not floats")
+    shape = nodes.with_length(node.shape, axes if is_reduced else (), 1)
+    made = nodes.operated(Operation(_normalize, (name,), tuple(axes)), [node], shape, node.dtype)
+    return result(nodes.squeezed(made, axes) if is_reduced and not keepdims else made)
+
+
+def _extended(x: Node, sizes: Sequence[int], origins: Sequence[int], code: int, cval: Any) -> Node:
+    """Pad an array for windows of these sizes. SciPy's codes for modes are private."""
+    code_of = sys.modules["scipy.ndimage._ni_support"]._extend_mode_to_code
+    modes = [own for name, own in MODES.items() if code_of(name) == code]
+    require(modes and x.dtype.kind in "iuf", "filters in a mode or a dtype that is not translated")
+    value = np.array(known(cval) if modes[0] == "constant" else 0, float)
+    is_exact = np.array_equal(value.astype(x.dtype), value, equal_nan=True)
+    require(is_exact, "filters with a constant that the dtype cannot hold")
+    for axis, (size, origin) in enumerate(zip(sizes, origins, strict=True)):
+        widths = size // 2 + origin, (size - 1) // 2 - origin
+        is_short = modes[0] in ("constant", "edge") or max(widths) < x.shape[axis]
+        require(is_short, "filters with a window that is longer than the chunk")
+        x = padded(x, axis, widths, modes[0], [nodes.constant(value.astype(x.dtype))] * 2)
+    return x
+
+
+def _on_axis(x: Node, axis: int, value: int, otherwise: int) -> tuple[int, ...]:
+    return nodes.with_length((otherwise,) * x.ndim, [axis], value)
+
+
+def _slide(arrays: Sequence[Any], _: Any, name: str, *parameters: Any) -> Any:
+    x, window = arrays
+    return routine(name)(x, make.slice(window, (None,) * (x.ndim - window.ndim)), *parameters)
+
+
+def _slide_line(arrays: Sequence[Any], _: Any, from_end: int, dtype: str) -> Any:
+    return make.window_correlate1d(*arrays, arrays[0].ndim + from_end, dtype)
+
+
+def _write(
+    output: Chunk, operation: Operation, operands: Sequence[Node], dtype: Any, bounds: Any = None
+) -> None:
+    require(output.dtype.kind in "iuf", "filters into a dtype that is not translated")
+    made = nodes.operated(operation, operands, output.shape, dtype, bounds)
+    require(
+        nodes.is_within(made.bounds, nodes.bounds_of(output.dtype))
+        or output.dtype.kind == "f"
+        or dtype == output.dtype,
+        "filters into a narrower dtype",
+    )
+    output.write(cast(made, output.dtype))
+
+
+def _summed(x: Any, cval: Any) -> Node:
+    """Sums are of float64, so the input can be widened for a constant that it cannot hold."""
+    node = node_of(x)
+    return node if np.array(known(cval)).astype(node.dtype) == cval else cast(node, float)
+
+
+@compiled()
+def _correlate1d(
+    x: Any, weights: Any, axis: int, output: Chunk, mode: int, cval: Any, origin: int, /
+) -> None:
+    node, line = _summed(x, cval), np.asarray(known(weights), float)
+    wide = _extended(
+        node, _on_axis(node, axis, len(line), 1), _on_axis(node, axis, origin, 0), mode, cval
+    )
+    parameters, reach = (
+        (axis - node.ndim, output.dtype.name),
+        _on_axis(node, axis, len(line) - 1, 0),
+    )
+    _write(
+        output,
+        Operation(_slide_line, parameters, (), reach, 1),
+        [wide, nodes.constant(line)],
+        output.dtype,
+    )
+
+
+@compiled()
+def _correlate(x: Any, weights: Any, output: Chunk, mode: int, cval: Any, origins: Any, /) -> None:
+    window = nodes.constant(np.asarray(known(weights), float))
+    wide = _extended(_summed(x, cval), window.shape, known(origins), mode, cval)
+    reach = tuple(size - 1 for size in window.shape)
+    _write(
+        output,
+        Operation(_slide, ("window_correlate", output.dtype.name), (), reach, 1),
+        [wide, window],
+        output.dtype,
+    )
+
+
+def _is_exact_as_float(x: Node) -> bool:
+    """SciPy compares elements as float64."""
+    return x.dtype.kind == "f" or max(map(abs, x.bounds)) <= 2**53
+
+
+@compiled()
+def _rank_filter(
+    x: Any, rank: int, footprint: Any, output: Chunk, mode: int, cval: Any, origins: Any, /
+) -> None:
+    window = nodes.constant(np.asarray(known(footprint), BOOL))
+    wide = _extended(node_of(x), window.shape, known(origins), mode, cval)
+    require(_is_exact_as_float(wide), "orders integers of 64 bits in a filter")
+    operation = Operation(
+        _slide, ("window_rank", int(rank)), (), tuple(n - 1 for n in window.shape), 1
+    )
+    _write(output, operation, [wide, window], wide.dtype, wide.bounds)
+
+
+@compiled()
+def _min_or_max_filter(
+    x: Any,
+    footprint: Any,
+    structure: Any,
+    output: Chunk,
+    mode: int,
+    cval: Any,
+    origins: Any,
+    is_minimum: int,
+    /,
+) -> None:
+    require(structure is None, "filters with a structure")
+    rank = 0 if is_minimum else int(np.count_nonzero(known(footprint))) - 1
+    _rank_filter(x, rank, footprint, output, mode, cval, origins)
+
+
+def _run_along(
+    arrays: Sequence[Any], _: Any, name: str, size: int, from_end: int, *dtype: str
+) -> Any:
+    return routine(name)(arrays[0], size, arrays[0].ndim + from_end, *dtype)
+
+
+@compiled()
+def _uniform_filter1d(
+    x: Any, size: int, axis: int, output: Chunk, mode: int, cval: Any, origin: int, /
+) -> None:
+    node = _summed(x, cval)
+    wide = _extended(
+        node, _on_axis(node, axis, size, 1), _on_axis(node, axis, origin, 0), mode, cval
+    )
+    parameters = "window_mean", int(size), axis - node.ndim, output.dtype.name
+    _write(output, Operation(_run_along, parameters, (axis,)), [wide], output.dtype)
+
+
+@compiled()
+def _min_or_max_filter1d(
+    x: Any,
+    size: int,
+    axis: int,
+    output: Chunk,
+    mode: int,
+    cval: Any,
+    origin: int,
+    is_minimum: int,
+    /,
+) -> None:
+    node = node_of(x)
+    wide = _extended(
+        node, _on_axis(node, axis, size, 1), _on_axis(node, axis, origin, 0), mode, cval
+    )
+    require(_is_exact_as_float(wide), "orders integers of 64 bits in a filter")
+    parameters = "window_minimum" if is_minimum else "window_maximum", int(size), axis - node.ndim
+    # After a NaN, SciPy's results depend on the earlier elements of the line.
+    places: Any = (
+        ((axis,), ()) if node.dtype.kind == "f" else ((), _on_axis(node, axis, size - 1, 0))
+    )
+    _write(output, Operation(_run_along, parameters, *places), [wide], wide.dtype, wide.bounds)

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Searching in tables, and counting."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from tessera.array._base.calls import make
+from tessera.array._translate import nodes
+from tessera.array._translate.arithmetic import BOOL, INT64, cast, combined, mapped, where, within
+from tessera.array._translate.declined import require
+from tessera.array._translate.nodes import Node, Operation
+from tessera.array._translate.rows.elementwise import elements_of, mask_of, returned
+from tessera.array._translate.rows.shapes import shape_of
+from tessera.array._translate.table import row
+from tessera.array._translate.values import Chunk, is_known, known, node_of, result
+
+
+def _search(arrays: Sequence[Any], _: Any, is_right: bool) -> Any:
+    return make.searchsorted(arrays[1], arrays[0], is_right)
+
+
+def _searched(table: Any, x: Node, is_right: bool) -> Node:
+    dtype = np.result_type(table.dtype, x.dtype)
+    is_sorted = table.ndim == 1 and dtype.kind != "c" and (table[:-1] <= table[1:]).all()
+    require(is_sorted, "searches a table that is not sorted")
+    operands = [cast(x, dtype), nodes.constant(table.astype(dtype))]
+    operation = Operation(_search, (is_right,), tables=1)
+    return nodes.operated(operation, operands, x.shape, INT64, (0, len(table)))
+
+
+@row("numpy ndarray")
+def _searchsorted(a: Any, /, v: Any, side: str = "left", sorter: None = None) -> Chunk:
+    require(is_known(a) and sorter is None, "searches a table that depends on the elements")
+    found = _searched(node_of(a).value, elements_of(v), {"left": False, "right": True}[side])
+    return returned(found, mask_of([v]))
+
+
+def _find(arrays: Sequence[Any], _: Any) -> Any:
+    return make.isin(*arrays)
+
+
+@row("numpy")
+def _isin(
+    element: Any, test_elements: Any, assume_unique: bool = False, invert: bool = False
+) -> Chunk:
+    x, table = node_of(element), np.ravel(known(test_elements))
+    dtype = np.result_type(x.dtype, table.dtype)
+    is_exact = dtype.kind in "biu" or "f" in (x.dtype.kind, table.dtype.kind)
+    require(is_exact and dtype.kind != "c" and not assume_unique, "calls isin with such arrays")
+    operands = [cast(x, dtype), nodes.constant(table.astype(dtype))]
+    found = nodes.operated(Operation(_find, tables=1), operands, x.shape, BOOL)
+    return Chunk(mapped("logical_not", [found]) if invert else found)
+
+
+def _interpolate(arrays: Sequence[Any], _: Any) -> Any:
+    return make.interp(*arrays, None, None)
+
+
+@row("numpy")
+def _interp(x: Any, xp: Any, fp: Any, left: Any = None, right: Any = None) -> Chunk:
+    points, places, values = cast(elements_of(x), float), np.asarray(known(xp), float), node_of(fp)
+    fits = places.shape == values.shape == (len(places),) and len(places) > 1
+    require(
+        fits and (places[:-1] < places[1:]).all(),
+        "interpolates between places that do not increase",
+    )
+    operands = [points, nodes.constant(places), cast(values, float)]
+    made = nodes.operated(Operation(_interpolate, tables=2), operands, points.shape, float)
+    for name, end, value in (("less", places[0], left), ("greater", places[-1], right)):
+        if value is not None:
+            made = where(
+                combined(name, points, end, BOOL), nodes.full((), float(known(value)), float), made
+            )
+    return returned(made, mask_of([x]))
+
+
+@row("numpy")
+def _ravel_multi_index(multi_index: Any, dims: Any, mode: str = "raise") -> Chunk:
+    lengths, made = shape_of(dims), nodes.full((), 0, INT64)
+    fits = type(multi_index) in (list, tuple) and min(lengths) > 0 and math.prod(lengths) < 2**62
+    require(fits and mode == "raise", "calls ravel_multi_index with such arguments")
+    parts = list(map(node_of, multi_index))
+    require(all(np.can_cast(x.dtype, INT64) for x in parts), "has an invalid index")
+    holds = nodes.full((), True, BOOL)
+    for x, length in zip((cast(x, INT64) for x in parts), lengths, strict=True):
+        if x.bounds[0] < 0:
+            holds = combined("logical_and", holds, combined("greater_equal", x, 0, BOOL))
+        if x.bounds[1] >= length:
+            holds = combined("logical_and", holds, combined("less", x, length, BOOL))
+        made = combined("add", combined("multiply", made, length), x)
+    if holds.value is None:
+        made = within(
+            where(holds, made, -1), 0, math.prod(lengths) - 1, "invalid entry in coordinates array"
+        )
+    return result(made)
+
+
+def _tally(arrays: Sequence[Any], _: Any, length: int) -> Any:
+    return make.bincount_rows(arrays[0], arrays[1] if len(arrays) > 1 else None, length)
+
+
+def _counted(x: Node, weights: Node | None, length: int) -> Node:
+    operands = [x] if weights is None else [x, weights]
+    fits = all(y.shape == (x.size,) and np.can_cast(y.dtype, float) for y in operands)
+    require(fits, "counts with weights that do not fit")
+    dtype, bounds = (INT64, (0, x.size)) if weights is None else (np.dtype(float), None)
+    return nodes.operated(Operation(_tally, (length,), (0,)), operands, (length,), dtype, bounds)
+
+
+@row("numpy")
+def _bincount(x: Any, /, weights: Any = None, minlength: Any = 0) -> Chunk:
+    values, length = node_of(x), shape_of(minlength)[0]
+    is_bounded = np.can_cast(values.dtype, INT64) and values.bounds[1] < length
+    require(is_bounded, "calls bincount, whose length depends on the elements")
+    values = within(
+        cast(values, INT64), 0, length - 1, "'list' argument must have no negative elements"
+    )
+    return Chunk(_counted(values, None if weights is None else node_of(weights), length))
+
+
+@row("numpy")
+def _histogram(a: Any, bins: Any = 10, range: Any = None) -> tuple[Chunk, Chunk]:
+    x, given = elements_of(a), known(bins)
+    has_edges = np.ndim(given) == 1 or (type(given) is int and range is not None)
+    require(
+        has_edges and x.dtype.kind in "iuf", "makes a histogram whose bins depend on the elements"
+    )
+    edges = np.histogram_bin_edges(np.ones(1, x.dtype), given, known(range))
+    x = cast(x, np.result_type(x.dtype, edges.dtype))
+    places = combined("subtract", _searched(edges, x, True), 1)
+    places = where(combined("not_equal", x, edges[-1], BOOL), places, len(edges) - 2)
+    if (mask := mask_of([a])) is not None:
+        places = where(mask, places, -1)
+    counts = _counted(nodes.reshaped(places, (x.size,)), None, len(edges) - 1)
+    return Chunk(counts), Chunk(nodes.constant(edges))

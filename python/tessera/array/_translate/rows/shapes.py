@@ -1,0 +1,355 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Creating arrays, and moving their elements."""
+
+from __future__ import annotations
+
+import functools
+import math
+import operator
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+from numpy.lib.array_utils import normalize_axis_index, normalize_axis_tuple
+
+from tessera.array._translate import nodes
+from tessera.array._translate.arithmetic import cast
+from tessera.array._translate.declined import require
+from tessera.array._translate.nodes import Node, Shape
+from tessera.array._translate.rows.elementwise import elements_of, like, written
+from tessera.array._translate.rows.indexing import assigned, getitem, taken
+from tessera.array._translate.rows.reductions import count_of
+from tessera.array._translate.table import ATTRIBUTES, family, row
+from tessera.array._translate.values import Chunk, Flags, Form, is_known, known, node_of
+
+viewing = functools.partial(row, folds=False)
+
+
+def array_of(value: Any) -> Chunk:
+    """Return what `numpy.asarray` does."""
+    is_array = type(value) is Chunk and value.form is Form.ARRAY
+    return value if is_array else Chunk(node_of(value))
+
+
+def shape_of(given: Any) -> Shape:
+    """Return a shape or a list of axes as a tuple."""
+    return tuple(map(operator.index, np.atleast_1d(np.asarray(known(given), object))))
+
+
+@viewing("numpy")
+def _array(
+    value: Any,
+    /,
+    dtype: Any = None,
+    *,
+    copy: Any = True,
+    order: Any = "K",
+    subok: bool = False,
+    ndmin: int = 0,
+) -> Chunk:
+    if type(value) is not Chunk and is_known(value):
+        return Chunk(nodes.constant(np.array(known(value), dtype, copy=copy, ndmin=ndmin)))
+    x = array_of(value)
+    is_same = dtype is None or x.dtype == dtype
+    is_checked = not is_same and np.dtype(dtype).kind in "iu" and x is not value
+    require(not is_checked or np.can_cast(x.dtype, dtype), "converts an element to an integer")
+    require(copy is not False or (is_same and x is value and order == "K"), "forbids a copy")
+    if copy or not is_same:
+        x = like(x, cast(x.elements, x.dtype if is_same else dtype))
+    elif order not in ("K", None):
+        x = x.relative(node_of(x))
+    return x if x.ndim >= ndmin else _expand_dims(x, tuple(range(ndmin - x.ndim)))
+
+
+@viewing("numpy", "asarray asanyarray")
+def _asarray(a: Any, dtype: Any = None, order: Any = "K", *, copy: Any = None) -> Chunk:
+    return _array(a, dtype, copy=copy, order=order or "K")
+
+
+@viewing("numpy", "ascontiguousarray asfortranarray")
+def _contiguous(a: Any, dtype: Any = None) -> Chunk:
+    return _array(a, dtype, copy=None, order="C", ndmin=1)
+
+
+@viewing("numpy")
+def _copy(a: Any, order: str = "K", subok: bool = False) -> Chunk:
+    return _array(a)
+
+
+@viewing("ndarray", "copy")
+@viewing("copy", "copy deepcopy")
+def _copy_method(a: Chunk, /, order: str = "C") -> Chunk:
+    require(type(a) is Chunk, "copies an object that is not an array")
+    return Chunk(a.elements, a.form, a.mask)
+
+
+@viewing("numpy")
+def _full(shape: Any, fill_value: Any, dtype: Any = None, order: str = "C") -> Chunk:
+    dtype = node_of(fill_value).dtype if dtype is None else np.dtype(dtype)
+    require(min(sizes := shape_of(shape), default=0) >= 0, "makes an array of negative length")
+    is_integer = type(fill_value) is int
+    node = assigned(fill_value, dtype, 0) if is_integer else cast(node_of(fill_value), dtype)
+    return Chunk(nodes.broadcast(node, sizes))
+
+
+@family("numpy", "zeros ones empty", folds=False)
+def _filled(name: str, shape: Any, dtype: Any = None, order: str = "C") -> Chunk:
+    return _full(shape, name == "ones", np.dtype(dtype))
+
+
+@viewing("numpy")
+def _full_like(
+    a: Any,
+    fill_value: Any,
+    dtype: Any = None,
+    order: str = "K",
+    subok: bool = True,
+    shape: Any = None,
+) -> Chunk:
+    model = elements_of(a) if shape is None else node_of(a)
+    sizes = model.shape if shape is None else shape
+    made = _full(sizes, fill_value, model.dtype if dtype is None else dtype)
+    made.mask = getattr(a, "mask", None)
+    require(made.mask is None or node_of(fill_value).ndim == 0, "fills a selection with an array")
+    return made
+
+
+@family("numpy", "zeros_like ones_like empty_like", folds=False)
+def _filled_like(name: str, a: Any, /, *args: Any, **options: Any) -> Chunk:
+    return _full_like(a, name == "ones_like", *args, **options)
+
+
+@viewing("numpy")
+def _shape(a: Any) -> Shape:
+    return array_of(a).shape
+
+
+@viewing("numpy")
+def _size(a: Any, axis: Any = None) -> Any:
+    if (mask := getattr(a, "mask", None)) is not None and axis is None:
+        return Chunk(count_of(mask), Form.NUMBER)
+    return math.prod(_shape(a)) if axis is None else _shape(a)[axis]
+
+
+def _moved(x: Chunk, order: Sequence[int]) -> Chunk:
+    require(sorted(order) == list(range(len(x.shape))), "transposes with invalid axes")
+    return x.view([(order.index(a), 0, 1) for a in range(x.ndim)], tuple(x.shape[a] for a in order))
+
+
+@viewing("numpy", "transpose permute_dims")
+def _transpose(a: Any, axes: Any = None) -> Chunk:
+    x = array_of(a)
+    order = range(x.ndim)[::-1] if axes is None else normalize_axis_tuple(shape_of(axes), x.ndim)
+    return a if type(a) is Chunk and a.form is Form.SCALAR else _moved(x, order)
+
+
+@viewing("ndarray", "transpose")
+def _transpose_method(a: Chunk, /, *axes: Any) -> Chunk:
+    return _transpose(a, axes[0] if len(axes) == 1 else axes or None)
+
+
+@viewing("numpy ndarray")
+def _swapaxes(a: Any, /, axis1: int, axis2: int) -> Chunk:
+    order = list(range(array_of(a).ndim))
+    order[axis1], order[axis2] = order[axis2], order[axis1]
+    return _moved(array_of(a), order)
+
+
+@viewing("numpy")
+def moveaxis(a: Any, source: Any, destination: Any) -> Chunk:
+    """Return a view with some axes in other places."""
+    x = array_of(a)
+    old, new = (normalize_axis_tuple(shape_of(axes), x.ndim) for axes in (source, destination))
+    order = [axis for axis in range(x.ndim) if axis not in old]
+    for place, axis in sorted(zip(new, old, strict=True)):
+        order.insert(place, axis)
+    return _moved(x, order)
+
+
+ATTRIBUTES.update(
+    shape=_shape,
+    size=_size,
+    ndim=lambda x: x.ndim,
+    dtype=lambda x: x.dtype,
+    itemsize=lambda x: x.dtype.itemsize,
+    nbytes=lambda x: node_of(x).size * x.dtype.itemsize,
+    flags=Flags,
+    T=_transpose,
+    mT=lambda x: _swapaxes(x, -1, -2),
+)
+
+
+@viewing("numpy")
+def _expand_dims(a: Any, axis: Any) -> Chunk:
+    x, given = array_of(a), shape_of(axis)
+    new = normalize_axis_tuple(given, x.ndim + len(given))
+    return getitem(x, (*(None if i in new else slice(None) for i in range(x.ndim + len(new))), ...))  # type: ignore[no-any-return]
+
+
+@viewing("numpy ndarray")
+def _squeeze(a: Any, /, axis: Any = None) -> Chunk:
+    x = array_of(a)
+    units = [i for i, n in enumerate(x.shape) if n == 1]
+    axes = units if axis is None else normalize_axis_tuple(shape_of(axis), x.ndim)
+    require(set(axes) <= set(units), "squeezes an axis that is too long")
+    key = (*(0 if i in axes else slice(None) for i in range(x.ndim)), ...)
+    return a if type(a) is Chunk and a.form is Form.SCALAR else getitem(x, key)
+
+
+@viewing("numpy")
+def _reshape(a: Any, /, shape: Any, order: str = "C") -> Chunk:
+    x = array_of(a)
+    require(order == "C", "reshapes in another order than C's")
+    sizes = np.broadcast_to(False, x.shape).reshape(shape_of(shape)).shape
+    if sizes == x.shape:
+        return x.view(nodes.identity(x.ndim), sizes)
+    rules = nodes.unit_rules(x.shape, sizes)
+    return x.relative(nodes.reshaped(x.elements, sizes)) if rules is None else x.view(rules, sizes)
+
+
+@viewing("ndarray", "reshape")
+def _reshape_method(a: Chunk, /, *shape: Any, order: str = "C") -> Chunk:
+    return _reshape(a, shape[0] if len(shape) == 1 else shape, order)
+
+
+@viewing("numpy ndarray")
+def _ravel(a: Any, /, order: str = "C") -> Chunk:
+    x = array_of(a)
+    return x.relative(_reshape(x, -1, order).elements)
+
+
+@viewing("ndarray")
+def _flatten(a: Chunk, /, order: str = "C") -> Chunk:
+    return Chunk(_reshape(a, -1, order).elements)
+
+
+@viewing("numpy", "may_share_memory shares_memory")
+def _shares_memory(a: Chunk, b: Chunk, /) -> bool:
+    is_apart = a.storage.relatives is not b.storage.relatives and (
+        a.storage.is_own or b.storage.is_own
+    )
+    require(is_apart or a is b, "asks whether two views overlap")
+    return not is_apart
+
+
+@viewing("numpy")
+def _broadcast_to(array: Any, shape: Any, subok: bool = False) -> Chunk:
+    x, sizes = array_of(array), shape_of(shape)
+    made = x.view(nodes.broadcast_rules(x.shape, sizes), sizes)
+    made.is_writable = False
+    return made
+
+
+@viewing("numpy")
+def _broadcast_arrays(*args: Any, subok: bool = False) -> tuple[Chunk, ...]:
+    arrays = list(map(array_of, args))
+    shape = np.broadcast_shapes(*(x.shape for x in arrays))
+    return tuple(x if x.shape == shape else _broadcast_to(x, shape) for x in arrays)
+
+
+@row("ndarray")
+def _item(a: Chunk, /) -> Chunk:
+    node = nodes.reshaped(node_of(a), ())
+    require(node.size == node_of(a).size and node.dtype != np.uint64, "takes the item of an array")
+    return Chunk(cast(node, type(np.zeros((), node.dtype).item())), Form.NUMBER)
+
+
+def _parts(arrays: Any) -> list[Node]:
+    given = (
+        [getitem(arrays, i) for i in range(arrays.shape[0])] if type(arrays) is Chunk else arrays
+    )
+    require(type(given) in (list, tuple), "joins arrays that are not in a list")
+    return list(map(node_of, given))
+
+
+def _joined(parts: Sequence[Node], axis: Any, out: Any, dtype: Any, casting: Any) -> Chunk:
+    dtype = np.result_type(*(x.dtype for x in parts)) if dtype is None else dtype
+    require(
+        all(np.can_cast(x.dtype, dtype, casting) for x in parts) and out is None,
+        "joins arrays into another",
+    )
+    axis = normalize_axis_index(axis, parts[0].ndim)
+    return written(Chunk(nodes.concatenated([cast(x, dtype) for x in parts], axis)), out)
+
+
+@row("numpy", "concatenate concat")
+def _concatenate(
+    arrays: Any, /, axis: Any = 0, out: Any = None, *, dtype: Any = None, casting: str = "same_kind"
+) -> Chunk:
+    parts = [nodes.reshaped(x, (x.size,)) if axis is None else x for x in _parts(arrays)]
+    require(axis is not None or all(type(x) is Chunk for x in arrays), "flattens and joins numbers")
+    return _joined(parts, axis or 0, out, dtype, casting)
+
+
+@row("numpy")
+def _stack(
+    arrays: Any, axis: int = 0, out: Any = None, *, dtype: Any = None, casting: str = "same_kind"
+) -> Chunk:
+    parts = [_expand_dims(Chunk(x), axis).elements for x in _parts(arrays)]
+    return _joined(parts, axis, out, dtype, casting)
+
+
+@row("numpy")
+def _roll(a: Any, shift: Any, axis: Any = None) -> Chunk:
+    x = node_of(a)
+    node = nodes.reshaped(x, (x.size,)) if axis is None else x
+    for steps, own in np.broadcast(shape_of(shift), shape_of(0 if axis is None else axis)):
+        length = node.shape[at := normalize_axis_index(own, node.ndim)]
+        cut = int(-steps % length)
+        node = nodes.concatenated(
+            [nodes.part(node, at, cut, length - cut), nodes.part(node, at, 0, cut)], at
+        )
+    return Chunk(nodes.reshaped(node, x.shape))
+
+
+@row("numpy ndarray")
+def _repeat(a: Any, /, repeats: Any, axis: Any = None) -> Chunk:
+    x = node_of(a)
+    x = nodes.reshaped(x, (x.size,)) if axis is None else x
+    at, counts = normalize_axis_index(axis or 0, x.ndim), shape_of(repeats)
+    if len(counts) > 1 or counts[0] < 0:
+        return Chunk(taken(x, nodes.constant(np.arange(x.shape[at]).repeat(counts)), at))
+    rules = [(i + (i > at), 0, 1) for i in range(x.ndim)]
+    wide = nodes.view(x, rules, (*x.shape[: at + 1], counts[0], *x.shape[at + 1 :]))
+    return Chunk(nodes.reshaped(wide, nodes.with_length(x.shape, [at], x.shape[at] * counts[0])))
+
+
+def _margin(x: Node, axis: int, width: int, mode: str, is_before: bool) -> Node:
+    length = x.shape[axis]
+    if mode == "edge":
+        edge = nodes.part(x, axis, 0 if is_before else length - 1, 1)
+        return nodes.broadcast(edge, nodes.with_length(x.shape, [axis], width))
+    indices = np.pad(np.arange(length), (width, 0) if is_before else (0, width), mode)  # type: ignore[call-overload]
+    return taken(x, nodes.constant(indices[:width] if is_before else indices[length:]), axis)
+
+
+def padded(
+    x: Node, axis: int, widths: Sequence[int], mode: str, values: Sequence[Node] = ()
+) -> Node:
+    """Return `x` extended along one axis, by one of the modes of `numpy.pad` that copy elements."""
+    require(min(widths) >= 0, "pads by a negative width")
+    margins = [
+        nodes.part(x, axis, 0, 0)
+        if width == 0
+        else nodes.broadcast(values[side], nodes.with_length(x.shape, [axis], width))
+        if mode == "constant"
+        else _margin(x, axis, width, mode, side == 0)
+        for side, width in enumerate(widths)
+    ]
+    return nodes.concatenated([margins[0], x, margins[1]], axis)
+
+
+@row("numpy")
+def _pad(array: Any, pad_width: Any, mode: str = "constant", **options: Any) -> Chunk:
+    x = node_of(array)
+    widths = np.broadcast_to(known(pad_width), (x.ndim, 2))
+    values = np.broadcast_to(
+        known(options.pop("constant_values", 0) if mode == "constant" else 0), widths.shape
+    )
+    is_copy = mode in ("constant", "edge", "reflect", "symmetric", "wrap") and not options
+    require(is_copy and widths.dtype.kind == "i", "pads in a mode that is not translated")
+    for axis, (own, ends) in enumerate(zip(widths.tolist(), values, strict=True)):
+        is_short = mode == "constant" or mode == "edge" or max(own) < x.shape[axis]
+        require(is_short, "pads by more than the length of an axis")
+        x = padded(x, axis, own, mode, [assigned(end, x.dtype, 0) for end in ends])
+    return Chunk(x)

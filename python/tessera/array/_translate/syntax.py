@@ -1,0 +1,406 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the statements and expressions of a function, without running any of its code.
+
+Each kind of node in a syntax tree has a method with its name. A kind without one is declined. What
+values do in operators, calls and attributes is left to `interpreter.py`.
+"""
+
+from __future__ import annotations
+
+import abc
+import ast
+import contextlib
+import enum
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
+
+from tessera.array._translate.callables import Closure, Raised, Scope, is_users
+from tessera.array._translate.declined import Declined, require
+from tessera.array._translate.outside import MISSING, Outside
+from tessera.array._translate.values import Sealed, is_known, known
+
+STEPS_MAX, DEPTH_MAX = 20_000, 24
+
+
+class Jump(enum.Enum):
+    """How a statement ends if the next one does not follow."""
+
+    BREAK = enum.auto()
+    CONTINUE = enum.auto()
+    RETURN = enum.auto()
+
+
+class Context(Sealed):
+    """A context manager that only silences warnings."""
+
+    __slots__ = ("keeps_filters",)
+
+    def __init__(self, keeps_filters: bool = False) -> None:
+        self.keeps_filters = keeps_filters
+
+    def description(self) -> str:
+        return "a context manager"
+
+
+RESULT = "<result>"  # the variable that a return statement assigns
+
+
+class Syntax(abc.ABC):
+    """The part of the interpreter that depends on the syntax tree."""
+
+    def __init__(self, outside: Outside) -> None:
+        self.outside, self.contexts = outside, list[Context]()
+        self.checks: list[Any] = []  # the nodes that may raise an exception
+        self._steps = self._depth = 0
+
+    @abc.abstractmethod
+    def call(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any: ...
+
+    @abc.abstractmethod
+    def attribute(self, owner: Any, name: str) -> Any: ...
+
+    @abc.abstractmethod
+    def operate(self, name: str, *operands: Any) -> Any:
+        """Apply an operator, which is named as in the syntax tree or like "iAdd" or "getitem"."""
+
+    @abc.abstractmethod
+    def truth(self, value: Any) -> bool: ...
+
+    @abc.abstractmethod
+    def items(self, value: Any) -> Iterator[Any]: ...
+
+    def run(self, function: Closure, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
+        """Return the result of a call."""
+        require(self._depth < DEPTH_MAX, f"nests more than {DEPTH_MAX} calls")
+        scope, body = function.entered(args, keywords), function.tree.body
+        self._depth += 1
+        try:
+            if isinstance(body, ast.expr):
+                return self.visit(body, scope)
+            self._block(body, scope)
+            return scope.names.get(RESULT)
+        finally:
+            self._depth -= 1
+
+    def count_step(self) -> None:
+        """Decline if the function is taking too long to follow."""
+        self._steps += 1
+        if self._steps > STEPS_MAX:
+            raise Declined(f"takes more than {STEPS_MAX} steps")
+
+    def visit(self, node: Any, scope: Scope) -> Any:
+        """Return the value of an expression, or the jump of a statement."""
+        try:
+            self.count_step()
+            if (method := getattr(self, f"_{type(node).__name__}", None)) is None:
+                raise Declined(f"has the construct `{ast.unparse(node).splitlines()[0][:40]}`")
+            return method(node, scope)
+        except (Declined, Raised) as error:
+            ending = error
+        except Exception as error:
+            ending = Declined(f"cannot be followed in `{ast.unparse(node)[:40]}` ({error})")
+        if not ending.path and is_users(scope):
+            ending.path, ending.line = scope.function.__code__.co_filename, node.lineno
+        try:
+            raise ending
+        finally:
+            del ending  # or else it would form a cycle with this frame
+
+    def _block(self, statements: Sequence[ast.stmt], scope: Scope) -> Jump | None:
+        for statement in statements:
+            if (jump := self.visit(statement, scope)) is not None:
+                return jump  # type: ignore[no-any-return]
+        return None
+
+    def _values(self, elements: Sequence[Any], scope: Scope) -> list[Any]:
+        found: list[Any] = []
+        for one in elements:
+            if isinstance(one, ast.Starred):
+                found += self.items(self.visit(one.value, scope))
+            else:
+                found.append(self.visit(one, scope))
+        return found
+
+    def _assign(self, target: Any, value: Any, scope: Scope) -> None:
+        if isinstance(target, ast.Name):
+            scope.names[target.id] = value
+        elif isinstance(target, ast.Subscript):
+            self.operate("setitem", *self._values([target.value, target.slice], scope), value)
+        elif isinstance(target, (ast.Tuple, ast.List)):
+            self._unpack(target.elts, list(self.items(value)), scope)
+        else:
+            raise Declined(f"assigns to `{ast.unparse(target)}`")
+
+    def _unpack(self, targets: Sequence[Any], values: list[Any], scope: Scope) -> None:
+        for at, target in enumerate(targets):
+            if isinstance(target, ast.Starred) and len(values) >= len(targets) - 1:
+                rest = slice(at, len(values) - (len(targets) - 1 - at))
+                values[rest] = [values[rest]]
+        require(len(values) == len(targets), "unpacks the wrong number of values")
+        for target, value in zip(targets, values, strict=True):
+            self._assign(target.value if isinstance(target, ast.Starred) else target, value, scope)
+
+    def _closure(self, node: Any, scope: Scope) -> Closure:
+        pairs = zip(node.args.kwonlyargs, node.args.kw_defaults, strict=True)
+        defaults = self._values(node.args.defaults, scope)
+        return Closure(node, scope, defaults, {a.arg: self.visit(x, scope) for a, x in pairs if x})
+
+    def _loop(self, node: Any, rounds: Iterator[Any], scope: Scope) -> Jump | None:
+        for _ in rounds:
+            if (jump := self._block(node.body, scope)) in (Jump.BREAK, Jump.RETURN):
+                return None if jump is Jump.BREAK else jump
+        return self._block(node.orelse, scope)
+
+    def _generated(self, node: Any, element: Callable[[Scope], Any], outer: Scope) -> Iterator[Any]:
+        scope = Scope(outer.function, outer)
+
+        def level(depth: int, values: Iterator[Any]) -> Iterator[Any]:
+            clause, rest = node.generators[depth], node.generators[depth + 1 :]
+            for value in values:
+                self._assign(clause.target, value, scope)
+                if not all(self.truth(self.visit(test, scope)) for test in clause.ifs):
+                    continue
+                if rest:
+                    yield from level(depth + 1, self.items(self.visit(rest[0].iter, scope)))
+                else:
+                    yield element(scope)
+
+        return level(0, self.items(self.visit(node.generators[0].iter, outer)))
+
+    def _module(self, name: str) -> Any:
+        require(name in sys.modules, f"imports {name}, which is not loaded yet")
+        return self.outside.value(sys.modules[name])
+
+    def _handled(self, node: ast.Try, scope: Scope) -> Jump | None:
+        count = len(self.checks)
+        try:
+            try:
+                jump = self._block(node.body, scope)
+            finally:
+                is_hidden = node.handlers and len(self.checks) > count
+                require(not is_hidden, "catches an exception that depends on the elements")
+        except Raised as raised:
+            for handler in node.handlers:
+                kind = BaseException if handler.type is None else self.visit(handler.type, scope)
+                if isinstance(raised.error, known(kind)):
+                    scope.names[handler.name or "<error>"] = self.outside.value(raised.error)
+                    return self._block(handler.body, scope)
+            raise
+        return jump or self._block(node.orelse, scope)
+
+    def _Expr(self, node: ast.Expr, scope: Scope) -> None:
+        self.visit(node.value, scope)
+
+    def _Pass(self, *_: Any) -> None:
+        return
+
+    def _Break(self, *_: Any) -> Jump:
+        return Jump.BREAK
+
+    def _Continue(self, *_: Any) -> Jump:
+        return Jump.CONTINUE
+
+    def _Return(self, node: ast.Return, scope: Scope) -> Jump:
+        scope.names[RESULT] = node.value and self.visit(node.value, scope)
+        return Jump.RETURN
+
+    def _Assign(self, node: ast.Assign, scope: Scope) -> None:
+        value = self.visit(node.value, scope)
+        for target in node.targets:
+            self._assign(target, value, scope)
+
+    def _AnnAssign(self, node: ast.AnnAssign, scope: Scope) -> None:
+        if node.value is not None:
+            self._assign(node.target, self.visit(node.value, scope), scope)
+
+    def _AugAssign(self, node: ast.AugAssign, scope: Scope) -> None:
+        name, target = f"i{type(node.op).__name__}", node.target
+        if isinstance(target, ast.Subscript):
+            place = self._values([target.value, target.slice], scope)
+            old = self.operate("getitem", *place)
+            self.operate("setitem", *place, self.operate(name, old, self.visit(node.value, scope)))
+        else:
+            require(isinstance(target, ast.Name), f"assigns to `{ast.unparse(target)}`")
+            self._assign(
+                target, self.operate(name, *self._values([target, node.value], scope)), scope
+            )
+
+    def _Delete(self, node: ast.Delete, scope: Scope) -> None:
+        for target in node.targets:
+            if isinstance(target, ast.Subscript):
+                self.operate("delitem", *self._values([target.value, target.slice], scope))
+            else:
+                del scope.names[ast.unparse(target)]
+
+    def _If(self, node: ast.If, scope: Scope) -> Jump | None:
+        return self._block(
+            node.body if self.truth(self.visit(node.test, scope)) else node.orelse, scope
+        )
+
+    def _For(self, node: ast.For, scope: Scope) -> Jump | None:
+        values = self.items(self.visit(node.iter, scope))
+        return self._loop(node, (self._assign(node.target, x, scope) for x in values), scope)  # type: ignore[func-returns-value]
+
+    def _While(self, node: ast.While, scope: Scope) -> Jump | None:
+        return self._loop(
+            node, iter(lambda: self.truth(self.visit(node.test, scope)), False), scope
+        )
+
+    def _With(self, node: ast.With, scope: Scope) -> Jump | None:
+        with contextlib.ExitStack() as stack:
+            for item in node.items:
+                context = self.visit(item.context_expr, scope)
+                is_plain = type(context) is Context and item.optional_vars is None
+                require(is_plain, f"enters `{ast.unparse(item)[:40]}`")
+                self.contexts.append(context)
+                stack.callback(self.contexts.pop)
+            return self._block(node.body, scope)
+
+    def _Try(self, node: ast.Try, scope: Scope) -> Jump | None:
+        try:
+            jump = self._handled(node, scope)
+        except Raised:
+            if (last := self._block(node.finalbody, scope)) is None:
+                raise
+            return last
+        return self._block(node.finalbody, scope) or jump
+
+    def _Raise(self, node: ast.Raise, scope: Scope) -> None:
+        """The arguments are not evaluated, and a handler cannot look into the exception."""
+        named = node.exc.func if isinstance(node.exc, ast.Call) else node.exc
+        kind = named and self.visit(named, scope)
+        require(isinstance(kind, type) and issubclass(kind, Exception), "raises an exception")
+        arguments = node.exc.args if isinstance(node.exc, ast.Call) else []
+        is_pure = not any(isinstance(x, ast.Call) for one in arguments for x in ast.walk(one))
+        require(is_pure, f"raises {kind.__name__}")  # type: ignore[union-attr]
+        raise Raised(kind.__new__(kind))  # type: ignore[arg-type]
+
+    def _Assert(self, node: ast.Assert, scope: Scope) -> None:
+        require(
+            not __debug__ or self.truth(self.visit(node.test, scope)),
+            "has an assertion that may fail",
+        )
+
+    def _FunctionDef(self, node: ast.FunctionDef, scope: Scope) -> None:
+        decorators, made = self._values(node.decorator_list, scope), self._closure(node, scope)
+        for decorator in reversed(decorators):
+            made = self.call(decorator, [made], {})
+        scope.names[node.name] = made
+
+    def _Import(self, node: ast.Import, scope: Scope) -> None:
+        for alias in node.names:
+            module, top = self._module(alias.name), alias.name.partition(".")[0]
+            scope.names[alias.asname or top] = module if alias.asname else self._module(top)
+
+    def _ImportFrom(self, node: ast.ImportFrom, scope: Scope) -> None:
+        package = str(scope.function.__globals__.get("__package__")).rsplit(".", node.level - 1)
+        module = self._module(
+            ".".join(filter(None, [package[0] if node.level else "", node.module]))
+        )
+        for alias in node.names:
+            scope.names[alias.asname or alias.name] = self.attribute(module, alias.name)
+
+    def _Constant(self, node: ast.Constant, _: Scope) -> Any:
+        return node.value
+
+    def _Name(self, node: ast.Name, scope: Scope) -> Any:
+        if (found := scope.find(node.id)) is not MISSING:
+            return found
+        return self.outside.global_value(scope.function.__globals__, node.id)
+
+    def _NamedExpr(self, node: ast.NamedExpr, scope: Scope) -> Any:
+        value = self.visit(node.value, scope)
+        while node.target.id not in scope.declared and scope.parent is not None:
+            scope = scope.parent
+        scope.names[node.target.id] = value
+        return value
+
+    def _Attribute(self, node: ast.Attribute, scope: Scope) -> Any:
+        return self.attribute(self.visit(node.value, scope), node.attr)
+
+    def _Subscript(self, node: ast.Subscript, scope: Scope) -> Any:
+        return self.operate("getitem", *self._values([node.value, node.slice], scope))
+
+    def _Slice(self, node: ast.Slice, scope: Scope) -> slice:
+        return slice(*(x and self.visit(x, scope) for x in (node.lower, node.upper, node.step)))
+
+    def _Tuple(self, node: ast.Tuple, scope: Scope) -> tuple[Any, ...]:
+        return tuple(self._values(node.elts, scope))
+
+    def _List(self, node: ast.List, scope: Scope) -> list[Any]:
+        return self._values(node.elts, scope)
+
+    def _Set(self, node: ast.Set, scope: Scope) -> set[Any]:
+        return set(self._values(node.elts, scope))
+
+    def _Dict(self, node: ast.Dict, scope: Scope) -> Any:
+        made: Any = {}
+        for key, value in zip(node.keys, node.values, strict=True):
+            made.update(
+                [self._values([key, value], scope)] if key else {**self.visit(value, scope)}
+            )
+        return made
+
+    def _GeneratorExp(self, node: ast.GeneratorExp, scope: Scope) -> Iterator[Any]:
+        return self._generated(node, lambda inner: self.visit(node.elt, inner), scope)
+
+    def _ListComp(self, node: Any, scope: Scope) -> list[Any]:
+        return list(self._GeneratorExp(node, scope))
+
+    def _SetComp(self, node: Any, scope: Scope) -> set[Any]:
+        return set(self._GeneratorExp(node, scope))
+
+    def _DictComp(self, node: ast.DictComp, scope: Scope) -> dict[Any, Any]:
+        pair = [node.key, node.value]
+        return dict(self._generated(node, lambda inner: self._values(pair, inner), scope))
+
+    def _Lambda(self, node: ast.Lambda, scope: Scope) -> Closure:
+        return self._closure(node, scope)
+
+    def _JoinedStr(self, node: ast.JoinedStr, scope: Scope) -> str:
+        return "".join(self._values(node.values, scope))
+
+    def _FormattedValue(self, node: ast.FormattedValue, scope: Scope) -> str:
+        require(is_known(value := self.visit(node.value, scope)), "formats an array or an object")
+        convert: Any = {ord("s"): str, ord("r"): repr, ord("a"): ascii}.get(
+            node.conversion, lambda x: x
+        )
+        return format(
+            convert(known(value)), self.visit(node.format_spec, scope) if node.format_spec else ""
+        )
+
+    def _UnaryOp(self, node: ast.UnaryOp, scope: Scope) -> Any:
+        value = self.visit(node.operand, scope)
+        is_not = isinstance(node.op, ast.Not)
+        return not self.truth(value) if is_not else self.operate(type(node.op).__name__, value)
+
+    def _BinOp(self, node: ast.BinOp, scope: Scope) -> Any:
+        return self.operate(type(node.op).__name__, *self._values([node.left, node.right], scope))
+
+    def _BoolOp(self, node: ast.BoolOp, scope: Scope) -> Any:
+        for operand in node.values[:-1]:
+            if self.truth(value := self.visit(operand, scope)) == isinstance(node.op, ast.Or):
+                return value
+        return self.visit(node.values[-1], scope)
+
+    def _Compare(self, node: ast.Compare, scope: Scope) -> Any:
+        left, made = self.visit(node.left, scope), True
+        for op, operand in zip(node.ops, node.comparators, strict=True):
+            if not self.truth(made):
+                break
+            made = self.operate(type(op).__name__, left, left := self.visit(operand, scope))
+        return made
+
+    def _IfExp(self, node: ast.IfExp, scope: Scope) -> Any:
+        return self.visit(
+            node.body if self.truth(self.visit(node.test, scope)) else node.orelse, scope
+        )
+
+    def _Call(self, node: ast.Call, scope: Scope) -> Any:
+        function, args = self.visit(node.func, scope), self._values(node.args, scope)
+        keywords: dict[str, Any] = {}
+        for one in node.keywords:
+            value = self.visit(one.value, scope)
+            keywords = dict(**keywords, **({one.arg: value} if one.arg else value))
+        return self.call(function, args, keywords)

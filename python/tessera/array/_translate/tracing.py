@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the call of a user's function for one shape of chunks, as a task would make it."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from tessera._util import policy
+from tessera.array._ops.apply.gufunc import _vectorized
+from tessera.array._translate import nodes
+from tessera.array._translate.arithmetic import BOOL, cast, checked, combined, mapped
+from tessera.array._translate.callables import Bound
+from tessera.array._translate.calls import BLOCK, UserCall
+from tessera.array._translate.cropping import cropped
+from tessera.array._translate.declined import require
+from tessera.array._translate.interpreter import Interpreter
+from tessera.array._translate.nodes import Node, Shape
+from tessera.array._translate.outside import Outside
+from tessera.array._translate.rows.looping import VECTORIZED
+from tessera.array._translate.tiling import Shapes
+from tessera.array._translate.values import Chunk, Unknown, node_of
+
+EXACT_INTEGER_MAX = 2**53
+KEPT_BYTES_MAX = 2**21  # of the constants in a translation that is kept for later computes
+
+
+def _nested(x: Node, borders: Sequence[tuple[int, list[int]]]) -> Any:
+    if not borders:
+        return Chunk(x)
+    (axis, cuts), rest = borders[0], borders[1:]
+    ends = [0, *cuts, x.shape[axis]]
+    return [_nested(nodes.part(x, axis, a, b - a), rest) for a, b in itertools.pairwise(ends)]
+
+
+def _blocks(call: UserCall, inputs: Sequence[Node]) -> list[Any]:
+    if call.axes is not None:
+        inputs = [
+            nodes.view(
+                x,
+                [(own.index(a) if a in own else None, 0, 1) for a in range(x.ndim)],
+                tuple(x.shape[a] for a in own),
+            )
+            for x, own in zip(inputs, call.axes, strict=False)
+        ]
+    return [_nested(x, call.borders.get(i, ())) for i, x in enumerate(inputs)]
+
+
+def _has_block(value: Any) -> bool:
+    if type(value) is dict:
+        return any(map(_has_block, value.values()))
+    return value is BLOCK or (type(value) in (list, tuple) and any(map(_has_block, value)))
+
+
+def _filled(value: Any, blocks: Sequence[Any], outside: Outside) -> Any:
+    if not _has_block(value):
+        return outside.value(value)
+    if type(value) is dict:
+        return {key: _filled(item, blocks, outside) for key, item in value.items()}
+    if value[0] is BLOCK:
+        return blocks[value[1]]
+    return type(value)(_filled(item, blocks, outside) for item in value)
+
+
+def _rounded(node: Node, dtype: np.dtype[Any]) -> Node:
+    made = cast(node, dtype)
+    fits = combined(
+        "logical_or",
+        mapped("isfinite", [made], BOOL),
+        mapped("logical_not", [mapped("isfinite", [node], BOOL)]),
+    )
+    return checked(
+        made, fits, f"a function returned {node.dtype} that does not fit the declared {dtype}"
+    )
+
+
+def _declared(value: Any, shape: Shape, dtype: np.dtype[Any]) -> Node:
+    """Convert a result as a task does, if that cannot fail or make a compute correct the dtype."""
+    require(value is not None, "returns None")
+    node = node_of(value)
+    is_rounded = (
+        node.dtype.kind in "iu"
+        and dtype.kind in "fc"
+        and max(map(abs, node.bounds)) > EXACT_INTEGER_MAX
+    )
+    fits = np.can_cast(node.dtype, dtype) and not is_rounded
+    if not fits and not policy.widens_dtypes and node.dtype.kind in "biu" and dtype.kind in "biu":
+        fits = nodes.is_within(node.bounds, nodes.bounds_of(dtype))
+    elif not fits and not policy.widens_dtypes and node.dtype.kind == dtype.kind == "f":
+        return _in_shape(_rounded(node, dtype), shape)
+    require(fits, f"returns {node.dtype} where {dtype} is declared")
+    return _in_shape(cast(node, dtype), shape)
+
+
+def _in_shape(node: Node, shape: Shape) -> Node:
+    fits = nodes.unit_rules(node.shape, shape) is not None
+    require(fits, f"returns the shape {node.shape} where {shape} is declared")
+    return nodes.reshaped(node, shape)
+
+
+def _function(call: UserCall, outside: Outside) -> Any:
+    function = call.function
+    if type(function) is partial and function.func is _vectorized:
+        return Bound(VECTORIZED, *outside.value(function.args))
+    return outside.value(function)
+
+
+def traced(
+    call: UserCall, dtypes: Sequence[Any], results: Sequence[Any], outside: Outside, shapes: Shapes
+) -> list[Node]:
+    """Return the results of a call for inputs and results with these dtypes and shapes."""
+    pairs = enumerate(zip(shapes.inputs, dtypes, strict=True))
+    inputs = [nodes.placeholder(number, shape, dtype) for number, (shape, dtype) in pairs]
+    margins = shapes.margins or [(0, 0)] * len(shapes.results[0])
+    whole = [tuple(n + sum(sides) for n, sides in zip(shapes.results[0], margins, strict=True))]
+    python = Interpreter(outside)
+
+    def run() -> list[Node]:
+        args, keywords = _filled([call.args, call.keywords], _blocks(call, inputs), outside)
+        told = {name: Unknown(name) for name in call.told}
+        made = python.call(_function(call, outside), args, keywords | told)
+        require(
+            call.ndim is None or node_of(made).ndim == call.ndim, "returns the wrong number of axes"
+        )
+        parts = [made] if len(results) == 1 else made
+        require(
+            type(parts) in (list, tuple) and len(parts) == len(results),
+            "returns the wrong number of results",
+        )
+        return list(map(_declared, parts, [*whole, *shapes.results[1:]], results))
+
+    made = python.explored(run)
+    rules = [(axis, before, 1) for axis, (before, _) in enumerate(margins)]
+    made[0] = nodes.view(made[0], rules, shapes.results[0])
+    token = nodes.checks.set([])
+    made = cropped(made)
+    nodes.checks.reset(token)
+    order = nodes.in_order(made)
+    if sum(x.value.nbytes for x in order if x.kind is nodes.Kind.CONSTANT) > KEPT_BYTES_MAX:
+        outside.guards.are_complete = False
+    checks = {x for x in order if getattr(x.detail, "is_check", False)}
+    require(
+        len(checks) >= len(set(python.checks)), "may raise an exception in a value that it drops"
+    )
+    return made

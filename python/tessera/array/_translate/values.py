@@ -1,0 +1,284 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The values of the interpreter.
+
+Numbers, strings, dtypes and containers stand for themselves. A `Chunk` stands for a NumPy array,
+and an `Opaque` for any other object. Both decline all of Python's operators, so that the built-in
+functions which the interpreter calls on containers can never run the user's code.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Sequence
+from types import EllipsisType, NoneType
+from typing import TYPE_CHECKING, Any, NoReturn
+
+import numpy as np
+
+from tessera.array._translate import nodes
+from tessera.array._translate.arithmetic import cast
+from tessera.array._translate.declined import Declined, require
+from tessera.array._translate.nodes import Node, Rule, Shape
+
+NUMBERS = (bool, int, float, complex)
+NUMPY_SCALARS = frozenset(np.dtype(char).type for char in f"{nodes.DTYPES}e")
+SCALARS = frozenset({*NUMBERS, *NUMPY_SCALARS, NoneType, EllipsisType, str, bytes, range})
+CONTAINERS = (tuple, list, set, frozenset)
+
+
+class Sealed:
+    """A value of the interpreter that Python itself must not use."""
+
+    __slots__ = ()
+
+    def description(self) -> str:
+        raise NotImplementedError
+
+    def _decline(self, *_: Any) -> NoReturn:
+        raise Declined(f"uses {self.description()} in a way that cannot be translated")
+
+    if not TYPE_CHECKING:
+        __bool__ = __eq__ = __format__ = __hash__ = __index__ = __iter__ = __len__ = _decline
+        __array__ = __ne__ = __repr__ = _decline
+
+
+class Opaque(Sealed):
+    """An object that only the interpreter looks into, such as a module or a function."""
+
+    __slots__ = ("target",)
+
+    def __init__(self, target: Any) -> None:
+        self.target = target
+
+    def description(self) -> str:
+        return f"an object of type {type(self.target).__name__}"
+
+    def _has_identity(self) -> bool:
+        return not any("__eq__" in vars(kind) for kind in type(self.target).__mro__[:-1])
+
+    def __hash__(self) -> int:
+        return id(self.target) if self._has_identity() else self._decline()
+
+    def __eq__(self, other: object) -> bool:
+        if self._has_identity() and (type(other) is Opaque or type(other) in SCALARS):
+            return type(other) is Opaque and other._has_identity() and self.target is other.target
+        return self._decline()
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+
+class Unknown(Sealed):
+    """An argument that differs from chunk to chunk."""
+
+    __slots__ = ("name",)
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def description(self) -> str:
+        return self.name
+
+
+class Storage:
+    """The memory of an array and of its views.
+
+    NumPy copies in some calls, such as `reshape`, only if the layout of the memory requires it. The
+    storages on both sides are `relatives`: after a write to one, the others cannot be read.
+    """
+
+    __slots__ = ("is_own", "node", "relatives")
+
+    def __init__(self, node: Node, is_own: bool = True) -> None:
+        self.node: Node | None = node
+        self.is_own, self.relatives = is_own, [self]
+
+    def read(self) -> Node:
+        if self.node is None:
+            raise Declined("reads an array after a write to another that may share its memory")
+        return self.node
+
+    def write(self, node: Node) -> None:
+        is_own = all(one.is_own for one in self.relatives)
+        require(is_own, "writes to an array that it did not create")
+        for one in self.relatives:
+            one.node = None
+        self.node = node
+
+
+class Form(enum.Enum):
+    """The type of object that a `Chunk` stands for."""
+
+    ARRAY = enum.auto()
+    SCALAR = enum.auto()  # of NumPy
+    NUMBER = enum.auto()  # of Python, which takes the dtype of what it meets
+
+
+class Chunk(Sealed):
+    """A view of a storage.
+
+    If it has a `mask`, it stands for the vector of the elements where that is true, whose length is
+    unknown. Only element-wise operations, reductions and assignments accept it then.
+    """
+
+    __slots__ = ("_shape", "form", "is_writable", "mask", "rules", "storage")
+
+    def __init__(self, node: Node, form: Form = Form.ARRAY, mask: Node | None = None) -> None:
+        self.storage, self.form, self.mask = Storage(node), form, mask
+        self._shape, self.rules, self.is_writable = node.shape, None, form is Form.ARRAY
+
+    rules: tuple[Rule, ...] | None
+
+    def description(self) -> str:
+        return (
+            "an array" if self.form is Form.ARRAY else "a value that it has computed from a chunk"
+        )
+
+    @property
+    def elements(self) -> Node:
+        """The elements, including those that the mask excludes."""
+        node = self.storage.read()
+        return node if self.rules is None else nodes.view(node, self.rules, self._shape)
+
+    @property
+    def shape(self) -> Shape:
+        require(self.mask is None, "needs the length of an array that a mask has selected")
+        return self._shape
+
+    @property
+    def ndim(self) -> int:
+        return len(self._shape) if self.mask is None else 1
+
+    @property
+    def dtype(self) -> np.dtype[Any]:
+        return self.storage.read().dtype
+
+    def view(self, rules: Sequence[Rule], shape: Shape) -> Chunk:
+        """Return an array that shares this one's memory."""
+        made = Chunk(self.storage.read())
+        made.rules = nodes.composed(self.rules or nodes.identity(len(self.shape)), rules)
+        made._shape = shape
+        if self.form is Form.ARRAY:
+            made.storage, made.is_writable = self.storage, self.is_writable
+        return made
+
+    def relative(self, node: Node) -> Chunk:
+        """Return an array that may or may not share this one's memory."""
+        made = Chunk(node)
+        if self.form is Form.ARRAY:
+            made.is_writable, made.storage.relatives = self.is_writable, self.storage.relatives
+            self.storage.relatives.append(made.storage)
+        return made
+
+    def write(self, values: Node) -> None:
+        """Replace all elements by those of a node with the same shape and dtype."""
+        require(self.is_writable, "writes to a read-only array")
+        if self.rules is None:
+            self.storage.write(values)
+            return
+        rules: list[Rule] = [(None, 0, 1)] * values.ndim
+        places, shape = [], []
+        for own, (axis, start, step) in enumerate(self.rules):
+            length = 1 if axis is None else self._shape[axis]
+            if axis is not None:
+                rules[axis] = (own, 0, 1) if step > 0 else (own, length - 1, -1)
+            places.append((min(start, start + step * (length - 1)), abs(step) if length > 1 else 1))
+            shape.append(length)
+        if values.size > 0:
+            part = nodes.view(values, rules, tuple(shape))
+            self.storage.write(nodes.pasted(self.storage.read(), part, places))
+
+
+class Positions(Sealed):
+    """The result of `nonzero`. It can only be used as an index, in place of its mask."""
+
+    __slots__ = ("mask",)
+
+    def __init__(self, mask: Chunk) -> None:
+        self.mask = mask
+
+    def description(self) -> str:
+        return "the positions of nonzero elements"
+
+
+class Flags(Sealed):
+    """The flags of an array. They are unknown, so a function may test them only to no effect."""
+
+    __slots__ = ("node",)
+
+    def __init__(self, x: Chunk) -> None:
+        # Arrays with known elements share their flags, which saves following each combination.
+        self.node = None if is_known(x) else x.elements
+
+    def description(self) -> str:
+        return "the flags of an array"
+
+    def flag(self, name: str) -> Chunk:
+        """Return one of them."""
+        require(isinstance(getattr(np.empty(0).flags, name), bool), "reads the flags of an array")
+        return Chunk(nodes.placeholder((name, self.node), (), np.dtype(bool)), Form.NUMBER)
+
+
+def result(node: Node) -> Chunk:
+    """Return what NumPy returns for a new array: a scalar, if it has no axes."""
+    return Chunk(node, Form.ARRAY if node.ndim else Form.SCALAR)
+
+
+def node_of(value: Any) -> Node:
+    """Return the elements of what `numpy.asarray` would make of a value."""
+    if type(value) is Chunk:
+        _ = value.shape  # which is unknown if there is a mask
+        return value.elements
+    if type(value) in (list, tuple) and not is_known(value):
+        parts = list(map(node_of, value))
+        require(len({x.shape for x in parts}) == 1, "makes an array of parts that do not match")
+        dtype = np.result_type(*(x.dtype for x in parts))
+        return nodes.concatenated(
+            [nodes.broadcast(cast(x, dtype), (1, *x.shape)) for x in parts], 0
+        )
+    return nodes.constant(np.array(known(value)))
+
+
+def is_known(value: Any, size_max: float = np.inf) -> bool:
+    """Whether a value is plain data whose elements are known.
+
+    It must also have no array with more than `size_max` elements that only repeats some of them.
+    """
+    kind = type(value)
+    if kind is Chunk:
+        if value.mask is not None or (node := value.elements).value is None:
+            return False
+        return bool(node.size <= size_max or all(s.size >= node.size for s in node.operands))
+    if kind in CONTAINERS or kind is dict:
+        return all(is_known(x, size_max) for x in (value.items() if kind is dict else value))
+    if kind is slice:
+        return is_known((value.start, value.stop, value.step))
+    return not isinstance(value, Sealed) and (
+        kind in SCALARS or isinstance(value, (np.dtype, type))
+    )
+
+
+def known(value: Any) -> Any:
+    """Return the object that a value stands for, with read-only arrays, or decline."""
+    kind = type(value)
+    if kind is Chunk:
+        array = node_of(value).value
+        require(array is not None, "needs a number that depends on the elements of a chunk")
+        array = array.view()
+        array.flags.writeable = False
+        return (
+            array
+            if value.form is Form.ARRAY
+            else array[()]
+            if value.form is Form.SCALAR
+            else array.item()
+        )
+    if kind in CONTAINERS:
+        return kind(map(known, value))
+    if kind is dict:
+        return dict(map(known, value.items()))
+    if kind is slice:
+        return slice(*known((value.start, value.stop, value.step)))
+    if isinstance(value, Sealed):
+        value._decline()
+    return value
