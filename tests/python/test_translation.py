@@ -204,6 +204,16 @@ def test_what_a_function_reads_is_read_at_each_compute(monkeypatch):
         check(x, VALUES * 5 + 3 + count)
 
 
+@pytest.mark.parametrize("function", [functions.MODEL, functions.by_masks, functions.FILTERS[0]])
+def test_a_function_that_is_seen_again_is_not_followed_again(function, monkeypatch):
+    from tessera.array._translate import tracing
+
+    expected = by_chunks(function, ((7, 7), (13,)), VALUES)
+    check(mapped(function), expected)
+    monkeypatch.delattr(tracing, "traced")
+    check(mapped(function), expected)
+
+
 SEEN = []
 SHARED = np.zeros(13)
 
@@ -304,6 +314,13 @@ def test_a_caller_who_asks_for_floating_point_errors_gets_them():
         x.compute()
     with pytest.warns(RuntimeWarning, match="invalid value"):
         x.compute()
+
+
+def test_a_caller_who_asks_for_the_errors_of_special_functions_gets_them():
+    x = mapped(lambda block: functions.special.gamma(block * 0))
+    assert is_translated(x)
+    with functions.special.errstate(singular="raise"):
+        assert "scipy.special.errstate" in remarks(x)[0]
 
 
 def test_settings_turn_translation_off():

@@ -28,6 +28,12 @@ TRUSTED = ("builtins", "numpy", "scipy", "math", "operator", "_operator", "funct
 MISSING = object()
 CODE = (types.ModuleType, types.FunctionType, types.BuiltinFunctionType, type, np.ufunc)
 DISPATCHER = type(np.concatenate)  # of NumPy's functions that other array types can override
+DESCRIPTORS = (
+    types.WrapperDescriptorType,
+    types.MethodDescriptorType,
+    types.GetSetDescriptorType,
+    types.MemberDescriptorType,
+)
 
 
 class Unique(Exception):
@@ -54,7 +60,7 @@ class Identity:
 
 
 def _identity(value: Any) -> Identity:
-    is_kept = type(value) in (dict, object, np.ufunc, DISPATCHER) or is_trusted(value)
+    is_kept = type(value) in (dict, object, *DESCRIPTORS) or is_trusted(value)
     return Identity(value, is_kept)
 
 
@@ -89,6 +95,8 @@ def _parts(value: Any) -> Any:
         return value.start, value.stop, value.step
     if kind is functools.partial:
         return value.func, value.args, value.keywords
+    if kind in (property, staticmethod, classmethod):
+        return (value.fget if kind is property else value.__func__,)
     if kind is types.MethodType:
         return value.__func__, value.__self__
     if kind is types.FunctionType and not is_trusted(value):
@@ -134,6 +142,10 @@ def _attribute(owner: Any, name: str) -> Any:
     found = inspect.getattr_static(owner, name, MISSING)
     is_field = type(found) is types.MemberDescriptorType or type(found).__name__ == "_tuplegetter"
     return getattr(owner, name, MISSING) if is_field and not isinstance(owner, type) else found
+
+
+def _setting(module: Any, name: str) -> Any:
+    return getattr(module, name)()
 
 
 class Guards:
@@ -237,6 +249,10 @@ class Outside:
         if type(owner) is types.ModuleType and found is not MISSING:
             self._check_shared(vars(owner), name, found)
         return found
+
+    def state(self, module: Any, name: str) -> Any:
+        """Return the result of a function of NumPy or SciPy that reports a setting."""
+        return self.guards.read(_setting, module, name)
 
     def check_own(self, container: Any) -> None:
         """Decline unless the function may change a container or advance an iterator."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 import functools
 import sys
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.lib.array_utils import normalize_axis_tuple
@@ -25,6 +25,9 @@ from tessera.array._translate.rows.elementwise import applied
 from tessera.array._translate.rows.shapes import padded
 from tessera.array._translate.table import family, row
 from tessera.array._translate.values import Chunk, known, node_of, result
+
+if TYPE_CHECKING:
+    from tessera.array._translate.interpreter import Interpreter
 
 SPECIAL = """erf erfc erfcx erfinv erfcinv ndtr ndtri log_ndtr gamma gammaln rgamma digamma beta
     betaln expit logit log_expit xlogy xlog1py"""
@@ -40,10 +43,12 @@ def _special_node(name: str, operands: Sequence[Node], dtype: np.dtype[Any], _: 
     return mapped(name, operands, dtype)
 
 
-@family("scipy.special", SPECIAL)
-def _special(name: str, /, *args: Any, **options: Any) -> Chunk:
+@family("scipy.special", SPECIAL, interprets=True)
+def _special(name: str, python: Interpreter, /, *args: Any, **options: Any) -> Chunk:
     special = sys.modules["scipy.special"]
-    modes = {mode for kind, mode in special.geterr().items() if kind != "memory"}
+    modes = {
+        mode for kind, mode in python.outside.state(special, "geterr").items() if kind != "memory"
+    }
     require(modes == {"ignore"}, "runs under scipy.special.errstate")
     return applied(getattr(special, name), functools.partial(_special_node, name), *args, **options)
 
