@@ -204,7 +204,8 @@ def test_large_operands_fit_small_workers():
     built_before = x[:, rows], x[:, da.from_array(rows, 999) + 0] + 1, x.vindex[:, rows, columns]
     wanted = data[:, rows], data[:, rows] + 1, data[:, rows, columns].T
     small = LocalCluster(n_workers=1, threads_per_worker=1, memory_limit="80MiB")
-    with small, Client(small):
+    with small, Client(small) as client:
+        client.wait_for_workers(1)  # until then, a plan does not know how much a worker may use
         for taken, values in zip(built_before, wanted, strict=True):
             np.testing.assert_array_equal(taken.compute(), values)
         for n, is_jacobi in ((1100, False), (2100, True)):
