@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Selections: their values against NumPy, and when they are counted."""
 
+import os
+import subprocess
+import sys
+
 import numpy as np
 import pytest
 import tessera.array as da
@@ -109,3 +113,43 @@ def test_what_goes_wrong_with_a_selection_is_told():
     a[0] = 7
     with pytest.raises(ValueError, match="has changed"):
         counted.compute()
+
+
+MASKED_MOVES = """
+import numpy as np
+import tessera.array as da
+
+rng = np.random.default_rng(0)
+shares = np.repeat([0, 1, 0.03, 0.5, 0.97, 1, 0.5], [130, 200, 300, 300, 300, 128, 71])
+mask = rng.random(len(shares)) < shares
+lazy = da.from_array(mask, 700) != 0
+for dtype in ["?", "u1", "i2", "f2", "f4", "f8", "c8", "c16"]:
+    for before, behind in [((), ()), ((2,), ()), ((), (3,))]:
+        a = rng.integers(0, 200, (*before, len(mask), *behind)).astype(dtype)
+        a = a + 1j * a[::-1] if a.dtype.kind == "c" else a
+        key = (slice(None),) * len(before)
+        x = da.from_array(a.copy(), 700)
+        np.testing.assert_array_equal(x[(*key, lazy)].compute(), a[(*key, mask)], strict=True)
+        x[(*key, lazy)] = a[(*key, mask)] = np.flip(a[(*key, mask)])
+        np.testing.assert_array_equal(x.compute(), a, strict=True)
+np.testing.assert_array_equal(da.flatnonzero(lazy).compute(), np.flatnonzero(mask))
+"""
+
+
+@pytest.mark.parametrize("isa", ["baseline", "avx2", "avx512"])
+def test_masks_of_any_density_select_and_assign_with_each_instruction_set(isa):
+    environment = os.environ | {"TESSERA_ISA": isa}
+    subprocess.run([sys.executable, "-c", MASKED_MOVES], env=environment, check=True)
+
+
+@pytest.mark.parametrize("now", [0, 100, 900])
+def test_a_mask_that_changes_after_its_count_fails_the_compute(now):
+    mask = np.arange(1000) < 500
+    lazy, x = da.from_array(mask, name=False), da.arange(1000.0)
+    selected, indices = x[lazy], da.flatnonzero(lazy)
+    assert len(selected) == len(indices) == 500
+    x[lazy] = np.arange(500)
+    mask[:] = np.arange(1000) < now
+    for stale in (selected, indices, x):
+        with pytest.raises(ValueError, match=f"{now} elements are selected where 500 were"):
+            stale.compute()

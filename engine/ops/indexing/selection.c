@@ -14,8 +14,8 @@
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 #include "engine/graph/walk.h"
+#include "engine/ops/builder.h"
 #include "engine/ops/elementwise/require.h"
-#include "engine/ops/indexing/points.h"
 #include "engine/ops/manipulation/reshape.h"
 
 #define PINNED_BYTES_MAX ((size_t)256 << 20)
@@ -270,24 +270,29 @@ TSI_BUILD(compress, tess_array *x, tess_array *mask, int axis)
                : NULL;
 }
 
-// A value for each place: they are dealt out by what each chunk was counted to.
+// A value for each place: they are dealt out by what each chunk was counted to. `part` is the
+// selection that they replace.
 static tess_array *
-assign_each(struct tsi_builder *builder, tess_array *x, tess_array *mask, tess_array *values,
-            int axis)
+assign_each(struct tsi_builder *builder, tess_array *x, const tess_array *part, tess_array *values)
 {
+    tess_array *mask = part->operand[1];
+    const int axis = part->selection.axis;
     tess_array *line = tsi_reshape_merge(builder, x, axis, mask->grid.ndim);
     if (!tsi_builder_ok(builder, line)) {
         return builder->failed;
     }
-    const struct tsi_axis *cut = &line->grid.axis[axis];
-    tess_array *all =
-        tess_index_grid(x->session, TESS_SHAPE(cut->size), 0, TESS_CHUNKS_NONE, TESS_I64);
-    tess_array *places =
-        spread(builder, tsi_array_rechunk_axis(builder, all, 0, *cut), tess_ravel(mask), 0, NULL);
-    tess_shape shape = tsi_grid_shape(&line->grid);
-    shape.size[axis] = places->grid.axis[0].size;
-    values = tsi_array_values(builder, values, x->dtype, shape);
-    line = shape.size[axis] > 0 ? tsi_points_scatter(builder, line, places, values, axis) : line;
+    tess_array *list = tsi_array_rechunk_axis(builder, tess_ravel(mask), 0, line->grid.axis[axis]);
+    if (!tsi_builder_ok(builder, list)) {
+        return builder->failed;
+    }
+    struct tsi_grid grid = line->grid;
+    grid.axis[axis] = count_rows(builder, list, part);
+    values = tsi_array_values(builder, values, x->dtype, tsi_grid_shape(&grid));
+    if (grid.axis[axis].size > 0) {
+        const struct tsi_call_input inputs[] = {tsi_call_chunks(line), tsi_step_beside(list, axis),
+                                                tsi_call_chunks(tsi_array_rechunk(values, &grid))};
+        line = tsi_step_make((struct tsi_step){TSI_RUN(replace, axis)}, inputs, 3);
+    }
     return tsi_array_rechunk(tess_reshape(line, tsi_grid_shape(&x->grid)), &x->grid);
 }
 
@@ -308,7 +313,7 @@ assign_mask(struct tsi_builder *builder, tess_array *x, tess_array *mask, tess_a
     const int own = axis + values->grid.ndim - shape.ndim;
     values = tess_slice(values, (tess_indices){.count = 0}); // which settles them
     if (own >= 0 && values->grid.axis[own].size != 1) {
-        return assign_each(builder, x, mask, values, axis);
+        return assign_each(builder, x, part, values);
     }
     shape.size[axis] = 1;
     values =

@@ -7,27 +7,13 @@
 
 #include "engine/base/memory.h"
 #include "engine/function/rows.h"
+#include "engine/kernel/chosen.h"
+#include "engine/ops/indexing/mask_kernel.h"
 
-enum { BITS = 64, AHEAD_BYTES = 4096 };
-
-static int64_t
-count_true(const unsigned char *mask, int64_t count)
+static const struct tsi_mask_loops *
+mask_loops(void)
 {
-    // A sum of so many fits a byte, of which a vector holds most.
-    enum { BLOCK = 128 };
-    int64_t total = 0;
-    int64_t k = 0;
-    for (; k + BLOCK <= count; k += BLOCK) {
-        unsigned char some = 0;
-        for (int i = 0; i < BLOCK; i++) {
-            some = (unsigned char)(some + (mask[k + i] != 0));
-        }
-        total += some;
-    }
-    for (; k < count; k++) {
-        total += mask[k] != 0;
-    }
-    return total;
+    return TSI_CHOSEN(&tsi_mask_loops);
 }
 
 static tess_status
@@ -36,7 +22,7 @@ add_up(tess_task *task, const tess_box *list, int64_t *total)
     if (list->dtype != TESS_BOOL && list->dtype != TESS_I64) {
         return tsi_function_refuse(task);
     }
-    *total = list->dtype == TESS_BOOL ? count_true(list->data, list->count) : 0;
+    *total = list->dtype == TESS_BOOL ? mask_loops()->count(list->data, list->count) : 0;
     for (int64_t k = 0; k < list->count && list->dtype == TESS_I64; k++) {
         const int64_t times = ((const int64_t *)list->data)[k];
         if (times < 0 || !tsi_add_i64(*total, times, total)) {
@@ -65,42 +51,6 @@ tsi_function_count_spread(tess_task *task)
                : tsi_function_refuse(task);
 }
 
-// One bit for each of the first 64 elements of a mask, of which `left` exist.
-static inline uint64_t
-read_bits(const unsigned char *mask, int64_t left)
-{
-    const uint64_t lows = UINT64_C(0x7F7F7F7F7F7F7F7F);
-    uint64_t bits = 0;
-    if (left < BITS) {
-        for (int64_t i = 0; i < left; i++) {
-            bits |= (uint64_t)(mask[i] != 0) << i;
-        }
-        return bits;
-    }
-    for (int i = 0; i < BITS; i += 8) {
-        uint64_t word;
-        memcpy(&word, mask + i, sizeof word);
-        // The highest bit of each byte says whether it is nonzero; the product collects these.
-        const uint64_t highs = (((word & lows) + lows) | word) & ~lows;
-        bits |= highs * UINT64_C(0x0002040810204081) >> 56 << i;
-    }
-    return bits;
-}
-
-TSI_ROWS_LOOP void
-select_rows(unsigned char *out, int64_t length, const unsigned char *in, const unsigned char *mask,
-            int64_t bytes)
-{
-    for (int64_t k = 0; k < length; k += BITS) {
-        for (uint64_t bits = read_bits(mask + k, length - k); bits != 0; bits &= bits - 1) {
-            const unsigned char *row = in + (k + __builtin_ctzll(bits)) * bytes;
-            __builtin_prefetch(row + AHEAD_BYTES, 0, 2);
-            memcpy(out, row, (size_t)bytes);
-            out += bytes;
-        }
-    }
-}
-
 TSI_ROWS_LOOP void
 repeat_rows(unsigned char *out, int64_t count, const unsigned char *in, const int64_t *times,
             int64_t bytes)
@@ -112,19 +62,28 @@ repeat_rows(unsigned char *out, int64_t count, const unsigned char *in, const in
     }
 }
 
+static tess_status
+fail_total(tess_task *task, int64_t total, int64_t counted)
+{
+    return task->fail(task, TESS_ESHAPE,
+                      "%" PRId64 " elements are selected where %" PRId64 " were counted: "
+                      "the source of the mask has changed since; select again, or persist it",
+                      total, counted);
+}
+
+static tess_status
+fail_changed(tess_task *task, const tess_box *mask, int64_t counted)
+{
+    return fail_total(task, mask_loops()->count(mask->data, mask->count), counted);
+}
+
 // Fails unless `list` takes `counted` rows.
 static tess_status
 check_total(tess_task *task, const tess_box *list, int64_t counted)
 {
     int64_t total = 0;
     const tess_status status = add_up(task, list, &total);
-    if (status != TESS_OK || total == counted) {
-        return status;
-    }
-    return task->fail(task, TESS_ESHAPE,
-                      "%" PRId64 " elements are selected where %" PRId64 " were counted: "
-                      "the source of the mask has changed since; select again, or persist it",
-                      total, counted);
+    return status != TESS_OK || total == counted ? status : fail_total(task, total, counted);
 }
 
 // For each true element of a mask with one axis, its index / divisor % modulus.
@@ -139,19 +98,17 @@ tsi_function_mask_indices(tess_task *task)
         modulus == 0) {
         return tsi_function_refuse(task);
     }
-    const tess_status status = check_total(task, mask, result->count);
     uint64_t *out = result->data;
-    for (int64_t k = 0; status == TESS_OK && k < mask->count; k += BITS) {
-        uint64_t bits = read_bits((const unsigned char *)mask->data + k, mask->count - k);
-        for (; bits != 0; bits &= bits - 1) {
-            uint64_t index = (uint64_t)mask->start[0] + (uint64_t)(k + __builtin_ctzll(bits));
-            if (divisor > 1) {
-                index /= divisor;
-            }
-            *out++ = index < modulus ? index : index % modulus;
-        }
+    if (!mask_loops()->list(out, result->count, (uint64_t)mask->start[0], mask->data,
+                            mask->count)) {
+        return fail_changed(task, mask, result->count);
     }
-    return status;
+    const bool stay = divisor == 1 && (uint64_t)(mask->start[0] + mask->count) <= modulus;
+    for (int64_t k = 0; k < result->count && !stay; k++) {
+        const uint64_t index = divisor > 1 ? out[k] / divisor : out[k];
+        out[k] = index < modulus ? index : index % modulus;
+    }
+    return TESS_OK;
 }
 
 // Inputs: elements, the list.
@@ -165,16 +122,42 @@ tsi_function_spread(tess_task *task)
         list->count != in.length) {
         return tsi_function_refuse(task);
     }
-    const tess_status status = check_total(task, list, out.length);
+    const bool is_mask = list->dtype == TESS_BOOL;
+    const tess_status status = is_mask ? TESS_OK : check_total(task, list, out.length);
+    const struct tsi_mask_loops *loops = mask_loops();
     for (int64_t o = 0; status == TESS_OK && o < out.outer; o++) {
         unsigned char *to = tsi_rows_at(&out, o, 0);
-        if (list->dtype == TESS_BOOL) {
-            TSI_ROWS_BY_BYTES(select_rows, in.bytes, to, in.length, tsi_rows_at(&in, o, 0),
-                              list->data);
-        } else {
-            TSI_ROWS_BY_BYTES(repeat_rows, in.bytes, to, out.length, tsi_rows_at(&in, o, 0),
-                              list->data);
+        const unsigned char *from = tsi_rows_at(&in, o, 0);
+        if (!is_mask) {
+            TSI_ROWS_BY_BYTES(repeat_rows, in.bytes, to, out.length, from, list->data);
+        } else if (!loops->pack(to, out.length, from, list->data, in.length, in.bytes)) {
+            return fail_changed(task, list, out.length);
         }
     }
     return status;
+}
+
+// Inputs: elements, a mask, the values that replace the rows that it chooses.
+tess_status
+tsi_function_replace(tess_task *task)
+{
+    const tess_box *mask = &task->inputs[1];
+    struct tsi_rows old;
+    struct tsi_rows values;
+    struct tsi_rows out;
+    if (!tsi_rows_of(task, &task->inputs[0], &old) ||
+        !tsi_rows_of(task, &task->inputs[2], &values) ||
+        !tsi_rows_of(task, &task->results[0], &out) || mask->dtype != TESS_BOOL ||
+        mask->count != old.length || out.length != old.length) {
+        return tsi_function_refuse(task);
+    }
+    const struct tsi_mask_loops *loops = mask_loops();
+    for (int64_t o = 0; o < out.outer; o++) {
+        const unsigned char *packed = values.length > 0 ? tsi_rows_at(&values, o, 0) : NULL;
+        if (!loops->unpack(tsi_rows_at(&out, o, 0), packed, values.length, tsi_rows_at(&old, o, 0),
+                           mask->data, old.length, old.bytes)) {
+            return fail_changed(task, mask, values.length);
+        }
+    }
+    return TESS_OK;
 }
