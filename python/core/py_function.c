@@ -56,6 +56,24 @@ tsi_py_call_back(const char *module_name, const char *name, PyObject *args)
     return result;
 }
 
+// How glibc runs the destructors of C++'s thread-local variables. Those of pthread_key_create()
+// would come too late, when Python no longer finds the state of the thread.
+__attribute__((weak)) int at_thread_exit(void (*run)(void *), void *argument,
+                                         void *in_library) __asm__("__cxa_thread_atexit_impl");
+
+// Python must not keep the state of a thread that has ended. Without the GIL, a later thread may
+// get the same identity, and the objects that it creates would wait for the dead one to free them.
+static void
+drop_thread_state(void *unused)
+{
+    (void)unused;
+    if (Py_IsInitialized()) {
+        (void)PyGILState_Ensure();
+        PyGILState_Release(PyGILState_LOCKED);
+        PyGILState_Release(PyGILState_UNLOCKED); // for keep_thread_state()
+    }
+}
+
 // Gives a thread of the library a state that outlives its task. Thread-local and context variables
 // then last, as on a thread of Python's; rasterio's open files depend on that.
 static void
@@ -64,6 +82,10 @@ keep_thread_state(void)
     if (PyGILState_GetThisThreadState() == NULL) {
         (void)PyGILState_Ensure();
         (void)PyEval_SaveThread();
+        static char in_library;
+        if (at_thread_exit != NULL) {
+            (void)at_thread_exit(drop_thread_state, NULL, &in_library);
+        }
     }
 }
 

@@ -8,6 +8,7 @@ import sys
 import threading
 import time
 import warnings
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
@@ -41,6 +42,20 @@ def together(rounds):
     sys.setswitchinterval(1e-5)
     yield run
     sys.setswitchinterval(interval)
+
+
+def test_the_threads_of_a_closed_session_leave_no_python_state():
+    local, alive = threading.local(), weakref.WeakSet()
+
+    def remember(block):
+        local.value = threading.Event()
+        alive.add(local.value)
+        return block
+
+    with contextlib.closing(_core.Session("embedded", 2)) as session, sessions.using(session):
+        da.ones(8, chunks=1).map_blocks(remember, meta=np.empty(0)).compute()
+        assert len(alive) > 0
+    assert len(alive) == 0
 
 
 def test_threads_build_and_drop_expressions_of_shared_arrays(together):
