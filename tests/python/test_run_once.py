@@ -25,6 +25,7 @@ from places import Source
 from tessera._graph.reuse import result_log
 from tessera._util import mode
 from tessera.array._functions import execution, sliced
+from tessera.array._translate import expansion
 from tessera.distributed import Client, LocalCluster
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
@@ -461,6 +462,7 @@ def test_a_compute_leaves_no_array_to_the_garbage_collector(run):
     def count():
         return sum(isinstance(x, da.Array) for x in gc.get_objects())
 
+    expansion._decisions.clear()  # so that the function is followed, whichever tests ran before
     for _ in range(4):  # without the GIL, what another thread made waits for the next collection
         gc.collect()
     gc.disable()

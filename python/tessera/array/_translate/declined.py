@@ -7,12 +7,14 @@ from __future__ import annotations
 class Declined(BaseException):
     """The function stays in Python. `reason` continues a sentence whose subject is a line of it.
 
+    `first_reason` stays as it was raised, while `reason` comes to name the call that the user wrote.
     This is no `Exception`, so that the handlers in NumPy's code and in ours let it pass.
     """
 
-    def __init__(self, reason: str) -> None:
+    def __init__(self, reason: str, path: str = "", line: int = 0) -> None:
         super().__init__(reason)
-        self.reason, self.path, self.line = reason, "", 0
+        self.reason = self.first_reason = reason
+        self.path, self.line = path, line
 
     def __str__(self) -> str:
         return f"{self.path}:{self.line} {self.reason}" if self.path else f"it {self.reason}"

@@ -162,9 +162,7 @@ class Interpreter(Syntax):
         except Raised as raised:
             kind = type(raised.error)
             if not (raised.message and path.taken):
-                declined = Declined(f"may raise {kind.__name__}")
-                declined.path, declined.line = raised.path, raised.line
-                raise declined from None
+                raise Declined(f"may raise {kind.__name__}", raised.path, raised.line) from None
             outcome = _Outcome(None, {_text(kind, raised.message): TRUE})
         finally:
             self._path = outer
@@ -296,8 +294,8 @@ class Interpreter(Syntax):
         except Declined as declined:
             if declined.path or not is_trusted(own):
                 raise
-            cause = declined.__cause__ if type(declined.__cause__) is Declined else declined
-            raise Declined(f"calls {_name(function)}, which {cause.reason}") from cause
+            declined.reason = f"calls {_name(function)}, which {declined.first_reason}"
+            raise
 
     def call(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
         if type(function) is Closure:
