@@ -109,6 +109,11 @@ def _on_axis(x: Node, axis: int, value: int, otherwise: int) -> tuple[int, ...]:
     return nodes.with_length((otherwise,) * x.ndim, [axis], value)
 
 
+def _extended_along(x: Node, axis: int, size: int, origin: int, code: int, cval: Any) -> Node:
+    sizes, origins = _on_axis(x, axis, size, 1), _on_axis(x, axis, origin, 0)
+    return _extended(x, sizes, origins, code, cval, is_line=True)
+
+
 def _slide(arrays: Sequence[Any], _: Any, name: str, *parameters: Any) -> Any:
     x, window = arrays
     return routine(name)(x, make.slice(window, (None,) * (x.ndim - window.ndim)), *parameters)
@@ -143,14 +148,7 @@ def _correlate1d(
     x: Any, weights: Any, axis: int, output: Chunk, mode: int, cval: Any, origin: int, /
 ) -> None:
     node, line = _summed(x, cval), np.asarray(known(weights), float)
-    wide = _extended(
-        node,
-        _on_axis(node, axis, len(line), 1),
-        _on_axis(node, axis, origin, 0),
-        mode,
-        cval,
-        is_line=True,
-    )
+    wide = _extended_along(node, axis, len(line), origin, mode, cval)
     parameters, reach = (
         (axis - node.ndim, output.dtype.name),
         _on_axis(node, axis, len(line) - 1, 0),
@@ -222,14 +220,7 @@ def _uniform_filter1d(
     x: Any, size: int, axis: int, output: Chunk, mode: int, cval: Any, origin: int, /
 ) -> None:
     node = _summed(x, cval)
-    wide = _extended(
-        node,
-        _on_axis(node, axis, size, 1),
-        _on_axis(node, axis, origin, 0),
-        mode,
-        cval,
-        is_line=True,
-    )
+    wide = _extended_along(node, axis, size, origin, mode, cval)
     parameters = "window_mean", int(size), axis - node.ndim, output.dtype.name
     _write(output, Operation(_run_along, parameters, (axis,)), [wide], output.dtype)
 
@@ -247,14 +238,7 @@ def _min_or_max_filter1d(
     /,
 ) -> None:
     node = node_of(x)
-    wide = _extended(
-        node,
-        _on_axis(node, axis, size, 1),
-        _on_axis(node, axis, origin, 0),
-        mode,
-        cval,
-        is_line=True,
-    )
+    wide = _extended_along(node, axis, size, origin, mode, cval)
     require(_is_exact_as_float(wide), "orders integers of 64 bits in a filter")
     parameters = "window_minimum" if is_minimum else "window_maximum", int(size), axis - node.ndim
     # After a NaN, SciPy's results depend on the earlier elements of the line.
