@@ -2,14 +2,8 @@
 //
 // A fresh page costs a page fault and its zeroing, which for large chunks is more than the work on
 // them. Freed blocks are therefore kept for the next one of the same size; the oldest go first when
-// there are too many bytes of them, or when what the process expects to take is used up.
-//
-// Small blocks are parts of segments (segments.c), large ones mappings of their own, or places in
-// the file (pages_file.c). What is free of it has no memory: it is given back to the system by a
-// hole in the file. That is why the file is not sealed against writing, which would forbid holes as
-// well; others get a descriptor that only reads. Fresh parts are filled by one call, which is
-// several times faster than a fault for each page, and tells that memory is out instead of ending
-// the process.
+// there are too many bytes of them, or when what the process expects to take is used up. Fresh
+// blocks come from pages_fresh.c.
 //
 // Pages of other processes' files that stay mapped are the first to be given up: a page fault for
 // sixteen of them brings them back, since they are there.
@@ -22,7 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -30,10 +23,9 @@
 #include "engine/base/clock.h"
 #include "engine/base/kept.h"
 #include "engine/base/mapped.h"
-#include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/pages_file.h"
-#include "engine/base/segments.h"
+#include "engine/base/pages_fresh.h"
 #include "engine/base/thread.h"
 
 #define PRIVATE_KEPT_BYTES_MAX ((uint64_t)256 << 20)
@@ -51,12 +43,7 @@
 // where little is expected it is a large part of that.
 #define IDLE_BYTES_MAX ((uint64_t)4 << 20)
 
-struct block {
-    void *pages;
-    size_t bytes;
-};
-
-// All of it is under the mutex, and so is the file (pages_file.h).
+// All of it is under the mutex.
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct tsi_kept kept;
 static struct tsi_mapped mapped;
@@ -78,87 +65,6 @@ static int waiting;
 static uint64_t vain_ns;          // when somebody last went beyond what is expected
 static uint64_t no_room_since_ns; // that somebody asked for; 0: there was room
 static _Thread_local bool may_wait;
-
-// Whether blocks of this size are parts of segments.
-static bool
-is_small(size_t block_bytes)
-{
-    return block_bytes < TSI_PAGES_SHARED_MIN;
-}
-
-static size_t
-round_up(size_t bytes, size_t step)
-{
-    return (bytes + step - 1) / step * step;
-}
-
-static size_t
-whole_pages(size_t bytes)
-{
-    static _Atomic(size_t) page; // asked for once, or twice
-    size_t step = atomic_load_explicit(&page, memory_order_relaxed);
-    if (step == 0) {
-        step = (size_t)sysconf(_SC_PAGESIZE);
-        atomic_store_explicit(&page, step, memory_order_relaxed);
-    }
-    return round_up(bytes, step);
-}
-
-// The size of a block for `bytes`. That of large ones is coarse, so that blocks fit again.
-static size_t
-block_bytes(size_t bytes)
-{
-    const size_t whole = whole_pages(bytes);
-    return is_small(whole) ? whole : round_up(bytes, TSI_PAGES_STEP);
-}
-
-// Gives the memory back to the system. The mutex is not held.
-static void
-drop_block(struct block block)
-{
-    if (is_small(block.bytes)) {
-        tsi_segments_give(block.pages, block.bytes);
-        return;
-    }
-    if (!tsi_pages_file_has(block.pages)) {
-        munmap(block.pages, block.bytes);
-        return;
-    }
-    tsi_pages_file_empty(block.pages, block.bytes);
-    pthread_mutex_lock(&mutex);
-    tsi_pages_file_give(block.pages, block.bytes);
-    pthread_mutex_unlock(&mutex);
-}
-
-static void *
-map_private(size_t bytes)
-{
-    void *pages = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (pages == MAP_FAILED) {
-        return NULL;
-    }
-    (void)madvise(pages, bytes, MADV_HUGEPAGE);
-    return pages;
-}
-
-static void *
-map_fresh(size_t block_bytes, size_t filled_bytes)
-{
-    if (is_small(block_bytes)) {
-        return tsi_segments_take(block_bytes);
-    }
-    pthread_mutex_lock(&mutex);
-    void *pages = tsi_pages_file_take(block_bytes);
-    pthread_mutex_unlock(&mutex);
-    if (pages == NULL) {
-        return map_private(block_bytes);
-    }
-    if (!tsi_fill_pages(pages, filled_bytes)) {
-        drop_block((struct block){pages, block_bytes});
-        return NULL;
-    }
-    return pages;
-}
 
 static uint64_t
 all_bytes(void)
@@ -194,13 +100,13 @@ is_short(uint64_t bytes)
 // Gives a block back to the system, which takes its time: until then it counts. The mutex is held,
 // but not all the time.
 static void
-let_leave(struct block block)
+let_leave(void *pages, size_t bytes)
 {
-    leaving_bytes += block.bytes;
+    leaving_bytes += bytes;
     pthread_mutex_unlock(&mutex);
-    drop_block(block);
+    tsi_pages_fresh_give(pages, bytes);
     pthread_mutex_lock(&mutex);
-    leaving_bytes -= block.bytes;
+    leaving_bytes -= bytes;
     tell_returned();
 }
 
@@ -208,12 +114,12 @@ let_leave(struct block block)
 static bool
 drop_oldest(void)
 {
-    struct block block = {NULL, 0};
-    block.pages = tsi_kept_take_oldest(&kept, &block.bytes);
-    if (block.pages == NULL) {
+    size_t bytes = 0;
+    void *pages = tsi_kept_take_oldest(&kept, &bytes);
+    if (pages == NULL) {
         return false;
     }
-    let_leave(block);
+    let_leave(pages, bytes);
     return true;
 }
 
@@ -310,8 +216,8 @@ wait_for_room(uint64_t bytes)
 void *
 tsi_pages_take(size_t bytes)
 {
-    const size_t whole = whole_pages(bytes);
-    const size_t block = block_bytes(bytes);
+    const size_t whole = tsi_pages_fresh_whole_bytes(bytes);
+    const size_t block = tsi_pages_fresh_block_bytes(bytes);
     pthread_mutex_lock(&mutex);
     void *pages = tsi_kept_take(&kept, block);
     if (pages == NULL) {
@@ -326,7 +232,7 @@ tsi_pages_take(size_t bytes)
     if (pages != NULL) {
         return pages;
     }
-    pages = map_fresh(block, whole);
+    pages = tsi_pages_fresh_take(block, whole);
     if (pages == NULL) {
         pthread_mutex_lock(&mutex);
         taken_bytes -= whole;
@@ -339,46 +245,29 @@ tsi_pages_take(size_t bytes)
 void
 tsi_pages_give(void *pages, size_t bytes)
 {
-    const struct block block = {pages, block_bytes(bytes)};
+    const size_t block = tsi_pages_fresh_block_bytes(bytes);
     pthread_mutex_lock(&mutex);
-    taken_bytes -= whole_pages(bytes);
+    taken_bytes -= tsi_pages_fresh_whole_bytes(bytes);
     // Pages from before the file are not for others to read, so the next block is better fresh.
     const bool keeps =
-        block.bytes <= kept_bytes_allowed() &&
-        (is_small(block.bytes) || tsi_pages_file_has(pages) || !tsi_pages_file_is_there()) &&
-        (expected == 0 || all_bytes() - kept.bytes - mapped.bytes + block.bytes <= expected) &&
-        tsi_kept_put(&kept, pages, block.bytes);
+        block <= kept_bytes_allowed() &&
+        (tsi_pages_fresh_is_small(block) || tsi_pages_file_has(pages) ||
+         !tsi_pages_file_is_there()) &&
+        (expected == 0 || all_bytes() - kept.bytes - mapped.bytes + block <= expected) &&
+        tsi_kept_put(&kept, pages, block);
     if (!keeps) {
-        let_leave(block);
+        let_leave(pages, block);
     }
     drop_surplus();
     tell_returned();
     pthread_mutex_unlock(&mutex);
 }
 
-static size_t
-apart_bytes(size_t bytes)
-{
-    return is_small(bytes) ? TSI_PAGES_SHARED_MIN : block_bytes(bytes);
-}
-
-void *
-tsi_pages_take_apart(size_t bytes)
-{
-    return map_fresh(apart_bytes(bytes), whole_pages(bytes));
-}
-
-void
-tsi_pages_give_apart(void *pages, size_t bytes)
-{
-    drop_block((struct block){pages, apart_bytes(bytes)});
-}
-
 bool
 tsi_pages_are_kept(size_t bytes)
 {
     pthread_mutex_lock(&mutex);
-    const bool are_kept = tsi_kept_has(&kept, block_bytes(bytes));
+    const bool are_kept = tsi_kept_has(&kept, tsi_pages_fresh_block_bytes(bytes));
     pthread_mutex_unlock(&mutex);
     return are_kept;
 }
@@ -541,7 +430,7 @@ bool
 tsi_pages_has_room(size_t bytes)
 {
     pthread_mutex_lock(&mutex);
-    bool is_enough = has_room(whole_pages(bytes));
+    bool is_enough = has_room(tsi_pages_fresh_whole_bytes(bytes));
     if (!is_enough) {
         no_room_since_ns = no_room_since_ns != 0 ? no_room_since_ns : tsi_clock_ns();
         is_enough = goes_beyond(no_room_since_ns);
@@ -580,6 +469,7 @@ tsi_pages_fork(enum tsi_fork side)
 {
     if (side == TSI_FORK_BEFORE) {
         pthread_mutex_lock(&mutex);
+        tsi_pages_file_fork(side);
         return;
     }
     if (side == TSI_FORK_CHILD) {
@@ -588,12 +478,12 @@ tsi_pages_fork(enum tsi_fork side)
         kept = tsi_pages_file_is_there() ? (struct tsi_kept){0} : kept;
         leaving_bytes = 0;
         mapped = (struct tsi_mapped){0};
-        tsi_pages_file_forget();
         has_tried = false;
         kept_bytes_max = PRIVATE_KEPT_BYTES_MAX;
         waiting = 0;
         holders = 0;
         watch_fd = -1;
     }
+    tsi_pages_file_fork(side);
     pthread_mutex_unlock(&mutex);
 }

@@ -7,6 +7,7 @@
 #include "engine/base/pages_file.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -19,7 +20,8 @@
 
 #define FILE_STEP ((uint64_t)64 << 20)
 
-// `bytes_max` does not change once `base` is set.
+// These change under the mutex. `file` and `bytes_max` do not change once `base` is set.
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static int file = -1;
 static _Atomic(unsigned char *) base; // NULL: there is no file
 static uint64_t bytes_max;
@@ -55,8 +57,8 @@ grow_to(unsigned char *start, uint64_t bytes)
     return true;
 }
 
-void *
-tsi_pages_file_take(size_t bytes)
+static void *
+take_extent(size_t bytes)
 {
     uint64_t offset = 0;
     unsigned char *start = atomic_load_explicit(&base, memory_order_relaxed);
@@ -74,6 +76,15 @@ tsi_pages_file_take(size_t bytes)
     return start + offset;
 }
 
+void *
+tsi_pages_file_take(size_t bytes)
+{
+    pthread_mutex_lock(&mutex);
+    void *pages = take_extent(bytes);
+    pthread_mutex_unlock(&mutex);
+    return pages;
+}
+
 static uint64_t
 offset_of(const void *pages)
 {
@@ -82,16 +93,13 @@ offset_of(const void *pages)
 }
 
 void
-tsi_pages_file_empty(void *pages, size_t bytes)
+tsi_pages_file_give(const void *pages, size_t bytes)
 {
     (void)fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset_of(pages),
                     (off_t)bytes);
-}
-
-void
-tsi_pages_file_give(const void *pages, size_t bytes)
-{
+    pthread_mutex_lock(&mutex);
     tsi_extents_give(&extents, offset_of(pages), bytes);
+    pthread_mutex_unlock(&mutex);
 }
 
 // A file that nobody can make smaller, with its first step filled with zeros, and mapped.
@@ -118,22 +126,8 @@ make_file(void)
     return start;
 }
 
-bool
-tsi_pages_file_open(uint64_t wanted)
-{
-    // Twice what is needed: free extents may be too small for a block.
-    bytes_max = 2 * wanted / TSI_PAGES_STEP * TSI_PAGES_STEP + FILE_STEP;
-    unsigned char *start = make_file();
-    if (start == NULL) {
-        tsi_pages_file_forget();
-        return false;
-    }
-    atomic_store_explicit(&base, start, memory_order_release);
-    return true;
-}
-
-void
-tsi_pages_file_forget(void)
+static void
+forget_file(void)
 {
     if (file >= 0) {
         close(file);
@@ -142,6 +136,34 @@ tsi_pages_file_forget(void)
     file_bytes = 0;
     tsi_extents_fini(&extents);
     atomic_store_explicit(&base, NULL, memory_order_release);
+}
+
+bool
+tsi_pages_file_open(uint64_t wanted)
+{
+    pthread_mutex_lock(&mutex);
+    // Twice what is needed: free extents may be too small for a block.
+    bytes_max = 2 * wanted / TSI_PAGES_STEP * TSI_PAGES_STEP + FILE_STEP;
+    unsigned char *start = make_file();
+    if (start == NULL) {
+        forget_file();
+    }
+    atomic_store_explicit(&base, start, memory_order_release);
+    pthread_mutex_unlock(&mutex);
+    return start != NULL;
+}
+
+void
+tsi_pages_file_fork(enum tsi_fork side)
+{
+    if (side == TSI_FORK_BEFORE) {
+        pthread_mutex_lock(&mutex);
+        return;
+    }
+    if (side == TSI_FORK_CHILD) {
+        forget_file();
+    }
+    pthread_mutex_unlock(&mutex);
 }
 
 bool
