@@ -42,8 +42,8 @@ call_of(struct tess_array *x)
 static void *
 lender_of(const struct tess_array *call)
 {
-    const bool is_tied = !call->kept && tsi_node_is_tied(call) && !calls(call, TSI_FUNCTION_PASS);
-    return is_tied ? tsi_walk_lender(call->operand[call->call.input_count]) : NULL;
+    return tsi_node_is_tied(call) && !calls(call, TSI_FUNCTION_PASS) ? tsi_walk_tied_lender(call)
+                                                                     : NULL;
 }
 
 // Whether the call only extends the chunks of its input, as tess_map_overlap() does.

@@ -31,15 +31,6 @@ find_result(const struct tsi_shipping *shipping, struct tess_array *node)
     return found != NULL ? (struct tess_array *)(uintptr_t)*found : NULL;
 }
 
-// The owner of the memory that is tied to a call; NULL if there is none.
-static void *
-lender_of(const struct tess_array *node)
-{
-    const bool is_tied =
-        node->kind == TSI_NODE_CALL && node->operand_count > node->call.input_count;
-    return is_tied ? tsi_walk_lender(node->operand[node->call.input_count]) : NULL;
-}
-
 static bool
 is_sound(const tess_shipment *shipment, const struct tess_session *session, int parts_max)
 {
@@ -78,7 +69,7 @@ pack(struct tsi_shipping *shipping, const struct tess_array *node, tess_shipment
      struct tsi_error *error)
 {
     struct tess_session *session = shipping->session;
-    void *lender = lender_of(node);
+    void *lender = tsi_walk_tied_lender(node);
     if (lender == NULL) {
         return TESS_OK;
     }

@@ -27,14 +27,6 @@ check(tess_array *const *arrays, int count, const tess_array *model)
     return TESS_OK;
 }
 
-static void *
-tied_lender(const struct tess_array *node)
-{
-    const bool is_tied =
-        !node->kept && node->kind == TSI_NODE_CALL && node->operand_count > node->call.input_count;
-    return is_tied ? tsi_walk_lender(node->operand[node->call.input_count]) : NULL;
-}
-
 tess_status
 tess_visit_results(tess_array *const *arrays, int count,
                    void (*visit)(void *context, tess_array *result, int number, void *user),
@@ -53,7 +45,7 @@ tess_visit_results(tess_array *const *arrays, int count,
         struct tess_array *node = order.entries.items[i].array;
         const bool is_pick = !node->kept && node->kind == TSI_NODE_CALL &&
                              strcmp(tsi_call_words_function(node), TSI_FUNCTION_PICK) == 0;
-        void *user = tied_lender(is_pick ? node->operand[0] : node);
+        void *user = tsi_walk_tied_lender(is_pick ? node->operand[0] : node);
         if (user == NULL) {
             continue;
         }

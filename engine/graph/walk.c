@@ -133,3 +133,11 @@ tess_find_inputs(tess_array *x, tess_array *const *candidates, size_t count, uin
     tsi_vec_fini(&walk.waiting);
     return has_memory ? TESS_OK : TESS_ENOMEM;
 }
+
+void *
+tsi_walk_tied_lender(const struct tess_array *node)
+{
+    const bool is_tied =
+        !node->kept && node->kind == TSI_NODE_CALL && node->operand_count > node->call.input_count;
+    return is_tied ? tsi_walk_lender(node->operand[node->call.input_count]) : NULL;
+}

@@ -15,4 +15,7 @@ bool tsi_walk_nodes(struct tess_array *const *arrays, int count,
 // The `user` of the tess_from_memory_with() that made `node`; NULL if that did not make it.
 void *tsi_walk_lender(const struct tess_array *node);
 
+// The lender of the array that is tied to a call; NULL for a persisted call, and any other node.
+void *tsi_walk_tied_lender(const struct tess_array *node);
+
 #endif
