@@ -1,13 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """The arrays that a delayed argument takes are not given to tasks that have its result."""
 
+import contextlib
+import gc
+import os
+from pathlib import Path
+
 import numpy as np
 import pytest
 import tessera
 import tessera.array as da
 from numpy.testing import assert_array_equal as same
+from tessera import _core
 from tessera._graph.results import Results
 from tessera._graph.reuse import unread
+from tessera._runtime import sessions
 from tessera.array._functions import boxes
 
 pytestmark = pytest.mark.usefixtures("untranslated")
@@ -111,6 +118,29 @@ def test_a_task_that_runs_again_computes_the_removed_array(monkeypatch):
     monkeypatch.setattr(Results, "inputs_of_last", lambda *_: None)
     y = shifted(tessera.delayed(np.sum)(da.from_array(TABLE, 2**14)))
     same(y.compute(), SMALL + TABLE.sum())
+
+
+def lose_spilled_chunks(folder):
+    """A spill file has no name, so it is found among the files that this process has open."""
+    files = [one for one in Path("/proc/self/fd").iterdir() if one.resolve().parent == folder]
+    assert files
+    for one in files:
+        os.truncate(one, 0)
+
+
+def test_a_lost_chunk_whose_delayed_argument_was_freed_raises(tmp_path, monkeypatch):
+    size, session = 2**22, _core.Session("embedded", 2, 2**24, spill_directory=str(tmp_path))
+    monkeypatch.setattr(sessions, "_own", [session])  # so that it counts as local
+    with contextlib.closing(session), sessions.using(session):
+        total = tessera.delayed(np.max)(da.from_array(TABLE, 2**14))
+        ones = da.ones(size, chunks=2**17)
+        y = da.map_blocks(lambda a, b: a + b, ones, total, meta=SMALL[:0]).persist()
+        assert y.sum().compute() == size * TABLE.size
+        del total
+        gc.collect()
+        lose_spilled_chunks(tmp_path)
+        with pytest.raises(RuntimeError, match="its delayed argument was freed"):
+            y.max().compute()
 
 
 def test_later_computes_and_persists_are_right():
