@@ -14,7 +14,7 @@ class _Managers(dict[str, Any]):
     """Finds our manager as "tessera" too, but lists it once: two may not claim the same array."""
 
     def __contains__(self, name: object) -> bool:
-        return name == "tessera" or super().__contains__(name)
+        return super().__contains__("dask" if name == "tessera" else name)
 
     def __missing__(self, name: str) -> Any:
         if name != "tessera":
@@ -23,8 +23,10 @@ class _Managers(dict[str, Any]):
 
 
 def _load(entry_points: Any) -> dict[str, Any]:
-    others = _usual_load([one for one in entry_points if one.name not in ("dask", "tessera")])
-    return _Managers(dask=TesseraManager(), **others)
+    given = list(entry_points)
+    others = [one for one in given if one.name not in ("dask", "tessera")]
+    ours = {"dask": TesseraManager()} if len(others) < len(given) else {}
+    return _Managers(ours | _usual_load(others))
 
 
 _usual_load, parallelcompat.load_chunkmanagers = parallelcompat.load_chunkmanagers, _load
