@@ -114,6 +114,7 @@ extern const struct bench_suite bench_suite_stores;
 extern const struct bench_suite bench_suite_workloads;
 extern const struct bench_suite bench_suite_graphs;
 extern const struct bench_suite bench_suite_programs;
+extern const struct bench_suite bench_suite_solvers;
 extern const struct bench_suite bench_suite_functions;
 extern const struct bench_suite bench_suite_workflows;
 

@@ -31,6 +31,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_python,
     &bench_suite_expressions,
     &bench_suite_programs,
+    &bench_suite_solvers,
     &bench_suite_functions,
     &bench_suite_cluster,
     &bench_suite_xarray,

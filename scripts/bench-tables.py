@@ -13,9 +13,9 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent
 RESULTS = TOP / "bench/results/run.json"
-# The suite `workflows` needs an environment of its own, so it is published as a separate run.
-WORKFLOWS = TOP / "bench/results/workflows.json"
-SOURCE_SUITES = ("expressions", "cluster", "xarray", "programs", "functions", "workloads")
+# Each of these suites is published as a run of its own, so that it can be measured alone.
+SEPARATE = {suite: RESULTS.with_stem(suite) for suite in ("solvers", "functions", "workflows")}
+SOURCE_SUITES = ("expressions", "cluster", "xarray", "programs", "solvers", "functions", "workloads")
 HEADLINES = ("python-main-rng", "python-cluster-rng", "program-heat", "program-runge-kutta",
              "python-chunks", "python-map", "python-tasks")
 SWEEPS = {
@@ -24,6 +24,7 @@ SWEEPS = {
     "Core expressions on two workers": lambda row: row["suite"] == "cluster",
     "xarray jobs": lambda row: row["suite"] == "xarray",
     "Whole programs": lambda row: row["suite"] == "programs",
+    "Solvers": lambda row: row["suite"] == "solvers",
     "Functions on chunks": lambda row: row["suite"] == "functions",
     "Workflows of libraries": lambda row: row["suite"] == "workflows",
 }
@@ -48,11 +49,12 @@ def read(path):
     return compact(json.loads(Path(path).read_bytes()))
 
 
-def has_workflows(part):
-    found = {row["suite"] == "workflows" for row in part["benches"]}
-    if len(found) > 1:
-        raise ValueError("the suite `workflows` must be in a document of its own")
-    return True in found
+def parts_for(path, documents):
+    """Return the documents that have rows of the run in `path`, with only those rows."""
+    parts = (document | {"benches": [row for row in document["benches"]
+                                     if SEPARATE.get(row["suite"], RESULTS) == path]}
+             for document in documents)
+    return [part for part in parts if part["benches"]]
 
 
 def join(parts):
@@ -72,9 +74,9 @@ def join(parts):
     return parts[0] | {"command": command, "versions": versions, "benches": list(rows.values())}
 
 
-def renewed(path, parts):
-    """Return the run that `parts` make up, or else the published one, or None."""
-    if not parts:
+def renewed(path, documents):
+    """Return the run for `path` from the documents, or else the published one, or None."""
+    if not (parts := parts_for(path, documents)):
         return join([read(path)]) if path.exists() else None
     run = join(parts)
     if commit := os.environ.get("BENCH_COMMIT"):
@@ -281,18 +283,27 @@ def command_and_versions(run):
     return [f"`{run['command']}`", textwrap.fill(f"{versions}.", 120, break_on_hyphens=False)]
 
 
+def details(suite, run):
+    rows = workflow_table(run) if suite == "workflows" else table(run["benches"])
+    return [origin(run), summary(run["benches"]), rows, *command_and_versions(run)]
+
+
+def separate_origins(runs):
+    suites = {}
+    for suite, run in runs.items():
+        suites.setdefault(origin(run), []).append(suite)
+    return [f"The {' and the '.join(names)} are from a separate run of {where}"
+            for where, names in suites.items()]
+
+
 def main(paths):
-    parts = list(map(read, paths))
-    ordinary = [part for part in parts if not has_workflows(part)]
-    run = renewed(RESULTS, ordinary)
+    documents = list(map(read, paths))
+    run = renewed(RESULTS, documents)
     if run is None:
         raise ValueError(f"{RESULTS} is missing")
-    workflows = renewed(WORKFLOWS, list(filter(has_workflows, parts)))
-    where, overview, details = origin(run), [summary(run["benches"])], []
-    if workflows:
-        overview = [summary(run["benches"] + workflows["benches"]),
-                    f"The workflows are from a separate run of {origin(workflows)}"]
-        details = [origin(workflows), workflow_table(workflows), *command_and_versions(workflows)]
+    others = {suite: found for suite, path in SEPARATE.items() if (found := renewed(path, documents))}
+    rows = [row for one in (run, *others.values()) for row in one["benches"]]
+    where, overview = origin(run), [summary(rows), *separate_origins(others)]
     figure = "![All ratios against peers, sorted](reference/ratios.svg)"
     files = {
         RESULTS: as_lines(run),
@@ -303,13 +314,13 @@ def main(paths):
         "docs/reference/benchmarks.md": filled(
             "docs/reference/benchmarks.md",
             bench=[tables(run), "### Commands and versions", *command_and_versions(run)],
-            workflows=details,
-            profile=[os.environ.get("BENCH_PROFILE") if ordinary else None]),
+            profile=[os.environ.get("BENCH_PROFILE") if parts_for(RESULTS, documents) else None],
+            **{suite: details(suite, one) for suite, one in others.items()}),
+        **{SEPARATE[suite]: as_lines(one) for suite, one in others.items()},
     }
-    if workflows:
-        files[WORKFLOWS] = as_lines(workflows)
     for name, text in files.items():
         (TOP / name).write_text(text, "utf-8")
+    print(overview[0])
 
 
 if __name__ == "__main__":

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the calls of numerical_programs.py that tessera-bench sends (bench/suite_programs.c).
+"""Runs the calls that tessera-bench sends for bench/suite_programs.c and bench/suite_solvers.c.
 
-A job names the library. SIZE is the length of `u`, and the other arrays grow with it. Tessera's
-time includes building and planning the expression. The times of JAX and Numba exclude compilation,
-and they are absent from a row whose source they cannot compile.
+A job names the library and the suite. SIZE is the length of `u`, and the other arrays grow with it.
+A number in a call is the length of a loop, which is cut short at the quick size. Tessera's time
+includes building and planning the expression. The times of JAX and Numba exclude compilation, and
+they are absent from a row whose source they cannot compile.
 """
 
 import math
@@ -25,6 +26,8 @@ from peer import (
     wait_until_idle,
 )
 
+PROGRAMS = "solver_programs" if JOB.endswith("solvers") else "numerical_programs"
+STEPS_MAX = 8 if SIZE <= 10_000 else math.inf
 SIDE = math.isqrt(SIZE)
 # The shape of each array, and its number of chunks along the first axis.
 ARRAYS = {
@@ -90,7 +93,7 @@ LIBRARIES = {
 
 class Runner:
     def __init__(self, module, prepare):
-        self.np, self.programs, self.library = need("numpy", "numerical_programs", module)
+        self.np, self.programs, self.library = need("numpy", PROGRAMS, module)
         self.prepare = prepare
         self.source, self.run, self.first = None, None, 0
 
@@ -99,7 +102,7 @@ class Runner:
         name, *words = re.findall(r"\w+", source)
         program, rng = getattr(self.programs, name), self.np.random.default_rng(0)
         arrays = {word: rng.random(ARRAYS[word][0]) for word in words if word in ARRAYS}
-        numbers = [int(word) for word in words if word not in ARRAYS]
+        numbers = [min(int(word), STEPS_MAX) for word in words if word not in ARRAYS]
         start = time.perf_counter()
         run = self.prepare(self.library, program, arrays, numbers)
         result = run()

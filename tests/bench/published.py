@@ -43,7 +43,7 @@ def publish(room, *parts):
 def check_one_run_is_published():
     path = TOP / "bench/results/run.json"
     for published in path.parent.iterdir():
-        assert published.name in ("run.json", "workflows.json")
+        assert published.name in ("run.json", "solvers.json", "functions.json", "workflows.json")
         run("report", published)
     page = (TOP / "docs/reference/benchmarks.md").read_text("utf-8")
     tables = page.split("<!-- bench: begin -->")[1].split("<!-- bench: end -->")[0]
@@ -74,14 +74,14 @@ def check_tables(room):
     assert publish(room).returncode == 0 and (room / PAGES[2]).read_text("utf-8") == page
 
 
-def workflow(name, ratio):
+def beside_dask(suite, name, ratio):
     dask = {"name": "dask-threads", "kind": "peer", "ratio": ratio} | series([ratio])
-    return bench(name, [1.0], suite="workflows", rivals=[dask])
+    return bench(name, [1.0], suite=suite, rivals=[dask])
 
 
 def check_workflows_are_a_separate_run(room):
     before = (room / "bench/results/run.json").read_bytes()
-    rows = workflow("slow", 0.5), workflow("usual", 2.0), workflow("fast", 27.0)
+    rows = [beside_dask("workflows", *row) for row in (("slow", 0.5), ("usual", 2.0), ("fast", 27.0))]
     answer = publish(room, part(*rows, started="2026-02-03T00:00:00Z"))
     assert answer.returncode == 0, answer.stderr
     assert (room / "bench/results/run.json").read_bytes() == before
@@ -91,8 +91,19 @@ def check_workflows_are_a_separate_run(room):
     assert "| Workflows of libraries (3) | 1 of 3 | 2.00 × | 3.00 × | `slow` 0.50 × |" in readme
     assert "measured on 2026-01-01" in readme and "measured on 2026-02-03" in readme
     assert "| `slow` | 500 ms, 10 MB | 1.00 s, 10 MB | **0.50 ×** |" in page
-    answer = publish(room, part(rows[0], expression("other", 1.0, 1.0)))
-    assert answer.returncode == 1 and "of its own" in answer.stderr
+
+
+def check_a_document_is_divided_by_suites(room):
+    rows = [beside_dask(suite, f"{suite}-{ratio}", ratio)
+            for suite, ratios in (("functions", (2.0, 4.0, 8.0)), ("solvers", (3.0,))) for ratio in ratios]
+    answer = publish(room, part(expression("other", 1.0, 1.0), *rows))
+    assert answer.returncode == 0, answer.stderr
+    for text in (answer.stdout, *((room / name).read_text("utf-8") for name in PAGES[:3])):
+        assert "| Functions on chunks (3) | 0 of 3 | 4.00 × | 4.00 × | `functions-2.0` 2.00 × |" in text
+        assert "| Solvers (1) | 0 of 1 | 3.00 × |" in text and "Workflows of libraries (3)" in text
+    counts = {path.stem: len(json.loads(path.read_bytes())["benches"])
+              for path in (room / "bench/results").iterdir()}
+    assert counts == {"run": 1, "solvers": 1, "functions": 3, "workflows": 3}
 
 
 def check_refusals(room):
@@ -100,7 +111,8 @@ def check_refusals(room):
     for word, change in (("days", {"started": "2026-01-02T00:00:00Z"}), ("quick", {"quick": True}),
                          ("machines", {"machine": {"processor": "another"}}),
                          ("versions", {"versions": {"kernels": "avx512"}})):
-        answer = publish(room, part(), part(**change))
+        row = expression("other", 1.0, 1.0)
+        answer = publish(room, part(row), part(row, **change))
         assert answer.returncode == 1 and word in answer.stderr, answer.stderr
     assert (room / "bench/results/run.json").read_bytes() == before
 
@@ -115,6 +127,7 @@ def main():
             shutil.copy(TOP / file, room / file)
         check_tables(room)
         check_workflows_are_a_separate_run(room)
+        check_a_document_is_divided_by_suites(room)
         check_refusals(room)
 
 
