@@ -22,7 +22,7 @@
 //   are nodes of their kind. A VIEW never leaves all as it was. The optimizer merges views of
 //   views (engine/optimize/views.c).
 // - A MEMORY that the optimizer has reshaped has the original as its operand, to keep the lease.
-// - A CAST changes the dtype, and its operand is no CONST.
+// - The operand of a CAST is no CONST. Only the optimizer makes one that keeps the dtype.
 // - The operands of a JOIN are VIEWs with its shape. Unlike all other views they may leave their
 //   operands. An element is that of the one view that is inside there, or else the constant.
 // - No operand is weak.
@@ -214,6 +214,13 @@ tsi_node_is_leaf(const struct tess_array *x)
 {
     return tsi_node_has_chunks(x) || x->kind == TSI_NODE_MEMORY || x->kind == TSI_NODE_FILE ||
            x->kind == TSI_NODE_ATTACHED || x->kind == TSI_NODE_FORGOTTEN;
+}
+
+// Whether the optimizer wants the elements of `x` as an array of their own.
+static inline bool
+tsi_node_is_stored(const struct tess_array *x)
+{
+    return x->kind == TSI_NODE_CAST && x->dtype == x->operand[0]->dtype;
 }
 
 // How many of its first operands a compute of `x` reads.

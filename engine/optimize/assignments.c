@@ -5,30 +5,21 @@
 // chunks along some axis, the array is also split into *slabs*, one for each chunk on that axis,
 // and a slab gets only the assignments that touch it.
 
-#include <string.h>
-
 #include "engine/base/number.h"
 #include "engine/optimize/join_calls.h"
-
-#define PASTE "tessera.paste"
+#include "engine/optimize/pastes.h"
 
 enum {
     BATCH_MAX = TESS_INPUTS_MAX - 1, // assignments of one call
     SLABS_TOUCHED_MAX = 2,           // by an assignment, on average
 };
 
-struct assignment {
-    struct tess_array *values; // with a chunk for each chunk of the array
-    const int64_t *slice;      // start and step for each axis
-    int ndim;                  // of `slice`, which lacks the axis of the parts of complex numbers
-};
-
 struct chain {
     struct tsi_rewrite *rewrite;
     const struct tess_array *last;
     struct tess_array *base;
-    TSI_VEC(struct assignment) items; // the last one first
-    struct tsi_call_input *inputs;    // of one call
+    TSI_VEC(struct tsi_paste) items; // the last one first
+    struct tsi_call_input *inputs;   // of one call
     int64_t *integers;
 };
 
@@ -39,42 +30,23 @@ struct slab {
     int64_t end;
 };
 
-static bool
-read_assignment(struct tsi_rewrite *rewrite, const struct tess_array *x, struct assignment *out)
-{
-    const struct tsi_call_words *words = tsi_rewrite_read_call(rewrite, x, PASTE);
-    if (words == NULL || x->operand_count != 2 || words->call.input_count != 2 ||
-        words->call.arguments.integer_count != 2 * (size_t)words->call.loop.ndim ||
-        !tsi_grid_equal(&x->operand[0]->grid, &x->grid) ||
-        x->operand[1]->grid.ndim != x->grid.ndim) {
-        return false;
-    }
-    *out =
-        (struct assignment){x->operand[1], words->call.arguments.integers, words->call.loop.ndim};
-    bool fits = out->ndim > 0 && tsi_node_count(out->values) > 0;
-    for (int a = 0; a < x->grid.ndim && fits; a++) {
-        fits = out->values->grid.axis[a].count == x->grid.axis[a].count;
-    }
-    return fits;
-}
-
 // Whether `x` is an assignment whose result is only assigned to again.
 static bool
 is_inner(struct tsi_rewrite *rewrite, const struct tess_array *x)
 {
-    struct assignment unused;
+    struct tsi_paste unused;
     const struct tess_array *user = tsi_order_sole_user(rewrite->order, x);
-    return user != NULL && user->operand[0] == x && read_assignment(rewrite, x, &unused) &&
-           read_assignment(rewrite, user, &unused);
+    return user != NULL && user->operand[0] == x && tsi_paste_read(rewrite, x, &unused) &&
+           tsi_paste_read(rewrite, user, &unused);
 }
 
 static void
 list_chain(struct chain *chain, struct tess_array *x)
 {
     struct tsi_rewrite *rewrite = chain->rewrite;
-    struct assignment item;
+    struct tsi_paste item;
     do {
-        (void)read_assignment(rewrite, x, &item);
+        (void)tsi_paste_read(rewrite, x, &item);
         item.values = tsi_rewrite_result(rewrite, x->operand[1]);
         rewrite->failed = rewrite->failed || !tsi_vec_push(&chain->items, item);
         x = x->operand[0];
@@ -84,21 +56,10 @@ list_chain(struct chain *chain, struct tess_array *x)
 
 // The chunks from the first to the last one that `item` changes.
 static struct slab
-touched(const struct assignment *item, int axis)
+touched(const struct tsi_paste *item, int axis)
 {
     const struct tsi_axis *cut = &item->values->grid.axis[axis];
     return (struct slab){axis, tsi_axis_find(cut, 0), tsi_axis_find(cut, cut->size - 1) + 1};
-}
-
-static bool
-has_empty_chunk(const struct tsi_axis *axis)
-{
-    for (int64_t c = 0; c < axis->count && axis->bounds != NULL; c++) {
-        if (tsi_axis_chunk_size(axis, c) == 0) {
-            return true;
-        }
-    }
-    return false;
 }
 
 // The axis with the most chunks of those on which assignments touch few; −1 if there is none.
@@ -115,7 +76,7 @@ choose_axis(const struct chain *chain)
         }
         const int64_t rival = best >= 0 ? grid->axis[best].count : SLABS_TOUCHED_MAX;
         if (total <= SLABS_TOUCHED_MAX * (double)chain->items.count &&
-            grid->axis[a].count > rival && !has_empty_chunk(&grid->axis[a])) {
+            grid->axis[a].count > rival && tsi_axis_chunk_size_min(&grid->axis[a]) > 0) {
             best = a;
         }
     }
@@ -133,14 +94,12 @@ cut_slab(const struct chain *chain, struct tess_array *x, const struct slab *sla
 
 // Makes `item` assignment number `index` of the next call.
 static void
-add_to_call(const struct chain *chain, const struct assignment *item, const struct slab *slab,
+add_to_call(const struct chain *chain, const struct tsi_paste *item, const struct slab *slab,
             int index)
 {
     const int ndim = chain->last->grid.ndim;
     int64_t *slice = chain->integers + 2 * (size_t)ndim * (size_t)index;
-    slice[2 * ndim - 2] = 0;
-    slice[2 * ndim - 1] = 1;
-    memcpy(slice, item->slice, 2 * (size_t)item->ndim * sizeof *slice);
+    tsi_paste_slice(item, ndim, slice);
     const int64_t skipped = tsi_axis_start(&item->values->grid.axis[slab->axis], slab->first);
     slice[2 * (size_t)slab->axis] +=
         slice[2 * slab->axis + 1] * skipped -
@@ -153,7 +112,7 @@ add_to_call(const struct chain *chain, const struct assignment *item, const stru
 
 // Applies the `count` assignments of `items`, the last one first, to one slab.
 static struct tess_array *
-assign_slab(const struct chain *chain, const struct slab *slab, const struct assignment *items,
+assign_slab(const struct chain *chain, const struct slab *slab, const struct tsi_paste *items,
             int64_t count)
 {
     struct tess_array *x = cut_slab(chain, chain->base, slab);
@@ -169,30 +128,22 @@ assign_slab(const struct chain *chain, const struct slab *slab, const struct ass
         for (int i = 0; i < batch; i++) {
             add_to_call(chain, &items[--count], slab, i);
         }
-        const struct tsi_call call = {
-            .function = PASTE,
-            .loop = x->grid,
-            .inputs = chain->inputs,
-            .input_count = 1 + batch,
-            .results = &(struct tsi_call_result){x->dtype, x->grid},
-            .result_count = 1,
-            .arguments = {.integers = chain->integers,
-                          .integer_count = 2 * (size_t)x->grid.ndim * (size_t)batch}};
-        x = tsi_rewrite_call(chain->rewrite, chain->last, &call, NULL);
+        x = tsi_paste_make(chain->rewrite, chain->last, &x->grid, chain->inputs, 1 + batch,
+                           chain->integers);
     }
     return x;
 }
 
 // Sorts the assignments by the chunks that they change, keeping their order. Those of chunk c are
 // from ends[c − 1] to ends[c].
-static struct assignment *
+static struct tsi_paste *
 sort_by_chunk(const struct chain *chain, int axis, int64_t *ends)
 {
     const size_t most = SLABS_TOUCHED_MAX * chain->items.count;
-    struct assignment *sorted = tsi_rewrite_alloc(chain->rewrite, most, sizeof *sorted);
+    struct tsi_paste *sorted = tsi_rewrite_alloc(chain->rewrite, most, sizeof *sorted);
     for (int is_placing = 0; is_placing < 2 && sorted != NULL; is_placing++) {
         for (size_t i = 0; i < chain->items.count; i++) {
-            const struct assignment *item = &chain->items.items[i];
+            const struct tsi_paste *item = &chain->items.items[i];
             const struct slab slab = touched(item, axis);
             for (int64_t c = slab.first; c < slab.end; c++) {
                 const bool has_values = tsi_axis_chunk_size(&item->values->grid.axis[axis], c) > 0;
@@ -218,7 +169,7 @@ assign_by_slabs(const struct chain *chain, int axis)
     struct tess_array **slabs =
         tsi_rewrite_alloc(chain->rewrite, chunks, sizeof(struct tess_array *));
     int64_t *ends = tsi_rewrite_alloc(chain->rewrite, chunks + 1, sizeof *ends);
-    const struct assignment *sorted = sort_by_chunk(chain, axis, ends);
+    const struct tsi_paste *sorted = sort_by_chunk(chain, axis, ends);
     int64_t count = 0;
     for (int64_t c = 0, done = 0; c < line->count && sorted != NULL;) {
         struct slab slab = {axis, c, c + 1};
@@ -252,7 +203,7 @@ assign_all(struct chain *chain)
 static struct tess_array *
 flatten(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
-    if (!read_assignment(rewrite, x, &(struct assignment){0}) || is_inner(rewrite, x) ||
+    if (!tsi_paste_read(rewrite, x, &(struct tsi_paste){0}) || is_inner(rewrite, x) ||
         !is_inner(rewrite, x->operand[0])) {
         return NULL;
     }

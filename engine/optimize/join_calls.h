@@ -16,4 +16,10 @@ struct tess_array *tsi_join_calls_make(struct tsi_rewrite *rewrite, const struct
                                        struct tess_array **arrays, int64_t count, int axis,
                                        const struct tsi_axis *cut);
 
+// The same for `count` > 0 consecutive slices of `whole` along `axis`, the first of which begins
+// at `start`. The chunks of the result end at least where those of `whole` do.
+struct tess_array *tsi_join_calls_slices(struct tsi_rewrite *rewrite,
+                                         const struct tess_array *whole, struct tess_array **slices,
+                                         int64_t count, int axis, int64_t start);
+
 #endif

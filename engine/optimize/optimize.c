@@ -31,19 +31,21 @@ find_kinds(const struct tsi_order *order)
     return kinds;
 }
 
-bool
-tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint32_t *applied)
+// Runs the steps from `first` to `end` − 1. Step TSI_PASS_segments is the part of `slices` that has
+// to see the views before they are merged.
+static bool
+run_steps(int first, int end, struct tess_array **roots, int count, struct tsi_order *order,
+          uint32_t *applied)
 {
     struct tsi_rewrite rewrite = {.roots = roots, .root_count = count, .order = order};
     const uint32_t disabled = count > 0 ? roots[0]->session->disabled_passes : 0;
     uint32_t kinds = find_kinds(order);
     bool has_changed = false;
-    // Step −1 is the part of `slices` that has to see the views before they are merged.
-    for (int step = -1; step < TSI_PASS_COUNT && !rewrite.failed; step++) {
-        const int i = step < 0 ? TSI_PASS_slices : step;
+    for (int step = first; step < end && !rewrite.failed; step++) {
+        const int i = step == TSI_PASS_segments ? TSI_PASS_slices : step;
         rewrite.changed = false;
         if ((disabled >> i & 1) == 0 && (kinds & passes[i].kinds) != 0) {
-            (step < 0 ? tsi_slices_narrow_sources : passes[i].run)(&rewrite);
+            (step != i ? tsi_slices_narrow_sources : passes[i].run)(&rewrite);
         }
         if (rewrite.changed && !rewrite.failed) {
             if (has_changed) { // the nodes of the earlier pass make room for later ones
@@ -57,6 +59,18 @@ tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint
     }
     tsi_rewrite_fini(&rewrite);
     return !rewrite.failed;
+}
+
+bool
+tsi_optimize_whole(struct tess_array **roots, int count, struct tsi_order *order, uint32_t *applied)
+{
+    return run_steps(0, TSI_PASS_segments, roots, count, order, applied);
+}
+
+bool
+tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint32_t *applied)
+{
+    return run_steps(TSI_PASS_segments, TSI_PASS_COUNT, roots, count, order, applied);
 }
 
 void

@@ -23,6 +23,10 @@ enum {
 // Returns false when memory is out.
 bool tsi_optimize(struct tess_array **roots, int count, struct tsi_order *order, uint32_t *applied);
 
+// The same for the passes that run once, before a long expression is divided into segments.
+bool tsi_optimize_whole(struct tess_array **roots, int count, struct tsi_order *order,
+                        uint32_t *applied);
+
 // Adds the names of a set of passes, separated by commas.
 void tsi_optimize_name(uint32_t set, struct tsi_text *text);
 

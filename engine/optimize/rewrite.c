@@ -159,13 +159,10 @@ tsi_rewrite_run(struct tsi_rewrite *rewrite, const struct tess_array *origin, st
     return tsi_rewrite_view(rewrite, origin, x, &view, &grid);
 }
 
-struct tess_array *
-tsi_rewrite_cast(struct tsi_rewrite *rewrite, const struct tess_array *origin, struct tess_array *x,
-                 tess_dtype dtype)
+static struct tess_array *
+make_cast(struct tsi_rewrite *rewrite, const struct tess_array *origin, struct tess_array *x,
+          tess_dtype dtype)
 {
-    if (rewrite->failed || x->dtype == dtype) {
-        return rewrite->failed ? NULL : x;
-    }
     const struct tess_array draft = {.name = origin->name,
                                      .kind = TSI_NODE_CAST,
                                      .dtype = dtype,
@@ -173,6 +170,27 @@ tsi_rewrite_cast(struct tsi_rewrite *rewrite, const struct tess_array *origin, s
                                      .operand_count = 1,
                                      .operand = &x};
     return tsi_rewrite_node(rewrite, origin, &draft);
+}
+
+struct tess_array *
+tsi_rewrite_cast(struct tsi_rewrite *rewrite, const struct tess_array *origin, struct tess_array *x,
+                 tess_dtype dtype)
+{
+    if (rewrite->failed || x->dtype == dtype) {
+        return rewrite->failed ? NULL : x;
+    }
+    return make_cast(rewrite, origin, x, dtype);
+}
+
+struct tess_array *
+tsi_rewrite_stored(struct tsi_rewrite *rewrite, const struct tess_array *origin,
+                   struct tess_array *x)
+{
+    if (rewrite->failed || x->kind == TSI_NODE_CONST || x->kind == TSI_NODE_CALL ||
+        tsi_node_is_stored(x)) {
+        return rewrite->failed ? NULL : x;
+    }
+    return make_cast(rewrite, origin, x, x->dtype);
 }
 
 struct tess_array *

@@ -77,6 +77,10 @@ struct tess_array *tsi_rewrite_run(struct tsi_rewrite *rewrite, const struct tes
 struct tess_array *tsi_rewrite_cast(struct tsi_rewrite *rewrite, const struct tess_array *origin,
                                     struct tess_array *x, tess_dtype dtype);
 
+// The elements of `x` as an array of their own, which the planner computes once for all readers.
+struct tess_array *tsi_rewrite_stored(struct tsi_rewrite *rewrite, const struct tess_array *origin,
+                                      struct tess_array *x);
+
 // `x` combined with the constant `y` by an operation that keeps the dtype.
 struct tess_array *tsi_rewrite_map(struct tsi_rewrite *rewrite, const struct tess_array *origin,
                                    enum tsi_op op, struct tess_array *x, struct tsi_scalar y);

@@ -309,7 +309,8 @@ emit_all(struct tsi_plan_builder *builder, struct tsi_plan_target *targets,
     const bool may_divide =
         count > 0 && (roots[0]->session->disabled_passes >> TSI_PASS_segments & 1) == 0;
     tess_status status = TESS_OK;
-    if (may_divide && !tsi_division_init(&division, &builder->order, roots, count)) {
+    if (!tsi_optimize_whole(roots, count, &builder->order, passes) ||
+        (may_divide && !tsi_division_init(&division, &builder->order, roots, count))) {
         status = tsi_plan_nomem(builder);
     } else if (division.ends.count > 0) {
         status = tsi_plan_segments(builder, &division, targets, target_ops, passes);

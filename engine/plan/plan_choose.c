@@ -42,7 +42,7 @@ must_be_array(const struct tsi_plan_node *node)
 {
     return node->is_target || tsi_node_is_leaf(node->array) ||
            node->array->kind == TSI_NODE_REDUCE || node->array->kind == TSI_NODE_MATMUL ||
-           node->array->kind == TSI_NODE_CALL;
+           node->array->kind == TSI_NODE_CALL || tsi_node_is_stored(node->array);
 }
 
 // Whether `view` repeats rows or columns: a matrix axis of several elements that no axis of its

@@ -284,7 +284,8 @@ visit(struct region *region, const struct tess_array *array, const struct tsi_in
                          : visit(region, array->operand[taken], frame);
     }
     case TSI_NODE_CAST:
-        return add_cast(region, array, frame);
+        return tsi_node_is_stored(array) ? visit(region, array->operand[0], frame)
+                                         : add_cast(region, array, frame);
     case TSI_NODE_JOIN:
         return add_join(region, array, frame);
     case TSI_NODE_VIEW: {

@@ -215,11 +215,17 @@ tsi_plan_segments(struct tsi_plan_builder *builder, const struct tsi_division *d
                             .passes = UINT32_C(1) << TSI_PASS_segments};
     tess_status status =
         linker.marks != NULL && linker.carried_ops != NULL ? TESS_OK : tsi_plan_nomem(builder);
+    for (size_t i = 0; i < division->roots.count; i++) {
+        division->nodes[division->roots.items[i]].array->users++; // the optimizer may have made it
+    }
     for (size_t i = 0; i < division->ends.count && status == TESS_OK; i++) {
         status = add_segment(&linker, i, NULL, NULL);
     }
     if (status == TESS_OK) {
         status = add_segment(&linker, division->ends.count, targets, target_ops);
+    }
+    for (size_t i = 0; i < division->roots.count; i++) {
+        division->nodes[division->roots.items[i]].array->users--;
     }
     uint64_t leaf = 0;
     uint64_t op = 0;

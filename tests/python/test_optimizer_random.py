@@ -15,6 +15,7 @@ from tessera.distributed import Client
 PASSES = {"views", "constants", "assignments", "appends", "takes", "slices", "windows"}
 PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes", "products"}
 PASSES |= {"pairs", "chains", "bands", "segments", "functions"}
+RARE_PASSES = {"recurrences"}  # which have random tests of their own
 SEEDS = int(os.environ.get("TESSERA_TEST_SEEDS", "300"))
 
 
@@ -297,9 +298,9 @@ def test_each_pass_on_and_off_gives_the_results_of_numpy(tmp_path, rounds):
         for name in names:
             with tessera.config.set({"optimization.disable": [name]}):
                 check(da.compute(*arrays), f"without {name}")
-    assert set(applied) <= PASSES, applied
+    assert set(applied) <= PASSES | RARE_PASSES, applied
     if rounds(SEEDS) == SEEDS:  # some passes are rare
-        assert set(applied) == PASSES, applied
+        assert set(applied) >= PASSES, applied
 
 
 def test_optimized_programs_run_on_a_cluster(tmp_path, rounds):

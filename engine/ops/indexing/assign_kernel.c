@@ -113,3 +113,35 @@ tsi_function_paste(tess_task *task)
     }
     return TESS_OK;
 }
+
+// Inputs: the parts of the result along the axis, in their order.
+tess_status
+tsi_function_abut(tess_task *task)
+{
+    enum {
+        BLOCK_BYTES = 16 << 10
+    }; // of the result, which all inputs fill while it is in the cache
+    struct tsi_rows out;
+    struct tsi_rows parts[TESS_INPUTS_MAX];
+    bool fits = tsi_rows_of(task, &task->results[0], &out);
+    int64_t length = 0;
+    for (int i = 0; i < task->input_count && fits; i++) {
+        fits = tsi_rows_of(task, &task->inputs[i], &parts[i]) && parts[i].length > 0;
+        length += fits ? parts[i].length : 0;
+    }
+    if (!fits || length != out.length) {
+        return tsi_function_refuse(task);
+    }
+    const int64_t step = out.length * out.bytes;
+    const int64_t block = BLOCK_BYTES / step + 1;
+    for (int64_t o = 0; o < out.outer; o += block) {
+        const int64_t lines = out.outer - o < block ? out.outer - o : block;
+        unsigned char *to = tsi_rows_at(&out, o, 0);
+        for (int i = 0; i < task->input_count; i++) {
+            const int64_t bytes = parts[i].length * out.bytes;
+            TSI_ROWS_BY_BYTES(copy_apart, bytes, to, step, tsi_rows_at(&parts[i], o, 0), lines);
+            to += bytes;
+        }
+    }
+    return TESS_OK;
+}
